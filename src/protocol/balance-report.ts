@@ -1,4 +1,7 @@
-/** The messages of `weir cluster balance`, and those with which `weir cluster drain --keep-empty` and `undrain` cordon a broker. */
+/**
+ * The messages between the command line and a broker for `weir cluster balance`. This file also has the message with which `weir cluster
+ * drain --keep-empty` cordons a broker, and `undrain` uncordons it.
+ */
 import { json, ownCall, ownField } from "./own-tags.ts";
 
 export interface NamedPartition {
@@ -76,8 +79,8 @@ export const BALANCE_CALL = ownCall<BalanceRequest, BalanceReport>(
 );
 
 /**
- * A tagged field of AlterPartitionReassignments that cordons or uncordons a broker. It has a node id of 4 bytes and the flag `isKeptEmpty`.
- * A server that has applied it repeats the field in its response.
+ * A tagged field of AlterPartitionReassignments that cordons or uncordons a broker. It has a node id of 4 bytes, and one byte that is 1 to
+ * cordon (`isKeptEmpty`). A server that has applied it repeats the field in its response.
  */
 export const MARK_ORDER = ownField<MarkOrder>(10_104, {
   encode({ nodeId, isKeptEmpty }) {

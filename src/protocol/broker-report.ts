@@ -16,7 +16,10 @@ export type Survival = "nothing" | "process" | "machine" | "zone" | "all-machine
 
 export type TakeoverReport = Takeover;
 
-/** A WAL whose partitions have no leader, because their newest records are only in it. `partitions` is their number. */
+/**
+ * The WAL of an unavailable broker, for which partitions are waiting. They have no leader, because their newest records exist only in this
+ * WAL. `partitions` is the number of those partitions.
+ */
 export interface WaitingWal {
   readonly walId: string;
   readonly partitions: number;
@@ -25,8 +28,8 @@ export interface WaitingWal {
 }
 
 /**
- * The ways in which a WAL's replication can be degraded. "fallback" means that the replica is in the cluster's bucket instead of its
- * configured place.
+ * The ways in which a WAL's replication can be degraded. In the names, "holder" is the broker that stores the remote replica, and "owner"
+ * is the WAL's own broker. "fallback" means that the replica is in the cluster's bucket instead of its configured place.
  */
 export type Degradation = "holder-down" | "owner-down" | "same-machine" | "same-zone" | "fallback";
 
@@ -34,7 +37,7 @@ export interface WalReport {
   readonly sides: readonly SideReport[];
   /** The largest failure that the WAL's records survive. It is null if the WAL holds no records any more. */
   readonly survives: Survival | null;
-  /** A restriction of `survives` that follows from the configuration, as text for people. */
+  /** A sentence for people that qualifies `survives`, if the broker's configuration limits that guarantee. Otherwise it is null. */
   readonly caveat: string | null;
   /** Acknowledged records depend on a file or a device in memory, such as on tmpfs. `caveat` names it. Missing before version 0.5.0. */
   readonly needsMemory?: true;
@@ -42,7 +45,10 @@ export interface WalReport {
   readonly degraded: string | null;
   /** The machine-readable form of `degraded`. Brokers before version 0.4.0 do not send it. */
   readonly degradation?: Degradation | undefined;
-  /** With `auto:`, why the remote replica is where it is. */
+  /**
+   * If the setting `wal` has `auto:`, the broker chooses between another broker and a zone bucket for the WAL's remote replica. This text
+   * explains the current choice.
+   */
   readonly reason?: string;
   /**
    * Why the WAL's remote replica cannot leave a drained or slow broker. It is absent if the replica is on no such broker, or is about to
@@ -65,7 +71,10 @@ export interface BuildReport {
   readonly commit: string | null;
 }
 
-/** Earlier releases send none of the fields of `WalReport` and `BuildReport`. */
+/**
+ * The report about one broker. The fields of `WalReport` and `BuildReport` are optional, because brokers of earlier releases do not send
+ * them.
+ */
 export interface BrokerReportFields extends Partial<WalReport>, Partial<BuildReport> {
   readonly id: number;
   readonly rack: string | null;
@@ -88,7 +97,7 @@ export interface BrokerReportFields extends Partial<WalReport>, Partial<BuildRep
    * The share of time for which the broker's event loop is busy, from 0 to 1, or null if that is unknown. Earlier releases do not send it.
    */
   readonly busyShare?: number | null;
-  /** The host by which people know the broker's machine, or null if that is unknown. Missing before version 0.5.0. */
+  /** The host name or address of the broker's machine, for display, or null if that is unknown. Missing before version 0.5.0. */
   readonly machine?: string | null;
   /**
    * An id that is the same for all brokers of one machine, and changes at a reboot. Null if it is unknown. Missing before version 0.5.0.
@@ -121,7 +130,9 @@ export interface EventRequest {
   readonly broker?: number | undefined;
 }
 
-/** `metadata/maps/event-maps.ts` lists the kinds of events. */
+/**
+ * One event in the history of the cluster, such as a broker's start or failure. `metadata/maps/event-maps.ts` lists the kinds of events.
+ */
 export type EventReport = ClusterEvent;
 
 /** The last failure of a broker. */

@@ -14,7 +14,7 @@ export interface MachineFields {
   readonly cpuModel: string | null;
   readonly cpus: number;
   readonly memoryBytes: number;
-  /** The limits of the cgroup, or else those of the machine. */
+  /** The number of CPUs and the memory that the broker may use. They are the limits of its cgroup, or else the totals of the machine. */
   readonly cpuLimit: number;
   readonly memoryLimitBytes: number;
 }
@@ -30,12 +30,14 @@ export interface ConnectorFields {
   readonly name: string;
   readonly class: string | null;
   readonly state: string;
-  /** `exceptions` are the classes in the trace of a failure. The root cause is the last. */
+  /** The exception classes in the stack trace of the failed connector. The root cause is the last. */
   readonly exceptions: readonly string[];
   readonly tasks: readonly { readonly id: number; readonly state: string; readonly exceptions: readonly string[] }[];
 }
 
-/** Each part is fetched by a separate request, so that a slow part does not cause the others to be lost. */
+/**
+ * The parts of a broker's bug report. Each part is fetched by a separate request, so that a slow part does not cause the others to be lost.
+ */
 export interface ReportParts {
   readonly process: {
     readonly machine: MachineFields;

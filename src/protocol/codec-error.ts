@@ -1,7 +1,7 @@
 /**
  * The errors of the Kafka protocol's reader and writer. A `DecodeError` is the sender's fault, and closes the connection. An `EncodeError`
- * is Weir's fault. It means that a message cannot be expressed in the requested version, where Kafka throws UnsupportedVersionException or
- * NullPointerException.
+ * is Weir's fault, and means that a message cannot be expressed in the requested version. In that case Kafka's Java code throws
+ * UnsupportedVersionException or NullPointerException.
  */
 export class DecodeError extends Error {
   override readonly name = "DecodeError";

@@ -37,7 +37,7 @@ export interface BlockCodecs {
 const XERIAL_MAGIC = [0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0x00];
 const XERIAL_HEADER_BYTES = 16;
 const XERIAL_VERSION = 1;
-/** The block size, which is snappy-java's default. */
+/** The uncompressed size of each block in a snappy payload. It is snappy-java's default. */
 const XERIAL_BLOCK_BYTES = 32 * 1024;
 
 /**

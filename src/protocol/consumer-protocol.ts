@@ -110,8 +110,8 @@ export function renameSubscription(metadata: Uint8Array, rename: Rename): Uint8A
     const topics = reader.readStringArray(reader.readArrayLength("topics"), "topics");
     writer.writeArrayLength(topics.length);
     for (const topic of topics) writer.writeString(rename(topic), "topic");
-    // The renamed topic list is kept even if the rest cannot be read. Some clients write their assignor's version in the version field, but
-    // send no owned partitions.
+    // `keep()` makes the renamed topic list final, even if the rest of the subscription cannot be parsed. Some clients put their assignor's
+    // version into the version field, but do not send the owned partitions that this version requires.
     keep();
     if (version < 1) return;
     const userDataAt = reader.pos;
@@ -127,8 +127,9 @@ export function renameAssignment(bytes: Uint8Array, rename: Rename): Uint8Array 
 }
 
 /**
- * Rewrites a subscription or an assignment. `copy` begins after the version, and the bytes that it does not read are appended unchanged. If
- * it fails to read, only what it wrote before its last call of `keep` counts.
+ * Rewrites a consumer's subscription or assignment. The callback `copy` reads fields after the version, and writes their new form. The
+ * bytes that it has not read are appended unchanged. If `copy` hits a decode error, only its output up to its last call of `keep` is used,
+ * and the original bytes from that point on follow.
  */
 function rewrite(bytes: Uint8Array, copy: (reader: Reader, writer: Writer, version: number, keep: () => void) => void): Uint8Array {
   const writer = new Writer();

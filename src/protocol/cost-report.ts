@@ -9,9 +9,9 @@ export interface TopicCostFields {
   readonly storedBytes: number;
   /** The stored bytes after Weir's compression. A broker of an earlier release sends neither this field nor the next two. */
   readonly objectBytes?: number;
-  /** The size of the files in the current snapshot of the topic's table. */
+  /** The size of the files in the current snapshot of the topic's Iceberg table. */
   readonly tableBytes?: number;
-  /** The number of tables whose size is not known now. */
+  /** The number of Iceberg tables that are missing from `tableBytes`, because their size is not known now. */
   readonly unknownTables?: number;
 }
 
@@ -37,7 +37,10 @@ export interface RecordPathFields {
   readonly unknown: number;
 }
 
-/** How many temporary relay objects (parcels) the cross-zone and relayed bytes would need, for each value of `weir.zone.relay`. */
+/**
+ * An estimate of how many temporary objects (parcels) would be needed to relay the cross-zone records through a bucket. There is one number
+ * for `weir.zone.relay=reads`, and one for `weir.zone.relay=all`.
+ */
 export interface ParcelCountFields {
   readonly reads: number;
   readonly all: number;
@@ -50,8 +53,8 @@ export interface TopicZoneFields {
   readonly produced: RecordPathFields;
   readonly fetched: RecordPathFields;
   /**
-   * The bytes that share groups have fetched, which `fetched` does not include. Relaying saves none of them. It is absent if there are
-   * none.
+   * The bytes that share groups have fetched, which `fetched` does not include. Relaying through a broker in the client's zone would not
+   * reduce their cross-zone traffic. The field is absent if there are none.
    */
   readonly shareFetched?: RecordPathFields;
   /** The part of `produced` that is in batches with a key. Brokers of earlier releases do not send it. */
@@ -78,7 +81,10 @@ export interface ZoneBucketFields {
   readonly prices: ZoneBucketPriceFields;
 }
 
-/** The PUTs and bytes that the clients' records would need with an `express:` WAL, whichever WAL the broker has. */
+/**
+ * An estimate of the PUT requests and bytes that this broker's produce traffic would need if its WAL were replicated to a zone bucket
+ * (`express:`). It is made whatever kind of WAL the broker really has.
+ */
 export interface ExpressWalFields {
   readonly puts: number;
   readonly bytes: number;
@@ -111,7 +117,7 @@ export interface CostReportFields {
   /** The part of `requests.writes` that stores the WAL in a bucket. It is absent if there is none. */
   readonly walWrites?: number;
   readonly sentBytes: number;
-  /** The ratio of object bytes to record batch bytes in this broker's uploads. */
+  /** The compression ratio of this broker's uploads: the bytes of the objects divided by the bytes of the record batches in them. */
   readonly objectShare: number;
   readonly prices: { readonly writes: number; readonly reads: number; readonly storage: number };
   /** The costs by topic, only for the partitions that this broker leads. */

@@ -28,7 +28,10 @@ export interface OwnField<Value> {
    * tag.
    */
   read(message: Tagged): Value | undefined;
-  /** Like `write` and `read`, but spread over event-loop iterations, for values that grow with the cluster. */
+  /**
+   * These work like `write` and `read`, but spread the JSON encoding or parsing over event-loop iterations. They are for values whose size
+   * grows with the cluster.
+   */
   writeInSlices(value: Value, slices: TimeSlices): Promise<UnknownTaggedField[]>;
   readInSlices(message: Tagged, startSlices: () => TimeSlices): Promise<Value | undefined>;
 }
@@ -38,7 +41,7 @@ export interface OwnCall<Request, Answer> {
   readonly answer: OwnField<Answer>;
 }
 
-/** The most bytes of JSON that are parsed in one step. */
+/** The largest JSON value of a tagged field that is parsed synchronously. A larger one is parsed over several event-loop iterations. */
 const SHORT_JSON_BYTES = 64 * 1024;
 
 const declared = new Set<number>();
@@ -87,7 +90,10 @@ export function pickStrings(list: unknown): string[] {
   return Array.isArray(list) ? [...new Set(list.filter((each) => typeof each === "string"))] : [];
 }
 
-/** A JSON codec for requests. `read` validates the fields. */
+/**
+ * Returns a JSON codec for a request that clients send. `read` validates the parsed fields, and builds the request. If the JSON is invalid
+ * or `read` throws, the tagged field is ignored.
+ */
 export function checked<Request>(read: (fields: Record<string, unknown>) => Request): TagCodec<Request> {
   return {
     ...json<Request>(),
@@ -102,9 +108,9 @@ export function checked<Request>(read: (fields: Record<string, unknown>) => Requ
 }
 
 /**
- * A tagged field of AlterPartitionReassignments, which `weir cluster move` and `drain` send. They name one broker for each partition, which
- * becomes its leader. The replication factor does not change. With `isDrain`, the partitions are not pinned to their new brokers. Earlier
- * releases ignore the tag, and behave in the same way.
+ * A tagged field of AlterPartitionReassignments, which `weir cluster move` and `weir cluster drain` send. The request then names one broker
+ * for each partition. That broker becomes the leader, and the replication factor does not change. With `isDrain`, the partitions are not
+ * pinned to their new brokers. Brokers of earlier releases ignore the tag, but handle such a request in the same way.
  */
 export const OWNER_MOVE = ownField<{ readonly isDrain: boolean }>(10_102, {
   encode: ({ isDrain }) => (isDrain ? Uint8Array.of(1) : new Uint8Array()),
@@ -112,13 +118,13 @@ export const OWNER_MOVE = ownField<{ readonly isDrain: boolean }>(10_102, {
 });
 
 /**
- * A tagged field of Metadata. Without it, the response names the relay in the client's zone as the leader of a relayed topic. With it, the
- * response names the real leader.
+ * A tagged field of the Metadata request that asks for the real partition leaders. Without it, the response for a topic with zone relaying
+ * names a proxy broker in the client's zone as the leader.
  */
 export const OWNER_LISTING = ownField(10_105, EMPTY);
 
 /**
- * A tagged field of ListGroups. The response has the number of partitions of `__consumer_offsets` without a leader, whose groups no broker
- * lists.
+ * A tagged field of ListGroups. It asks for the number of `__consumer_offsets` partitions that have no leader. No broker lists the consumer
+ * groups of those partitions, so a number above 0 means that the list may be incomplete.
  */
 export const OFFLINE_GROUPS = ownCall(10_106, EMPTY, json<number>());

@@ -28,7 +28,10 @@ export class Reader {
   pos: number;
   /** One past the last byte that may be read. */
   limit: number;
-  /** A tenant's prefix. The codecs of requests put it before the names of topics, groups, transactions and users. */
+  /**
+   * The name prefix of the client's tenant, such as "shop.", or "" without a tenant. Request codecs add it to the names of topics, groups,
+   * transactions and users.
+   */
   namePrefix = "";
 
   constructor(bytes: Uint8Array, pos = 0, limit = bytes.length) {
@@ -174,7 +177,8 @@ export class Reader {
   toStoredName(name: string | null): string | null {
     if (this.namePrefix === "" || name === null) return name;
     const stored = toStoredName(this.namePrefix, name);
-    // The name with the tenant's prefix must still fit a protocol string, because it is encoded again for a relay or for an internal topic.
+    // The name with the tenant's prefix must still fit into a string of Kafka's protocol. It is encoded again when the request is forwarded
+    // to another broker, or when the name is written to an internal topic.
     if (stored.length > MAX_STRING_BYTES / 3 && Buffer.byteLength(stored) > MAX_STRING_BYTES)
       throw new DecodeError(`a name has more than ${MAX_STRING_BYTES} bytes with the prefix of its tenant`);
     return stored;
@@ -212,7 +216,10 @@ export class Reader {
     return this.bytes.subarray(start, start + length);
   }
 
-  /** Reads the number of elements. Each takes at least one byte, so a count above the remaining bytes is invalid. */
+  /**
+   * Reads the length of a non-nullable array. Each element takes at least one byte, so a length above the number of remaining bytes is
+   * invalid.
+   */
   readArrayLength(field: string): number {
     const length = this.readNullableArrayLength(field);
     if (length < 0) throw nullField(field);
@@ -289,7 +296,7 @@ export class Reader {
     return count;
   }
 
-  /** Reads a tagged field's size and returns the position just behind its data. */
+  /** Reads a tagged field's size, and returns the position at which its data ends. */
   readTagEnd(): number {
     const size = this.readUvarint();
     if (size > this.remaining) throw this.#truncated(size);

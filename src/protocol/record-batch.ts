@@ -11,9 +11,10 @@
  * | 21 | attributes           | int16  |      | 57 | recordCount     | int32 |
  * | 23 | lastOffsetDelta      | int32  |      | 61 | records         |       |
  *
- * `batchLength` counts what follows it. The CRC-32C covers [21, end): base offset and leader epoch may change without a new one.
+ * `batchLength` counts the bytes that follow it. The CRC-32C covers the bytes from position 21 to the end of the batch. So the base offset
+ * and the leader epoch can be changed without computing the CRC again.
  * Attributes: bits 0-2 codec, 3 timestamp type, 4 transactional, 5 control, 6 delete horizon in baseTimestamp.
- * Accessors do not check bounds: `batchEnd` does, once, before any of them.
+ * The accessor functions do not check bounds. Call `batchEnd` once before them, which does.
  */
 import type { Crc32c } from "../base/crc32c.ts";
 import { getInt16, getInt32, getInt64, setInt32 } from "./big-endian.ts";

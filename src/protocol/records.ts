@@ -209,7 +209,7 @@ function writeRecord(writer: Writer, record: RecordInput, baseTimestamp: bigint,
     sizeBytes += varBytesSize(header.keyBytes?.length ?? Buffer.byteLength(header.key)) + varBytesSize(header.value?.length);
   writer.writeVarint(sizeBytes + varintSize(headers.length));
   writer.writeInt8(0);
-  // Zero is written directly, because each bigint operation allocates.
+  // A timestamp delta of 0 is written as a plain zero byte, because `writeVarlong` uses bigint operations, which each allocate memory.
   if (timestampDelta === 0n) writer.writeInt8(0);
   else writer.writeVarlong(timestampDelta);
   writer.writeVarint(offsetDelta);

@@ -1,8 +1,8 @@
 /**
- * The parts of the brokers' reports that the HTTP API passes on. Each schema is the only declaration of its fields, so a new field appears in
- * the OpenAPI document too. A new field must be optional, because brokers of earlier releases do not send it.
+ * The Zod schemas for those parts of the brokers' reports that the HTTP API returns unchanged. The TypeScript types are derived from them,
+ * so a new field appears in the OpenAPI document too. A new field must be optional, because brokers of earlier releases do not send it.
  *
- * Outside `console/`, use `import type`. Brokers and commands then start without loading zod.
+ * Outside `console/`, import from this file only with `import type`. Brokers and commands then start without loading Zod.
  */
 import { z } from "@hono/zod-openapi";
 

@@ -5,7 +5,7 @@ export class ScratchWriter {
   readonly #keptBytes: number;
   #spare: Writer | undefined;
 
-  /** A writer that has grown beyond `keptBytes` is not kept. */
+  /** `keptBytes` is the largest buffer size that is kept for reuse. A writer whose buffer has grown beyond it is not reused. */
   constructor(keptBytes = 16 * 1024) {
     this.#keptBytes = keptBytes;
   }

@@ -25,12 +25,12 @@ export interface HistorySpan {
 }
 
 export interface StatsRequest {
-  /** The topics whose rows are requested. */
+  /** The topics whose rates and sizes are requested: all, the busiest, or those with the listed names. */
   readonly topics?: "all" | "busiest" | readonly string[] | undefined;
   /** Also requests the cluster-wide totals (`survey`). Every broker knows them from the metadata log, so only one broker is asked. */
   readonly isSurveyed?: boolean | undefined;
   readonly hasMoves?: boolean | undefined;
-  /** Also requests the summaries of `topics`. */
+  /** Also requests a summary of each topic in `topics`, with its number of records and its cleanup policy. */
   readonly hasSummaries?: boolean | undefined;
   /** Requests the history of a topic, or with null that of all topics that the client may describe. */
   readonly history?: string | null | undefined;
@@ -55,7 +55,10 @@ export interface TopicRowFields {
 export interface TopicSummaryFields {
   readonly name: string;
   readonly partitions: number;
-  /** The number of offsets in these partitions, without gaps, as decimal text. */
+  /**
+   * The number of records in these partitions, as decimal text. It is computed from their start and end offsets, without skipped ranges of
+   * offsets (gaps).
+   */
   readonly records: string;
   /** The topic's `cleanup.policy`, or null if the user lacks DESCRIBE_CONFIGS on the topic. */
   readonly cleanupPolicy: string | null;
@@ -89,20 +92,26 @@ export interface FailingFields extends NamedPartition {
   readonly count: number;
   /** The offset that cannot be read, or null if the partition cannot be opened at all. */
   readonly offset: number | null;
-  /** The code of the Trouble. Missing before version 0.5.0. */
+  /** The code of the error (a Trouble) that keeps the partition from being opened or read. Missing before version 0.5.0. */
   readonly code?: string;
   readonly reason: string;
   readonly remedy: string | null;
 }
 
-/** One kind of state that clients make a broker keep. It has one of the two limits. A later release may send other kinds. */
+/**
+ * The usage of one kind of state that a broker keeps for its clients. Each kind is limited either by count (`limitItems`) or by size
+ * (`limitBytes`). A later release may send other kinds.
+ */
 export interface ClientStateFields {
   readonly kind: string;
   readonly items: number;
   readonly bytes?: number | undefined;
   readonly limitItems?: number | undefined;
   readonly limitBytes?: number | undefined;
-  /** The application that is rejected, or else has most. In its name, `*` stands for a part that varies. */
+  /**
+   * The application whose requests are rejected at the limit, or else the one that has the most of this state. In its name, `*` stands for
+   * a part that varies.
+   */
   readonly application?:
     | { readonly principal: string; readonly clientId: string; readonly host: string; readonly items: number; readonly isRejected: boolean }
     | undefined;
@@ -120,12 +129,12 @@ export interface VitalFields {
   /** `problems` and `warnings` with their causes. It is missing before version 0.4.0, so use `readConditions`. */
   readonly conditions?: Conditions;
   /**
-   * Counts the partitions with records from before the broker's start that are not open yet (`unopened`), or are blocked because of damage
-   * (`held`). Missing before version 0.4.0.
+   * Counts the partitions that have records from before the broker's start, and do not serve them yet. `unopened` are not open yet, and
+   * `held` are blocked because their data is damaged. Missing before version 0.4.0.
    */
   readonly recovered?: { readonly unopened: number; readonly held: number };
   readonly connections: number;
-  /** Missing before version 0.5.0. */
+  /** How much state the broker keeps for its clients, by kind, with the limits. Missing before version 0.5.0. */
   readonly clientState?: readonly ClientStateFields[];
   readonly walUsedBytes: number;
   readonly walCapacityBytes: number;
@@ -140,33 +149,40 @@ export interface VitalFields {
    */
   readonly failing?: FailingFields | undefined;
   /**
-   * The number of partitions that the broker leads and that keep rejecting writes although their logs work, with one of them. Missing
-   * before version 0.5.0.
+   * The number of partitions that this broker leads and that keep rejecting writes although their logs work. One of them is named as an
+   * example, with the reason. Missing before version 0.5.0.
    */
   readonly rejecting?: (NamedPartition & { readonly count: number; readonly reason: string | null }) | undefined;
   /**
-   * The cluster's format level and the command that raises it. It is sent only with `survey`, and only if this broker knows a newer format.
+   * The cluster's storage format level, and the command that raises it. It is sent only if the request asks for the cluster-wide totals
+   * (`isSurveyed`), and only if this broker supports a newer format.
    */
   readonly oldFormat?: { readonly level: number; readonly upgradeCommand: string } | undefined;
 }
 
 /**
- * A change of partition leadership within one history step: the step, the change in the number of partitions that the broker leads, and how
- * many of those were created in that step.
+ * How the partitions that a broker leads changed within one 10 s step of the stats history. `step` is the step's number. `gained` is the
+ * change in the number of partitions that the broker leads. `created` is how many of those were newly created in that step.
  */
 export type OwnershipStep = readonly [step: number, gained: number, created: number];
 
 export interface HistoryFields {
-  /** The first step that the history covers. */
+  /** The number of the first 10 s step that this broker's history covers. */
   readonly firstStep: number;
   /**
-   * One row for each interval (cell) with traffic. It has the cell's first step, the produced bytes and records, the fetched bytes and
-   * records, and optionally the number of requests in each latency bucket.
+   * One row for each time interval that had traffic. A row has the number of the interval's first 10 s step, the produced bytes, the
+   * produced records, the fetched bytes and the fetched records. The number of Produce requests in each latency bucket may follow.
    */
   readonly rows: readonly (readonly number[])[];
-  /** The first step of each interval (cell) of the history, and the end of the last. Earlier releases send neither this nor `ownership`. */
+  /**
+   * The boundaries of the history's time intervals, as numbers of 10 s steps: the start of each interval, and then the end of the last one.
+   * Earlier releases send neither this nor `ownership`.
+   */
   readonly borders?: readonly number[] | undefined;
-  /** The topics' current partition count, the number of those that this broker leads, and the changes that led to it. */
+  /**
+   * `partitions` is the current number of partitions of the requested topics, and `owned` is how many of them this broker leads. `changes`
+   * lists how `owned` has changed over time.
+   */
   readonly ownership?: { readonly partitions: number; readonly owned: number; readonly changes: readonly OwnershipStep[] } | undefined;
 }
 
@@ -185,7 +201,10 @@ export interface LagCell {
 
 export interface LagHistoryFields {
   readonly cells: readonly LagCell[];
-  /** The history step in which this broker last deleted a group of that name. */
+  /**
+   * The number of the 10 s step in which this broker last deleted a consumer group with the requested id. Earlier lag samples belong to
+   * that deleted group.
+   */
   readonly deletionStep?: number | undefined;
 }
 

@@ -2,8 +2,9 @@
 import { checked, json, ownCall, ownField } from "./own-tags.ts";
 
 /**
- * A tagged field of InitProducerId. The request then only aborts this transaction, and gets CONCURRENT_TRANSACTIONS. If the transaction is
- * no longer ongoing, nothing changes, and the error is INVALID_TXN_STATE.
+ * A tagged field of InitProducerId that identifies one transaction by its producer id and start time. The request then only aborts that
+ * transaction, and its response has CONCURRENT_TRANSACTIONS. If the transaction is no longer ongoing, nothing changes, and the error is
+ * INVALID_TXN_STATE.
  */
 export const ONLY_TRANSACTION = ownField<{ readonly producerId: number; readonly startTimestampMs: number }>(
   10_145,

@@ -22,13 +22,13 @@ export interface Output {
   readonly sizeBytes: number;
 }
 
-/** An error code other than NONE, and the part of the response that has it. */
+/** An error code other than NONE that was written into a response. `part` is the struct that has the code, such as a partition's entry. */
 export interface WrittenError {
   readonly code: number;
   readonly part: object;
   /**
-   * For a response with deferred lists, these are the structs that enclose the error, from the outside in. The last one is `part`, or has
-   * it in one of its arrays.
+   * The structs that enclose the error, from the whole response inwards. The last one is `part` itself, or has `part` in one of its arrays.
+   * It is set only for a response with deferred lists, which are written in steps.
    */
   readonly within?: readonly object[];
   /** The number of further parts that have this code, and are not listed. */
@@ -63,13 +63,16 @@ export class Writer {
   #cuts: { readonly at: number; readonly piece: OutputPiece; readonly sizeBytes: number }[] | undefined;
   #externalBytes = 0;
   #framed = false;
-  /** A tenant's prefix. The codecs of responses remove it from the names of topics, groups, transactions and users. */
+  /**
+   * The name prefix of the client's tenant, such as "shop.", or "" without a tenant. Response codecs remove it from the names of topics,
+   * groups, transactions and users.
+   */
   namePrefix = "";
   /** The error codes that were written into the response, or undefined if it has none. */
   errors: WrittenError[] | undefined;
   /**
-   * The number of array entries that may still be written directly. A longer array is deferred. A caller that lowers it must check
-   * `deferred`.
+   * The number of array entries that the codec may still write synchronously. A longer array is skipped, and added to `deferred`, to be
+   * written later in steps. There is no limit by default. A caller that sets one must write the lists in `deferred`.
    */
   entriesLeft = ALL_ENTRIES;
   deferred: DeferredList[] | undefined;
@@ -80,7 +83,7 @@ export class Writer {
     this.#view = new DataView(this.#buffer.buffer, this.#buffer.byteOffset, this.#buffer.length);
   }
 
-  /** Bytes written so far, external pieces included. */
+  /** The size of the output so far, including the record batches that are referenced instead of copied. */
   get sizeBytes(): number {
     return this.#pos + this.#externalBytes;
   }
@@ -126,14 +129,17 @@ export class Writer {
     this.deferred = undefined;
   }
 
-  /** Removes the bytes from `at` on, and returns a copy of them. The writer must have no external pieces. */
+  /** Removes the bytes from position `at` on, and returns a copy of them. The writer must not hold any record batches by reference. */
   cutFrom(at: number): Uint8Array {
     const bytes = this.#getPiece(at, this.#pos, true);
     this.#pos = at;
     return bytes;
   }
 
-  /** Inserts bytes at the position `at`, and moves the later bytes back. The writer must have no external pieces. */
+  /**
+   * Inserts bytes at the position `at`, and shifts the later bytes towards the end. The writer must not hold any record batches by
+   * reference.
+   */
   insert(at: number, bytes: Uint8Array): void {
     const end = this.#room(bytes.length);
     this.#buffer.copyWithin(at + bytes.length, at, end);
@@ -149,8 +155,8 @@ export class Writer {
   }
 
   /**
-   * Builds the output. Each piece is copied separately, because a view of one shared copy would create an ArrayBuffer, which the garbage
-   * collector must visit.
+   * Builds the output from the writer's buffer and the record batches between its parts. With `isCopy`, each part of the buffer is copied
+   * separately. Views of one shared copy would create an ArrayBuffer, which the garbage collector must visit.
    */
   #cut(isCopy: boolean): Output {
     if (this.deferred !== undefined) throw new EncodeError("a deferred list has not been written");
@@ -356,7 +362,10 @@ export class Writer {
     this.writePiece(value);
   }
 
-  /** Writes the bytes without a length prefix. Only a small array is copied. */
+  /**
+   * Writes record batches without a length prefix. An array below COPY_BELOW_BYTES is copied into the buffer. Anything else is only
+   * referenced, and becomes a separate piece of the output.
+   */
   writePiece(value: Records): void {
     if (value instanceof Uint8Array && value.length < COPY_BELOW_BYTES) {
       this.writeRaw(value);
@@ -393,7 +402,9 @@ export class Writer {
     return true;
   }
 
-  /** Defers a list. A `RepeatedList` is short, so it is written at once instead. */
+  /**
+   * Registers a list to be written later, in steps, at the current position. A `RepeatedList` is short, so it is written at once instead.
+   */
   deferList(
     holder: object,
     entries: DeferredList["entries"] | RepeatedList<object>,
@@ -422,7 +433,7 @@ export class Writer {
     return this.#pos;
   }
 
-  /** Puts the size before the data written since `beginTag`. */
+  /** Ends a tagged field by inserting the size of its data before that data. `dataStart` is the position that `beginTag` has returned. */
   endTag(dataStart: number): void {
     const cuts = this.#cuts;
     if (cuts !== undefined && cuts.length > 0 && (cuts[cuts.length - 1]?.at ?? 0) >= dataStart) {
@@ -438,8 +449,8 @@ export class Writer {
   }
 
   /**
-   * Writes the unknown tagged fields from index `from` on whose tags are below `belowTag`. Returns the index of the first one that it has
-   * not written.
+   * Writes the unknown tagged fields that come before the known tag `belowTag`, starting at index `from`, so that all tags are in ascending
+   * order. Returns the index of the first field that it has not written.
    */
   writeUnknownTags(fields: readonly UnknownTaggedField[], from: number, belowTag: number): number {
     let i = from;

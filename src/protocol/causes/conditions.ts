@@ -1,15 +1,17 @@
 /** A problem or a warning of a broker. People read its text, and programs act on its cause. */
 
 /**
- * | Cause           | Meaning                                                            |
- * |-----------------|--------------------------------------------------------------------|
- * | `store`         | The object store fails, or is slow.                                |
- * | `store-full`    | The object store has no space left.                                |
- * | `side-stalled`  | Acknowledgements wait for the WAL's remote side.                   |
- * | `side-fallback` | That side is in the cluster's bucket, and will move back.          |
- * | `side-degraded` | The same at a broker of 0.3.0 or earlier, without that prediction. |
- * | `side-stuck`    | `auto:` cannot move that side to the better place.                 |
- * | `side-too-large`| That side is in the cluster's bucket, because no peer can fit it.  |
+ * The machine-readable causes of a broker's problems and warnings:
+ *
+ * | Cause            | Meaning                                                                                               |
+ * |------------------|-------------------------------------------------------------------------------------------------------|
+ * | `store`          | The object store fails, or is slow.                                                                   |
+ * | `store-full`     | The object store has no space left.                                                                   |
+ * | `side-stalled`   | Acknowledgements wait for the WAL's remote replica (side).                                            |
+ * | `side-fallback`  | The remote replica is in the cluster's bucket for now, and will move back.                            |
+ * | `side-degraded`  | The remote replica is in the cluster's bucket, at a broker of 0.3.0 or earlier. It may not move back. |
+ * | `side-stuck`     | A WAL with `auto:` cannot move its remote replica to the better place.                                |
+ * | `side-too-large` | The remote replica is in the cluster's bucket, because no other broker has room for it.               |
  *
  * A later release may send other causes.
  */

@@ -10,8 +10,8 @@ export type ErrorCause =
   /** A tenant's administrator has named a user or a resource outside the tenant. The message has the rule. */
   | { readonly kind: "tenant-rule" }
   /**
-   * The broker is cut off from the cluster, and will close the connection at a request for leaders or coordinators. This cause comes in an
-   * ApiVersions response without an error.
+   * The broker has lost contact with the cluster. It will close the connection when it is asked for partition leaders or coordinators. This
+   * cause is sent in an ApiVersions response that has no error code.
    */
   | { readonly kind: "cut-off" }
   /** Share groups are not served because of the cluster format. The message has the remedy. */

@@ -2,15 +2,19 @@
  * One broker's observations of clients that have a problem but get no error: they only ask for metadata, write expired timestamps, or write
  * nearly everything to one partition. `client/admin/findings/client-findings.ts` evaluates them.
  *
- * One broker cannot tell whether a client or a topic is busy at another. So there are up to three rounds of requests. Each broker names its
- * candidates, then all brokers say what they know about those, and then the keys of the confirmed topics are sampled.
+ * One broker cannot tell whether a client or a topic is busy at another broker. So there are up to three rounds of requests. First, each
+ * broker names the clients and topics that look suspect to it. Then all brokers report what they know about those. Last, record keys are
+ * sampled from the topics that are confirmed to be unevenly written.
  */
 import { checked, json, ownCall, pickStrings } from "../own-tags.ts";
 import type { ApplicationName } from "./clients-report.ts";
 
 /** The maximum length of each list in a request or a response. */
 export const CLIENT_FINDINGS_MAX = 50;
-/** Records are counted in periods of this length. WRITE_PERIODS complete periods are evaluated. */
+/**
+ * A broker counts the records that are produced to each topic in periods of this length, to detect unevenly written topics. The last
+ * WRITE_PERIODS complete periods are evaluated.
+ */
 export const WRITE_PERIOD_MS = 20_000;
 export const WRITE_PERIODS = 4;
 /** A topic counts as unevenly written if one partition gets at least this fraction of its records. */
@@ -28,7 +32,7 @@ export interface MetadataOnlyFields {
 }
 
 export interface OldTimestampFields {
-  /** Null if the user may not see the application. */
+  /** The application that has written records with expired timestamps. It is null if the requesting user may not see that application. */
   readonly application: ApplicationName | null;
   readonly topic: string;
   readonly records: number;
@@ -52,7 +56,7 @@ export interface WritePeriodFields {
 export interface TopicWritesFields {
   readonly topic: string;
   readonly partitionCount: number;
-  /** The current period, and then `WRITE_PERIODS` whole ones, the latest first. */
+  /** The topic's record counts for the current period, followed by those of `WRITE_PERIODS` complete periods, the latest first. */
   readonly periods: readonly WritePeriodFields[];
   /** The bytes that were produced to the topic since one partition began to get nearly all its records. */
   readonly unevenBytes: number;
@@ -79,7 +83,10 @@ export interface PartitionWritersFields extends PartitionName {
 
 /** A request for a broker's observations of clients. Each field that is set asks for other fields of `ClientFindingsAnswer`. */
 export interface ClientFindingsRequest {
-  /** Asks for the broker's candidates: `metadataOnly`, `oldTimestamps` and `uneven` in the response. `topic` limits them to one topic. */
+  /**
+   * Asks for the clients and topics that look suspect to this broker: `metadataOnly`, `oldTimestamps` and `uneven` in the response. `topic`
+   * limits them to one topic.
+   */
   readonly candidates?: { readonly topic?: string | undefined } | undefined;
   /** Asks whether these applications do more than request metadata (`isWorking` in the response). */
   readonly applications?: readonly ApplicationName[] | undefined;
@@ -97,8 +104,8 @@ export interface ClientFindingsAnswer {
   /** For each application of the request, whether it does more here than ask for metadata. */
   readonly isWorking: readonly boolean[];
   /**
-   * The recent record counts of the requested topics. A topic is left out if this broker's counts are incomplete, or must not be judged
-   * now.
+   * The recent record counts of the requested topics. A topic is left out if this broker's counts for it are incomplete, or cannot be used
+   * now to decide whether it is unevenly written.
    */
   readonly writes: readonly TopicWritesFields[];
   readonly partitions: readonly PartitionWritersFields[];

@@ -1,7 +1,8 @@
 /**
- * What one broker knows about its clients, for `weir cluster clients` and the console. They ask every broker and add the reports up.
+ * What one broker knows about its clients, for `weir cluster clients` and the console. Both ask every broker, and add up the reports.
  *
- * An application is a user and a client id. Clients choose most of these texts, so whoever shows one must escape it.
+ * An application is all connections with the same user and client id. Most texts in a report are chosen by clients, so code that displays
+ * them must escape them.
  */
 import { createHash } from "node:crypto";
 import { checked, json, ownCall, pickStrings } from "../own-tags.ts";
@@ -20,8 +21,8 @@ export type ClientTopicFields = ClientTopic;
 /** An application's errors that have the same API, error code and resource. Names include the prefix of a tenant. */
 export interface ClientErrorFields extends Omit<ClientError, "isProblem"> {
   /**
-   * The producer's epoch, if this broker does not know why it was rejected. The transaction coordinator's `ClientsReport.aborts` may have
-   * the cause.
+   * The epoch of a transactional producer whose request this broker has rejected without knowing the cause. The transaction coordinator's
+   * report may explain it, in the entry of `ClientsReport.aborts` that has the same epoch.
    */
   readonly unexplainedEpoch?: number | undefined;
   /**
@@ -39,7 +40,7 @@ export const TREND_NAMES = ["connections", "newProducers", "producedBytes", "fet
  */
 export type ClientTrendFields = Readonly<Record<(typeof TREND_NAMES)[number], readonly number[]>>;
 
-/** A client setting that is expensive for the application or the cluster. */
+/** Advice about a client setting that is expensive for the application or the cluster. */
 export interface ClientHintFields {
   /** A fixed name, such as "connection-per-record". All brokers that see the same client behaviour use the same name. */
   readonly name: string;
@@ -110,7 +111,10 @@ export interface ClientsRequest {
   readonly topic?: string | undefined;
   readonly principal?: string | undefined;
   readonly clientId?: string | undefined;
-  /** Only the applications that have used one of these groups or transactional ids. Earlier releases ignore both. */
+  /**
+   * Selects only the applications that have used one of these consumer groups or transactional ids. Brokers of earlier releases ignore both
+   * filters.
+   */
   readonly groups?: readonly string[] | undefined;
   readonly transactionalIds?: readonly string[] | undefined;
   /** Only the application with this id, which comes from `toApplicationId`. */
@@ -143,7 +147,7 @@ export interface ClientsReport {
   readonly forgottenCount: number;
 }
 
-/** The part of a report that one user has asked for, and may see. */
+/** A broker's report on its clients, reduced to the applications that match the request and that the requesting user may see. */
 export interface ClientsAnswer extends ClientsReport {
   /** The number of applications that did not fit into the response. Those with problems are left out last. */
   readonly omittedCount: number;
@@ -171,7 +175,10 @@ export const CLIENTS_CALL = ownCall(
 
 const PROBLEM_AGE_MAX_MS = 3_600_000;
 
-/** A problem is an error of the last hour that does not belong to normal work. */
+/**
+ * Returns whether a client's error counts as a problem. It does if it occurred in the last hour, and is not a routine error that clients
+ * handle in normal operation.
+ */
 export function isProblem({ isRoutine, lastMs }: ClientErrorFields, nowMs: number): boolean {
   return !isRoutine && nowMs - lastMs <= PROBLEM_AGE_MAX_MS;
 }

@@ -1,8 +1,9 @@
 /**
- * Gives each finding about a group or a transaction its code and its severity. The brokers' metric and the clients' texts both use it.
+ * Assigns a code and a severity to each finding (a detected problem) about a consumer group or a transaction. The brokers use it for their
+ * metric, and the command line and the console for their messages.
  *
- * A warning needs evidence of harm: records that are lost or that nobody can read, or a timeout or a habit of the application itself that
- * is broken. Everything else is a note (decision 0073).
+ * A finding is a warning only if there is evidence of harm. That means records that are lost or that nobody can read, or an application
+ * that exceeds its own timeout or departs from its own usual behaviour. Every other finding is only a note (decision 0073).
  */
 import type { FindingCode } from "../../config/findings/finding-codes.ts";
 import type { HistoryFindingFields } from "./history-findings.ts";
@@ -40,16 +41,16 @@ export function gradeHistoryFinding(finding: HistoryFindingFields): Grade {
 }
 
 /**
- * Grades an open transaction. Only a hanging one is a warning, because a transaction that its coordinator knows is still within its
- * producer's timeout.
+ * Returns the code and the severity of the finding about a long-open transaction. Only a hanging transaction, which no coordinator knows,
+ * is a warning. Any other one is still within its producer's transaction timeout.
  */
 export function gradeTransaction({ state }: OpenTransactionFields): Grade {
   return state === "hanging" ? toGrade("transaction-hanging", true) : toGrade("transaction-old", false);
 }
 
 /**
- * Removes the "stuck" and "rebalancing" findings of groups that already have a warning about their rebalances. That warning explains why
- * their offsets do not advance.
+ * Removes the "stuck" and "rebalancing" findings, which come from watching a consumer group's offsets, for groups that already have a
+ * warning from their rebalance history. That warning explains why the offsets do not advance.
  */
 export function dropExplained(ofOffsets: readonly GroupFindingFields[], ofHistory: readonly HistoryFindingFields[]): GroupFindingFields[] {
   const warned = ofHistory.filter((each) => each.kind === "rebalances" && gradeHistoryFinding(each).severity === "warning");

@@ -1,7 +1,7 @@
 /**
  * Weir's own request for the history of a consumer group, such as its rebalances. Brokers of earlier releases do not know it.
  *
- * Clients choose the member ids, client ids and reasons, so whoever shows one must escape it.
+ * The member ids, client ids and reasons in the history are chosen by clients, so code that displays them must escape them.
  */
 import { checked, json, ownCall } from "../own-tags.ts";
 import type { EventMember, Rewind } from "../report-schemas.ts";
@@ -24,7 +24,7 @@ export type RebalanceCause =
   | "replaced"
   /** Subscribed topics were created or deleted, or got more partitions. */
   | "topics-changed"
-  /** The coordinator has a cause of its own, which is in `reason`. */
+  /** The group coordinator itself has started the rebalance. The event's `reason` says why. */
   | "coordinator";
 
 export interface RetentionFields {

@@ -1,10 +1,13 @@
-/** The problems that a coordinator finds in the history of its groups. Clients choose the member ids, client ids and reasons. */
+/**
+ * The problems that a group coordinator finds in the rebalance history of its consumer groups. The member ids, client ids and reasons in
+ * them are chosen by clients, so they are untrusted text.
+ */
 import type { GroupMemberFields, RebalanceCause, RetentionFields } from "./group-history.ts";
 
 export type RebalancePattern =
   /** Members that are alive miss `max.poll.interval.ms` or their rebalance timeout. */
   | "slow"
-  /** One member after another is removed soon after it has joined. */
+  /** Member after member is removed from the group by a timeout, each soon after it has joined. */
   | "expiring"
   /** Running processes take a `group.instance.id` from each other. */
   | "fencing"
@@ -27,8 +30,9 @@ export type HistoryFindingFields = { readonly group: string } & (
       /** Whether the same client id caused each of the rebalances. */
       readonly isOneClient: boolean;
       /**
-       * The harm that the pattern "expiring" has done. With "removed-alive", a removed member was still alive and has come back on its
-       * connection. With "others-waited", the other members had to wait for its session timeout. Earlier releases leave it out.
+       * For the pattern "expiring", in which members keep timing out, this says what harm that has done. "removed-alive" means that a
+       * removed member was still alive, and has come back on the same connection. "others-waited" means that the other members had to wait
+       * for its session timeout. Earlier releases leave the field out.
        */
       readonly harm?: "removed-alive" | "others-waited";
     }

@@ -8,14 +8,16 @@ import type { HistoryFindingFields } from "./history-findings.ts";
 /** The age from which an open transaction is reported as a finding. It is the producers' default transaction timeout. */
 export const OLD_TRANSACTION_MS = 60_000;
 /**
- * The shortest time without progress after which a group is reported as stuck. A longer `max.poll.interval.ms`, or a history of slow
- * progress, extends it.
+ * The minimum time without progress after which a consumer group is reported as stuck. The time is longer for a group with a longer
+ * `max.poll.interval.ms`, or one that has always progressed slowly.
  */
 export const STUCK_MS = 300_000;
 /** The time without a commit after which a group that keeps fetching is reported. Sinks often commit only a few times an hour. */
 export const UNCOMMITTED_MS = 3_600_000;
 
-/** The least number of offsets that a partition skips in a failover, in a restore or after a lost WAL. */
+/**
+ * The minimum size of an offset gap, which is a range of offsets that a partition skips in a failover, in a restore or after a lost WAL.
+ */
 export const SHORTEST_GAP = 2 * GAP_STEP;
 
 export interface PartitionLagFields {
@@ -33,7 +35,10 @@ export interface PartitionLagFields {
   readonly stuckMs: number;
   /** The number of offsets that were deleted from the partition before the group had committed them. */
   readonly deleted: number;
-  /** The offset gaps. Absent if there are none, or if they are not known. */
+  /**
+   * The ranges of offsets that the partition has skipped, for example in a failover. The field is absent if there are none, or if they are
+   * not known.
+   */
   readonly gaps?: readonly Gap[];
 }
 
@@ -64,11 +69,12 @@ export interface OpenTransactionFields {
   readonly gaps?: readonly Gap[];
   readonly ageMs: number;
   /**
+   * The state of the open transaction:
    * - ongoing: its producer has not ended it.
-   * - ending: it is decided, and its markers are being written.
+   * - ending: it is committed or aborted, and its markers are being written.
    * - hanging: no coordinator knows it, so it never times out.
-   * - copied: the topic is the copy of a link, and the transaction is open at the source.
-   * - unknown: a coordinator has not answered.
+   * - copied: a cluster link copies the topic, and the transaction is open in the source cluster.
+   * - unknown: a coordinator has not responded.
    */
   readonly state: "ongoing" | "ending" | "hanging" | "copied" | "unknown";
   /** The transaction's producer. It is null if the user has neither READ on the topic nor DESCRIBE on the transactional id. */
@@ -91,22 +97,22 @@ export const countHeldBack = ({ firstOffset, endOffset, gaps }: OpenTransactionF
   countRecords(firstOffset, endOffset, gaps);
 
 /**
- * Returns the number of records that a transaction holds back in one partition. The partition with the highest number represents the
- * transaction in reports. `__consumer_offsets` counts as 0, because consumers do not read its records.
+ * Returns the number of records that an open transaction hides from read_committed consumers in one partition. A report names the
+ * transaction's partition with the highest number. `__consumer_offsets` counts as 0, because consumers do not read its records.
  */
 export function weighTransaction(open: OpenTransactionFields): number {
   return open.topic === GROUPS_TOPIC ? 0 : countHeldBack(open);
 }
 
 /**
- * Groups the open partitions by transaction, in the given order. Each partition of a hanging transaction is its own group, because it must
- * be aborted separately.
+ * Takes one entry for each partition with an open transaction, and collects the entries of the same transaction, in the given order. The
+ * entries of a hanging transaction stay separate, because it must be aborted in each partition separately.
  */
 export function groupTransactions<Open extends OpenTransactionFields>(open: readonly Open[]): Open[][] {
   return [...Map.groupBy(open, (each) => (each.state !== "hanging" && each.producer !== null ? each.producer.id : each)).values()];
 }
 
-/** A member of a group. Clients choose their ids. */
+/** The client id and the host of a consumer group member. The client id is chosen by the client, so it is untrusted text. */
 export interface GroupClientFields {
   readonly clientId: string;
   readonly host: string;
@@ -123,7 +129,10 @@ export type StuckCause =
   /** The member keeps fetching without committing offsets, although the group used to commit promptly. */
   | { readonly kind: "no-commit"; readonly fetchOffset: number };
 
-/** A record that has not been consumed. `partition` is the worst one of the topic. */
+/**
+ * A record that a consumer group has not consumed for `forMs`. If several partitions of the topic have such a record, this is the one in
+ * the worst partition.
+ */
 interface WaitingRecord {
   readonly topic: string;
   readonly partition: number;
@@ -131,7 +140,10 @@ interface WaitingRecord {
   readonly forMs: number;
 }
 
-/** A record that waits although the group has, or has had, members. `partitions` counts the partitions with such records. */
+/**
+ * A record that remains unconsumed although the consumer group has, or has had, members. `partitions` is the number of partitions with such
+ * a record.
+ */
 interface StalledRecord extends WaitingRecord {
   readonly partitions: number;
   /**
@@ -160,13 +172,16 @@ export type GroupFindingFields = {
    * out.
    */
   | { readonly kind: "deleted"; readonly topic: string; readonly records: number; readonly hasGoneOn: boolean; readonly isBehind?: boolean }
-  /** The group commits the last record's own offset instead of the next one. `count` is how often it has done so. */
+  /**
+   * The consumer group commits the offset of the last record that it has processed, instead of the next offset to read. `count` is how
+   * often it has done so.
+   */
   | ({ readonly kind: "commits-too-low"; readonly count: number } & WaitingRecord)
   /** The group fetches without committing offsets. `offset` is null if it has no committed offsets at all. */
   | ({ readonly kind: "not-committing"; readonly offset: number | null; readonly fetchOffset: number } & Omit<WaitingRecord, "offset">)
   /** Partitions of `topic` are assigned to no member. The first of `clients` subscribes to the topic. A second one, if listed, does not. */
   | { readonly kind: "unassigned"; readonly topic: string; readonly partitions: number; readonly forMs: number }
-  /** The members skipped `records` records when they began, and have received nothing since. */
+  /** The consumer group began at the end of the topic, and so skipped `records` existing records. It has received nothing since. */
   | { readonly kind: "began-at-end"; readonly topic: string; readonly records: number; readonly forMs: number }
 );
 
@@ -186,7 +201,10 @@ export interface LagFindings {
   readonly transactions: readonly OpenTransactionFields[];
   /** The findings from the groups' histories, such as repeated rebalances. Earlier releases leave it out. */
   readonly history?: readonly HistoryFindingFields[];
-  /** The broker has applied the request's filter, also to `omitted`. Earlier releases leave it out. */
+  /**
+   * True if the broker has applied the request's group and topic filter, both to the findings and to the counts in `omitted`. Earlier
+   * releases ignore the filter, and leave this field out.
+   */
   readonly isFiltered?: true;
   /** The number of findings of each kind that were left out, because there are too many. */
   readonly omitted: Readonly<Partial<Record<FindingKind, number>>>;
@@ -205,8 +223,8 @@ export interface LastCommitFields {
 }
 
 /**
- * Requests a broker's groups without members that have committed offsets most recently, the latest first. The broker measures no lag for
- * it.
+ * Asks a broker for those of its consumer groups without members that have committed offsets most recently, the latest first. The broker
+ * does not measure any lag to answer this request.
  */
 export const LAST_COMMITS_CALL = ownCall<null, { readonly groups: readonly LastCommitFields[] }>(10_149, EMPTY, json());
 

@@ -4,7 +4,7 @@ import type { LinkPlan, LinkProblem, LinkStatus } from "./link-reports.ts";
 
 /**
  * The settings of a cluster link. In an update, an absent field stays as it is. `topics` and `excludes` are patterns of topic names, in
- * which `*` stands for any characters and `?` for one.
+ * which `*` stands for any characters and `?` for one character.
  */
 export interface LinkDefinition {
   /** The address of the source cluster. If it is empty, the address comes from the link's properties file. */
@@ -18,8 +18,8 @@ export interface LinkDefinition {
 }
 
 /**
- * A request to manage a link. `topics` are patterns, and `--all` is `["*"]`. An optional flag is left out unless it is true, because
- * earlier brokers reject it.
+ * A request to manage a cluster link. `topics` are patterns of topic names, and the option `--all` is sent as `["*"]`. An optional flag is
+ * left out unless it is true, because brokers of earlier releases reject a request that has it.
  */
 export type LinkQuestion =
   | { readonly verb: "create" | "update"; readonly name: string; readonly wish: LinkDefinition; readonly isDryRun: boolean }
@@ -52,10 +52,13 @@ export interface TopicResult {
   readonly lossSeconds?: number | null;
   /** After a failover: the records that the source is known to have beyond the copy. */
   readonly lostRecords?: number | null;
-  /** After a resync: the fork that keeps the former records, and the offset from which each partition is copied again. */
+  /**
+   * After a resync, `keptAs` is the name of the new topic (a fork) that preserves the copy's former records. `commonEnds` has, for each
+   * partition, the offset from which the link copies again.
+   */
   readonly keptAs?: string;
   readonly commonEnds?: readonly number[];
-  /** What a resync did with the topic's table. */
+  /** What a resync of the linked topic did with that topic's Iceberg table. */
   readonly table?: "continued" | "rebuilt" | "stopped";
   readonly warnings?: readonly LinkProblem[];
   /** After a deletion: whether `weir topic undelete` brings the topic back. */

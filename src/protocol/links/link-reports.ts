@@ -21,8 +21,9 @@ export interface CopyProgress {
   /** The number of offsets between the durable end of the copy and the end offset that the source reported last. */
   readonly lagRecords: number | null;
   /**
-   * How far the copy is behind in time, for the worst partition. It is the age of the newest fetch whose reported end offset is already
-   * durable here. No record that the source acknowledged before that fetch can be lost.
+   * How far the copy is behind the source in time, for the worst partition. Each fetch from the source reports the source's end offset. The
+   * lag is the age of the newest fetch whose end offset the copy has durably reached. So a failover loses no record that the source
+   * acknowledged more than `lagSeconds` ago.
    */
   readonly lagSeconds: number | null;
   /** The copied fraction of the source's offsets, from 0 to 1. */
@@ -70,7 +71,7 @@ export interface LinkedGroupStatus {
 
 export interface LinkStatus extends CopyProgress {
   readonly name: string;
-  /** The source's address. Null if it comes from the brokers' files. */
+  /** The bootstrap address of the source cluster. It is null if the address comes from the link's properties file at each broker. */
   readonly from: string | null;
   readonly sourceClusterId: string;
   readonly topicPatterns: readonly string[];
@@ -80,7 +81,8 @@ export interface LinkStatus extends CopyProgress {
   /** The tenant whose prefix the copied topics get. If it is absent, they keep their names from the source. */
   readonly tenant?: string;
   /**
-   * For a link without a tenant, these are the tenants of this cluster whose names the link does not touch. It is absent if there are none.
+   * For a link that has no tenant, this lists the tenants of this cluster that the link leaves alone. It does not touch the topics or other
+   * names that have their prefixes. The field is absent if there are none.
    */
   readonly otherTenants?: readonly string[];
   /** Why the link as a whole does not advance. */

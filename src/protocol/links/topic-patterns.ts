@@ -1,7 +1,10 @@
 /** The patterns that choose the topics of a cluster link. `*` stands for any characters, and `?` for one. */
 import { CLUSTER_METADATA_TOPIC, isInternalTopicName } from "../../config/topics/topic-names.ts";
 
-/** Matches a name. The number of steps is at most the product of the two lengths. */
+/**
+ * Returns whether a topic name matches a pattern with `*` and `?`. It takes at most as many steps as the product of the two lengths, so no
+ * pattern can make it exponentially slow.
+ */
 export function matchesPattern(pattern: string, name: string): boolean {
   let [patternAt, nameAt, starAt, starNameAt] = [0, 0, -1, 0];
   while (nameAt < name.length) {

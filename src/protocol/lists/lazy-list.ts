@@ -2,8 +2,8 @@
 import { whenDone } from "../../base/work/steps.ts";
 
 /**
- * A message type whose lists of structs may be lazy lists. A plain array never contains a lazy list, so the top-level fields show whether a
- * message is lazy.
+ * The type of a response message in which any array of structs may instead be a lazy list, whose entries are built during encoding. The
+ * entries of a plain array never contain a lazy list. So a look at the top-level fields shows whether a message has any.
  */
 export type Lazy<Message> = {
   [Field in keyof Message]: Field extends "unknownTaggedFields" ? Message[Field] : Message[Field] | LazyForms<Message[Field]>;
@@ -38,7 +38,10 @@ export function lazyList<Element, Entry>(source: Iterable<Element>, make: (eleme
 /** The list length up to which an array costs less than a lazy list. */
 export const SHORT_LENGTH = 32;
 
-/** A list with the entries for the indexes below `length`, such as the partitions of a topic. A short one is made at once. */
+/**
+ * Returns a response list with the entries `make(0)` to `make(length - 1)`, such as the partitions of a topic. A short list is built at
+ * once, as an array. A longer one is built lazily, while the response is encoded.
+ */
 export function indexedList<Entry>(length: number, make: (index: number) => Entry | undefined): Entry[] | LazyList<Entry> {
   if (length > SHORT_LENGTH) return lazyList(countTo(length), make);
   const entries: Entry[] = [];
@@ -53,7 +56,7 @@ export function* countTo(length: number): Generator<number> {
   for (let index = 0; index < length; index++) yield index;
 }
 
-/** A short list without error codes that many entries of one response have in common. It is encoded once. */
+/** A short list that occurs identically in many entries of one response, so it is encoded only once. It must not contain error codes. */
 export class RepeatedList<Entry> {
   readonly entries: readonly Entry[];
   /** The encoded list, which the writer caches here at its first use. */

@@ -1,8 +1,10 @@
 /**
- * A lazy list of topics, each with a list of partitions whose entries may have to wait, for example for the bucket.
+ * A lazy list for a response with two levels, such as topics with their partitions. Building a partition's entry may have to wait, for
+ * example for the object store.
  *
- * The writer finishes one topic before it asks for the next (`write-lists.ts`). So this list begins the entries of later topics while an
- * earlier one waits. At most MAX_PENDING_ENTRIES are begun and not yet written, whether they belong to one topic or to many.
+ * The response writer finishes one topic before it asks for the next (`write-lists.ts`). So that the waits still overlap, this list starts
+ * building the entries of later topics while an earlier one waits. At most MAX_PENDING_ENTRIES entries are started but not yet written,
+ * whether they belong to one topic or to many.
  */
 import { type LazyList, lazyList, type Made, SHORT_LENGTH } from "./lazy-list.ts";
 import { MAX_PENDING_ENTRIES } from "./write-lists.ts";
@@ -66,7 +68,8 @@ export function nestedList<Outer, Inner, InnerEntry, OuterEntry>(
 }
 
 /**
- * Starts entries ahead of the writer. It yields undefined for work that has no entry yet, so that the writer can yield to the event loop.
+ * Starts building the inner entries (such as partitions) before the response writer needs them, and yields each outer element (such as a
+ * topic) when it is due. In between it yields undefined, which gives the writer a chance to let the event loop run.
  */
 function* beginAhead<Outer, Inner, Entry>(
   source: Iterable<Outer>,
@@ -82,8 +85,8 @@ function* beginAhead<Outer, Inner, Entry>(
     const last = new Begun(outer, listInner(outer), makerOf(outer));
     ahead.push(last);
     while (ahead.length > 0 && !last.isComplete) {
-      // At the limit of pending entries, the oldest outer element goes to the writer. If that is `last`, the writer starts its remaining
-      // entries.
+      // If MAX_PENDING_ENTRIES entries are started but not yet written, the oldest outer element (such as a topic) is handed to the
+      // response writer. If that is the current element, `last`, the writer starts its remaining entries itself.
       if (begunCount === MAX_PENDING_ENTRIES) yield takeFirst();
       else {
         begunCount += 1;

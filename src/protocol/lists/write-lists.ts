@@ -1,23 +1,26 @@
 /**
- * Writes the lazy and long lists that a message's codec has left out (`Writer.deferList`). The result has the same bytes as if the codec
- * had written everything at once.
+ * Writes the lazy and the long lists of a message in steps, after the message's codec has skipped them (`Writer.deferList`). The result has
+ * the same bytes as if the codec had written everything at once.
  *
- * The bytes that follow such a list are set aside. Its entries are built and written one by one, and may leave out lists of their own. Then
- * the list's length is inserted, and the bytes that were set aside follow. Whenever the writer holds 64 KiB, they are moved to a new output
- * piece.
+ * For each such list, the bytes that follow it are first set aside. Its entries are then built and written one by one, and may defer lists
+ * of their own. Finally the list's length is inserted before the entries, and the bytes that were set aside are appended. Whenever the
+ * writer holds 64 KiB, those bytes are moved into a separate output buffer (a piece).
  */
 import { ELEMENTS_IN_STEP, MICROTASK, type Steps } from "../../base/work/steps.ts";
 import { type DeferredList, Writer, type WrittenError } from "../writer.ts";
 import { LazyList, type Made } from "./lazy-list.ts";
 
-/** The most array entries that the codec of a message, or of one entry, writes at once. Further arrays are deferred. */
+/**
+ * The maximum number of array entries that one call of a codec writes synchronously, for a message or for one list entry. Arrays beyond
+ * that limit are deferred, and written in later steps.
+ */
 export const ENTRIES_AT_ONCE = 2048;
 const PIECE_BYTES = 64 * 1024;
 /** The most entries of one list that may be begun but not yet written, for example while they wait for the bucket. */
 export const MAX_PENDING_ENTRIES = 256;
 /**
- * The maximum number of a response's error codes that are recorded with their entries. Further errors are only counted, so that their
- * entries can be freed.
+ * The maximum number of errors in one response for which the writer keeps a reference to the list entry that has the error. Further errors
+ * are only counted by error code, so that their entries can be garbage-collected.
  */
 export const MAX_KEPT_ERRORS = 256;
 
@@ -52,7 +55,10 @@ interface OpenList {
 
 /** Limits the memory of all large responses that are being encoded at the same time. */
 export interface PieceGate {
-  /** Called after each output piece. If it returns a promise, encoding continues only when that resolves. */
+  /**
+   * Is called after each 64 KiB piece of an encoded response, with the number of pieces so far. If it returns a promise, encoding continues
+   * only when that resolves.
+   */
   enter(pieceCount: number): Promise<void> | undefined;
   /** Called before the encoding waits for an entry that is a promise. */
   leave(): void;
@@ -113,7 +119,10 @@ class ListWriter {
     return { pieces: this.#pieces, errors: this.#errors };
   }
 
-  /** Writes or begins one entry, or ends the list. Returns what to wait for. */
+  /**
+   * Does one step of writing a deferred list. It writes an entry, starts building one, or ends the list. Returns a promise if the caller
+   * must wait before the next step.
+   */
   #advance(list: OpenList): Promise<unknown> | undefined {
     if (list.lengthPiece < 0) this.#begin(list);
     const { pending, source } = list;
@@ -152,7 +161,10 @@ class ListWriter {
     if (writer.deferred !== undefined || writer.errors !== undefined) this.#takeOver([...list.within, entry]);
   }
 
-  /** Moves the error codes and the deferred lists from the writer to this object, after the last struct in `within` has been written. */
+  /**
+   * Is called after the codec has written a struct, which is the last one in `within`. It takes over the error codes that the codec has
+   * recorded in the writer, and pushes the lists that it has deferred onto the stack of open lists.
+   */
   #takeOver(within: readonly object[]): void {
     const writer = this.#writer;
     if (writer.errors !== undefined) for (const error of writer.errors) this.#noteError(error, within);
@@ -190,8 +202,9 @@ class ListWriter {
   }
 
   /**
-   * Ends a list. Its length is inserted instead of overwriting a placeholder, because the size of a varint depends on its value. The length
-   * positions of the other open lists come before this one, so they stay valid.
+   * Completes a deferred list by inserting its length before its entries. No placeholder can be reserved for the length, because the size
+   * of a varint depends on its value. The insertion does not shift the length positions of the other open lists, because those come
+   * earlier.
    */
   #end({ deferred, lengthPiece, lengthAt, length, tail }: OpenList): void {
     this.#lists.pop();

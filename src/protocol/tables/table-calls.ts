@@ -9,7 +9,10 @@ export interface TablesRequest {
   /** The topics whose tables are requested. Null stands for all topics that the client may describe. */
   readonly topics: readonly string[] | null;
   readonly hasDetail: boolean;
-  /** If it is true, only enabled tables that have a gap or are not current are returned. */
+  /**
+   * If true, only the enabled Iceberg tables that need attention are returned: those that lack records (have a gap), and those whose state
+   * is not "current".
+   */
   readonly isForHealth?: boolean;
 }
 
@@ -51,7 +54,7 @@ export interface TableReading {
 export interface TablesAnswer {
   /** The tables, ordered by topic name. A topic without a table is left out. */
   readonly tables: readonly TableFields[];
-  /** Why no table can be turned on, as a sentence with its remedy. */
+  /** If no Iceberg table can be enabled in this cluster, a sentence with the reason and the remedy. Otherwise it is null. */
   readonly obstacle: string | null;
   /** The endpoint of the built-in catalog. Null if this broker does not serve it. */
   readonly door: CatalogEndpoint | null;
@@ -64,7 +67,7 @@ export interface DropRequest {
   readonly isDryRun: boolean;
 }
 
-/** What a drop has done, or would do. */
+/** The result of dropping a topic's Iceberg table. After a dry run, it says what the drop would do. */
 export interface DroppedTable {
   readonly topic: string;
   /** The table's name, with its namespace. */
@@ -78,15 +81,19 @@ export interface DroppedTable {
   /** Whether the table has a row for each record while log compaction has removed some of those records from the topic. */
   readonly isCompacted: boolean;
   /**
-   * Whether the table has typed columns, and some schema was deleted permanently after the table's creation. The registry does not remember
-   * which schema, so the table may have needed it.
+   * Whether the Iceberg table may be impossible to rebuild because a schema is gone. It is true if the table has typed columns, and any
+   * schema was deleted permanently after the table's creation. The registry does not remember which schema that was, so the table may have
+   * needed it.
    */
   readonly mayLackSchemas?: boolean;
 }
 
 export type DropAnswer = { readonly dropped: DroppedTable } | { readonly problem: TableProblem };
 
-/** `passed` is the problem that had stopped the table, or that still stops it after a dry run. */
+/**
+ * The response to `weir table resume`. `passed` is the problem that had stopped the table, and that the table now continues past. After a
+ * dry run, it still stops the table. `problem` says why the request was rejected.
+ */
 export type ResumeAnswer = { readonly passed: TableProblem } | { readonly problem: TableProblem };
 
 export const TABLES_CALL = ownCall<TablesRequest, TablesAnswer>(

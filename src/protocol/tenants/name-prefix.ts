@@ -8,8 +8,8 @@ import { tryReadTenantName } from "../../config/topics/tenant-names.ts";
 import { EMPTY, ownField } from "../own-tags.ts";
 
 /**
- * A tagged field of ApiVersions. After it, the connection uses full names with the tenant's prefix, even if its user is a member of a
- * tenant.
+ * A tagged field of the ApiVersions request. Once a client has sent it, its connection uses full names that include the tenant's prefix,
+ * such as `shop.orders`, even if its user is a member of that tenant.
  */
 export const STORED_NAMES = ownField(10_181, EMPTY);
 
@@ -28,16 +28,23 @@ export function removePrefix(prefix: string, storedName: string): string {
   return storedName.startsWith(prefix) ? storedName.slice(prefix.length) : "";
 }
 
-/** The prefix that a member's Kafka clients write before a stored name of another tenant, as in `__tenant.shop.orders`. */
+/**
+ * The prefix with which a tenant's Kafka clients refer to a name of another tenant. For example, `__tenant.shop.orders` is the topic
+ * `orders` of the tenant `shop`.
+ */
 export const OTHER_TENANT = "__tenant.";
 const OF_A_TENANT = /^[a-z0-9]{1,32}\./;
 
-/** Returns whether a pattern or a prefix refers to other tenants. The dot is left out of the test, because a pattern may escape it. */
+/**
+ * Returns whether a topic pattern or a name prefix contains `__tenant`, and so refers to other tenants. The dot after `__tenant` is not
+ * required, because a regular expression may escape it.
+ */
 export const asksForOtherTenants = (text: string): boolean => text.includes(OTHER_TENANT.slice(0, -1));
 
 /**
- * Returns whether a member's name has the form `__tenant.` followed by a stored name of another tenant, such as `__tenant.shop.orders`. A
- * name of the member's own tenant that looks like that is escaped in the same way.
+ * Returns whether a name from a tenant's client is `__tenant.` followed by a full stored name, so that the tenant's prefix must not be
+ * added. For the tenant `pay`, that is true of `__tenant.shop.orders`. It is also true of `__tenant.pay.__tenant.shop.orders`, which is how
+ * `pay` names its own topic `__tenant.shop.orders`.
  */
 function isSpelledOut(prefix: string, shortName: string): boolean {
   let at = 0;
@@ -57,7 +64,11 @@ export function toStoredName(prefix: string, shortName: string): string {
   return prefix !== "" && isSpelledOut(prefix, shortName) ? shortName.slice(OTHER_TENANT.length) : addPrefix(prefix, shortName);
 }
 
-/** The reverse of `toStoredName`. A name that no tenant can have becomes empty. */
+/**
+ * Converts a stored name to the name that a tenant's clients see. It is the reverse of `toStoredName`. For the tenant `pay`, `pay.orders`
+ * becomes `orders`, and `shop.orders` becomes `__tenant.shop.orders`. A name that cannot belong to any tenant, such as `orders`, becomes
+ * empty.
+ */
 export function toShortName(prefix: string, storedName: string): string {
   if (prefix === "") return storedName;
   const shortName = removePrefix(prefix, storedName);

@@ -14,7 +14,7 @@ export interface DeletedTopic {
   readonly sizeBytes: number;
   readonly deletedAtMs: number;
   readonly expiresAtMs: number;
-  /** Whether the topic's table is kept with it, and may have rows whose records the topic no longer has. */
+  /** Whether the deleted topic's Iceberg table is retained with it, and may have rows that cannot be rebuilt from the topic's records. */
   readonly holdsTableRows?: boolean;
 }
 
@@ -30,8 +30,9 @@ export interface DeletedTopics {
 }
 
 /**
- * Explains why a deleted topic cannot be found for an undeletion. If `obstacle` says why no deleted topics are kept at all, only that is
- * returned. Otherwise the result has `limit` and `advice`, which says where to look.
+ * Returns the explanation for a topic that the user wants to undelete, but that is not among the deleted topics. `obstacle` is the reason
+ * why the cluster retains no deleted topics at all. If it is set, it is the whole explanation. Otherwise the result is `limit`, which says
+ * why deleted topics may be lost early, followed by `advice`, which says where to look.
  */
 export function explainMissingTopic(obstacle: string | null | undefined, limit: string | undefined, advice: string): string {
   return obstacle ?? (limit === undefined ? advice : `${limit} ${advice}`);
@@ -40,8 +41,9 @@ export function explainMissingTopic(obstacle: string | null | undefined, limit: 
 export const DELETED_TOPICS_CALL = ownCall(10_120, EMPTY, json<DeletedTopics>());
 
 /**
- * A tagged field of DeleteTopics. With it, nothing is kept for an undeletion. A name also stands for the deleted topics of that name, and
- * an id may be that of a deleted topic. A server that ignores the tag keeps nothing anyway.
+ * A tagged field of DeleteTopics that deletes permanently, so that nothing can be undeleted. A topic name in the request then also purges
+ * the earlier deleted topics of that name, and a topic id may be that of an already deleted topic. A server that ignores the tag has no
+ * undeletion anyway.
  */
 export const PURGE = ownField(10_121, EMPTY);
 

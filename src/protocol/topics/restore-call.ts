@@ -29,7 +29,8 @@ export type RestoreRequest =
       readonly settings: RestoredSettings;
     }
   /**
-   * Appends batches. A piece has all batches that end within its offset range. It is not appended if the log ends below its `fromOffset`.
+   * Appends batches to the partitions of the topic that is being restored. Each piece has all batches of one partition that end within its
+   * offset range. A piece is not appended if the partition's log end offset is below the piece's `fromOffset`.
    */
   | { readonly verb: "append"; readonly topicId: string; readonly pieces: readonly RestorePiece[] }
   /**
@@ -45,7 +46,7 @@ export interface RestoreAnswer {
   readonly topicId?: string;
   /** The backup point and topic that the restore reads. It is missing if the topic is not being restored. */
   readonly source?: string;
-  /** For "begin", the retention that the settings have in this cluster. -1 means no limit. */
+  /** In the response to "begin", the retention that the restored topic's settings will result in on this cluster. -1 means no limit. */
   readonly retention?: { readonly ms: number; readonly bytes: number };
   /** In the response to "append", this has the log end offset of each piece's partition. */
   readonly endOffsets?: readonly number[];

@@ -1,6 +1,7 @@
 /**
- * Says why the partitions of a WAL have no leader, whether that ends by itself, and when. The log, the command line and the console share
- * these words. A wait that ends by itself never asks for a volume or for `weir wal abandon`.
+ * The messages that explain why the partitions of an unavailable broker's WAL have no leader, whether that ends by itself, and when. The
+ * log, the command line and the console all use them. If the situation ends by itself, the message never tells the operator to attach a
+ * volume or to run `weir wal abandon`.
  */
 import { showElapsed } from "../../base/text/elapsed.ts";
 import type { TroubleReport } from "../../base/trouble.ts";
@@ -8,8 +9,8 @@ import type { WalWait } from "./wal-wait.ts";
 
 export interface WaitText {
   /**
-   * Why the partitions have no leader, in whole sentences. An error text from another process comes last, after a colon, so that a bug
-   * report can cut it off there.
+   * Why the partitions have no leader, in whole sentences. If it quotes an error message from another process, that comes last, after a
+   * colon. A bug report can then remove the quoted text by cutting there.
    */
   readonly reason: string;
   /** How and when the wait ends, in whole sentences. */

@@ -1,12 +1,13 @@
 /**
- * Why the partitions of a WAL have no leader. Brokers tell each other (`cluster/takeover/wal-waits.ts`), and clients receive it with the
- * list of brokers. `wal-wait-texts.ts` has the words. A reader must expect causes of later releases.
+ * The reasons why partitions have no leader while their newest records are in the WAL of an unavailable broker. Brokers send the reason to
+ * each other (`cluster/takeover/wal-waits.ts`), and to clients with the list of brokers. `wal-wait-texts.ts` has the messages for people.
+ * Later releases may add causes, so code must handle unknown ones.
  */
 import type { TroubleReport } from "../../base/trouble.ts";
 
 /**
- * The reason why a WAL's partitions have no leader. `by` is the broker that acts. If it is the WAL's own broker, that broker is starting.
- * `leftMs` is the time until the next step of the failover.
+ * The reason why a WAL's partitions have no leader. `by` is the node id of the broker that runs, or would run, the failover. If that is the
+ * WAL's own broker, it is recovering the WAL during its start. `leftMs` is the time until the next step of the failover.
  */
 export type WalWait =
   /** The WAL's broker does not respond to the broker that was asked, and nobody has decided yet that it has failed. */
@@ -32,7 +33,7 @@ export type WalWait =
     }
   /** An attempt to recover the WAL has failed. A detail is null if the process that made the attempt has not reported it. */
   | { readonly cause: "failed"; readonly by: number | null; readonly trouble: TroubleReport | null; readonly leftMs: number | null }
-  /** `by` may not fence the broker's process, and does not try again. */
+  /** The broker `by` is not allowed to fence the process of the WAL's broker, and does not try again. `trouble` says why. */
   | { readonly cause: "refused"; readonly by: number; readonly trouble: TroubleReport }
   /** The broker `by` could run the failover, but cannot reach the cluster's bucket. */
   | { readonly cause: "store-unavailable"; readonly by: number }
@@ -48,7 +49,7 @@ export type WalWait =
   /** The WAL's broker has started again with another WAL. */
   | { readonly cause: "wal-missing" }
   /**
-   * The takeover is up to a broker that has not reported its progress, such as one of an earlier release. If `by` is null, it may be any
-   * broker.
+   * Another broker is responsible for the failover, but has not reported its progress, for example because it runs an earlier release. If
+   * `by` is null, it is not known which broker that is.
    */
   | { readonly cause: "unreported"; readonly by: number | null };
