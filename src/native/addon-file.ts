@@ -1,6 +1,6 @@
 /**
- * The location of the built addon. This file is separate from `load-addon.ts`, so that a missing build is an error which that file can
- * catch. The extension is not .node, for which the bundler would extract a library into the temporary directory at start.
+ * The path of the built Rust addon. This import is in its own file, so that `load-addon.ts` can catch the error if the addon was not built.
+ * The addon's extension is .bin and not .node, because a bundled .node file is extracted into the temporary directory at startup.
  */
 import path from "../../build/native/weir.bin" with { type: "file" };
 

@@ -11,18 +11,21 @@ import type { BlockJobs } from "../base/jobs.ts";
 export interface Addon extends BlockJobs {
   readonly version: string;
 
-  /** Anonymous private mapping (MAP_NORESERVE, page-aligned, untouched pages not resident). Throws when it cannot be mapped. */
+  /**
+   * Maps the memory for the WAL's ring buffer, as an anonymous private mapping with MAP_NORESERVE. It is page-aligned, and a page takes no
+   * physical memory until it is first used. Throws if the memory cannot be mapped.
+   */
   mapRing(capacityBytes: number): Uint8Array;
 
   /**
-   * Asks a background thread to make this part of a ring buffer resident. It is only a hint. The part must begin at a page. No byte
-   * changes, and the part may be in use.
+   * Asks a background thread to fault in the pages of this part of the WAL's ring buffer, so that they are in physical memory. It is only a
+   * hint. The part must begin at a page boundary. Its content does not change, so it may be in use meanwhile.
    */
   populateRing(part: Uint8Array): void;
 
   /**
-   * CRC32C (Castagnoli) of bytes[start, end), continuing from `seed` (a former result; 0 to begin).
-   * Returns an unsigned 32-bit number.
+   * Returns the CRC32C (Castagnoli) of bytes[start, end), as an unsigned 32-bit number. To continue a checksum, pass the result for the
+   * preceding bytes as `seed`. Otherwise `seed` is 0.
    */
   crc32c(bytes: Uint8Array, start: number, end: number, seed?: number): number;
 
@@ -32,13 +35,16 @@ export interface Addon extends BlockJobs {
   /** A new P-256 key with a self-signed certificate that never expires. */
   makeCertificate(commonName: string): Certificate;
 
-  /** Opens, probes and locks a WAL device. See NativeDevice. Throws AddonError. */
+  /** Opens the file or block device of a WAL, probes which write method works on it, and locks it. Throws an AddonError if that fails. */
   openDevice(options: OpenDeviceOptions): NativeDevice;
 
   /** Inspects a path without opening it for writing, for `weir wal format` and for start-up errors. */
   inspectDevice(path: string): DeviceInspection;
 
-  /** lz4 frame format (Kafka codec 3; block-independent, content checksum off) and snappy raw blocks (TypeScript frames them). */
+  /**
+   * These four methods compress and decompress lz4 and snappy. lz4 (Kafka's codec 3) uses the frame format, with independent blocks and no
+   * content checksum. For snappy they handle only raw blocks, and TypeScript code adds Kafka's framing.
+   */
   lz4FrameCompress(bytes: Uint8Array): Uint8Array;
   lz4FrameDecompress(bytes: Uint8Array, maxBytes: number): Uint8Array;
   snappyCompress(bytes: Uint8Array): Uint8Array;
@@ -82,7 +88,7 @@ export interface Addon extends BlockJobs {
     baseOffset: number,
     dropsTombstones: boolean,
   ): SiftedRecords | null;
-  /** The same records, with `shiftMs` added to the deltas of their timestamps. */
+  /** Returns the uncompressed records of a batch with `shiftMs` added to each record's timestamp delta, or null if they are damaged. */
   shiftTimestamps(records: Uint8Array, count: number, shiftMs: number): Uint8Array | null;
 }
 
@@ -106,23 +112,29 @@ export interface Certificate {
 }
 
 /**
- * How durable writes are made. `aio`: Linux AIO, submitted and completed on the event loop, for a raw block device only. `threads`:
- * pwritev2 on native threads. `auto`: `aio` for a block device where it works, else `threads`.
+ * How the WAL writes durably to its device.
+ * - `aio`: Linux AIO. Writes are submitted and completed on the event loop. It works only for a raw block device.
+ * - `threads`: pwritev2 on native threads.
+ * - `auto`: `aio` for a block device on which it works, and otherwise `threads`.
  */
 export type WriteMethod = "auto" | "aio" | "threads";
 
 export interface OpenDeviceOptions {
   readonly path: string;
   /**
-   * A missing regular file is created at this size, a multiple of 4096, allocated in full but not written
-   * (docs/decisions/0003-file-wal-allocated-not-prewritten.md). An existing one keeps its size. Never for a block device.
+   * If the WAL file does not exist, it is created with this size, which must be a multiple of 4096. Its space is allocated in full, but not
+   * written (docs/decisions/0003-file-wal-allocated-not-prewritten.md). An existing file keeps its size. The option never applies to a
+   * block device.
    */
   readonly createSizeBytes?: number;
   /** The maximum number of writes in flight, from 1 to 64. */
   readonly writeDepth: number;
-  /** Default `auto`. An `aio` that does not work here is an error. */
+  /** How durable writes are made. The default is `auto`. If `aio` is requested and does not work on this device, that is an error. */
   readonly writeMethod?: WriteMethod;
-  /** Take the medium for this process alone (flock on a file, O_EXCL on a block device). False only for inspect and verify. */
+  /**
+   * Whether to lock the WAL device for this process, by flock on a file or O_EXCL on a block device. It is false only when the WAL is
+   * merely inspected or verified.
+   */
   readonly exclusive: boolean;
   readonly readOnly?: boolean;
 }
@@ -136,7 +148,7 @@ export interface DeviceInspection {
   readonly exists: boolean;
   readonly kind: "file" | "block" | "other";
   readonly capacityBytes: number;
-  /** Mount points that use it or one of its partitions; also swap, RAID or LVM holders (from /proc/mounts and sysfs). */
+  /** What already uses the device or one of its partitions: mount points, swap, RAID or LVM. It is read from /proc/mounts and sysfs. */
   readonly usedBy: readonly string[];
   /**
    * What the first MiB contains: "" if it is all zero, "weir" for our header, or else a guess ("ext4", "xfs", "partition table", "data").
@@ -148,21 +160,25 @@ export interface NativeDevice {
   readonly kind: "file" | "block";
   readonly capacityBytes: number;
   /**
-   * The write method that a read-only probe has chosen, for the log, such as "Linux AIO O_DIRECT|RWF_DSYNC x4". The first write can still
-   * change it.
+   * A description of how the device is written, for the log, such as "Linux AIO O_DIRECT|RWF_DSYNC x4". The method is chosen by a probe
+   * that writes nothing, so it can still change at the first real write.
    */
   readonly strategy: string;
   readonly logicalBlockBytes: number;
 
   /**
-   * Durable write of `bytes` at `deviceOffset` (both multiples of 4096). Resolves only when the device has it for good
-   * (O_DIRECT with RWF_DSYNC). Writes may complete in any order. Rejects with AddonError; what then lies in the range is unknown.
+   * Writes `bytes` at `deviceOffset`. The length and the offset must be multiples of 4096. It resolves only when the bytes are durable
+   * (O_DIRECT with RWF_DSYNC). Concurrent writes may complete in any order. If it rejects with an AddonError, the content of that range is
+   * unknown.
    */
   write(bytes: Uint8Array, deviceOffset: number): Promise<void>;
-  /** Private copy of the range (O_DIRECT; any alignment; not transferable to a worker). Rejects with AddonError. */
+  /**
+   * Reads a range of the device with O_DIRECT. The range may have any alignment. The returned array belongs to the caller, but cannot be
+   * transferred to a worker thread. Rejects with an AddonError.
+   */
   read(deviceOffset: number, lengthBytes: number): Promise<Uint8Array>;
-  /** Makes everything that was ever read or written on it durable (fdatasync). */
+  /** Calls fdatasync on the device. Afterwards everything that was written to the device, or read from it, is durable. */
   flush(): Promise<void>;
-  /** Waits for what is in flight, unlocks and closes. */
+  /** Waits for the reads and writes in flight, and then unlocks and closes the device. */
   close(): Promise<void>;
 }

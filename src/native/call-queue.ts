@@ -1,6 +1,6 @@
 /**
- * Limits how many blocking Kerberos calls run at a time. The caller of a call that hangs gets a timeout, but the call still counts as
- * running.
+ * A queue that limits how many blocking Kerberos calls run at a time. If a call hangs, its caller gets a timeout error. The call keeps
+ * counting against the limit until it really returns.
  */
 import type { Clock } from "../base/clock.ts";
 

@@ -1,8 +1,8 @@
 /**
- * Waits for an eventfd on the event loop, without a thread: Bun polls a stream of its descriptor.
+ * Waits for a Linux eventfd on the event loop, without a thread. It opens the descriptor as a stream, which Bun polls.
  *
- * An open stream keeps the process alive, and Bun has no way to stop that. To open one for each event costs more CPU than a thread. So the
- * stream stays open while it is used, and is closed after a second without use.
+ * An open stream keeps the process alive, and Bun has no way to prevent that. Opening a new stream for each event would cost more CPU than
+ * a thread. So the stream stays open while it is used, and is closed after a second without use.
  */
 import type { Clock } from "../base/clock.ts";
 import { messageOf } from "../base/trouble.ts";
@@ -15,7 +15,10 @@ export interface EventReaderOptions {
   readonly onEvent: () => void;
   /** Called once if the runtime cannot wait for this descriptor. No event is noticed after that. */
   readonly onBroken: (reason: string) => void;
-  /** Returns whether something is in flight, so that an event will come. */
+  /**
+   * Returns whether an I/O operation is in flight, whose completion will signal the eventfd. The eventfd is watched for as long as that is
+   * true.
+   */
   readonly isBusy: () => boolean;
 }
 
@@ -33,7 +36,10 @@ export class EventReader {
     this.#options = options;
   }
 
-  /** Announces that an event will come. `onEvent` is then called for it. */
+  /**
+   * Call this before starting an operation that will signal the eventfd. It makes sure that the eventfd is watched, so that `onEvent` is
+   * called.
+   */
   expectEvent(): void {
     this.#wasUsed = true;
     if (this.#stream !== undefined) return;

@@ -12,7 +12,10 @@ import { getLibraryName, joinLibrary, loadLibrary } from "./load-library.ts";
 import { openNativeDevice } from "./native-device.ts";
 import type { RawAddon } from "./raw-addon.ts";
 
-/** Up to this size, decompressing a block costs the caller no more than handing it to a thread. */
+/**
+ * The largest block of a segment object that is decompressed synchronously. Up to this size, decompressing costs the event loop no more
+ * than handing the block to a thread.
+ */
 const SMALL_BLOCK_BYTES = 16 * 1024;
 
 let loaded: Addon | undefined;
@@ -64,7 +67,10 @@ function makeAddon(raw: RawAddon): Addon {
   };
 }
 
-/** A call through bun:ffi costs about a tenth of one through N-API, but checks nothing: the bounds are checked here. */
+/**
+ * Returns the addon's CRC32C function, called through bun:ffi. Such a call costs about a tenth of one through N-API. bun:ffi does not check
+ * its arguments, so the returned function checks the bounds itself.
+ */
 function linkCrc32c(raw: RawAddon): Addon["crc32c"] {
   const [address] = raw.functionAddresses();
   if (address === undefined) throw new AssertionFailure("the addon exports no address of crc32c");

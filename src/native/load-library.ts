@@ -23,7 +23,10 @@ const DESCRIPTOR_FOLDERS = { "weir.bin": "/proc/self/fd", "parquet.bin": "/proc/
 
 const loadedNames = new Map<string, string>();
 
-/** The library's exports. `findPath` throws if the build lacks it. Throws Trouble "addon-missing" or "addon-unloadable". */
+/**
+ * Loads a Rust addon, and returns its exports. `findPath` returns the addon's path, and throws if it was not built. Failures are thrown as
+ * a Trouble with the code "addon-missing" or "addon-unloadable".
+ */
 export function loadLibrary(name: keyof typeof DESCRIPTOR_FOLDERS, findPath: () => string): unknown {
   let path: string;
   try {
@@ -57,7 +60,10 @@ export function getLibraryName(name: keyof typeof DESCRIPTOR_FOLDERS): string {
   return loadedName;
 }
 
-/** The library's exports for the calling thread. */
+/**
+ * Opens a native library by the path under which the process loads it, and returns its exports. Each thread must call this to get its own
+ * exports.
+ */
 export function joinLibrary(loadedName: string): unknown {
   const library: { exports: unknown } = { exports: {} };
   process.dlopen(library, loadedName);

@@ -1,9 +1,12 @@
 /**
- * Disk I/O for the WAL through the Rust addon. Every call becomes a numbered request for native threads or for Linux AIO. The threads call
- * back when results wait, and the kernel signals an eventfd. The event loop then takes all results at once.
+ * Disk I/O for the WAL through the Rust addon. Each read, write or flush becomes a numbered request to native threads or to Linux AIO. The
+ * threads report finished requests by a callback, and Linux AIO reports them by an eventfd. The event loop then collects all waiting
+ * results at once.
  *
- * Invariants: a job settles exactly once; the buffer of a write is referenced here until then, so that it cannot be collected while a
- * thread or the kernel reads it; the event loop stays alive while something is in flight, and only then.
+ * Invariants:
+ * - The promise of a request is resolved or rejected exactly once.
+ * - Until then, the buffer of a write is referenced here, so that it is not garbage-collected while a thread or the kernel reads it.
+ * - The device keeps the event loop alive while a request is in flight, and only then.
  */
 import { AssertionFailure } from "../base/assert.ts";
 import type { Clock } from "../base/clock.ts";
@@ -11,7 +14,10 @@ import type { AddonError, NativeDevice, OpenDeviceOptions } from "./addon.ts";
 import { EventReader } from "./event-reader.ts";
 import type { RawAddon, RawCompletion, RawDevice } from "./raw-addon.ts";
 
-/** The maximum number of jobs in flight. More would mean a caller without flow control. */
+/**
+ * The maximum number of I/O requests in flight on one WAL device. Exceeding it fails an assertion, because the caller must then lack flow
+ * control.
+ */
 export const pendingJobsMax = 4096;
 
 interface PendingJob {
@@ -31,7 +37,7 @@ class DeviceFailure extends Error implements AddonError {
   }
 }
 
-/** Throws AddonError. */
+/** Opens the file or block device of a WAL through the addon. Throws an AddonError if that fails. */
 export function openNativeDevice(addon: RawAddon, options: OpenDeviceOptions, clock: Clock): NativeDevice {
   return new QueuedDevice(addon, options, clock);
 }
@@ -42,10 +48,13 @@ class QueuedDevice implements NativeDevice {
   readonly logicalBlockBytes: number;
   readonly #raw: RawDevice;
   readonly #path: string;
-  /** This is undefined if native threads do all I/O. */
+  /** Watches the eventfd by which Linux AIO reports completed writes. It is undefined if native threads do all I/O. */
   #events: EventReader | undefined;
   #strategy: string;
-  /** Set if the write method `aio` was required, and does not work. */
+  /**
+   * The error with which all further writes are rejected. It is set if the write method `aio` was explicitly requested, and has turned out
+   * not to work.
+   */
   #refusal: DeviceFailure | undefined;
   readonly #pending = new Map<number, PendingJob>();
   #lastToken = 0;

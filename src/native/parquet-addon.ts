@@ -29,12 +29,12 @@ export interface ParquetColumn {
   readonly maxRepetition: number;
 }
 
-/** A chunk is one column of one row group. */
+/** The position and the sizes of a Parquet column chunk, which is one column of one row group. */
 export interface ChunkPlace {
   readonly start: number;
   readonly sizeBytes: number;
   readonly uncompressedBytes: number;
-  /** The sum of the lengths of its strings or binary values. */
+  /** The total length of the string or binary values in the column chunk. */
   readonly byteArrayBytes?: number;
   readonly levelCount: number;
 }
@@ -42,7 +42,10 @@ export interface ChunkPlace {
 export interface ChunkStatistics {
   readonly nullCount?: number;
   readonly nanCount?: number;
-  /** The least value, in Parquet's plain encoding like `max`. The addon writes neither for a column chunk that contains a NaN. */
+  /**
+   * The minimum value of the column chunk, in Parquet's plain encoding. `max` has the same encoding. The addon writes neither of them for a
+   * column chunk that contains a NaN.
+   */
   readonly min?: Buffer;
   readonly max?: Buffer;
 }
@@ -61,7 +64,10 @@ export interface Footer {
   listRowCounts(): number[];
   getPlace(group: number, column: number): ChunkPlace;
   getStatistics(group: number, column: number): ChunkStatistics;
-  /** Returns the rows of the row group whose value is in the set, in ascending order. */
+  /**
+   * Searches one column of a row group for the values in the set `keys`. `chunk` is the bytes of that column chunk. Returns the indexes of
+   * the matching rows, in ascending order.
+   */
   findKeys(group: number, column: number, chunk: Uint8Array, ...keys: KeySet): NumberBytes;
   /**
    * Reads one row group of a file of position deletes. Returns the deleted row positions for each data file's path, in the order of the
@@ -94,17 +100,20 @@ export interface Writer {
    * has the indexes of the deleted rows within the row group, in ascending order.
    */
   addPart(footer: Footer, group: number, bytes: Uint8Array, start: number, dead: Uint32Array): void;
-  /** Both return the next bytes of the file. */
+  /** `endGroup` completes the current row group, and `finish` completes the file. Each returns the bytes to append to the Parquet file. */
   endGroup(rowCount: number): Buffer;
   finish(): Buffer;
 }
 
 export interface ParquetAddon {
-  /** `bytes` are the file's metadata, without the 8 bytes after it. */
+  /**
+   * Parses the footer of a Parquet file. `bytes` is the file's metadata, without the 8 bytes (length and magic) at the very end of the
+   * file.
+   */
   readonly Footer: new (
     bytes: Uint8Array,
   ) => Footer;
-  /** The statistics cut longer strings and binary values to `boundBytes`. */
+  /** Creates a writer for a Parquet file. In the column statistics, string and binary values are truncated to `boundBytes`. */
   readonly Writer: {
     withSchema(nodes: readonly SchemaNode[], boundBytes?: number): Writer;
     withSchemaOf(footer: Footer, boundBytes?: number): Writer;

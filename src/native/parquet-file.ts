@@ -1,4 +1,6 @@
-/** Where the Parquet addon's bytes are. `addon-file.ts` says why this is a file of its own. */
+/**
+ * The path of the built Parquet addon. This import is in its own file, so that the loader can catch the error if the addon was not built.
+ */
 import path from "../../build/native/parquet.bin" with { type: "file" };
 
 export const parquetAddonPath: string = path;

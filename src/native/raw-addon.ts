@@ -18,9 +18,12 @@ export interface RawAddon extends Omit<Addon, "version" | "crc32c" | "crc64Nvme"
   readonly RawGssContext: new () => RawGssContext;
 }
 
-/** Errors have the library's text as their message. */
+/** A Kerberos (GSSAPI) security context in the Rust addon. Its errors have the message text of the MIT Kerberos library. */
 export interface RawGssContext extends GssContext {
-  /** With a `target`, this opens the client's side. `store` has alternating keys and values for MIT's credential store. */
+  /**
+   * Opens the Kerberos context. It acts as a client of the service `target` if that is given, and otherwise as a server. `store` has
+   * alternating keys and values for MIT Kerberos' credential store.
+   */
   open(principal: string | undefined, target: string | undefined, store: string[]): Promise<void>;
 }
 
@@ -36,15 +39,18 @@ export interface RawDevice extends Pick<NativeDevice, "kind" | "capacityBytes" |
   submitFlush(token: number): void;
   /** Returns all completions since the last call. */
   takeCompletions(): RawCompletion[];
-  /** Blocks until the asynchronous writes in flight are done. All later ones go to the threads; `strategy` says why. */
+  /**
+   * Stops using Linux AIO, so that native threads do all later writes. It blocks until the AIO writes in flight are done. `reason` then
+   * appears in `strategy`.
+   */
   stopAio(reason: string): void;
-  /** Blocks until what is in flight is done. */
+  /** Closes the device. It blocks until all reads and writes in flight are done. */
   close(): void;
 }
 
 export interface RawCompletion {
   readonly token: number;
-  /** Absent on success. */
+  /** The error code of a failed I/O request. It is absent on success. */
   readonly code?: string | null;
   readonly message?: string | null;
   /** The bytes that a read returned. */

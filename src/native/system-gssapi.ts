@@ -1,10 +1,11 @@
 /**
  * Kerberos (GSSAPI) through MIT's library (`native/src/gssapi/`), which is loaded at the first call.
  *
- * Each blocking call has a thread of its own. The server's calls have one queue, and each source of tickets has another. So a KDC that
- * hangs holds one thread for each source, and blocks no login at this server.
+ * Each blocking call runs on its own thread. The calls that authenticate incoming clients share one queue. Calls as a client have a
+ * separate queue for each ticket source (a keytab or a ticket cache). So a KDC that hangs occupies one thread for each ticket source, and
+ * blocks no login to this broker.
  *
- * The replay cache is the library's. By default its file exists only in memory, so it needs no folder that can be written.
+ * Replay detection uses the library's own replay cache. By default its file exists only in memory, so no writable directory is needed.
  */
 import { lookup, lookupService } from "node:dns/promises";
 import { access, constants } from "node:fs/promises";
@@ -19,7 +20,7 @@ import type { RawGssContext } from "./raw-addon.ts";
 
 const SERVER_THREADS = 2;
 const MAX_WAITING = 4096;
-/** The maximum number of ticket sources with a call in progress. */
+/** The maximum number of Kerberos ticket sources (keytabs or ticket caches) that may have a call in progress at the same time. */
 const MAX_SOURCES = 64;
 /** The timeout of a call. It is less than the time for which a broker waits for a login, so that the error names the real cause. */
 const DEADLINE_MS = 8000;
@@ -35,7 +36,10 @@ export class SystemGssapi implements Gssapi {
   #loading: Promise<string> | undefined;
   #isConfigured = false;
 
-  /** `configPath`: replaces KRB5_CONFIG for the whole process. `replayCache`: the library's name of one, such as `file2:PATH`. */
+  /**
+   * `configPath` is the path of krb5.conf, and overrides KRB5_CONFIG for the whole process. `replayCache` names the replay cache in the
+   * syntax of MIT Kerberos, such as `file2:PATH`.
+   */
   constructor(clock: Clock, configPath: string | undefined, replayCache?: string) {
     this.#clock = clock;
     this.#configPath = configPath;
@@ -82,7 +86,7 @@ export class SystemGssapi implements Gssapi {
   async #load(): Promise<string> {
     const [addon, path] = [loadRawAddon(), this.#configPath];
     if (path !== undefined && !this.#isConfigured) {
-      // The library would silently ignore a missing file.
+      // The configured krb5.conf is checked here, because the Kerberos library would silently ignore a missing file.
       await access(path, constants.R_OK).catch((error: unknown) => {
         throw mayBeLate(unavailable(`${path} cannot be read: ${codeOf(error)}`, "correct -Djava.security.krb5.conf, or remove it"));
       });
@@ -101,7 +105,10 @@ export class SystemGssapi implements Gssapi {
     return this.#serverQueue.run(findRealm);
   }
 
-  /** Each ticket source runs one call at a time, because two calls that fill the same cache would empty it for each other. */
+  /**
+   * Returns the queue for the Kerberos calls of one ticket source, such as a keytab. It runs one call at a time, because two concurrent
+   * calls that fill the same ticket cache would erase each other's tickets.
+   */
   #getClientQueue(key: string): CallQueue {
     for (const [other, { isIdle }] of this.#clientQueues) if (isIdle) this.#clientQueues.delete(other);
     const queue = this.#clientQueues.get(key) ?? this.#makeQueue(1);
