@@ -1,10 +1,10 @@
 /**
- * Decides for how long a partition that has moved to this broker guards the order of new producers' first batches
- * (`PartitionLog.expectsFirstBatches`). A log is opened by its first request, which may come hours after the move, so the time counts from
- * the move.
+ * Decides for how long a partition that has moved to this broker keeps a new producer's later batch from overtaking its first one
+ * (`PartitionLog.expectsFirstBatches`). The first batch may still be in flight to the former leader. The time counts from the move, and not
+ * from the opening of the log, because the first request may open the log hours later.
  *
- * The longer time after a takeover applies to every partition that arrives within it. A partition may be moved again before the client has
- * given up on the lost machine, and its third owner cannot see where it came from.
+ * The time is longer after a failover. That longer time applies to every partition that arrives here during it. A partition may be moved
+ * again before the client has given up on the lost machine, and its third leader cannot see where it came from.
  */
 import type { Clock } from "../base/clock.ts";
 import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
@@ -12,13 +12,13 @@ import { type StreamId, type StreamKey, streamKey } from "../storage/types.ts";
 import type { Ownership, OwnershipChange } from "./ownership.ts";
 
 /**
- * How long after a move a partition guards the order of new producers' first batches. Within this time, a batch that the former leader has
- * rejected, or that was in flight to it, is retried at this broker.
+ * For this long after a partition has moved here, a batch of an unknown producer is rejected if an earlier batch of it may be missing.
+ * Within this time, a batch that the former leader has rejected, or that was in flight to it, is retried at this broker.
  */
 const AFTER_MOVE_MS = 30_000;
 /**
- * How long after a failover a partition guards the order of new producers' first batches. A lost machine sends no TCP reset. librdkafka
- * waits 60 s for its response, and may then try to connect to it for 30 s.
+ * For this long after a failover, a batch of an unknown producer is rejected if an earlier batch of it may be missing. That batch may have
+ * gone to the lost machine, which sends no TCP reset. librdkafka waits 60 s for its response, and may then try to connect to it for 30 s.
  */
 const AFTER_TAKEOVER_MS = 120_000;
 
@@ -31,13 +31,13 @@ export interface ArrivalsOptions {
 export class Arrivals {
   readonly #options: ArrivalsOptions;
   /**
-   * Until this time, partitions that came to this broker before the process started guard the order of first batches. They may have come
-   * just before the start, because the cluster metadata does not say when a failover happened.
+   * The result of `getGuardEndMs` for partitions that this broker already led when its process started. They are treated as if they had
+   * just moved here, because the cluster metadata does not say when they did.
    */
   readonly #startGuardEndMs: number;
   /**
-   * For each partition that has moved here, the time until which it guards the order of first batches. The entries are in ascending order.
-   * Expired ones are dropped at the next change of leadership.
+   * For each partition that has moved here, the monotonic time until which a new producer's first batch may still be at the former leader.
+   * The entries are in ascending order of that time. Expired ones are dropped at the next change of leadership.
    */
   readonly #guardEndsMs = new Map<StreamKey, number>();
   /** The ids of the WALs in the cluster metadata whose failover has ended. */
@@ -51,7 +51,10 @@ export class Arrivals {
     options.metadata.onChange(() => this.#noteTakeovers());
   }
 
-  /** Returns the monotonic time until which the partition guards the order of new producers' first batches. */
+  /**
+   * Returns the monotonic time until which a new producer's first batch for this partition may still be at the former leader. Until then,
+   * the producer's later batches must not overtake it.
+   */
   getGuardEndMs(id: StreamId): number {
     return this.#guardEndsMs.get(streamKey(id)) ?? this.#startGuardEndMs;
   }
@@ -64,7 +67,7 @@ export class Arrivals {
     }
     const endMs = this.#findGuardEndMs();
     for (const id of [...gained, ...newLeaderEpoch]) {
-      // A partition of leader epoch 0 was created here.
+      // A partition with leader epoch 0 was created on this broker, so it has no former leader.
       if (ownership.leaderEpochOf(id.topicId, id.partition) === 0) continue;
       this.#guardEndsMs.delete(streamKey(id));
       this.#guardEndsMs.set(streamKey(id), endMs);

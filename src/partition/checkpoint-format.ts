@@ -143,7 +143,7 @@ function damaged(what: string): Trouble {
   return nonRetryable("partition-checkpoint-damaged", message, remedy);
 }
 
-/** Throws Trouble "partition-checkpoint-damaged". */
+/** Decodes a partition's stored checkpoint. Throws the Trouble "partition-checkpoint-damaged" if it is malformed. */
 export function decodeCheckpoint(bytes: Uint8Array, crc32c: Crc32c): PartitionCheckpoint {
   const checkpoint = viewCheckpoint(bytes, crc32c);
   return { ...checkpoint, producers: [...checkpoint.producers] };

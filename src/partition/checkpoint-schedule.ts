@@ -1,10 +1,11 @@
 /** Decides which uploads of a partition include a checkpoint: a snapshot of its producer state and leader epochs. */
 
 /**
- * The thresholds at which an upload includes a checkpoint of the producer state.
+ * The thresholds at which an upload of a partition's records also stores a checkpoint, which is a snapshot of its producer state. A new
+ * leader reads the checkpoint, and then replays the batches after it.
  *
  * A checkpoint is due if its size is at most CHECKPOINT_SHARE of the bytes appended since the last one. For example, one of 1 KiB is due
- * after 32 KiB. So a new leader reads a checkpoint and almost nothing else.
+ * after 32 KiB. So a new leader has almost nothing to replay.
  *
  * A large checkpoint (many producers) is due after the following numbers of batches, bytes or new producers, if it is also no larger than
  * the appended bytes. So opening the log reads about as many bytes of batches as of checkpoint, or less, and checkpoints do not outweigh
@@ -15,14 +16,16 @@ export const CHECKPOINT_BATCHES = 1_000;
 export const CHECKPOINT_BYTES = 16 * 1024 * 1024;
 export const CHECKPOINT_NEW_PRODUCERS = 100;
 /**
- * After this many uploads without a checkpoint, a due one is taken even if it is larger than the records appended since the last. Opening
- * the log may need a request for each upload after the checkpoint.
+ * Normally a checkpoint of the producer state is postponed while it is larger than the records appended since the last one. After this many
+ * uploads without a checkpoint, that rule no longer applies. Opening the log may need one object store request for each upload since the
+ * checkpoint.
  */
 export const CHECKPOINT_UPLOADS = 64;
 /**
- * The size up to which a compacted partition's checkpoint is taken with every upload. That helps log compaction, which must keep markers
- * and the headers of removed batches above the newest checkpoint. In any partition, a due checkpoint up to this size is taken even if it is
- * larger than the records appended since the last.
+ * A checkpoint of the producer state counts as small up to this size. That has two effects:
+ * - A compacted partition stores a small checkpoint with every upload. That helps log compaction, which must keep transaction markers and
+ *   the headers of removed batches above the newest checkpoint.
+ * - In any partition, a small checkpoint that is due is stored even if it is larger than the records appended since the last one.
  */
 const SMALL_CHECKPOINT_BYTES = 4_096;
 
@@ -30,7 +33,7 @@ export class CheckpointSchedule {
   readonly #dueBatches: number;
   readonly #isCompacted: () => boolean;
   #isRequired = false;
-  // These count from the last checkpoint.
+  // The batches, bytes, new producers and uploads since the partition's last checkpoint.
   #batches = 0;
   #bytes = 0;
   #newProducers = 0;

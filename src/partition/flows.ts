@@ -1,9 +1,12 @@
 /** Counts each partition's produced and fetched bytes and records, for the console. Collecting them visits only partitions with traffic. */
 
-/** Produced bytes, produced records, fetched bytes and fetched records. */
+/**
+ * The number of traffic counters of a partition. They are produced bytes, produced records, fetched bytes and fetched records, in this
+ * order.
+ */
 export const FLOW_COUNTS = 4;
 
-/** The partitions that had traffic. */
+/** The traffic of all partitions that have had any since the previous sample. */
 export interface FlowSample {
   readonly flows: readonly Flow[];
   /** `FLOW_COUNTS` values for each entry of `flows`. */
@@ -18,7 +21,10 @@ export class Flows {
     return this.#active.length === 0;
   }
 
-  /** `listener` runs at the first count after `take`. Nothing is kept without a listener. */
+  /**
+   * Registers the collector of the traffic counts. `listener` is called at the first traffic after each `take`. Without a listener, no
+   * partition is listed for sampling.
+   */
   onActive(listener: () => void): void {
     this.#onActive = listener;
   }
@@ -40,7 +46,7 @@ export class Flows {
   }
 }
 
-/** The counts of one partition. */
+/** Counts one partition's produced and fetched bytes and records since the last sample. */
 export class Flow {
   readonly topicId: string;
   /**

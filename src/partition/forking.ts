@@ -8,9 +8,9 @@ import type { PartitionCheckpoint } from "./checkpoint-format.ts";
 import { NO_OFFSET, type ProducerSnapshot } from "./producer-state.ts";
 
 /**
- * Cuts the checkpoint of a fork's source back to `endOffset`. Transactions that were open at that offset, and are still open or aborted in
- * the checkpoint, become open again. A checkpoint does not list committed transactions. So one that was committed after `endOffset` cannot
- * be reopened, and its records below that offset count as committed.
+ * Rolls the checkpoint of a fork's source partition back to `endOffset`, where the fork ends. Transactions that were open at that offset,
+ * and are still open or aborted in the checkpoint, become open again. A checkpoint does not list committed transactions. So one that was
+ * committed after `endOffset` cannot be reopened, and its records below that offset count as committed.
  */
 export function cutCheckpoint(checkpoint: PartitionCheckpoint, endOffset: number): PartitionCheckpoint {
   if (checkpoint.endOffset <= endOffset) return checkpoint;

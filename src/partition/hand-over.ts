@@ -2,16 +2,17 @@
  * Transfers the leadership of partitions to other brokers. Records that are only in the WAL (the tail) are uploaded first. Then one entry
  * of the metadata log names the new leaders.
  *
- * 1. Upload the tail while producers go on, until little is left or an upload no longer halves the rest.
- * 2. Freeze the partitions. Appends wait, and reads continue. Before that, batches that were forwarded to the source of a link may finish.
- * 3. Upload the rest, with checkpoints. The change `hand-over` goes with the last commit, in the same slot. From then on reads wait
- *    too, because this broker may be the last to learn that it is no longer the leader.
- * 4. The new image closes the logs. Waiting producers and long polls receive the new leader.
+ * 1. Upload the tail while producers keep writing, until little is left or an upload no longer halves the rest.
+ * 2. Freeze the partitions. Appends wait, and reads continue. Before that, batches that were forwarded to the source of a cluster link may
+ * finish.
+ * 3. Upload the rest, with checkpoints of the producer state. The change of leaders is written to the metadata log in the same entry as
+ * this last upload. From then on reads wait too, because this broker may be the last to learn that it is no longer the leader.
+ * 4. When this broker applies that entry, it closes the logs. Waiting producers and long polls receive the new leader.
  *
- * A failure before the change was sent ends the freeze, and nothing has happened. Once it is sent, the partitions stay frozen until its
- * outcome is known, because an append to a partition that has another owner would be lost.
+ * A failure before the change of leaders was sent ends the freeze, and nothing has changed. Once it is sent, the partitions stay frozen
+ * until its outcome is known, because an append to a partition that has another leader would be lost.
  *
- * In the evacuation of a dead broker nobody appends, so everything is uploaded in step 3 (`handOverIdle`).
+ * In the failover of a dead broker nobody appends, so everything is uploaded in step 3 (`handOverIdle`).
  *
  * Neighbours: `partition-registry.ts` freezes; `storage/storage.ts` (`MovableStorage`) uploads; `controller/evaluate.ts` decides.
  */
@@ -39,11 +40,11 @@ export interface Destination {
   /** The new leader. If it is undefined, the controller chooses one for each partition. */
   readonly toNodeId?: number | undefined;
   readonly cause?: MoveCause | undefined;
-  /** The reason in words, for the console. */
+  /** The reason for the move in words, as the web console shows it. */
   readonly why?: string | undefined;
-  /** Returns a partition's load in bytes a second, by which the controller weighs it. */
+  /** Returns a partition's load in bytes a second. The controller uses it to spread the partitions evenly over their new leaders. */
   readonly getWork?: (id: StreamId) => number;
-  /** How long appends may be blocked while the last records are uploaded. It applies only if it is above FREEZE_LIMIT_MS. */
+  /** How long appends may be blocked while the last records are uploaded. A value below the default, FREEZE_LIMIT_MS, is ignored. */
   readonly freezeLimitMs?: number | undefined;
 }
 
@@ -67,8 +68,9 @@ export interface HandOverResult {
 }
 
 /**
- * The number of partitions in one hand-over batch. They pause together, for one upload and one write to the metadata log. A larger batch
- * hardly pauses longer, and a producer that writes to partitions of two batches pauses twice.
+ * The number of partitions whose leadership is handed over together. Their appends pause together, for one upload and one write to the
+ * metadata log. The number is large because more partitions hardly lengthen that pause, whereas a producer whose partitions move in two
+ * groups pauses twice.
  */
 export const BATCH_PARTITIONS = 500;
 /** When no more than this many bytes are left to upload, appends to the moving partitions are blocked, and the rest is uploaded. */
@@ -78,7 +80,10 @@ const SMALL_REST_BYTES = 1024 * 1024;
  * left.
  */
 const FAIR_REST_BYTES = 8 * 1024 * 1024;
-/** The maximum number of uploads before the freeze. Producers may write faster than uploads catch up. */
+/**
+ * The maximum number of uploads before appends to the moving partitions are blocked. It is needed because producers may write faster than
+ * uploads catch up.
+ */
 const MAX_ROUNDS = 12;
 /** The time limit for one round of uploads while producers still append. */
 const UPLOAD_LIMIT_MS = 60_000;
@@ -89,9 +94,9 @@ const NOTES_MAX = 20;
 interface Batch {
   readonly frozen: readonly FrozenPartition[];
   readonly destination: Destination;
-  /** The time limit for the upload. */
+  /** The time limit for uploading the partitions' last records while their appends are blocked. */
   readonly limitMs: number;
-  /** The controller's decision for each partition. It is undefined until the change is sent. */
+  /** For each partition, whether the controller has accepted its new leader. It is undefined until the change of leaders is sent. */
   answer: Promise<readonly boolean[]> | undefined;
   /**
    * True if the hand-over was given up and appends have resumed here. The change of leaders must then no longer be sent to the controller.
@@ -155,7 +160,10 @@ export class HandOver {
     return result;
   }
 
-  /** As `handOver`, of partitions that no client uses. Several calls may run at a time. */
+  /**
+   * Hands over partitions that no client uses, as in the failover of a dead broker. All their records are uploaded in one step. Several
+   * calls may run at a time.
+   */
   async handOverIdle(partitions: readonly StreamId[]): Promise<HandOverResult> {
     await this.#openRecovered(partitions, { mayOmitState: true });
     return this.#move(partitions, {}, UPLOAD_LIMIT_MS);
@@ -180,8 +188,9 @@ export class HandOver {
   }
 
   /**
-   * Opens the partitions with recovered WAL data, because storage uploads that data only after an opening. A partition that cannot be opened stays here, with
-   * its tail. With `mayOmitState`, a partition with a large producer state only has its tail uploaded, and its log stays closed.
+   * Opens the partitions for which WAL recovery has found records, because storage uploads those records only once the partition is open. A
+   * partition that cannot be opened is not handed over, and its records stay in the WAL. With `mayOmitState`, a partition with a large
+   * producer state is not opened, and its records are uploaded without a checkpoint.
    */
   async #openRecovered(partitions: readonly StreamId[], { mayOmitState = false } = {}): Promise<void> {
     const { partitions: registry, storage, logger } = this.#options;
@@ -225,7 +234,8 @@ export class HandOver {
         await this.#withLimit((signal) => storage.flushStreams(ids, onCommitting, signal), batch.limitMs);
       }
     } catch (error) {
-      // If the change was already sent, only its response says who leads the partitions.
+      // The upload has failed. The freeze may end only if the change of leaders was not sent yet. Otherwise only the controller's response
+      // says who leads the partitions.
       if (batch.answer === undefined) {
         // Only the hand-over is abandoned. The upload continues in the background.
         batch.isAbandoned = true;
@@ -235,8 +245,8 @@ export class HandOver {
     }
     try {
       const accepted = await this.#submit(batch);
-      // Bytes can still count as waiting if the upload's time limit passed just as its metadata commit was acknowledged. This waits until
-      // storage has processed that response.
+      // Storage may still count records as not uploaded, if the upload's time limit passed just as the metadata log acknowledged that
+      // upload. This waits until storage has processed the acknowledgement.
       if (storage.getWaitingBytes(ids) > 0) await storage.flushStreams(ids, () => {}, new AbortController().signal);
       return accepted;
     } catch (error) {
@@ -250,7 +260,8 @@ export class HandOver {
   #submit(batch: Batch): Promise<readonly boolean[]> {
     const { metadata, storage, partitions } = this.#options;
     if (batch.answer !== undefined) return batch.answer;
-    // An append after the end offset was read would be acknowledged here and unknown to the next owner.
+    // The partitions must still be frozen. An append after their end offsets are read below would be acknowledged here, but be unknown to
+    // the next leader.
     assert(!batch.isAbandoned, "a hand-over is sent after its freeze has ended");
     assert(
       batch.frozen.every(({ id }) => partitions.isFrozen(id)),

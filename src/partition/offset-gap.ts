@@ -1,7 +1,7 @@
 /**
- * Gaps: the offsets that a partition skips after its WAL was lost (`recovery/abandonment.ts`). Consumers may have read lost records, so their offsets are never
- * assigned again. A gap is stored as batches without records, under a leader epoch of its own. Markers of committed transactions may follow
- * under that epoch. A gap has no other trace in the bucket.
+ * Handles gaps, which are the offsets that a partition skips after its WAL was lost (`recovery/abandonment.ts`). Consumers may have read
+ * the lost records, so their offsets are never assigned again. A gap is stored as batches without records, under a leader epoch of its own.
+ * Markers of committed transactions may follow under that epoch. Nothing else in the bucket records a gap.
  */
 
 import { countRecords, GAP_STEP, type Gap, type Gaps } from "../base/collections/offset-gaps.ts";
@@ -42,8 +42,9 @@ export function isGapBatch({ recordCount, producerId, baseOffset, lastOffset }: 
 }
 
 /**
- * Returns whether an uploaded range holds only the empty batches of a gap of skipped offsets, or of half a gap. Those batches have no
- * timestamp, but an upload assigns one, so the range is also recognized by its size.
+ * Returns whether an uploaded range holds only the empty batches with which a partition skips offsets after a lost WAL. Each such batch
+ * covers 2^31 offsets. Those batches have no timestamp, but an upload may assign one to the range, so the range is also recognized by its
+ * size.
  */
 export function isGapRange({ baseOffset, endOffset, maxTimestampMs, sizeBytes }: Omit<CommittedRange, "objectKey">): boolean {
   const batchCount = (endOffset - baseOffset) / MAX_EMPTY_OFFSETS;
@@ -51,14 +52,17 @@ export function isGapRange({ baseOffset, endOffset, maxTimestampMs, sizeBytes }:
 }
 
 /**
- * Returns whether a leader epoch that spans `length` offsets is a gap of skipped offsets. A failed-over topic skips a multiple of the usual
- * length, and transaction markers may follow in the same epoch.
+ * Returns whether a leader epoch that spans `length` offsets consists of the offsets that were skipped after a lost WAL. The length is then
+ * a multiple of SKIPPED_OFFSETS, plus at most one transaction marker for each producer.
  */
 function isGapLength(length: number): boolean {
   return length >= SKIPPED_OFFSETS && length % SKIPPED_OFFSETS <= MAX_PRODUCERS_PER_PARTITION;
 }
 
-/** The end of the newest gap that the leader epochs show, or 0. */
+/**
+ * Returns the end of the newest range of offsets that was skipped after a lost WAL, judging by the leader epochs. Returns 0 if there is
+ * none.
+ */
 export function findGapEnd(epochs: readonly LeaderEpochStart[]): number {
   const isBehindGap = ({ startOffset }: LeaderEpochStart, index: number): boolean =>
     isGapLength(startOffset - (epochs[index - 1]?.startOffset ?? startOffset));
@@ -74,9 +78,10 @@ export interface EpochLog {
 }
 
 /**
- * Returns the ranges of offsets that a partition has skipped. Two sources are compared, and the one that shows more is used. The cluster
- * metadata (`view`) misses gaps inside a large page of old ranges. The leader epochs of an open `log` miss gaps that a cluster link has
- * copied, which have no epoch of their own.
+ * Returns the ranges of offsets that a partition has skipped after a lost WAL or a failover from another cluster. Two sources are compared,
+ * and the one that shows more skipped offsets is used:
+ * - The cluster metadata (`view`). It misses gaps among old ranges that were moved out of the metadata into a large page object.
+ * - The leader epochs of an open `log`. They miss gaps that a cluster link has copied, which have no epoch of their own.
  */
 export function findGaps(log: EpochLog | string | undefined, view: Pick<PartitionView, "gaps" | "committedEndOffset"> | undefined): Gaps {
   if (typeof log !== "object") return view?.gaps;
@@ -89,7 +94,7 @@ export function findGaps(log: EpochLog | string | undefined, view: Pick<Partitio
   return count(stored) < count(ofEpochs) ? stored : (ofEpochs ?? stored);
 }
 
-/** The gaps that the leader epochs show. Undefined: there are none. */
+/** Lists the ranges of skipped offsets that the log's leader epochs show. Returns undefined if there are none. */
 function tryListGaps(log: EpochLog): Gap[] | undefined {
   let gaps: Gap[] | undefined;
   for (let start = log.logStartOffset; log.highWatermark - start >= SKIPPED_OFFSETS; ) {

@@ -1,8 +1,10 @@
 /**
  * Tracks which partitions this broker leads and under which leader epoch, and emits an event when that changes. A broker loses a partition
- * when its topic is deleted, when it is handed over, or when its WAL is not the one that the partition depends on.
+ * when its topic is deleted, or when it is handed over. It also does not lead a partition whose latest records are in another WAL than this
+ * broker's.
  *
- * Invariant: the event is emitted in the event-loop iteration in which the image changed, before image listeners that were added later.
+ * Invariant: the event is emitted in the event-loop iteration in which the metadata changed, before metadata listeners that were added
+ * later.
  */
 import type { ClusterMetadata, ImageView } from "../metadata/cluster-metadata.ts";
 import type { StreamId } from "../storage/types.ts";
@@ -32,7 +34,7 @@ export class Ownership {
    * leads.
    */
   readonly #leaderEpochs = new Map<string, number[]>();
-  /** The image from which `#leaderEpochs` was computed. */
+  /** The snapshot of the cluster metadata from which `#leaderEpochs` was computed. */
   #image: ImageView;
 
   constructor(options: OwnershipOptions) {
@@ -84,7 +86,10 @@ export class Ownership {
     return `${self?.brokerEpoch}/${self?.isFenced}`;
   }
 
-  /** Compares the given partitions, which include added and deleted ones. If `partitions` is undefined, it compares all. */
+  /**
+   * Compares the leadership of a topic's partitions with what was last reported, and adds the differences to `change`. `partitions` must
+   * include added and deleted ones. If it is undefined, all are compared.
+   */
   #compare(topicId: string, partitions: readonly number[] | undefined, change: { [Kind in keyof OwnershipChange]: StreamId[] }): void {
     const leaderEpochs = this.#leaderEpochs.get(topicId) ?? [];
     const partitionCount = this.#image.getTopicById(topicId)?.partitionCount ?? 0;

@@ -1,8 +1,10 @@
 /**
- * Knows the partitions that have a leader here and still reject clients, because their log does not open, stays frozen or cannot be read.
+ * Tracks the partitions that this broker leads, but that reject clients because their log does not open, stays frozen for a move, or cannot
+ * be read.
  *
- * A failed opening or read is retried in the background, on the path that a client's request takes. So one failed request is no fault, any
- * lasting cause is one, and a fault ends without a client. A partition that nobody has tried to use is not known to fail.
+ * A failed opening or read is retried in the background, in the same way as for a client's request. A partition is reported only if that
+ * retry fails too. So a single failed request is not reported, any lasting cause is, and the report ends without another client request. A
+ * partition that nobody has tried to use is not known to fail.
  */
 import { type PeriodicOptions, type PeriodicTask, PeriodicTasks } from "../base/periodic.ts";
 import { keepTrouble, Trouble } from "../base/trouble.ts";
@@ -76,7 +78,8 @@ export class PartitionFaults {
         if (this.#suspects.get(key) === suspect) this.#suspects.delete(key);
       } catch (error) {
         const trouble = keepTrouble(error);
-        // A wait for memory says nothing about the partition.
+        // "catch-up-busy" means that the memory for reads was full. That says nothing about this partition, so it is not recorded as its
+        // fault.
         if (trouble.code !== "catch-up-busy") suspect.trouble = trouble;
       }
     }

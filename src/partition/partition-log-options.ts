@@ -10,7 +10,7 @@ export interface PartitionLogOptions {
   readonly logStartOffset: number;
   readonly crc32c: Crc32c;
   readonly flows?: Flows;
-  /** Is called at the partition's first append or fetch since its traffic was last collected. */
+  /** Called at the partition's first append or fetch since the balancer last collected its traffic. */
   readonly onBusy?: () => void;
   /** The number of batches after which a checkpoint is due. The default is CHECKPOINT_BATCHES. */
   readonly checkpointBatches?: number | undefined;

@@ -1,13 +1,15 @@
 /**
- * One partition that this broker owns, as Kafka sees it: offsets, idempotence, transactions, leader epochs, appends and reads. Its bytes are in a storage stream.
+ * The log of one partition that this broker leads, with Kafka's semantics: offsets, idempotence, transactions, leader epochs, appends and
+ * reads. Its bytes are kept by the storage layer, as a `Stream`.
  *
  * Invariants
- * - `append` and `appendMarker` are synchronous: they check ownership and producer, assign the offset, patch the batch and copy it. Nothing in them awaits, so state
- *   and log always agree.
+ * - `append` and `appendMarker` are synchronous. They check the leadership and the producer, assign the offset, patch the batch and copy
+ *   it. Nothing in them awaits, so producer state and log always agree.
  * - Readers see only durable records. The high watermark is the stream's durable end. read_committed reads up to the last stable offset.
- * - A closed log (deleted, or owned under another leader epoch) appends nothing, wakes everything that waits on it, and is never opened
- * again.
- * - While a transaction is open at a gap, its producer and coordinator must retry. `transaction/reconciliation.ts` ends it.
+ * - A closed log (deleted, or led under another leader epoch) appends nothing, wakes everything that waits on it, and is never opened
+ *   again.
+ * - A transaction may have been open when records were lost with a WAL. Its producer and coordinator must then retry, until
+ *   `transaction/reconciliation.ts` ends it.
  *
  * Neighbours: `partition-registry.ts` opens and closes logs, `fetch-waiters.ts` waits on them, `storage/` stores the bytes.
  */
@@ -46,7 +48,10 @@ export type AppendOutcome =
   | { readonly kind: "not-owner" }
   | { readonly kind: "out-of-order" }
   | { readonly kind: "stale-epoch" }
-  /** The transaction is not verified (any more), or the batch is not transactional while one is open. */
+  /**
+   * The batch's transaction has not been verified with the coordinator, or a marker has invalidated that verification. Or the batch is not
+   * transactional, although its producer has an open transaction.
+   */
   | { readonly kind: "invalid-transaction-state" };
 
 type TimedBatch = ProducedBatch & { readonly maxTimestampMs: number };
@@ -67,7 +72,10 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   readonly flow: Flow;
   /** Reports a failed read of records for a client (`partition-faults.ts`). */
   readonly noteFailedRead: (offset: number) => void;
-  /** Why the coordinator of this internal partition cannot load it now, although the read itself has not failed. */
+  /**
+   * Set for a partition of an internal topic, such as `__consumer_offsets`, whose coordinator cannot load its state although the log can be
+   * read. It says why.
+   */
   loadTrouble: Trouble | undefined;
 
   readonly #crc32c: Crc32c;
@@ -86,12 +94,15 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   #isFrozen = false;
   #isHandedOver = false;
   /**
-   * The time until which a partition that came from another broker guards the order of new producers' first batches
+   * If the partition came from another broker, the monotonic time until which a new producer's first batch may still be at that broker
    * (`expectsFirstBatches`).
    */
   #guardEndMs: number | undefined;
   readonly #unreleased = new UnreleasedBatches();
-  /** The last stable offset when the waiters were last notified, and whether it was below the high watermark then. */
+  /**
+   * The last stable offset at the time when waiting fetches were last notified. `#isStableBehind` says whether it was below the high
+   * watermark then.
+   */
   #toldStableEnd = 0;
   #isStableBehind = false;
 
@@ -113,7 +124,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     return this.#isServing && !this.#isHandedOver;
   }
 
-  /** True while appends are blocked for a hand-over (`hand-over.ts`). */
+  /** True while appends are blocked because the partition is moving to another leader (`hand-over.ts`). */
   get isFrozen(): boolean {
     return this.#isFrozen;
   }
@@ -153,15 +164,17 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   }
 
   /**
-   * The last stable offset if only transaction markers in the object store count. Log compaction stays below it. A transaction whose commit
-   * marker is lost with a WAL can still be aborted, and then the records that it has superseded are needed again.
+   * The last stable offset, computed as if transaction markers that are only in the WAL did not exist. Log compaction stays below it. If a
+   * commit marker is lost with a WAL, its transaction can still be aborted, and the older records with the same keys are then needed again.
    */
   get uploadedStableOffset(): number {
     const first = this.#transactions.findFirstWithoutUploadedMarker(this.stream.committedEndOffset);
     return Math.min(this.lastStableOffset, Math.max(first, this.#logStartOffset));
   }
 
-  /** Returns whether the producer's next sequence number is certain, because a batch or marker of it is remembered. */
+  /**
+   * Returns whether the partition knows which sequence number this producer must send next, because it remembers a batch or marker of it.
+   */
   knowsProducer(producerId: number): boolean {
     return this.#producers.knowsSequence(producerId);
   }
@@ -174,7 +187,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   /** Returns whether the log has this batch of an idempotent producer, or a later one of the same epoch. */
   hasSequenceOf({ producerId, producerEpoch, lastSequence }: Pick<CheckedBatch, "producerId" | "producerEpoch" | "lastSequence">): boolean {
     const known = this.#producers.getLastSequence(producerId, producerEpoch);
-    // Sequences wrap at 2^31.
+    // Sequence numbers wrap at 2^31. So `known` counts as at or after `lastSequence` if it is less than 2^30 ahead, modulo 2^31.
     return known !== NO_SEQUENCE && ((known - lastSequence) & 0x7fffffff) < 2 ** 30;
   }
 
@@ -182,7 +195,10 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     return batch.producerId >= 0 && this.#producers.check(batch).kind === "duplicate";
   }
 
-  /** True if batches may have been lost, with a WAL or in a failover (`offset-gap.ts`). */
+  /**
+   * True if the log has skipped offsets because batches may have been lost, with a WAL or in a failover from another cluster
+   * (`offset-gap.ts`).
+   */
   get hasGap(): boolean {
     return this.#producers.gapEndOffset > 0;
   }
@@ -238,8 +254,8 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
       if ((batch.attributes & CONTROL_BIT) !== 0) this.#replayMarker(batch, bytes, nowMs);
       else {
         const lastSequence = batch.baseSequence < 0 ? NO_SEQUENCE : addToSequence(batch.baseSequence, batch.lastOffset - batch.baseOffset);
-        // A batch that log compaction has emptied counts as transactional too. Its records can be restored, and its marker is kept while it
-        // is above the checkpoint.
+        // A transactional batch opens its transaction even if log compaction has removed all its records. Those records can be restored,
+        // and compaction keeps the transaction's marker while it is above the checkpoint.
         const isTransactional = (batch.attributes & TRANSACTIONAL_BIT) !== 0;
         this.#noteProduced({ ...batch, lastSequence, isTransactional }, batch.baseOffset, batch.lastOffset, nowMs);
       }
@@ -263,12 +279,14 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   }
 
   /**
-   * Makes the loaded log serve clients. If the partition came from another broker, it guards the order of new producers' first batches
-   * until `guardEndMs` (`arrivals.ts`). The producer state is charged to `memory` until `close`.
+   * Makes the loaded log serve clients. If the partition came from another broker, then until `guardEndMs` it keeps a new producer's later
+   * batch from overtaking its first one, which may still be at that broker (`arrivals.ts`). The producer state is charged to `memory` until
+   * `close`.
    */
   startServing(guardEndMs: number, memory?: ProducerMemory): void {
     this.#producers.chargeTo(memory);
-    // If the log ends with the gap of a lost WAL, first batches are not awaited. An unknown producer may have lost them for good.
+    // If the log ends with offsets that were skipped after a lost WAL, it does not wait for the first batches of unknown producers. Those
+    // batches may have been acknowledged and then lost, so they would never be retried.
     const endsWithGap = this.logEndOffset > 0 && this.#producers.gapEndOffset === this.logEndOffset;
     if (this.leaderEpoch > (this.#epochs.latest ?? 0) && !endsWithGap) this.#guardEndMs = guardEndMs;
     this.#transactions.onDurable(this.highWatermark, this.stream.committedEndOffset);
@@ -283,10 +301,12 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   // --- appending ---
 
   /**
-   * Appends a batch. This is the synchronous section of a produce request. `batch` must have passed `validateFramedBatch`, and
-   * `reservation` must cover its bytes. The batch is patched in place and copied before the call returns. `guard` is the result of
-   * `startVerification`, once the coordinator has verified the transaction. A batch with a producer id but without sequences comes from the
-   * group coordinator, and has transactional offsets. A new producer's entry is charged to `owner`.
+   * Appends a batch, synchronously. `batch` must have passed `validateFramedBatch`, and `reservation` must hold WAL space for its bytes.
+   * The batch is patched in place and copied before the call returns.
+   *
+   * `guard` is the result of `startVerification`, once the coordinator has verified the transaction. A batch with a producer id but without
+   * sequence numbers comes from the group coordinator, and holds a transactional offset commit. The memory for a new producer's state is
+   * charged to the application `owner`.
    */
   append(batch: CheckedBatch, reservation: Reservation, nowMs: number, guard: number = NO_GUARD, owner?: StateOwner): AppendOutcome {
     if (!this.#isServing || this.#isFrozen) return NOT_OWNER;
@@ -329,39 +349,46 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     if (this.#producers.beginTransaction(producerId, baseOffset)) this.#transactions.begin(producerId, baseOffset, nowMs);
   }
 
-  // --- while the topic is a copy (`copies/log-copy.ts`) ---
+  // --- while a cluster link or a restore copies records into the log (`copies/log-copy.ts`) ---
 
-  /** True if only a link or a restore writes to the log. */
+  /** True if clients may not append, because a cluster link or a restore from a backup copies records into the log. */
   get isCopy(): boolean {
     return this.#copy?.isFailingOver === false;
   }
 
-  /** The copy's state, which is also set while a failover is being completed. */
+  /**
+   * The state of copying records from another cluster or a backup. Unlike `isCopy`, it stays set while the failover from that cluster is
+   * being completed.
+   */
   get copy(): LogCopy | undefined {
     return this.#copy;
   }
 
-  /** Makes the log a copy. Call it before `startServing`. */
+  /**
+   * Puts the log into copy mode, in which only a cluster link or a restore appends to it. `firstTerm` is the copy's first leader epoch in
+   * this cluster. For a log that is being opened, call it before `startServing`.
+   */
   beginCopy(firstTerm: number): void {
     const store = this.#storeCopied.bind(this);
     const access = { crc32c: this.#crc32c, epochs: this.#epochs, store, settle: this.#settle.bind(this) };
     this.#copy = new LogCopy(this, access, firstTerm);
   }
 
-  /** Makes the log an ordinary one, to which clients append. */
+  /** Ends the copying from another cluster. From now on, clients append to the log. */
   endCopy(): void {
     this.#copy = undefined;
     this.#epochs.assign(this.leaderEpoch, this.logEndOffset);
     this.#wakeAll();
   }
 
-  /** Appends a batch of the source. `reservation` covers the batch. */
+  /** Appends a batch from a cluster link's source or from a backup, with its original offsets. `reservation` must hold WAL space for it. */
   appendCopy(batch: CopiedBatch, reservation: Reservation, nowMs: number): CopyOutcome {
     return this.#findWritableCopy()?.append(batch, reservation, nowMs) ?? "not-owner";
   }
 
   /**
-   * Skips to `offset`, because the source has no batch between the log end and there. `reservation` covers one entry of BATCH_HEADER_BYTES.
+   * Advances the end of a copied log to `offset`, because the source cluster has no batch before that offset. `reservation` must hold WAL
+   * space for one batch of BATCH_HEADER_BYTES.
    */
   skipCopyTo(offset: number, reservation: Reservation, isLoss = false): CopyOutcome {
     return this.#findWritableCopy()?.skipTo(offset, reservation, isLoss) ?? "not-owner";
@@ -372,8 +399,8 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   }
 
   /**
-   * Appends an abort marker at the log end, where the source has no record. `reservation` covers a marker. Returns false if the log is
-   * closed, frozen or no longer a copy.
+   * Aborts an open transaction in a copied log. The marker is appended at the log end, which must be an offset at which the source cluster
+   * has no record. `reservation` must hold WAL space for a marker. Returns false if the log is closed, frozen or no longer a copy.
    */
   abortCopied(open: OpenTransaction, reservation: Reservation, nowMs: number): boolean {
     const copy = this.#findWritableCopy();
@@ -408,7 +435,10 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
 
   // --- transactions ---
 
-  /** Lists the open transactions that began below the fork point `forkedEnd`. No coordinator knows them in this topic. */
+  /**
+   * For a forked topic, lists the open transactions that began below `forkedEnd`, the offset at which it was forked. They were copied from
+   * the source topic, so no coordinator will end them in this one.
+   */
   listOrphans(forkedEnd: number): readonly ProducerSnapshot[] {
     return this.#producers.listOpen().filter(({ transactionFirstOffset }) => transactionFirstOffset < forkedEnd);
   }
@@ -463,8 +493,8 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
    */
   appendMarker(marker: TransactionMarker, reservation: Reservation, nowMs: number): MarkerOutcome {
     if (!this.#isServing || this.#isFrozen) return NOT_OWNER;
-    // A cluster link's copy ignores the marker. No transaction of this cluster has records in it, and only the source ends the copied
-    // transactions.
+    // The marker is acknowledged but not written if a cluster link copies this log. No transaction of this cluster has records in it, and
+    // only the source cluster ends the copied transactions.
     if (this.#copy !== undefined) return this.isCopy ? { kind: "appended", offset: NO_OFFSET } : NOT_OWNER;
     const { producerId, producerEpoch } = marker;
     const knownEpoch = this.#producers.getEpoch(producerId);
@@ -507,7 +537,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     return this.#producers.copyEntries();
   }
 
-  /** Tells the waiting fetches how many bytes became readable, after the high watermark has risen. */
+  /** Called after the high watermark has risen. Tells the waiting fetches how many bytes have become readable. */
   onReleased(): void {
     const durableEnd = this.highWatermark;
     const released = this.#unreleased.release(durableEnd);
@@ -571,7 +601,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     this.#isHandedOver = false;
   }
 
-  /** Applies a new log start offset from the metadata log. */
+  /** Moves the log start offset forward to the value that the metadata log now has. */
   advanceLogStart(logStartOffset: number): void {
     if (logStartOffset <= this.#logStartOffset) return;
     this.#logStartOffset = logStartOffset;
@@ -583,7 +613,8 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
 
   /**
    * Forgets the aborted transactions below `purgedEndOffset`. Log compaction has removed their records, and removes their markers next.
-   * Data that was read below that offset before this call must not be served as committed.
+   * Batches that were read below that offset before this call must not be sent to a read_committed consumer, because they may contain
+   * aborted records that are no longer listed.
    */
   forgetAborted(purgedEndOffset: number): void {
     if (purgedEndOffset <= this.#purgedEndOffset) return;
@@ -619,12 +650,15 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     return this.encodeState();
   }
 
-  /** Makes the partition's next upload take a checkpoint. */
+  /** Makes the partition's next upload store a checkpoint of its producer state and leader epochs. */
   requireCheckpoint(): void {
     this.#checkpoints.require();
   }
 
-  /** Encodes a checkpoint at the log end. For a log without a stream, the caller must pass `endOffset`. */
+  /**
+   * Encodes the producer state, aborted transactions and leader epochs as a checkpoint at the log end. If the log has no storage stream,
+   * the caller must pass `endOffset`.
+   */
   encodeState(endOffset = this.logEndOffset): Uint8Array {
     if (this.#copy?.restoredState !== undefined) return encodeCheckpoint({ ...this.#copy.restoredState, endOffset }, this.#crc32c);
     const { entries: epochs } = this.#epochs;

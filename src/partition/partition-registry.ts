@@ -1,8 +1,9 @@
 /**
- * The partitions that this broker owns and has open. A log is opened once, however many callers ask for it. It is closed when the metadata
- * log says that the topic is gone or that the leader epoch has moved on. `opening/` has the parts that open a log.
+ * Holds the open logs of the partitions that this broker leads. A log is opened once, however many callers ask for it. It is closed when
+ * the metadata log says that its topic is deleted or that its leader epoch has changed. `opening/` has the code that opens a log.
  *
- * Invariant: at most one PartitionLog per stream; it serves only while the image says "this broker, this leader epoch".
+ * Invariant: a partition has at most one PartitionLog. It serves only while the cluster metadata names this broker as the leader, under the
+ * log's leader epoch.
  */
 
 import { assert } from "../base/assert.ts";
@@ -28,7 +29,7 @@ import { MARKER_BATCH_BYTES } from "./transaction-ports.ts";
 export type Unavailable = "unknown-partition" | "not-owner";
 export type Lookup = PartitionLog | Unavailable;
 
-/** A partition whose appends wait until it is known who owns it next. */
+/** A partition that is being handed over. Its appends wait until it is known which broker leads it next. */
 export interface FrozenPartition {
   readonly id: StreamId;
   /** This broker's leader epoch at the time of the freeze. */
@@ -43,7 +44,7 @@ export interface PartitionRegistryOptions extends PeriodicOptions, LogSources {
 }
 
 interface Hold {
-  /** Resolves when the freeze ends, or after `HOLD_MS`. */
+  /** Resolves when appends to the partition are no longer blocked for its hand-over, or after `HOLD_MS` at the latest. */
   readonly ended: Promise<void>;
   readonly end: () => void;
   readonly timer: TimerHandle;
@@ -51,8 +52,8 @@ interface Hold {
 }
 
 /**
- * The maximum time for which a request waits for a frozen partition. A hand-over takes less, and the connection's requests for other
- * partitions wait behind it.
+ * The maximum time for which a request waits for a partition whose appends are blocked by a hand-over. A hand-over normally takes less. The
+ * limit is short because the connection's requests for other partitions wait behind this one.
  */
 const HOLD_MS = 1_000;
 
@@ -82,7 +83,8 @@ export class PartitionRegistry {
     this.#loader = new LogLoader({
       ...options,
       flows: this.flows,
-      // A closed log is not listed as busy. A read from the object store can end, and count as traffic, after its log was closed.
+      // `#busy` lists the logs with recent traffic, and must not get a closed one. A read from the object store can end, and count as
+      // traffic, after its log was closed.
       onBusy: (log) => {
         if (log.isServing || this.isCurrent(log)) this.#busy.add(log);
       },
@@ -100,7 +102,7 @@ export class PartitionRegistry {
     this.#arrivals = new Arrivals(options);
     options.ownership.onChange(({ lost, newLeaderEpoch }) => {
       this.#closeAll([...lost, ...newLeaderEpoch]);
-      // Requests that wait for the end of a freeze learn the new leader now.
+      // Wakes the requests that wait for the hand-over of these partitions to end, so that they return the new leader now.
       for (const id of lost) this.#frozen.get(streamKey(id))?.end();
       for (const id of lost) this.#openings.forget(id);
     });
@@ -117,7 +119,10 @@ export class PartitionRegistry {
     this.#openedListeners.push(listener);
   }
 
-  /** `listener` runs when a read at `offset` has failed. Without an offset, a log could not be opened, or a request has given up on it. */
+  /**
+   * Registers a listener for failures of partitions. It gets an `offset` if a read at that offset has failed. It gets undefined if the log
+   * could not be opened, or if a request has given up waiting for it.
+   */
   onFailure(listener: (id: StreamId, offset: number | undefined) => void): void {
     this.#failureListeners.push(listener);
   }
@@ -135,19 +140,24 @@ export class PartitionRegistry {
     return this.#byStream.values();
   }
 
-  /** Unlike `find`, it also returns a log that is being handed over. */
+  /**
+   * Returns the partition's log if it is open. Unlike `find`, it also does so while the partition is being handed over to another broker.
+   */
   getOpen(topicId: string, partition: number): PartitionLog | undefined {
     return this.#logs.get(topicId)?.get(partition);
   }
 
-  /** Returns the open logs with traffic since the last call. The caller must take their traffic counts, or they are not listed again. */
+  /**
+   * Returns the open logs that have had appends or fetches since the last call. The caller must then collect each log's `traffic` counts.
+   * Otherwise that log is not listed again.
+   */
   takeBusy(): readonly PartitionLog[] {
     const logs = [...this.#busy].filter((log) => this.isCurrent(log));
     this.#busy.clear();
     return logs;
   }
 
-  /** False once the log is closed. A frozen log is still current. */
+  /** Returns whether `log` is still the open log of its partition. That is also true while its appends are blocked for a hand-over. */
   isCurrent(log: PartitionLog): boolean {
     return this.#byStream.get(log.stream) === log;
   }
@@ -176,15 +186,15 @@ export class PartitionRegistry {
     return metadata.image.getPartition(topicId, partition) === undefined ? "unknown-partition" : "not-owner";
   }
 
-  /** As `find`, for an append. It also returns undefined while the partition is frozen. */
+  /** Like `find`, but for an append. It also returns undefined while a hand-over blocks appends, so that the caller waits in `open`. */
   findForAppend(topicId: string, partition: number): Lookup | undefined {
     const found = this.find(topicId, partition);
     return found instanceof PartitionLog && found.isFrozen ? undefined : found;
   }
 
   /**
-   * As `find` or `findForAppend`, for a client's request. A topic that is being restored has no leader for clients. The restore itself,
-   * hand-overs and maintenance use its logs as usual.
+   * Like `find`, or `findForAppend` with `isAppending`, but for a client's request. It returns "not-owner" for a topic that is being
+   * restored from a backup, which clients may not use yet. The restore itself, hand-overs and maintenance use such a topic's logs as usual.
    */
   findForClient(topic: TopicView, partition: number, isAppending = false): Lookup | undefined {
     if (isRestoring(topic)) return "not-owner";
@@ -200,14 +210,14 @@ export class PartitionRegistry {
   }
 
   /**
-   * As `open`, for a client's request, behind which the other requests of its connection wait. It also rejects if the opening is stuck
-   * (`opening/running-openings.ts`). The opening then goes on.
+   * Like `open`, but for a client's request, which holds up the other requests of its connection. So it also rejects if the opening makes
+   * no progress (`opening/running-openings.ts`). The opening itself continues.
    */
   openForClient(topicId: string, partition: number): Promise<Lookup> {
     return this.#open({ topicId, partition }, true);
   }
 
-  /** How many logs are being opened, without those that are stuck. */
+  /** The number of logs that are being opened, without those whose opening makes no progress. */
   get openingCount(): number {
     return this.#openings.promisingCount;
   }
@@ -219,7 +229,8 @@ export class PartitionRegistry {
     if (found !== undefined) return Promise.resolve(found);
     if (!isForClient) return this.#openings.join(id);
     const opening = this.#openings.joinForClient(id);
-    // The failure is reported here too, because a stuck opening rejects only for its clients, and may itself never fail.
+    // The failure listeners are told here too. An opening that makes no progress rejects only the clients' requests, and may itself never
+    // fail.
     opening.catch(() => this.#noteFailure(id));
     return opening;
   }
@@ -254,8 +265,8 @@ export class PartitionRegistry {
   }
 
   /**
-   * Blocks reads too, until `unfreeze`. From now on the metadata log may name another leader, whose records and committed offsets are not
-   * known here.
+   * Blocks reads of the partitions as well as appends, until `unfreeze`. Call it when the change of leaders is sent. From then on another
+   * broker may be the leader, whose new records and committed offsets are not known here.
    */
   markHandedOver(partitions: readonly FrozenPartition[]): void {
     for (const { id } of partitions) {
@@ -265,7 +276,7 @@ export class PartitionRegistry {
     }
   }
 
-  /** Ends the freeze. Appends resume here, or at the new leader if the image names one. */
+  /** Unblocks the partitions after a hand-over has ended. Appends resume here, or at the new leader if the cluster metadata names one. */
   unfreeze(partitions: readonly FrozenPartition[]): void {
     for (const { id } of partitions) {
       const hold = this.#frozen.get(streamKey(id));
@@ -276,7 +287,7 @@ export class PartitionRegistry {
     }
   }
 
-  /** Closes every log. After a drain, their state is in checkpoints. */
+  /** Closes every log. If the broker has shut down gracefully, their producer state is already stored in checkpoints. */
   close(): void {
     this.#isClosed = true;
     this.#tasks.close();
@@ -295,8 +306,8 @@ export class PartitionRegistry {
       const leaderEpoch = ownership.leaderEpochOf(topicId, partition);
       if (leaderEpoch === undefined || this.#isClosed) return "not-owner";
       const log = await this.#loader.load({ topicId, partition }, view);
-      // Transactions that were open at a fork point are aborted below, except in a cluster link's copy. There the source or the failover
-      // ends them.
+      // In a forked topic, the transactions that were open at the fork point are aborted further below. A topic that a cluster link copies
+      // is an exception, because the source cluster or the failover ends its transactions.
       const forkedEnd = this.#copies.isLinked(log) ? undefined : this.#options.ranges.getForkedEnd({ topicId, partition });
       const orphans = log.listOrphans(forkedEnd ?? 0);
       const room = orphans.length === 0 ? undefined : await this.#reserveMarkers(log, orphans.length);
@@ -305,8 +316,8 @@ export class PartitionRegistry {
         room?.release();
         this.#options.storage.closeStream({ topicId, partition });
         await hold.ended;
-        // `ended` also resolves after HOLD_MS. If the partition is still frozen then, the opening gives up, because the loop would no
-        // longer wait.
+        // `hold.ended` also resolves after HOLD_MS, even if the hand-over still blocks appends. The opening then gives up, because another
+        // pass of this loop would not wait at all.
         if (this.#frozen.get(streamKey({ topicId, partition })) === hold) return "not-owner";
         continue;
       }
@@ -342,7 +353,10 @@ export class PartitionRegistry {
     }
   }
 
-  /** Aborts the transactions that were open at the fork point. These markers are the first batches of the fork's own. */
+  /**
+   * Aborts the transactions that were open at the offset at which this topic was forked. Their markers are the first batches that the fork
+   * does not share with its source.
+   */
   #abortOrphans(log: PartitionLog, orphans: readonly ProducerSnapshot[], room: Reservation): void {
     for (const { producerId, epoch: producerEpoch, coordinatorEpoch, transactionFirstOffset: onlyFirstOffset } of orphans) {
       const marker = { producerId, producerEpoch, coordinatorEpoch, onlyFirstOffset, isCommit: false, transactionVersion: 0 } as const;
@@ -356,7 +370,7 @@ export class PartitionRegistry {
     const logs = this.#logs.get(log.topicId) ?? new Map<number, PartitionLog>();
     this.#logs.set(log.topicId, logs.set(log.partition, log));
     this.#byStream.set(log.stream, log);
-    // The partition was frozen while its log was being opened.
+    // A hand-over may have blocked the partition while its log was being opened. The new log must then be blocked too.
     const hold = this.#frozen.get(streamKey(log));
     if (hold !== undefined) log.freeze();
     if (hold?.isHandedOver === true) log.markHandedOver();
@@ -391,7 +405,10 @@ export class PartitionRegistry {
     this.#closeLog(log);
   }
 
-  /** Applies new log start offsets and log compaction. The logs of lost partitions are closed by now. */
+  /**
+   * Applies new log start offsets, and the progress of log compaction, to the open logs. The logs of partitions that this broker no longer
+   * leads were already closed by the ownership listener.
+   */
   #onMetadataChange(topicIds: ReadonlySet<string>): void {
     const changed = topicIds.has("*") ? [...this.#logs.keys()] : topicIds;
     for (const topicId of changed) {
@@ -408,16 +425,17 @@ export class PartitionRegistry {
   #follow(log: PartitionLog, { logStartOffset, compaction }: PartitionView): void {
     log.advanceLogStart(logStartOffset);
     if (compaction === undefined) return;
-    // The WAL and its in-memory cache may still hold aborted records that log compaction has removed from the object store, on whichever
-    // broker it ran. So storage is told.
+    // Log compaction, on whichever broker it ran, has removed aborted records below this offset from the object store. This broker's WAL
+    // and its in-memory cache may still hold them, so storage is told to stop serving those copies.
     this.#options.storage.noteCompacted(log, compaction.purgedEndOffset);
     log.forgetAborted(compaction.purgedEndOffset);
   }
 }
 
 /**
- * Returns whether the log start offset is above the log end known here. Then another process has replaced this one under the same leader
- * epoch (a restart keeps it), and has written and deleted further records. This process will learn that it is fenced.
+ * Returns whether the log start offset in the metadata is above the end of this log. That means that a newer process of this broker has
+ * replaced this one, and has written and deleted further records. The leader epoch does not show that, because a restart keeps it. This
+ * process will soon learn that it is fenced.
  */
 function hasSuccessor(log: PartitionLog, { logStartOffset }: PartitionView): boolean {
   return logStartOffset > log.logEndOffset;

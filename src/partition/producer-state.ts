@@ -15,7 +15,9 @@ import { addToSequence } from "./batch/batch-layout.ts";
 import { NO_ROW, type ProducerMemory, ProducerTable, type RememberedBatch } from "./producers/producer-table.ts";
 import { NO_GUARD, type Verification } from "./verification.ts";
 
-/** The number of producers in a partition above which those that have been idle for longest are forgotten before they expire. */
+/**
+ * If a partition has state for more producers than this, the producers that have been idle for longest are forgotten before they expire.
+ */
 export const MAX_PRODUCERS_PER_PARTITION = 50_000;
 export const NO_SEQUENCE = -1;
 /** The epoch of a batch that has a producer id and no epoch. Kafka accepts such batches in any order, while it knows no other epoch. */
@@ -29,7 +31,7 @@ export const NO_OFFSET = -1;
  */
 const MAX_LOST_SEQUENCES = 2 ** 30;
 
-/** A copy of a producer's entry, as a checkpoint holds it. */
+/** A copy of what a partition remembers about one producer, in the form in which a checkpoint stores it. */
 export interface ProducerSnapshot {
   readonly producerId: number;
   readonly epoch: number;
@@ -40,11 +42,11 @@ export interface ProducerSnapshot {
   readonly lastUsedMs: number;
   /** The max timestamp of the newest batch or marker. DescribeProducers returns it. */
   readonly lastTimestampMs: number;
-  /** Up to five batches, oldest first. */
+  /** The producer's last batches, oldest first. There are at most five. */
   readonly batches: readonly RememberedBatch[];
 }
 
-/** A batch that has a producer id. `firstSequence` is NO_SEQUENCE when a coordinator wrote it, not a client. */
+/** A batch that has a producer id. `baseSequence` is NO_SEQUENCE if a coordinator has written it, and not a client. */
 export interface ProducedBatch {
   readonly producerId: number;
   readonly producerEpoch: number;
@@ -66,7 +68,7 @@ const OUT_OF_ORDER: SequenceVerdict = { kind: "out-of-order" };
 const STALE_EPOCH: SequenceVerdict = { kind: "stale-epoch" };
 const INVALID_TRANSACTION_STATE: SequenceVerdict = { kind: "invalid-transaction-state" };
 
-/** Offsets between two sequences, which may lie on both sides of the wrap. */
+/** Returns how far the sequence number `last` is ahead of `first`. Sequence numbers wrap from 2^31 - 1 to 0. */
 function sequenceDistance(first: number, last: number): number {
   return last >= first ? last - first : last + 0x80000000 - first;
 }
@@ -89,7 +91,10 @@ export class ProducerState {
     this.#table.chargeTo(memory);
   }
 
-  /** Each iteration reads the current entries, in order of their creation. It must end before the state changes. */
+  /**
+   * Returns the producers' entries, in order of their creation. Each iteration reads the live state, so it must end before that state
+   * changes.
+   */
   entries(): Iterable<ProducerSnapshot> {
     return { [Symbol.iterator]: () => iterate(this.#table) };
   }
@@ -135,7 +140,7 @@ export class ProducerState {
     this.#gapEndOffset = Math.max(this.#gapEndOffset, endOffset);
   }
 
-  /** The end offset of the newest gap, or 0 if none is known. */
+  /** The end of the newest range of offsets that the log has skipped after a lost WAL, or 0 if none is known. */
   get gapEndOffset(): number {
     return this.#gapEndOffset;
   }
@@ -150,7 +155,10 @@ export class ProducerState {
     return this.#gapEndOffset > 0 && this.#table.countBatches(row) > 0 && this.#table.getLastOffset(row) < this.#gapEndOffset;
   }
 
-  /** Returns whether the batch continues after acknowledged batches that were lost. The producer cannot send those again. */
+  /**
+   * Returns whether the batch's sequence gap can be explained by acknowledged batches that were lost with a WAL. The producer cannot send
+   * those again, so the gap must be accepted.
+   */
   #skipsLostBatches(row: number, { producerEpoch, baseSequence }: ProducedBatch): boolean {
     if (!this.#isBeforeGap(row)) return false;
     const distance = sequenceDistance(this.#table.getLastSequence(row), baseSequence);
@@ -187,7 +195,10 @@ export class ProducerState {
     return isOpen && !isTransactional ? INVALID_TRANSACTION_STATE : NEXT;
   }
 
-  /** Follows ProducerAppendInfo.checkSequence. A producer that is known only from a marker begins at 0, as after a new epoch. */
+  /**
+   * Returns whether a batch has the producer's next sequence number, like Kafka's ProducerAppendInfo.checkSequence. A producer that is
+   * known only from a transaction marker must begin at 0, as after a new epoch.
+   */
   #isInSequence(row: number, epoch: number, firstSequence: number, verification: Verification | undefined): boolean {
     const table = this.#table;
     const hasBatch = row !== NO_ROW && table.countBatches(row) > 0;
@@ -202,14 +213,20 @@ export class ProducerState {
     return firstSequence === addToSequence(table.getLastSequence(row), 1);
   }
 
-  /** Remembers an appended batch with sequences. True when the producer was not known before. It is then charged to `owner`. */
+  /**
+   * Remembers an appended batch and its sequence numbers. Returns true if the producer was not known before. Its new entry is then charged
+   * to the application `owner`.
+   */
   record(producerId: number, epoch: number, batch: RememberedBatch, nowMs: number, owner?: StateOwner): boolean {
     const { size } = this.#table;
     this.#table.addBatch(this.#use(producerId, epoch, batch.maxTimestampMs, nowMs, owner), batch);
     return this.#table.size > size;
   }
 
-  /** Notes a write of the producer that has no sequences. A new epoch clears the remembered batches. */
+  /**
+   * Records a write of the producer that has no sequence numbers, such as a transaction marker. A new epoch clears the producer's
+   * remembered batches.
+   */
   touch(producerId: number, epoch: number, timestampMs: number, nowMs: number): void {
     this.#use(producerId, epoch, timestampMs, nowMs);
   }
@@ -256,7 +273,10 @@ export class ProducerState {
     table.setTransactionFirstOffset(row, snapshot.transactionFirstOffset);
   }
 
-  /** Resets the state at a fork point. Only producers with an open transaction are kept, without their batches. */
+  /**
+   * Resets the producer state at the offset at which a topic was forked from its source. Only producers with an open transaction are kept,
+   * without their batches.
+   */
   leaveSource(): void {
     const table = this.#table;
     this.#forget(() => true);
@@ -266,13 +286,19 @@ export class ProducerState {
     }
   }
 
-  /** Removes the producers that have been idle for `expirationMs` by the wall clock, and for `idleMinutes` here. Returns their number. */
+  /**
+   * Forgets expired producers, and returns their number. A producer must have been idle for `expirationMs` by the wall clock, and also for
+   * `idleMinutes` as counted by this broker's timer since it opened the log.
+   */
   expire(nowMs: number, expirationMs: number, idleMinutes = 0): number {
     const table = this.#table;
     return this.#forget((row) => nowMs - table.getLastUsedMs(row) >= expirationMs && table.getIdleMinutes(row) >= idleMinutes);
   }
 
-  /** Removes the producers of the chosen applications that have been idle for `idleMinutes` here. Returns their number. */
+  /**
+   * Forgets the producers that belong to an application for which `isChosen` is true, and that have been idle for `idleMinutes` on this
+   * broker. Returns their number.
+   */
   forgetIdle(idleMinutes: number, isChosen: (owner: StateOwner) => boolean): number {
     const table = this.#table;
     return this.#forget((row) => table.getIdleMinutes(row) >= idleMinutes && isChosen(table.getOwner(row)));

@@ -8,11 +8,14 @@ import type { TopicView } from "../metadata/cluster-metadata.ts";
 export type Removal = "retention" | "compaction";
 
 export interface RecordHold {
-  /** A cheap check. If it returns false, nothing of the topic is held back, and `findLimit` need not be called. */
+  /**
+   * Returns whether an Iceberg table may hold back records of the topic. It is cheap. If it returns false, `findLimit` need not be called.
+   */
   covers(topic: TopicView): boolean;
   /**
-   * Returns the offset below which records may be removed, which may exceed `wantedOffset`. Call it only when records below `wantedOffset`
-   * are due. It takes a few seconds at most, however many calls are in flight, and never rejects.
+   * Returns the offset below which retention or compaction may remove records, because the topic's Iceberg table already has them. That
+   * offset may exceed `wantedOffset`. Call it only when the records below `wantedOffset` are due for removal. It takes a few seconds at
+   * most, however many calls are in flight, and never rejects.
    */
   findLimit(topic: TopicView, partition: number, removal: Removal, wantedOffset: number): Promise<number>;
 }

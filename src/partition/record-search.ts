@@ -17,10 +17,16 @@ export interface FoundRecord {
   readonly leaderEpoch: number;
 }
 
-/** The maximum number of searches for the max timestamp. Log compaction may remove the record with that timestamp before each of them. */
+/**
+ * The maximum number of attempts to find the record with the greatest timestamp. An attempt fails if log compaction has just removed that
+ * record.
+ */
 const MAX_TIMESTAMP_ATTEMPTS = 3;
 
-/** First record of one batch at or above `fromOffset` whose timestamp reaches `timestampMs`. Throws what `decompress` throws. */
+/**
+ * Finds the first record of one batch, at or above `fromOffset`, whose timestamp is at least `timestampMs`. Throws what `decompress`
+ * throws.
+ */
 export function findInBatch(
   bytes: Uint8Array,
   batch: StoredBatch,
@@ -72,7 +78,10 @@ function findRecord(
   return undefined;
 }
 
-/** First record of the log at or above its start whose timestamp reaches `timestampMs`, below `endOffset`. Rejects with a Trouble. */
+/**
+ * Finds the log's first record below `endOffset` whose timestamp is at least `timestampMs`. Records below the log start are ignored.
+ * Rejects with a Trouble.
+ */
 export async function findByTimestamp(
   log: PartitionLog,
   timestampMs: number,
@@ -95,8 +104,8 @@ export async function findByTimestamp(
 export async function findMaxTimestamp(log: PartitionLog, decompress: Decompress): Promise<FoundRecord | undefined> {
   let fromOffset = log.logStartOffset;
   /**
-   * If the record with a batch's max timestamp is below the log start, this is the record with the greatest timestamp in the rest of that
-   * batch.
+   * The best candidate from the batch that contains the log start. It is set if that batch's max timestamp belongs to a record below the
+   * log start. It is then the record with the greatest timestamp among the batch's remaining records.
    */
   let rest: FoundRecord | undefined;
   for (let attempt = 0; attempt < MAX_TIMESTAMP_ATTEMPTS; attempt++) {
@@ -108,7 +117,8 @@ export async function findMaxTimestamp(log: PartitionLog, decompress: Decompress
     );
     const { found, nextOffset } = searched ?? {};
     if (found?.timestampMs === batch.maxTimestampMs) return rest !== undefined && rest.timestampMs >= found.timestampMs ? rest : found;
-    // Log compaction has removed the record meanwhile, and the search begins again.
+    // The record with the batch's max timestamp was not found. Unless the log start explains that, log compaction has removed it meanwhile,
+    // and the search begins again.
     if (found === undefined || nextOffset === undefined || batch.baseOffset >= log.logStartOffset) continue;
     rest = found;
     fromOffset = nextOffset;

@@ -1,16 +1,16 @@
 /**
- * Remembers the lowest rejected sequence of each new idempotent producer, until its batch is retried. `api/produce/first-batch-guard.ts`
- * has the rule that needs it.
+ * Remembers the lowest rejected sequence number of each new idempotent producer, until that batch is retried.
+ * `api/produce/first-batch-guard.ts` uses this to keep later batches from overtaking it.
  *
- * It is not stored, because the batches in flight end with the connections of the process. It does not travel with a partition: see
- * `PartitionLog.expectsFirstBatches`.
+ * This state is not persisted, because the batches in flight end with the connections of the process. It is not handed over with a
+ * partition either. `PartitionLog.expectsFirstBatches` covers that case.
  */
 
 import { BoundedMap } from "../base/collections/bounded-map.ts";
 
 /** The time for which a rejected sequence is remembered. A client that has given up by then continues under a new epoch. */
 const REMEMBERED_MS = 300_000;
-/** The maximum number of entries. Above it, the oldest are evicted. */
+/** The maximum number of producers for which a rejected sequence number is remembered. Above it, the oldest entries are evicted. */
 const MAX_REFUSED = 10_000;
 const SEQUENCE_MASK = 0x7fffffff;
 const HALF_OF_SEQUENCES = 0x40000000;
@@ -31,7 +31,7 @@ interface Refused {
 }
 
 export class RefusedSequences {
-  /** By partition and producer, in the order in which they were last refused. */
+  /** The rejected sequence numbers by partition and producer id, in the order in which they were last rejected. */
   readonly #refused = new BoundedMap<string, Refused>(MAX_REFUSED);
   readonly #rememberedMs: number;
 
@@ -49,7 +49,8 @@ export class RefusedSequences {
     const { producerEpoch: epoch, baseSequence } = place;
     const known = this.#refused.get(key);
     if (known !== undefined && known.epoch > epoch) return;
-    // Later batches do not prolong the wait for a batch that may have gone to another broker.
+    // If this batch follows one that is already recorded, that entry is kept with its original expiry. The earlier batch may be retried at
+    // another broker, so later batches must not prolong the wait for it.
     if (this.followsRefused(place, nowMs)) return;
     this.#refused.set(key, { epoch, lowestSequence: baseSequence, untilMs: nowMs + this.#rememberedMs });
   }
@@ -62,7 +63,7 @@ export class RefusedSequences {
     return isAfter(place.baseSequence, known.lowestSequence);
   }
 
-  /** Stops waiting for a batch that was last refused before that time. */
+  /** Forgets the producer's rejected batch if it was last rejected before `beforeMs`. Later batches then no longer wait for its retry. */
   forgetBefore(place: SequencePlace, beforeMs: number): void {
     const known = this.#refused.get(keyOf(place));
     if (known !== undefined && known.untilMs - this.#rememberedMs < beforeMs) this.clear(place);
@@ -78,7 +79,7 @@ function keyOf({ topicId, partition, producerId }: SequencePlace): string {
   return `${topicId}-${partition}-${producerId}`;
 }
 
-/** Sequences wrap from 2^31 - 1 to 0. */
+/** Returns whether the sequence number `sequence` comes after `other`. Sequence numbers wrap from 2^31 - 1 to 0. */
 function isAfter(sequence: number, other: number): boolean {
   const distance = (sequence - other) & SEQUENCE_MASK;
   return distance !== 0 && distance < HALF_OF_SEQUENCES;

@@ -3,15 +3,16 @@ import type { PartitionCheckpoint } from "./checkpoint-format.ts";
 
 export interface ReplayStart {
   readonly replayStart: number;
-  /** Where the replay begins among the batches that a fork has from its source. */
+  /** For a forked topic, the offset at which the replay begins among the batches that it shares with its source. */
   readonly sourceStart: number;
 }
 
 /**
- * Batches above the checkpoint are replayed even if they are below the log start offset, as far as their ranges are kept. Released ranges
- * are missing only at the front. A hole anywhere else makes the replay fail.
+ * Returns the offset from which batch headers are replayed to rebuild a partition's producer state. That is normally the end of the
+ * checkpoint. Batches above the checkpoint are replayed even if they are below the log start offset, as long as they are still stored.
+ * Deleted batches can be missing only at the front. A hole anywhere else makes the replay fail.
  *
- * `findFirstKept` returns the base offset of the first range that ends above an offset, or the end of the log if there is none.
+ * `findFirstKept` returns the base offset of the first stored range that ends above an offset, or the end of the log if there is none.
  */
 export function findReplayStart(
   checkpoint: Pick<PartitionCheckpoint, "endOffset"> | undefined,
@@ -20,7 +21,7 @@ export function findReplayStart(
 ): ReplayStart {
   const checkpointEnd = checkpoint?.endOffset ?? 0;
   const replayStart = Math.max(checkpointEnd, Math.min(findFirstKept(checkpointEnd), logStartOffset));
-  // Without a checkpoint, the replay of a fork's source begins at the log start. The merging of objects may have removed the source's
-  // batches below it, even a whole range.
+  // Without a checkpoint, the batches that a fork shares with its source are replayed only from the log start. When small objects are
+  // merged, the source's batches below the log start may be dropped, even a whole range of them.
   return { replayStart, sourceStart: checkpoint === undefined ? logStartOffset : replayStart };
 }

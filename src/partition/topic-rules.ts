@@ -18,9 +18,15 @@ export interface TopicRules extends BatchRules {
   readonly retentionMs: number;
   readonly retentionBytes: number;
   readonly compaction: CompactionRules;
-  /** The relay mode that the configs request, even if the cluster cannot relay. Internal topics are never relayed. */
+  /**
+   * The topic's `weir.zone.relay`, which says whether brokers in other zones forward its requests. It is set even if the cluster cannot do
+   * that. For internal topics it is always "none".
+   */
   readonly relay: RelayMode;
-  /** The parts of a record that need a schema. It is undefined if records need none, and empty if only `valueCheck` applies. */
+  /**
+   * Says whether each record's key, value or both must have a registered schema id. It is undefined if the topic has no schema validation,
+   * and empty if it has only `valueCheck`.
+   */
   readonly schemas: readonly SchemaDemand[] | undefined;
   readonly valueCheck: ValueDemand | undefined;
 }
@@ -30,7 +36,7 @@ export interface SchemaDemand {
   readonly topicName: string;
   readonly part: (typeof RECORD_PARTS)[number];
   readonly strategy: SubjectStrategy;
-  /** The topic name, the part and the strategy as one key. */
+  /** The topic name, "key" or "value", and the subject name strategy, joined into one string for use as a map key. */
   readonly scope: string;
 }
 

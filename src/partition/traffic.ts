@@ -4,25 +4,26 @@
  */
 
 /**
- * The fixed cost of a batch or a fetch response, as the number of bytes that take the same CPU time, by the figures in docs/performance.md.
+ * The fixed CPU cost of handling one batch or one fetch response, expressed as the number of produced bytes that cost the same. It follows
+ * the figures in docs/performance.md.
  */
 export const FIXED_BYTES = 12 * 1024;
 /** The cost of a fetched byte relative to a produced one. A fetched byte is not validated, written or compressed. */
 export const READ_WEIGHT = 0.5;
 
 /**
- * If a producer's records arrive this much older than its later ones, it counts as having held them back. The time is longer than producers
- * linger, and shorter than a broker waits for missing clients.
+ * A producer counts as having been blocked if one of its batches was older on arrival than a later one by at least this time. That is
+ * longer than producers linger, and shorter than a broker waits for clients that do not show up.
  */
 const WAITED_FROM_MS = 5_000;
 
-/** The bits of `takeUses`. */
+/** The bit flags that say whether clients have written to or read from a partition (`takeUses`). */
 export const Use = { WRITE: 1, READ: 2 } as const;
 
 export class Traffic {
   /**
-   * True if a producer has sent records that it had held back. They arrived with a higher age than later ones, which shows even with a
-   * wrong clock.
+   * True if a producer has sent records that had waited in its buffer for at least 5 s. That shows in their age on arrival being higher
+   * than that of later records. Comparing ages works even if the producer's clock is wrong.
    */
   hasWaited = false;
   #highestAgeMs = Number.NEGATIVE_INFINITY;
@@ -35,7 +36,10 @@ export class Traffic {
     this.#onBusy = onBusy;
   }
 
-  /** A producer has appended a batch whose first and last record have these ages. Markers do not count, because they come without their client. */
+  /**
+   * Records that a producer has appended a batch. The arguments are the ages of the batch's first and newest record on arrival. It is not
+   * called for transaction markers, because they do not come from the client.
+   */
   noteProducer(firstAgeMs: number, lastAgeMs: number): void {
     this.#uses |= Use.WRITE;
     this.#highestAgeMs = Math.max(this.#highestAgeMs, firstAgeMs);
@@ -47,7 +51,7 @@ export class Traffic {
     this.#work += FIXED_BYTES + bytes;
   }
 
-  /** Counts a response with records. */
+  /** Adds a fetch response with `bytes` of records to the partition's load. */
   countFetch(bytes: number): void {
     if (this.#work === 0) this.#onBusy?.();
     this.#work += FIXED_BYTES + bytes * READ_WEIGHT;

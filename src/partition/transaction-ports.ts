@@ -1,9 +1,9 @@
 /**
- * The interfaces between partitions and the transaction coordinator (KIP-98, KIP-890). A partition knows which transactions are open in it;
- * only the coordinator knows whether a producer's transaction may touch it. Types only.
+ * The interfaces between partitions and the transaction coordinator (KIP-98, KIP-890). A partition knows which transactions are open in it.
+ * Only the coordinator knows whether a producer's transaction may write to it. This file has only types.
  *
- * Neighbours: `partition-log.ts` appends markers and asks for verification before a producer's first transactional batch; `transaction/` implements
- * `TransactionGate` and writes markers; `api/handlers/00-produce.ts` stands between the two.
+ * Neighbours: `partition-log.ts` appends markers, and asks for verification before a producer's first transactional batch. `transaction/`
+ * implements `TransactionGate` and writes markers. `api/handlers/00-produce.ts` connects the two.
  */
 import type { Reservation } from "../storage/types.ts";
 
@@ -13,11 +13,14 @@ export interface TransactionMarker {
   readonly producerEpoch: number;
   readonly isCommit: boolean;
   /**
-   * The leader epoch of the coordinator's partition of `__transaction_state`; -1 when an operator aborts (WriteTxnMarkers of
-   * Admin.abortTransaction).
+   * The leader epoch of the coordinator's partition of `__transaction_state`. It is -1 if an operator aborts the transaction with
+   * WriteTxnMarkers (Admin.abortTransaction).
    */
   readonly coordinatorEpoch: number;
-  /** With version 2, markers have the bumped epoch, and a marker with the epoch of an open transaction's batches is rejected (KIP-890). */
+  /**
+   * The producer's `transaction.version`. With version 2, a marker has the bumped producer epoch. A marker with the same epoch as the open
+   * transaction's batches is then rejected (KIP-890).
+   */
   readonly transactionVersion: 0 | 1 | 2;
   /**
    * The time of the coordinator's PrepareCommit record. A backup uses it to recognize the markers of one transaction. Brokers of release
@@ -27,8 +30,8 @@ export interface TransactionMarker {
   /** If set, the marker ends only the transaction that began at this offset. A coordinator never sets it. */
   readonly onlyFirstOffset?: number;
   /**
-   * Set by an operator's abort. The marker is then rejected if the transaction began before the gap of a lost WAL, because its commit
-   * marker may be among the lost records.
+   * Set if an operator aborts the transaction. The marker is then rejected if records were lost with a WAL while the transaction was open,
+   * because its commit marker may be among them.
    */
   readonly waitsAtGap?: boolean;
 }
@@ -40,7 +43,10 @@ export interface OpenTransaction {
   /** The coordinator epoch of the producer's last marker in the partition, or -1 before the first. */
   readonly coordinatorEpoch: number;
   readonly firstOffset: number;
-  /** True if the transaction began before a gap (`offset-gap.ts`), so its marker and some of its records may be lost. */
+  /**
+   * True if the partition has lost a WAL while the transaction was open (`offset-gap.ts`). Its marker and some of its records may then be
+   * lost.
+   */
   readonly isAtGap: boolean;
   readonly hasRecordsBehindGap: boolean;
 }
@@ -52,7 +58,10 @@ export type MarkerOutcome =
   | { readonly kind: "stale-epoch" }
   | { readonly kind: "coordinator-fenced" };
 
-/** `PartitionLog` implements it. The append is synchronous, like every append, and `reservation` covers MARKER_BATCH_BYTES. */
+/**
+ * A log to which transaction markers can be appended. `PartitionLog` implements it. The append is synchronous, and `reservation` must hold
+ * MARKER_BATCH_BYTES of WAL space.
+ */
 export interface MarkerLog {
   appendMarker(marker: TransactionMarker, reservation: Reservation, nowMs: number): MarkerOutcome;
 }
@@ -71,7 +80,10 @@ export interface VerificationRequest {
   readonly producerId: number;
   readonly producerEpoch: number;
   readonly partitions: readonly TransactionPartition[];
-  /** "add": the partitions become part of the ongoing transaction (transaction.version 2); "verify": they must be part already. */
+  /**
+   * With "add", the partitions are added to the ongoing transaction, as with transaction.version 2. With "verify", they must already be in
+   * it.
+   */
   readonly mode: "verify" | "add";
   /** The transaction version for the mode "add". The default is 2. It is 0 for a client's own AddPartitionsToTxn or AddOffsetsToTxn. */
   readonly transactionVersion?: 0 | 2;
@@ -82,7 +94,9 @@ export interface VerificationRequest {
  * coordinator for transactional offset commits.
  */
 export interface TransactionGate {
-  /** Kafka's error code for each partition, in the order of the request; 0 when the append may go on. An addition waits while the
-   * producer's last transaction ends. Never rejects. */
+  /**
+   * Returns Kafka's error code for each partition, in the order of the request. The code 0 means that the append may proceed. In the mode
+   * "add", it waits while the producer's previous transaction is ending. It never rejects.
+   */
   verify(request: VerificationRequest): Promise<readonly number[]>;
 }

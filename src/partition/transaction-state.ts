@@ -1,14 +1,15 @@
 /**
  * Tracks which transactions of a partition are undecided, and which were aborted. The last stable offset is the first offset of the
- * earliest transaction that is open or whose marker is not durable yet; read_committed readers see nothing at or above it, and are told
- * which of the transactions below were aborted.
+ * earliest transaction that is open, or whose marker is not durable yet. read_committed consumers see nothing at or above it, and are told
+ * which of the transactions below it were aborted.
  *
  * Invariants
- * - Transactions begin at the log's end, so `#open` is in order of first offset; markers too, so `#aborted` is in order of last offset.
+ * - Transactions begin at the log's end, so `#open` is in order of first offset. Markers are appended there too, so `#aborted` is in order
+ *   of last offset.
  * - An ended transaction holds back the last stable offset until its marker is durable, because a crash could undo its end.
  *
- * Aborted transactions are held in memory and in every checkpoint, 32 bytes each. They are dropped when the log start offset passes their
- * marker, or when log compaction has purged them. docs/decisions says why.
+ * Aborted transactions are held in memory and in every checkpoint, at 32 bytes each (decision 0007). They are dropped when the log start
+ * offset passes their marker, or when log compaction has removed their records.
  */
 import { assert } from "../base/assert.ts";
 import { findFirstIndex } from "../base/collections/lists.ts";
@@ -16,9 +17,12 @@ import { findFirstIndex } from "../base/collections/lists.ts";
 export interface AbortedTransaction {
   readonly producerId: number;
   readonly firstOffset: number;
-  /** Offset of the marker. */
+  /** The offset of the transaction's abort marker. */
   readonly lastOffset: number;
-  /** The last stable offset once this marker is durable. A fetch that ends below it needs no later entry. */
+  /**
+   * The partition's last stable offset once this abort marker is durable. A fetch that ends at or below it needs none of the transactions
+   * that were aborted later.
+   */
   readonly lastStableOffset: number;
 }
 
@@ -48,7 +52,7 @@ export class TransactionState {
     return this.#aborted;
   }
 
-  /** Infinity when nothing is undecided. */
+  /** The lowest first offset of the transactions that are open, or whose marker is not durable yet. It is Infinity if there is none. */
   get firstUnstableOffset(): number {
     return this.#firstUnstable;
   }

@@ -1,11 +1,14 @@
 /**
- * Tracks the batches that are appended and not durable yet, so that waiting fetches learn how many bytes each WAL commit brings. The array
- * is never shortened to zero, because the runtime would give it new memory at each append.
+ * Tracks a partition's batches that are appended but not durable yet, so that waiting fetches learn how many bytes each WAL write makes
+ * readable. The array of batches is reused instead of being emptied, because the runtime would otherwise allocate new memory at each
+ * append. It is compacted once COMPACT_AT elements at its front are unused.
  */
 const COMPACT_AT = 2048;
 
 export class UnreleasedBatches {
-  /** End offset and size of each batch, in order, in [#head, #end). */
+  /**
+   * The end offset and the size of each batch, as consecutive pairs of numbers. Only the indexes from `#head` to below `#end` are in use.
+   */
   #pairs: number[] = [];
   #head = 0;
   #end = 0;

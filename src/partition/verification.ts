@@ -1,18 +1,19 @@
 /**
- * KIP-890: a transaction's first batch in a partition is appended only after the coordinator has said that the transaction is open and
- * contains the partition. Between verification and append a marker may end that transaction. So each verification gets a guard, which a
- * marker or the append invalidates. An append with an invalid guard is rejected. This state of one partition is not stored, so after a
- * restart the coordinator is asked again.
+ * Tracks the transaction verifications of one partition (KIP-890). A transaction's first batch in a partition is appended only after the
+ * coordinator has said that the transaction is open and contains the partition. Between verification and append, a marker may end that
+ * transaction. So each verification gets a guard, a token that a marker or the append invalidates. An append with an invalid guard is
+ * rejected. This state is not persisted, so after a restart the coordinator is asked again.
  *
- * Neighbours: `partition-log.ts` holds it; `api/handlers/00-produce.ts` and the group coordinator ask in between (`transaction-ports.ts`).
+ * Neighbours: `partition-log.ts` holds this state. `api/handlers/00-produce.ts` and the group coordinator ask the transaction coordinator
+ * (`transaction-ports.ts`).
  */
 
 /** The value for "no verification guard". The transaction was already open, or the coordinator was not asked. */
 export const NO_GUARD = 0;
 
 /**
- * How often a request's transaction is verified at most. A marker that arrives during a verification invalidates it, and that can happen
- * repeatedly, because a coordinator that has moved writes a marker again.
+ * The maximum number of times that one request's transaction is verified. A marker that arrives during a verification invalidates it. That
+ * can happen repeatedly, because a coordinator that has moved writes a marker again.
  */
 export const MAX_VERIFICATIONS = 3;
 
@@ -52,8 +53,9 @@ export class Verifications {
   }
 
   /**
-   * Invalidates the guard, because a marker has been appended. With an epoch per transaction, a marker with the verification's own epoch
-   * belongs to an older transaction, so the lowest sequence is kept. (In UnifiedLog.updateProducers, Kafka keeps the guard as well.)
+   * Invalidates the producer's verification, because a marker has been appended. With transaction.version 2, a marker with the
+   * verification's own epoch ends the previous transaction. The verification then only gets a new guard, and keeps its lowest sequence
+   * number. (In UnifiedLog.updateProducers, Kafka keeps the guard as well.)
    */
   noteMarker(producerId: number, epoch: number): void {
     const known = this.get(producerId);

@@ -1,9 +1,9 @@
 /**
  * Makes a recovery process the leader of a failed broker's partitions. It registers under that broker's node id without listeners, so it
- * gets no clients and no new partitions. The registration fences every earlier process of that broker. The caller has proven that the
- * broker has ended, or fences the WAL's remote replica afterwards.
+ * gets no clients and no new partitions. The registration fences every earlier process of that broker. The caller has either proven that
+ * the broker has ended, or blocks writes to the WAL's remote replica afterwards.
  *
- * Neighbours: `evacuation.ts` does this with the broker's own WAL, `abandonment.ts` with an empty WAL in memory.
+ * Neighbours: `evacuation.ts` does this with the broker's own WAL, and `abandonment.ts` with an empty WAL in memory.
  */
 import { assert } from "../base/assert.ts";
 import { mistake } from "../base/trouble.ts";
@@ -72,7 +72,7 @@ export interface ActAsBrokerOptions {
 
 export interface ActingBroker extends OwnedPartitions {
   readonly metadata: BrokerMetadata;
-  /** The position after the last valid commit that the scan of the WAL has found. */
+  /** The position in the failed broker's WAL after the last valid write that the recovery scan has found. */
   readonly end: WalPosition;
   /**
    * The process that recovers a failed broker's WAL registers with that broker's node id. This promise rejects when the process is fenced,

@@ -1,12 +1,13 @@
 /**
- * Tells a fenced broker of its failover through the bucket of its WAL replica. That broker may be unable to read the metadata log, and
- * renews its lease for as long as it finds no fence object in its replica (`storage/wal/sides/seal-check.ts`). In two cases the failover
- * itself would never create one:
+ * Tells a fenced broker about its failover by writing a fence object into its WAL replica in a bucket. That broker may be unable to read
+ * the metadata log, and keeps serving for as long as it finds no fence object in its replica (`storage/wal/sides/seal-check.ts`). A
+ * failover normally creates one at the replica's next key, but in two cases it never would:
  *
  * - The broker creates objects faster than the failover can follow them, so the fence at the next key always comes too late.
  * - No partition depends on the WAL, so the replica is not read at all.
  *
- * So the failover also creates a fence at the highest key, where nobody competes with it. No record depends on that fence.
+ * So the failover also creates a fence at the highest key, where the broker never writes. The durability of records does not depend on that
+ * fence.
  */
 import { keepTrouble } from "../base/trouble.ts";
 import type { RemoteWal } from "../metadata/takeovers/takeover-state.ts";

@@ -276,7 +276,10 @@ async function leaveUnassigned({ storage, ownership, metadata }: ActingBroker): 
   return true;
 }
 
-/** Returns whether a partition could not be moved because its records in the WAL are damaged. The hand-over only logs that cause. */
+/**
+ * Returns whether a partition could not be handed over because its records in the WAL are damaged. The hand-over only logs that cause, so
+ * this tries to open those partitions again.
+ */
 async function findDamage({ storage, ownership, partitions }: ActingBroker): Promise<boolean> {
   const unopened = [...ownership.list()].filter((id) => storage.isRecovering(id));
   for (const { topicId, partition } of unopened) {
@@ -294,8 +297,8 @@ function overtaken(nodeId: number): Trouble {
 }
 
 /**
- * Converts a failover's error for the cluster's status. Details about partitions are left out, because they name topics that a user who
- * describes the cluster may not be allowed to see.
+ * Converts a failover's error into the report that `weir cluster` shows. Details about partitions are left out, because they name topics
+ * that a user who describes the cluster may not be allowed to see.
  */
 function reportFailure(trouble: Trouble): TroubleReport {
   const { code, cause } = trouble;

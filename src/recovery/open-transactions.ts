@@ -65,7 +65,10 @@ interface Found {
 
 const NOBODY = -1;
 const PARALLEL_READS = 16;
-/** The number of attempts to read a partition. One damaged download must not hide an open transaction, or the record that it committed. */
+/**
+ * The number of attempts to read a partition from the bucket. Retrying keeps one damaged download from hiding an open transaction, or the
+ * evidence that it was committed.
+ */
 const READ_TRIES = 3;
 
 /** Lists the open transactions in the partitions of the lost WALs. A partition that cannot be read is logged and left out. */
@@ -118,7 +121,7 @@ class TransactionFinder {
     const found: Found[] = [];
     await forEachAtOnce(waiting, PARALLEL_READS, async ({ topic, ...id }) => {
       for (const open of (await this.#read(id, async (log) => log.listOpenTransactions(), READ_TRIES)) ?? []) {
-        // Skip a transaction that this topic inherited when it was cloned from another topic. A clone always aborts such transactions, so
+        // Skips a transaction that this topic inherited when it was forked from another topic. A fork always aborts such transactions, so
         // the loss of a WAL does not affect them.
         if (open.firstOffset < (this.#ranges.getForkedEnd(id) ?? 0)) continue;
         found.push({ id, topic, open, history: new TransactionHistory({ ...open, topic, partition: id.partition }) });

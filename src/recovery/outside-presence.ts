@@ -1,5 +1,6 @@
 /**
- * Tells whether a broker is alive and may receive partitions. It serves the recovery commands, which have no connections to the brokers.
+ * Checks whether a broker is alive and may receive partitions. The recovery commands need this, because they have no connections to the
+ * brokers.
  *
  * For a broker on this machine, the state of its process decides. Any other broker must complete a TLS handshake at its `peer.listener`,
  * with the certificate that it registered. Only the registered process can do that, and only while it runs.

@@ -1,4 +1,7 @@
-/** `weir object repair`: replaces lost metadata objects (*pages*) by the plan of `audit/repair-plan.ts`. Brokers may run meanwhile. */
+/**
+ * Implements `weir object repair`. It replaces lost pages, which are objects in the bucket that list a partition's older data objects, by
+ * the lists that `audit/repair-plan.ts` has rebuilt. Brokers may run meanwhile.
+ */
 import { Trouble } from "../base/trouble.ts";
 import { Undo } from "../broker/undo.ts";
 import type { World } from "../broker/world.ts";

@@ -96,8 +96,8 @@ export async function sealSources(sources: readonly WalSource[], from: WalPositi
 }
 
 /**
- * Warns of each replica that is damaged or outdated. Replicas may also differ by the commits that were in flight at the failure. That is
- * normal and is not reported, because no later commit shows that those were acknowledged.
+ * Logs a warning for each WAL replica that is damaged or outdated. Replicas may also differ by the WAL writes that were in flight at the
+ * failure. That is normal and is not reported, because no later write shows that those were acknowledged.
  */
 function reportDifferences(surveys: readonly SideSurvey[], { logger }: World): void {
   const releasedLsn = Math.max(...surveys.map(({ scan }) => scan.releasedLsn));

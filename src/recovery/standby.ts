@@ -1,7 +1,7 @@
 /**
- * Follows the metadata log in a standby process, so that the next failover starts fast.
- * The process reads only when it is told of a new entry, so it costs nothing in an idle cluster.
- * It may lag behind without harm, because a failover first reads the log to its end.
+ * Follows the metadata log in a standby process, a child process that waits to run the next failover, so that the failover starts fast. The
+ * process reads only when it is told of a new entry, so it costs nothing in an idle cluster. It may lag behind without harm, because a
+ * failover first reads the log to its end.
  */
 import { Trouble } from "../base/trouble.ts";
 import { Undo } from "../broker/undo.ts";

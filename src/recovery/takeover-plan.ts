@@ -102,7 +102,8 @@ export async function planTakeover(step: PlanStep): Promise<TakeoverPlan> {
   // The failover request (`claim`) names the replica from which the failed broker's WAL will be read. The controller rejects the request if
   // that broker has meanwhile begun to write to another replica.
   const claim = { source: sources.at(-1)!.claim, suspicionSlot, recoveringBroker: order.verdict?.recoveringBroker };
-  // If a remote replica is read, the claim must name it. Only then does the controller check that it is still the WAL's current replica.
+  // If a remote replica is read, the failover request (`claim`) must name it. Only then does the controller check that it is still the
+  // WAL's current replica.
   assert(
     claim.source.kind === "side" || sources.every((each) => each.claim.kind !== "side"),
     "a takeover reads a side that it does not claim",

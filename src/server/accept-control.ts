@@ -1,8 +1,9 @@
 /**
- * Enforces the limits on the number and the rate of connections, in total, per listener and per address. At a limit the listener pauses,
- * and new clients wait in the backlog. Only a connection above the limit of its address is rejected.
+ * Enforces the limits on the number and the rate of client connections: in total, for each listener and for each client address. At a limit
+ * the listener stops accepting, and new clients wait in the kernel's listen backlog. Only a connection above the limit of its address is
+ * rejected.
  *
- * As in Kafka, a rate is an average over a window. After a quiet time, a whole window's connections may arrive at once. Later ones are
+ * As in Kafka, a rate is an average over a window. After an idle time, a whole window's connections may be accepted at once. Later ones are
  * accepted at the rate.
  */
 import { assert } from "../base/assert.ts";
@@ -99,7 +100,10 @@ export class AcceptControl {
     return Math.max(0, this.#connections - this.#limits.maxConnections);
   }
 
-  /** The limit that keeps a listener from accepting. `lacksDescriptors`: the process has no file descriptors left. */
+  /**
+   * Returns the connection limit that keeps a listener from accepting, or undefined if there is none. `lacksDescriptors` is true if the
+   * process has no file descriptors left, which counts as the limit of the whole broker.
+   */
   findFullLimit(listener: string, lacksDescriptors: boolean): FullLimit | undefined {
     if (lacksDescriptors || this.#connections >= this.#limits.maxConnections) return { connections: this.#connections };
     const { held, connections } = this.#listenerOf(listener);

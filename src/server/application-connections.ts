@@ -1,27 +1,35 @@
 /**
- * Charges each connection to its application, so that one application cannot use up the broker's memory or file descriptors (decision 0071).
+ * Charges each connection to its application, so that one application cannot use up the broker's memory or file descriptors (decision
+ * 0071).
  *
- * The application is known with the first request after authentication. That request is rejected if the application has used up its share
- * of the reserve. Connections without such a request belong to nobody. If a full broker has many of them, the oldest are closed.
+ * A connection's application becomes known with its first request after authentication. The connection is closed at that request if the
+ * broker is short of connections, and the application has used up its share. Connections that have sent no such request belong to no
+ * application. If the broker is at its limit and has many of them, the oldest are closed.
  */
 
 import type { ClientState } from "../flow/client-state.ts";
 import type { StateBudget } from "../flow/state/state-budget.ts";
 import { type StateClient, type StateOwner, UNKNOWN_OWNER } from "../flow/state/state-owners.ts";
 
-/** The share of the limit that connections without a request may keep. A new client needs time for its handshake. */
+/**
+ * At the broker's connection limit, connections that have not sent a request yet are closed only if they exceed this fraction of the limit.
+ * Some must be allowed, because a new client needs time for its handshake.
+ */
 const SILENT_SHARE = 1 / 16;
 
 export interface ApplicationConnectionsOptions {
   readonly clientState: Pick<ClientState, "identify">;
   readonly budget: StateBudget;
-  /** False while `max.connections` is set. That setting then decides alone. */
+  /**
+   * Returns whether the limits for each application apply. They do not while `max.connections` is set, because that config then decides
+   * alone.
+   */
   isEnforced(): boolean;
 }
 
 export class ApplicationConnections<Connection extends StateClient> {
   readonly #options: ApplicationConnectionsOptions;
-  /** Oldest first. */
+  /** The connections that have not sent a request since authenticating, so that their application is unknown. The oldest comes first. */
   readonly #silent = new Set<Connection>();
   readonly #owners = new Map<Connection, StateOwner>();
 
@@ -38,7 +46,10 @@ export class ApplicationConnections<Connection extends StateClient> {
     return excess > 0 && this.#options.isEnforced() ? this.#silent.values().take(excess).toArray() : [];
   }
 
-  /** Charges the connection to the application of its first request. Returns the reason if the connection must be closed instead. */
+  /**
+   * Charges a connection to its application when its first request arrives. If that application may have no more connections, it returns
+   * the reason, and the caller must close the connection.
+   */
   charge(connection: Connection, clientId: string | null): string | undefined {
     if (!this.#silent.has(connection)) return undefined;
     const { clientState, budget } = this.#options;

@@ -35,7 +35,10 @@ import { CloseLimiter } from "./limiters/close-limiter.ts";
 import { ReadLimiter } from "./limiters/read-limiter.ts";
 import { describeFailure, HANDSHAKE_MS, TlsConnection } from "./tls-sockets.ts";
 
-/** Descriptors kept free for object store requests (the runtime makes at most 256 at once), the WAL, files. */
+/**
+ * The maximum number of file descriptors that client connections may not use. They stay free for the WAL, for files, and for object store
+ * requests, of which the runtime makes at most 256 at once.
+ */
 const RESERVED_DESCRIPTORS_MAX = 320;
 const KEEP_ALIVE_DELAY_MS = 60_000;
 /**
@@ -59,7 +62,7 @@ interface SocketState {
 }
 type ServerSocket = Socket<SocketState | undefined>;
 
-/** "Max open files" of this process (the runtime has raised it to the hard limit at start). */
+/** Returns this process's limit of open files. The runtime has raised it to the hard limit at startup. */
 export function readDescriptorLimit(): number {
   const match = /^Max open files\s+(\d+)/m.exec(readFileSync("/proc/self/limits", "utf8"));
   return match === null ? Number.POSITIVE_INFINITY : Number(match[1]);
@@ -202,13 +205,19 @@ class BunListener implements TransportListener {
   readonly #reads: ReadLimiter<ServerSocket>;
   readonly #limiter: AcceptLimiter | undefined;
   #tls: TlsSettings | undefined;
-  /** Holds the listening socket while accepting is paused; -1 otherwise. */
+  /** While accepting is paused, a duplicate file descriptor that keeps the listening socket open. Otherwise it is -1. */
   #heldDescriptor = -1;
-  /** The two reasons for a pause: descriptors are running out, or the listener's owner has called `hold`. */
+  /**
+   * Accepting is paused while one of these two flags is set. `#isShort` means that file descriptors are running out. `#isHeld` means that
+   * the server has called `hold`.
+   */
   #isShort = false;
   #isHeld = false;
   #isClosed = false;
-  /** The socket's count of dropped packets when the filter was last set, or undefined if no address is filtered. */
+  /**
+   * The listening socket's count of dropped packets at the time when its filter for banned addresses was last set. It is undefined if no
+   * address is banned.
+   */
   #dropsBefore: number | undefined;
 
   constructor(options: ListenOptions, events: AcceptEvents, transport: BunTransport) {
@@ -234,8 +243,8 @@ class BunListener implements TransportListener {
     return Bun.listen<SocketState | undefined>({
       ...place,
       data: undefined,
-      // Without this option the runtime would close each connection as soon as its client has, and `CloseLimiter` could not spread the
-      // closes.
+      // Without `allowHalfOpen`, the runtime would close each connection as soon as its client has closed it. `CloseLimiter` could then not
+      // spread many closes over event-loop iterations.
       allowHalfOpen: true,
       ...(this.#tls === undefined ? {} : { tls: toServerOptions(this.#tls) }),
       socket: {
@@ -282,7 +291,7 @@ class BunListener implements TransportListener {
     }
     const connection = new TlsConnection(socket);
     const events = this.#events.accept(connection);
-    // The connection was rejected and is already closed.
+    // The `accept` callback has rejected the connection and already closed it, so no TLS handshake is awaited.
     if (connection.isTerminated) return;
     const isCrowded = this.#limiter?.hasAcceptedAll === true;
     const reason = `no TLS handshake within ${HANDSHAKE_MS} ms${isCrowded ? ", because too many clients connected at once" : ""}`;
@@ -298,7 +307,7 @@ class BunListener implements TransportListener {
       const certificate = isDone ? readPeerCertificate(socket) : undefined;
       const isMissing = certificate === undefined && this.#tls?.clientAuth === "required";
       if (!isDone || isMissing || (certificate !== undefined && error !== null)) {
-        // A client that has disconnected by itself is not reported.
+        // A failed handshake is not reported if the client has disconnected by itself.
         if (codeOf(error) !== "ECONNRESET") this.#refuse(socket, describeFailure(error));
         return;
       }

@@ -31,7 +31,7 @@ interface Watched {
   readonly listenerName: string;
   readonly config: TlsConfig;
   readonly listener: Renewable;
-  /** The digest of the files at the last check, valid or not. */
+  /** A digest of the listener's certificate and key files at the last check, whether or not they were valid. */
   content: string;
   dates: ChainDates;
   hasFailed: boolean;
@@ -109,8 +109,8 @@ export class CertificateWatch {
   }
 
   /**
-   * Lists expired certificates as warnings for /readyz. They do not make the broker unready, because brokers mostly share one certificate,
-   * and some clients do not check it.
+   * Lists expired certificates as warnings for /readyz. They do not make the broker unready. All brokers usually share one certificate, so
+   * they would all become unready, although some clients do not check it.
    */
   listWarnings(): readonly string[] {
     const expired = this.watched.filter(({ dates }) => dates.expiresMs <= this.options.clock.wallMs());

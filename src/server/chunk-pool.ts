@@ -8,10 +8,12 @@
 import { assert } from "../base/assert.ts";
 import { allocateUnfilled, POISON_BYTE } from "../base/buffer-pool.ts";
 
-/** The size of the largest pooled chunk. Larger chunks are few, and the transport frees them at once. */
+/**
+ * The size of the largest socket read that is copied into the pool. Larger reads are rare, and the transport frees their memory at once.
+ */
 export const POOLED_CHUNK_BYTES = 16 * 1024;
 const SMALLEST_BYTES = 128;
-/** The maximum free memory in the pool. It is small, so it is never released. */
+/** The maximum total size of the unused buffers in the pool. It is small, so those buffers are never freed. */
 const RETAINED_BYTES = 1024 * 1024;
 
 /** Returns the size class for a length. The lengths of pooled buffers are powers of two. */
@@ -22,7 +24,7 @@ export class ChunkPool {
   readonly #poisonReleased: boolean;
   #freeBytes = 0;
 
-  /** With `poisonReleased`, which is for tests, returned memory is overwritten. */
+  /** If `poisonReleased` is true, buffers that are returned to the pool are overwritten. Tests use that to detect a use after release. */
   constructor(poisonReleased = false) {
     this.#poisonReleased = poisonReleased;
   }

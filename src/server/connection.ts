@@ -1,5 +1,5 @@
 /**
- * One client connection: receives chunks, splits them into requests, and sends the responses in order.
+ * One client connection. It receives chunks of bytes from the socket, splits them into requests, and sends the responses in order.
  *
  * The connection stops reading while it waits for request memory, has too many unanswered requests or too much unsent output, is above a
  * client quota, or is closing.
@@ -37,10 +37,16 @@ import { RequestQueue } from "./request-queue.ts";
 import type { CloseCause, ServerShared } from "./server-shared.ts";
 import { Throttle } from "./throttle.ts";
 
-/** The number of unsent bytes in the connection's own buffers above which it is not read. */
+/**
+ * The connection stops taking new requests while this many bytes of its responses are unsent. Records that responses only refer to, and
+ * that stay in shared memory, do not count.
+ */
 const OUTPUT_HIGH_WATER_BYTES = 1024 * 1024;
 
-/** All connections share this error, because a stack trace for each would be much of the cost of closing one. */
+/**
+ * The reason with which a connection's `closed` signal aborts. All connections share this one error, because creating a stack trace for
+ * each would be much of the cost of closing one.
+ */
 const CLOSED = new Error("the connection was closed");
 
 /** The reasons why the socket is not read, as bit flags. */
@@ -70,7 +76,10 @@ export class Connection implements ConnectionEvents, ConnectionView {
   groups: readonly string[] | undefined;
   readonly login: Login | undefined;
   readonly activity: ClientActivity;
-  /** Tells `LoginFailures` that the first authentication has ended, successfully or not. */
+  /**
+   * Tells `LoginFailures` that this connection's first authentication has ended, successfully or not. It then no longer counts as in
+   * progress for the client's address.
+   */
   private readonly endAttempt: (() => void) | undefined;
   clientSoftwareName = "unknown";
   clientSoftwareVersion = "unknown";
@@ -81,15 +90,18 @@ export class Connection implements ConnectionEvents, ConnectionView {
   usesStoredNames: boolean;
 
   /**
-   * The prefix that the user's tenant adds to names such as those of topics. It cannot get stale, because the connections of a tenant's
-   * users end when the tenant is created or closed.
+   * The prefix that the user's tenant adds to names such as those of topics. It cannot become stale, because the connections of a tenant's
+   * users are closed when the tenant is created or closed.
    */
   private tenantPrefix = "";
   private readonly transport: TransportConnection;
   private readonly isHttpUser: boolean;
   private readonly meter: ConnectionMeter | undefined;
   private readonly shared: ServerShared<Connection>;
-  /** The limiter of request memory. Until the client has authenticated, it is the one for unauthenticated clients. */
+  /**
+   * Limits the memory of this connection's requests. Until the client has authenticated, it is the smaller limit that all unauthenticated
+   * clients share.
+   */
   private gate: MemoryGate;
   /** Maps a client certificate to a principal name. It is undefined on a listener with SASL. */
   private readonly toName: PrincipalMapping | undefined;
@@ -102,14 +114,17 @@ export class Connection implements ConnectionEvents, ConnectionView {
    */
   private closing: AbortController | undefined;
   /**
-   * The chunks that are not yet split into frames, the first one from `cutter.position` on. There are several only if the transport
-   * delivers after `pause`.
+   * The chunks that were read from the socket, and are not yet split into requests. The first is unprocessed from `cutter.position` on.
+   * There are several only if the transport delivers more after it was paused.
    */
   private readonly chunks: Uint8Array[] = [];
   private chunkLease: MemoryLease | undefined;
-  /** True if a request in the first chunk may still be referenced after its response, so the chunk's memory must not be reused. */
+  /**
+   * True if a request in the current socket chunk (`chunks[0]`) may still be referenced after its response, so the chunk's memory must not
+   * be reused.
+   */
   private isChunkKept = false;
-  /** The pooled buffer that holds the first chunk, if that chunk was copied into the pool. */
+  /** The pooled buffer that holds the current socket chunk (`chunks[0]`), if that chunk was copied into the pool. */
   private chunkMemory: Uint8Array | undefined;
   /**
    * True if the last request's memory can be reused after its response, as for Produce and Fetch. The next request is probably of the same
@@ -165,8 +180,8 @@ export class Connection implements ConnectionEvents, ConnectionView {
               this.loggedIn(principal);
               shared.admit?.(this);
             },
-            // If the tenant has too many connections, Weir's CLI gets an authentication error with that cause. Other clients are only
-            // disconnected, because they would give up after a failed authentication.
+            // If the user's tenant has too many connections, Weir's CLI gets an authentication error that says so. Other clients are only
+            // disconnected, because they would not retry after a failed authentication.
             findObjection: (principal) => (this.usesStoredNames ? shared.findCrowding?.(principal, listenerName) : undefined),
             setGroups: (groups) => (this.groups = groups),
             failed: ({ reason, fault, user, advice }) => {
@@ -289,9 +304,10 @@ export class Connection implements ConnectionEvents, ConnectionView {
   }
 
   /**
-   * Accepts no more requests, and sends a TCP reset after the last response is delivered. The reset is for franz-go, which does not notice
-   * that an idle connection was closed, and uses it again when this broker returns. After a reset its write fails, and it reconnects at
-   * once. After a plain close only its read fails, and it backs off for up to a second.
+   * Closes the connection gracefully. It accepts no more requests, and sends a TCP reset after the last response is delivered.
+   *
+   * The reset is for franz-go, which does not notice that an idle connection was closed, and uses it again when this broker returns. After
+   * a reset its write fails, and it reconnects at once. After a plain close only its read fails, and it backs off for up to a second.
    */
   drain(): void {
     this.isDrained = true;
@@ -314,7 +330,10 @@ export class Connection implements ConnectionEvents, ConnectionView {
     else this.terminate();
   }
 
-  /** Closes the connection if it is idle, or if its frame makes no progress. It is called periodically. */
+  /**
+   * Closes the connection if it has not authenticated in time, has been idle for too long, or sends a request too slowly. It is called
+   * periodically.
+   */
   checkDeadlines(nowMs: number): void {
     if (this.isClosed) return;
     if (this.login?.isDone === false && this.shared.isServing && nowMs - this.servedSinceMs > LOGIN_MS) {
@@ -379,8 +398,8 @@ export class Connection implements ConnectionEvents, ConnectionView {
   };
 
   /**
-   * Queues a request that lies wholly within `chunk`. All such requests share one memory reservation (lease) for the whole chunk, because
-   * each of them keeps the whole chunk in memory.
+   * Queues a request that lies wholly within `chunk`, one read from the socket. All requests in a chunk share one reservation of request
+   * memory for the whole chunk, because each of them keeps the whole chunk alive.
    */
   private takeInPlace(chunk: Uint8Array, frame: Uint8Array): boolean {
     const { budget } = this.gate;
@@ -421,7 +440,8 @@ export class Connection implements ConnectionEvents, ConnectionView {
   }
 
   /**
-   * Reserves request memory. Returns true if that succeeded at once. Otherwise the connection queues for the memory, and resumes by itself.
+   * Reserves `bytes` of request memory, and calls `use` with the reservation. Returns true if that succeeded at once. Otherwise the
+   * connection queues for the memory, calls `use` when it gets it, and then continues to read requests.
    */
   private claim(bytes: number, use: (lease: MemoryLease) => void): boolean {
     const { budget } = this.gate;
@@ -440,8 +460,9 @@ export class Connection implements ConnectionEvents, ConnectionView {
   }
 
   /**
-   * Copies the rest of the current chunk, so that the chunk's memory is released when its requests are done. A connection that waits for
-   * memory must hold none, or connections could deadlock. Returns false if the connection holds no chunk's memory.
+   * Replaces the current socket chunk by a copy of its unprocessed rest. The request memory that is reserved for the chunk is then released
+   * as soon as its earlier requests are done. That is needed before waiting for more memory, because connections that wait while they hold
+   * some could deadlock. Returns false if no memory is reserved for a chunk.
    */
   private leaveChunk(): boolean {
     const chunk = this.chunks[0];
@@ -460,14 +481,15 @@ export class Connection implements ConnectionEvents, ConnectionView {
     // After SaslHandshake version 0 the client sends raw SASL tokens. Only the result of one token shows whether the next frame is
     // another token or a request.
     if (this.login?.takesBareTokens === true && this.queue.length > 0) return false;
-    // While a Produce waits to be admitted, further requests would only hold memory that other clients need.
+    // While a Produce request waits, for example for room in the WAL, no further requests are read. They would only hold memory that other
+    // clients need.
     if (this.queue.isHeldUp) return false;
     return this.queue.length < this.shared.limits.maxPendingRequests && this.output.privateBytes < OUTPUT_HIGH_WATER_BYTES;
   }
 
   /**
-   * Removes the first chunk. Its memory is recycled as soon as no frame in it is in use. If a frame may stay referenced, the memory is left
-   * to the garbage collector.
+   * Removes the current socket chunk from `chunks`. Its memory is reused as soon as no request in it is in progress. If a request in it may
+   * stay referenced after its response, the memory is left to the garbage collector.
    */
   private dropChunk(): void {
     const chunk = this.chunks.shift();
@@ -517,8 +539,8 @@ export class Connection implements ConnectionEvents, ConnectionView {
   }
 
   /**
-   * Responses of one event-loop iteration are sent in one write. If no other response can follow, the write does not wait for the end of
-   * the iteration.
+   * Sends a response. The responses of one event-loop iteration are collected and sent in one socket write. If no other response can
+   * follow, this one is written at once.
    */
   private send(output: Output): void {
     const isAlone = this.queue.length === 0 && this.chunks.length === 0 && !this.isFlushScheduled;
@@ -621,7 +643,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.queue.close();
   }
 
-  /** Logs the cause, and ends the connection once the earlier responses are sent. */
+  /** Logs why the broker closes this connection, and closes it once the earlier responses are sent. */
   private endBecause(cause: CloseCause): void {
     if (this.isEnding || this.isClosed) return;
     this.shared.logClosed(this, cause);
@@ -657,7 +679,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
   }
 }
 
-/** Returns true if nothing references the request's frame once its response is ready. */
+/** Returns true if the request's bytes can be reused once its response is ready, because nothing refers to them any more. */
 function leavesNothing(request: RoutedRequest | Rejection): boolean {
   return request.kind === "routed" && request.handler.isFrameFreeAfterAnswer === true;
 }

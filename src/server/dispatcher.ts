@@ -53,7 +53,10 @@ export interface RoutedRequest {
   errors: readonly WrittenError[] | undefined;
 }
 
-/** The reason why a connection must be closed. `message` names the API and the version, and `clientId` names the client. */
+/**
+ * The reason why a request is not served and its connection must be closed. `message` names the API and the version, and `clientId` names
+ * the client.
+ */
 export interface Rejection {
   readonly kind: "rejected";
   readonly reason: "unserved" | "malformed" | "login" | "application-limit";
@@ -100,7 +103,7 @@ export class Dispatcher {
     }
   }
 
-  /** Returns the counts of one API's latency histogram since the start. */
+  /** Returns the number of one API's requests in each bucket of its latency histogram, since the broker started. */
   countLatencies(apiKey: number): ArrayLike<number> {
     return this.#handlers.get(apiKey)?.metrics.seconds.counts ?? [];
   }
@@ -168,7 +171,10 @@ export class Dispatcher {
     };
   }
 
-  /** Sets the request's message, or returns why it cannot be read. Errors that are not the sender's are thrown. */
+  /**
+   * Decodes the request's body into `request.message`. Returns a rejection if the client has sent a malformed body. Any other error is
+   * thrown.
+   */
   decode(request: RoutedRequest, connection: ConnectionView): Rejection | undefined {
     if (request.isBare === true) {
       request.message = newSaslAuthenticateRequest({ authBytes: request.frame });
@@ -221,8 +227,8 @@ export class Dispatcher {
   }
 
   /**
-   * Encodes the whole response frame, or returns undefined if no response is sent. If encoding its lists takes several event-loop
-   * iterations, it returns a promise, whose result must be passed to this method again.
+   * Encodes a response with its length and header, or returns undefined if no response is sent. If encoding its lists takes several
+   * event-loop iterations, it returns a promise instead. The caller must then call this again with the promise's result as `response`.
    */
   encode(request: RoutedRequest, response: unknown, context: RequestContext): Output | undefined | Promise<EncodedResponse> {
     const { api } = request.handler;

@@ -7,14 +7,17 @@
 import { assert } from "../base/assert.ts";
 import type { BufferPool } from "../base/buffer-pool.ts";
 
-/** The size up to which a frame's buffer is allocated at once. A larger buffer grows as bytes arrive. */
+/**
+ * A request that spans several socket reads gets a buffer of its full size at once if it is at most this large. For a larger request, the
+ * buffer starts at this size and grows as bytes arrive.
+ */
 const WHOLE_BUFFER_BYTES = 1024 * 1024;
 const GROWTH_FACTOR = 4;
 
 export type CutStep =
   /** A complete frame. `gatheredIn` is the pooled buffer that contains it, or undefined if the frame is a view of the chunk. */
   | { readonly kind: "frame"; readonly frame: Uint8Array; readonly gatheredIn: Uint8Array | undefined }
-  /** The chunk is used up. */
+  /** The chunk from the socket is used up, and the next one is needed. */
   | { readonly kind: "more" }
   /**
    * The frame spans several chunks. The caller must reserve `bytes` of request memory, call `beginGathering`, and then call `step` again.
@@ -26,7 +29,7 @@ export type CutStep =
 const MORE: CutStep = { kind: "more" };
 
 export class FrameCutter {
-  /** Where in the chunk the next step begins. */
+  /** The byte position in the current socket chunk at which the next call of `step` continues. */
   position = 0;
   maxFrameBytes: number;
   readonly #buffers: BufferPool;
@@ -54,8 +57,8 @@ export class FrameCutter {
 
   /**
    * Parses `chunk` from `position` until a frame is complete or the caller must act. With `gathersAll`, every frame is copied into its own
-   * buffer, even one that lies within the chunk. The result "claim" then comes only when the first byte after the frame's length has
-   * arrived.
+   * buffer, even one that lies within the chunk. The caller is then asked to reserve memory ("claim") only once the first byte after the
+   * frame's length has arrived.
    */
   step(chunk: Uint8Array, gathersAll = false): CutStep {
     if (this.#gathered !== undefined) return this.#gather(chunk);

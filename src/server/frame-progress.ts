@@ -1,15 +1,21 @@
-/** Notices a request that arrives too slowly. Memory is reserved for all of it, and other clients may wait for that memory. */
+/**
+ * Detects a client that sends a request too slowly. Memory is reserved for the whole request from its first bytes on, and other clients may
+ * be waiting for that memory.
+ */
 
-/** The minimum number of bytes of an incomplete request that must arrive within each progress timeout (a window). */
+/**
+ * While a request is incomplete, at least this many of its bytes must arrive within each progress timeout. Otherwise the connection is
+ * closed.
+ */
 const PROGRESS_BYTES = 16 * 1024;
 /**
- * The number of progress timeouts (windows) within which a request must arrive completely. For a request of 100 MiB, 5 MiB must arrive in
- * each window.
+ * A large request must arrive completely within this many progress timeouts. For example, 5 MiB of a request of 100 MiB must arrive within
+ * each timeout.
  */
 const PROGRESS_WINDOWS = 20;
 
 export class FrameProgress {
-  /** The bytes received in the current window. */
+  /** The bytes that the connection has received since its progress timeout last started. */
   bytes = 0;
   #beganMs: number;
 

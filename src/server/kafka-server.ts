@@ -1,6 +1,6 @@
 /**
- * The Kafka listeners of a broker: opens them, owns their connections, closes idle and stalled ones, and drains them. Construction opens
- * nothing.
+ * The Kafka server of a broker. It opens the listeners, owns their connections, closes idle and stalled ones, and closes all of them
+ * gracefully at shutdown. The constructor opens nothing.
  */
 
 import { Applications } from "../api/applications/applications.ts";
@@ -58,27 +58,33 @@ export interface KafkaServerOptions {
   readonly transport: Transport;
   readonly logger: Logger;
   readonly metrics: Metrics;
-  /** Counts the bytes of connections by zone. */
+  /** Counts the network bytes of connections by the client's availability zone. */
   readonly traffic?: ServerShared<Connection>["traffic"];
   readonly limits: ConnectionLimits;
-  /** sasl.server.max.receive.size and connection.failed.authentication.delay.ms */
+  /** The limits for clients that have not authenticated: `sasl.server.max.receive.size` and `connection.failed.authentication.delay.ms`. */
   readonly logins: { readonly maxFrameBytes: number; readonly failureDelayMs: number };
   readonly requestMemoryBytes: number;
   readonly backlog: number;
-  /** The limits that apply until `limitAccepting` replaces them. */
+  /** The initial limits on the number and rate of connections. `limitAccepting` replaces them later. */
   readonly acceptLimits: AcceptLimits;
   readonly applicationLimit?: ApplicationConnectionsOptions;
   /** Ends the process after a bug, such as a failed assertion in a handler. */
   readonly onBug: (error: unknown) => void;
 }
 
-/** Reasons for closing a client that has sent no valid request. */
+/** The reasons for closing a connection which show that its client does not speak the Kafka protocol. */
 const NO_REQUEST: ReadonlySet<CloseReason> = new Set(["frame-size", "malformed"]);
 /** The interval at which connections are checked for idleness and stalled frames. */
 const SWEEP_MS = 1000;
-/** The maximum delay before a connection above its address's quota is closed. A longer delay would cost descriptors and help nobody. */
+/**
+ * A connection above its address's `connection_creation_rate` is closed after a delay, so that the client does not reconnect at once. This
+ * is the maximum delay. A longer one would only tie up file descriptors.
+ */
 const MAX_REFUSAL_DELAY_MS = 1000;
-/** The maximum size of the free frame buffers, and the idle time after which they are released. */
+/**
+ * The pool of buffers for requests that span several socket reads keeps at most this many unused bytes. It frees them after
+ * FRAME_BUFFERS_IDLE_MS without use.
+ */
 const RETAINED_FRAME_BYTES = 32 * 1024 * 1024;
 const FRAME_BUFFERS_IDLE_MS = 2_000;
 /** The maximum request memory of all unauthenticated connections together. It is also limited to a quarter of `request.memory.bytes`. */
@@ -92,19 +98,19 @@ export class KafkaServer {
   private readonly connections = new Set<Connection>();
   private readonly listeners = new Map<string, TransportListener>();
   private readonly accepting: AcceptControl;
-  /** The certificates of all TLS listeners; the HTTP listener's may be added. */
+  /** Reloads the certificates of all TLS listeners when their files change. The HTTP listener may add its certificate too. */
   readonly certificates: CertificateWatch;
   readonly applications: Applications;
-  /** The failed authentications, including those of the HTTP API. */
+  /** Counts failed authentications by client address, including those at the HTTP API, and bans addresses that fail too often. */
   readonly failures: LoginFailures;
-  /** The bans on listeners with TLS or SASL. */
+  /** Drops connection attempts from banned client addresses, on the listeners with TLS or SASL. */
   private readonly bans: BanFilter;
-  /** The bans on listeners without TLS and SASL. */
+  /** Drops connection attempts from banned client addresses, on the listeners without TLS and SASL. */
   private readonly openBans: BanFilter;
   private readonly strangers: StrangerWatch;
   /** The SASL mechanisms for listeners that require authentication. Set it before `startServing`. */
   mechanisms: Mechanisms = new Map();
-  /** Why a principal may not log in. Set before `startServing`. */
+  /** Returns why an authenticated principal may not connect, for example because its tenant is closed. Set it before `startServing`. */
   findObjection: (principal: string) => LoginRefusal | undefined = () => undefined;
   readonly tenantConnections = new TenantConnections<Connection>((listener) =>
     this.accepting.findFullLimit(listener, this.pausedListeners.has(`descriptors ${listener}`)),
@@ -115,7 +121,7 @@ export class KafkaServer {
   private readonly pausedListeners = new Set<string>();
   private readonly pauseCount: Counter;
   private readonly standstill: Standstill;
-  /** Returns by how many milliseconds a new connection from this address is too early for its quota. */
+  /** Counts a new connection against its address's `connection_creation_rate`. Returns by how many milliseconds it is too early, or 0. */
   private measureAddress: (host: string) => number = () => 0;
   private catchUp: (() => Promise<void>) | undefined;
   readonly #tasks: PeriodicTasks;
@@ -217,7 +223,7 @@ export class KafkaServer {
     };
   }
 
-  /** For /readyz and `weir cluster`. */
+  /** Returns the server's current warnings, such as exhausted request memory, for /readyz and `weir cluster`. */
   getWarnings(): readonly string[] {
     const warnings = this.#memoryWaits.isLasting ? [MEMORY_WARNING] : [];
     if (this.pausedListeners.size > 0) warnings.push("new connections wait, because max.connections or the file descriptors are used up");
@@ -279,7 +285,10 @@ export class KafkaServer {
     this.measureAddress = measure;
   }
 
-  /** Sets how tenant prefixes are found, because a tenant's Kafka clients use names without them. Call it before `startServing`. */
+  /**
+   * Sets the function that returns the name prefix of a user's tenant. A tenant's Kafka clients use topic and group names without that
+   * prefix, so the server adds and removes it. Call it before `startServing`.
+   */
   renameForTenants(findPrefix: ServerShared<Connection>["findNamePrefix"]): void {
     this.shared.findNamePrefix = findPrefix;
   }
@@ -329,8 +338,8 @@ export class KafkaServer {
   }
 
   /**
-   * Applies a change of tenants. Ends the connections that may no longer authenticate, and those of a new tenant's users, whose names now
-   * have a prefix.
+   * Closes connections after tenants have changed. It closes those whose user may no longer authenticate, and those of a new tenant's
+   * users, whose topic and group names now get a prefix.
    */
   endMemberLogins(createdTenants: ReadonlySet<string>): void {
     const ended = [...this.connections].filter(
@@ -343,7 +352,7 @@ export class KafkaServer {
     this.options.logger.info("login.ended", message, { closed: ended.length });
   }
 
-  /** Ends the connections that are open now, with their requests. New ones are accepted. */
+  /** Closes all open connections at once, without responding to their requests. New connections are still accepted. */
   closeConnections(reason: CloseReason): void {
     this.closes.get(reason)?.add(this.connections.size);
     for (const connection of [...this.connections]) connection.terminate();
@@ -361,7 +370,9 @@ export class KafkaServer {
     return this.dispatcher.countLatencies(apiKey);
   }
 
-  /** Returns the listeners that clients have used since `sinceMs`, by default within the last seconds. */
+  /**
+   * Returns the names of the listeners on which a produce, fetch or group request has arrived since `sinceMs`. The default is the last 8 s.
+   */
   listReached(sinceMs?: number): readonly string[] {
     return this.shared.reached.list(sinceMs);
   }
@@ -456,7 +467,10 @@ export class KafkaServer {
     return connection;
   }
 
-  /** It does not use `logClosed`, which would count a failed authentication against the address. */
+  /**
+   * Closes a connection that has sent no request, because the broker has too many connections. It does not use `logClosed`, which would
+   * count a failed authentication against the client's address.
+   */
   #closeSilent(connection: Connection): void {
     const [reason, message] = ["application-limit", "the broker has too many connections, and this one has sent no request"] as const;
     const fields = { reason, remote: connection.remoteAddress, listener: connection.listenerName };
@@ -467,7 +481,8 @@ export class KafkaServer {
   }
 
   #admit(connection: Connection): void {
-    // A login can finish after its connection has ended.
+    // Applies the tenants' connection limits only if the connection is still open. An authentication can finish after its connection has
+    // closed.
     const excess = this.connections.has(connection) ? this.tenantConnections.admit(connection) : undefined;
     if (excess === undefined) return;
     const { closed, reason: message, fault } = excess;
@@ -537,7 +552,10 @@ export class KafkaServer {
     this.listeners.clear();
   }
 
-  /** Returns the pause before the next sweep. A sweep that comes much later shows that the process was paused. */
+  /**
+   * Returns the delay until the next periodic check of the connections. It also records when that check is due, because one that runs much
+   * later shows that the process was paused.
+   */
   #planSweep(): number {
     const pauseMs = Math.min(SWEEP_MS, this.options.limits.progressTimeoutMs);
     this.standstill.expectIteration(pauseMs);
@@ -546,7 +564,8 @@ export class KafkaServer {
 
   #sweep(): void {
     const nowMs = this.options.clock.monotonicMs();
-    // Requests that arrived while this process was paused have not been read yet.
+    // If the process was paused, no connection is checked for idleness now. Requests that arrived during the pause have not been read yet,
+    // so active connections would look idle.
     if (this.standstill.measure(nowMs) !== undefined) this.noteStandstill(nowMs);
     else if (!this.#isCheckingDeadlines) this.#checkDeadlines(nowMs).catch(this.options.onBug);
     this.failures.sweep();

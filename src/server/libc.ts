@@ -22,7 +22,7 @@ export const duplicateDescriptor = (descriptor: number): number => symbols.fcntl
 
 const O_CLOEXEC = 0o2000000;
 
-/** Makes `descriptor` refer to what `source` refers to, in one step. */
+/** Makes the file descriptor `descriptor` refer to the same socket as `source`, atomically (dup3). Returns whether that succeeded. */
 export const replaceDescriptor = (descriptor: number, source: number): boolean => symbols.dup3(source, descriptor, O_CLOEXEC) >= 0;
 
 export const closeDescriptor = (descriptor: number): void => void symbols.close(descriptor);
@@ -36,8 +36,9 @@ const O_NONBLOCK = 0o4000;
 const SHUT_RD = 0;
 
 /**
- * A listening socket that refuses every connection, so that accept(2) on it always fails with EAGAIN; -1 on failure. It is a Unix socket
- * with an automatic name in the abstract namespace (unix(7)), and it is shut down before it listens.
+ * Opens a dummy listening socket that refuses every connection, so that accept(2) on it always fails with EAGAIN. Returns its file
+ * descriptor, or -1 on failure. It is a Unix socket with an automatic name in the abstract namespace (unix(7)), and it is shut down before
+ * it listens.
  */
 export function openEmptyListener(): number {
   const descriptor = symbols.socket(AF_UNIX, SOCK_STREAM | O_NONBLOCK | O_CLOEXEC, 0);
@@ -52,7 +53,10 @@ export function openEmptyListener(): number {
 const IPPROTO_TCP = 6;
 const TCP_DEFER_ACCEPT = 9;
 
-/** A new connection of this listener can be accepted only when its first bytes have come, or after about `seconds`. */
+/**
+ * Sets TCP_DEFER_ACCEPT on a listening socket. The kernel then lets a new connection be accepted only when its first bytes have arrived, or
+ * after about `seconds`.
+ */
 export function deferAccepting(descriptor: number, seconds: number): boolean {
   const value = Int32Array.of(seconds);
   return symbols.setsockopt(descriptor, IPPROTO_TCP, TCP_DEFER_ACCEPT, ptr(value), value.byteLength) === 0;
@@ -70,7 +74,7 @@ const DROPS_INDEX = 8;
  * at the socket. Returns false if the kernel rejects it.
  */
 export function attachFilter(descriptor: number, program: Uint8Array): boolean {
-  // struct sock_fprog
+  // This is Linux's `struct sock_fprog`: the number of instructions, and a pointer to them.
   const description = new BigUint64Array([BigInt(program.length / 8), BigInt(ptr(program))]);
   return symbols.setsockopt(descriptor, SOL_SOCKET, SO_ATTACH_FILTER, ptr(description), description.byteLength) === 0;
 }

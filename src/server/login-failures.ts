@@ -1,6 +1,6 @@
 /**
- * Logs failed authentications and TLS handshakes, once a minute for each address and reason. An address that fails often is banned for a
- * short time, because each attempt costs a handshake.
+ * Logs failed authentications and TLS handshakes, once a minute for each client address and reason. An address that fails 20 times in a
+ * second is banned for a second, because each attempt costs a handshake.
  *
  * A client that opens a thousand connections a second would begin hundreds of handshakes and password checks before twenty of them have
  * failed. So authentications in progress count as failures too, once the address has more failures than successes. All clients of an
@@ -19,34 +19,37 @@ import type { Counter, Logger, Metrics } from "../telemetry/telemetry.ts";
 
 const BAN_MS = 1000;
 const MAX_FAILURES = 20;
-/** The time after a ban in which an address is a suspect, and gets fewer attempts. */
+/** For this long after its ban, a client address is treated as suspect. It is then banned again after fewer failed authentications. */
 const SUSPECT_MS = 10_000;
 /**
  * The number of failures in a second that bans a recently banned (suspect) address again. It is also that address's limit on concurrent
  * authentications.
  */
 const SUSPECT_ATTEMPTS = 3;
-/** The duration of the short ban that delays new clients of a suspect address while it is at its limit of concurrent authentications. */
+/**
+ * A recently banned address may have only a few authentications in progress. When it is at that limit, its new connections are ignored for
+ * this long.
+ */
 const QUEUE_MS = 100;
 /**
  * Once an address has this many failed authentications in a second, and more failures than successes, its authentications in progress count
  * as failures too.
  */
 const TELLING_FAILURES = 3;
-/** The maximum number of addresses that are tracked. Further addresses are not banned. */
+/** The maximum number of client addresses whose failed authentications are counted. Further addresses are not banned. */
 const MAX_REMEMBERED = 10_000;
 
 export interface LoginFailure extends Partial<LoginAdvice> {
   readonly remote: string;
   readonly listener: string;
-  /** The reason, from a small set of texts. */
+  /** Why the authentication has failed. It is one of a small set of fixed texts. */
   readonly reason: string;
   /** The user's name, which is set only if that user exists. */
   readonly user?: string | undefined;
   readonly message?: string;
 }
 
-/** The failures and successes of an address within one second. */
+/** Counts the failed and the successful authentications of one client address, in the second that began at `beganMs`. */
 interface Recent {
   beganMs: number;
   count: number;

@@ -22,7 +22,7 @@ export interface LoginRules {
   readonly clock: Clock;
   /** Request memory of all connections that have not logged in. */
   readonly gate: MemoryGate;
-  /** sasl.server.max.receive.size */
+  /** The maximum size of a request before the client has authenticated (`sasl.server.max.receive.size`). */
   readonly maxFrameBytes: number;
   /** connection.failed.authentication.delay.ms, the delay of the response to a failed authentication. */
   readonly failureDelayMs: number;
@@ -97,7 +97,7 @@ export class Login implements LoginPort {
     return this.#session !== undefined;
   }
 
-  /** True if the connection must end as soon as the response is sent. */
+  /** True if the authentication has failed or was revoked. The connection must then be closed as soon as the response is sent. */
   get hasFailed(): boolean {
     return this.#hasFailed;
   }
@@ -111,7 +111,7 @@ export class Login implements LoginPort {
     return this.#isTold;
   }
 
-  /** False once the user or the token is gone. */
+  /** False once the authenticated user or its delegation token has been deleted. */
   get isValid(): boolean {
     return this.#session?.isValid() ?? true;
   }
@@ -131,7 +131,10 @@ export class Login implements LoginPort {
     return this.#takesBareTokens && this.#exchange !== undefined;
   }
 
-  /** Returns why a request is rejected now, for the log. */
+  /**
+   * Returns why a request for this API is not allowed now, because the client has not authenticated or its SASL session has expired.
+   * Returns undefined if it is allowed. The reason is for the log.
+   */
   findRefusal(apiKey: number): LoginRefusal | undefined {
     if (ANSWERED_TO_STRANGERS.has(apiKey)) return undefined;
     if (this.#session === undefined) return { reason: "the client sent a request before it had authenticated", fault: "not-authenticated" };
@@ -154,7 +157,8 @@ export class Login implements LoginPort {
   }
 
   async answer(message: Uint8Array): Promise<LoginAnswer> {
-    // After a login, a message without a handshake is refused and the session goes on.
+    // A SaslAuthenticate without a preceding SaslHandshake is illegal. It ends an unauthenticated connection, but an authenticated session
+    // continues.
     if (this.#exchange === undefined) return { kind: this.isDone ? "illegal" : this.#endIllegally() };
     const former = this.#session;
     const { mechanism } = this.#exchange;
@@ -183,7 +187,10 @@ export class Login implements LoginPort {
     return this.#fail({ kind: "failed", ...objection, user, answer: `Authentication failed: ${objection.reason}` });
   }
 
-  /** Returns false if the session never expires or was renewed a moment ago. The handshake is then rejected, and the session continues. */
+  /**
+   * Returns whether the client may re-authenticate now. It may not if its session never expires, or if its last re-authentication began
+   * less than a second ago. The SaslHandshake is then rejected, and the session continues.
+   */
   #tryBeginReauthentication({ endsMs }: Session): boolean {
     const nowMs = this.#rules.clock.monotonicMs();
     if (endsMs === Number.POSITIVE_INFINITY || nowMs - this.#reauthenticatedMs < REAUTHENTICATION_PAUSE_MS) return false;
@@ -223,7 +230,10 @@ export class Login implements LoginPort {
     this.#reportFailure(failure);
   }
 
-  /** Reports a failure once, and immediately. Instead of replying, the client may disconnect or continue as if it had authenticated. */
+  /**
+   * Reports a failed authentication, at most once for the connection. It does not wait for the end of the SASL exchange, because the client
+   * may never finish it. It may disconnect, or continue as if it had authenticated.
+   */
   #reportFailure(failure: FailedLogin): void {
     if (!this.#isTold) this.#events.failed(failure);
     this.#isTold = true;

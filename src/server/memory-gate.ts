@@ -62,7 +62,7 @@ export class MemoryGate {
   }
 }
 
-/** Logs that connections have waited for memory for some seconds, and the end of that. */
+/** Logs a warning when connections have been waiting for request memory for 5 s, and another line when that ends. */
 export function watchMemoryWaits({ budget }: MemoryGate, clock: Clock, logger: Logger): LastingCondition {
   const message = `${MEMORY_WARNING}; if the WAL and the bucket keep up, raise it`;
   return new LastingCondition({
@@ -74,7 +74,10 @@ export function watchMemoryWaits({ budget }: MemoryGate, clock: Clock, logger: L
   });
 }
 
-/** Reserved request memory that the frames of one chunk share. It is released when the last of them is done. */
+/**
+ * A reference-counted reservation of request memory. The requests in one socket read share it, and it is released when the last of them is
+ * done.
+ */
 export class MemoryLease {
   readonly #budget: ByteBudget;
   readonly #bytes: number;
@@ -82,13 +85,13 @@ export class MemoryLease {
   #memory: Uint8Array | undefined;
   #recycle: ((memory: Uint8Array) => void) | undefined;
 
-  /** The caller has already reserved `bytes` in the budget. */
+  /** Takes over a reservation. The caller must already have reserved `bytes` in `budget`. */
   constructor(budget: ByteBudget, bytes: number) {
     this.#budget = budget;
     this.#bytes = bytes;
   }
 
-  /** `recycle` receives `memory` once, when the last reference is gone. */
+  /** Arranges that `recycle` is called with `memory` once the last request that uses this reservation is done. */
   recycleAfterwards(memory: Uint8Array, recycle: (memory: Uint8Array) => void): void {
     this.#memory = memory;
     this.#recycle = recycle;

@@ -1,22 +1,29 @@
 /**
- * The send queue of a connection. References to records in the WAL buffer, cache or object store are resolved only when the socket is
- * writable. Large pieces are written in place. The rest is copied through one shared staging buffer, which keeps nothing between calls.
+ * The send queue of a connection. A response consists of pieces, which are byte arrays or references to records (`ByteSource`) in the WAL
+ * buffer, the cache or the object store. A reference is resolved only when the socket is writable. Large pieces are written to the socket
+ * directly. The others are first collected in one staging buffer that all connections share, and that keeps nothing between calls.
  *
- * Invariant: every ByteSource pushed is released exactly once: when its last byte was taken by the socket, or at `dispose`.
+ * Invariant: every ByteSource that is pushed is released exactly once, either when the socket has taken its last byte, or at `dispose`.
  */
 import { assert } from "../base/assert.ts";
 import type { ByteSource } from "../base/byte-source.ts";
 import type { OutputPiece } from "../protocol/writer.ts";
 
 export const STAGING_BYTES = 256 * 1024;
-/** The size from which a piece is written in place, without a copy to the staging buffer. */
+/**
+ * A part of a response that is at least this large is written to the socket directly. Smaller parts are first copied together into one
+ * buffer.
+ */
 const DIRECT_WRITE_BYTES = 64 * 1024;
-/** The number of sent pieces at which they are removed from the front of the array. */
+/** Once this many parts of responses have been sent, they are removed from the front of the queue's array. */
 const COMPACT_AT = 256;
 
 /**
- * The result of a flush. "empty": everything was written. "blocked": the socket is full. "loading": a source's bytes are being read.
- * "paused": the caller must flush again in the next event-loop iteration.
+ * The result of writing a connection's queued responses to its socket:
+ * - "empty": everything was written.
+ * - "blocked": the socket is full.
+ * - "loading": the next records are not in memory, and are being read.
+ * - "paused": the caller must flush again in the next event-loop iteration.
  */
 export type FlushOutcome = "empty" | "blocked" | "loading" | "paused";
 
@@ -37,7 +44,10 @@ export class OutputQueue {
   #isDisposed = false;
   #heldBytes = 0;
 
-  /** `onLoaded` is called when a load has ended. With undefined, the caller flushes again. With an error, it closes the connection. */
+  /**
+   * `onLoaded` is called when records that a response refers to have been read into memory. If its argument is undefined, the caller must
+   * flush again. If it is an error, the caller must close the connection.
+   */
   constructor(sink: OutputSink, staging: Uint8Array, onLoaded: (error: unknown) => void) {
     this.#sink = sink;
     this.#staging = staging;
@@ -48,7 +58,7 @@ export class OutputQueue {
     return this.#first === this.#pieces.length;
   }
 
-  /** The queued bytes in the connection's own buffers. Byte sources do not count. */
+  /** The unsent bytes that are held in this connection's own buffers. Records that responses only refer to (`ByteSource`) do not count. */
   get privateBytes(): number {
     return this.#heldBytes;
   }
@@ -175,7 +185,10 @@ export class OutputQueue {
   }
 }
 
-/** Returns the piece's bytes from `offset` on, if they are to be written in place. */
+/**
+ * Returns the bytes of a response's piece from `offset` on, if they are in memory and large enough to be written to the socket without a
+ * copy. Otherwise it returns undefined.
+ */
 function directBytes(piece: OutputPiece, offset: number): Uint8Array | undefined {
   if (sizeOf(piece) - offset < DIRECT_WRITE_BYTES) return undefined;
   const bytes = piece instanceof Uint8Array ? piece.subarray(offset) : piece.tryView?.(offset);

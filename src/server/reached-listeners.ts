@@ -1,10 +1,13 @@
 /**
- * Tracks which listeners clients actually reach. Only requests for a leader or a coordinator count, because a bootstrap address leads to
- * any broker.
+ * Tracks which listeners clients can actually reach at their advertised address. Only requests that must go to a partition leader or a
+ * coordinator count, because other requests may arrive through a bootstrap address, which leads to any broker.
  */
 import type { Clock } from "../base/clock.ts";
 
-/** Produce, Fetch, OffsetCommit, Heartbeat, ConsumerGroupHeartbeat, ShareGroupHeartbeat, ShareFetch and StreamsGroupHeartbeat. */
+/**
+ * The API keys of the frequent requests that clients send to a specific broker: Produce, Fetch, OffsetCommit, Heartbeat,
+ * ConsumerGroupHeartbeat, ShareGroupHeartbeat, ShareFetch and StreamsGroupHeartbeat.
+ */
 const API_KEYS: ReadonlySet<number> = new Set([0, 1, 8, 12, 68, 76, 78, 88]);
 const WITHIN_MS = 8_000;
 

@@ -63,7 +63,7 @@ export class RequestQueue {
   #isAdmissionPending = false;
   #isClosed = false;
   #isAdvancing = false;
-  /** Ends the wait of a Fetch. The connection's fetches share it until it is aborted. */
+  /** The signal that ends the long poll of a Fetch early. The connection's fetches share it until it has fired. */
   #stopWaiting: PlainSignal | undefined;
 
   constructor(dispatcher: Dispatcher, view: ConnectionView, events: RequestQueueEvents) {
@@ -81,13 +81,16 @@ export class RequestQueue {
     return this.#isAdmissionPending && this.#entries.length > this.#nextToBegin;
   }
 
-  /** True while a request runs that may delete the user of this connection. No other request runs then. */
+  /**
+   * True while a request runs that may delete this connection's own user, such as AlterUserScramCredentials. No other request of the
+   * connection runs then.
+   */
   get mayEndOwnLogin(): boolean {
     const request = this.#unapplied?.request;
     return request?.kind === "routed" && request.handler.kind === "serial" && request.handler.mayEndOwnLogin === true;
   }
 
-  /** Queues a request. The lease is released when the request is done. */
+  /** Queues a request. `lease` is its reservation of request memory, which is released when the request is done. */
   add(request: RoutedRequest | Rejection, lease: MemoryLease): void {
     this.#entries.push({ request, lease, state: "waiting", output: undefined });
     if (isFindCoordinator(request)) this.#endLongPoll();

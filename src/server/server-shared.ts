@@ -17,7 +17,7 @@ import type { MemoryGate } from "./memory-gate.ts";
 import type { ReachedListeners } from "./reached-listeners.ts";
 
 export interface ConnectionLimits {
-  /** socket.request.max.bytes */
+  /** The maximum size of a request (`socket.request.max.bytes`). */
   readonly maxFrameBytes: number;
   readonly maxPendingRequests: number;
   /** connections.max.idle.ms. With a negative value, idle connections are never closed. */
@@ -25,7 +25,10 @@ export interface ConnectionLimits {
   readonly progressTimeoutMs: number;
 }
 
-/** Why the broker closed a connection; the label of a metric. */
+/**
+ * The reasons for which the broker closes a connection. They are the values of the label `reason` in
+ * `weir_connections_closed_by_broker_total`.
+ */
 export const CLOSE_REASONS = [
   "frame-size",
   "unserved",
@@ -55,7 +58,7 @@ export interface CloseCause {
   readonly fault?: ConnectionFault | undefined;
   /** The client id, or null if no request had one. */
   readonly clientId: string | null;
-  /** The name of the requested API, or else its key. */
+  /** The name of the API of the request that caused the close. For an unknown API, it is the API key. */
   readonly api?: string;
 }
 
@@ -80,9 +83,12 @@ export interface ServerShared<Connection> {
   readonly traffic?: Pick<ZoneTraffic, "meterClient" | "clientZones"> | undefined;
   /** The rate limiters of the tenants. It is undefined until the broker has read the metadata log. */
   tenants?: Pick<TenantQuotas, "findLimiter"> | undefined;
-  /** The prefix of the user's tenant, or empty. Undefined until the broker has read the metadata log. */
+  /**
+   * Returns the name prefix of the user's tenant, such as "shop.", or "" if the user has no tenant. It is undefined until the broker has
+   * read the metadata log.
+   */
   findNamePrefix?: ((user: User) => string) | undefined;
-  /** The buffers for frames that span chunks. */
+  /** The pool of buffers in which requests that span several socket reads are assembled. */
   readonly frameBuffers: BufferPool;
   readonly chunkPool: ChunkPool;
   /** The buffer in which responses are collected for a write. It holds nothing between calls. */
@@ -97,7 +103,10 @@ export interface ServerShared<Connection> {
   admit?(connection: Connection): void;
   /** Returns why a tenant's connection limit would reject a new connection of this principal, or undefined if it would not. */
   findCrowding?(principal: string, listener: string): LoginRefusal | undefined;
-  /** Charges the connection to the application of its first request. Returns the reason if that application has too many. */
+  /**
+   * Counts the connection towards its application's connections, when its first request arrives. If that application has too many, it
+   * returns the reason for closing the connection.
+   */
   charge?(connection: Connection, clientId: string | null): string | undefined;
   /** Logs the closing of a connection, and counts it in the metric. */
   logClosed(connection: Connection, cause: CloseCause): void;

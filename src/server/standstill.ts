@@ -24,7 +24,10 @@ export class Standstill {
     this.#dueWallMs = clock.wallMs();
   }
 
-  /** Notes that the event loop is running, and that the next check is due within `withinMs`. */
+  /**
+   * Records that the event loop is running now, and that the next periodic check is due within `withinMs`. A much later check means that
+   * the process was paused.
+   */
   expectIteration(withinMs: number): void {
     this.#dueMs = this.#clock.monotonicMs() + withinMs;
     this.#dueWallMs = this.#clock.wallMs() + withinMs;

@@ -12,7 +12,10 @@ import type { LoginRefusal } from "../security/sasl/exchange.ts";
 import type { FullLimit } from "./accept-control.ts";
 
 interface Counted {
-  /** The tenant that the user's name points to, such as `shop` for `User:shop.alice`, or "". That tenant need not exist. */
+  /**
+   * The tenant that the user's name would belong to, such as `shop` for `User:shop.alice`. It is "" if the name has no such prefix. That
+   * tenant need not exist.
+   */
   readonly tenantName: string;
   readonly listenerName: string;
   readonly lastActiveMs: number;

@@ -22,7 +22,7 @@ export class Throttle {
   /** True if the tenant's rate limiter has admitted the next request. */
   #hasTurn = false;
 
-  /** `readOn` is called when `isWaiting` has become false. */
+  /** `readOn` is called when the connection is no longer throttled, and may read its next request. */
   constructor(shared: Shared, readOn: () => void) {
     this.#shared = shared;
     this.#readOn = readOn;
@@ -54,7 +54,10 @@ export class Throttle {
     });
   }
 
-  /** Returns whether a frame of `bytes` may be read now. Its API key begins at `chunk[at]`. After true, the caller must take the frame. */
+  /**
+   * Returns whether quotas let the connection read a request of `bytes` now. The request's API key begins at `chunk[at]`. After a result of
+   * true, the caller must read the request, because the tenant's rate limiter has counted it.
+   */
   mayBegin(user: User, bytes: number, chunk: Uint8Array, at: number): boolean {
     if (this.isWaiting) return false;
     const limiter = this.#hasTurn ? undefined : this.#shared.tenants?.findLimiter(user);

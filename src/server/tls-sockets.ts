@@ -13,7 +13,10 @@ import { codeOf, messageOf } from "../base/trouble.ts";
 
 export const HANDSHAKE_MS = 10_000;
 
-/** An accepted TLS connection. Its owner may pause it at once, and the handshake still continues. */
+/**
+ * An accepted TLS connection. The server may pause it before the handshake is complete. The socket itself is then paused only after the
+ * handshake, which would otherwise stall.
+ */
 export class TlsConnection extends SocketConnection {
   peerSubject: string | undefined;
   isTerminated = false;
@@ -50,7 +53,8 @@ const CERTIFICATE_FAILURES: Readonly<Record<string, HandshakeFailure>> = {
   UNABLE_TO_GET_ISSUER_CERT_LOCALLY: UNTRUSTED,
   SELF_SIGNED_CERT_IN_CHAIN: UNTRUSTED,
   DEPTH_ZERO_SELF_SIGNED_CERT: UNTRUSTED,
-  // The issuer has the name of a trusted certificate authority but another key, as the successor of that authority would.
+  // This error means that the certificate's issuer has the name of a trusted authority, but another key. That happens if the authority was
+  // replaced by one of the same name.
   CERT_SIGNATURE_FAILURE: UNTRUSTED,
   CERT_HAS_EXPIRED: { reason: "the client's certificate has expired", fault: "expired-certificate" },
   CERT_NOT_YET_VALID: { reason: "the client's certificate is not valid yet" },
@@ -67,7 +71,8 @@ const PROTOCOL_FAILURES: readonly (readonly [pattern: RegExp, failure: Handshake
     /ALERT_(UNKNOWN_CA|CERTIFICATE_UNKNOWN|BAD_CERTIFICATE)/,
     { reason: "the client does not accept this broker's certificate", fault: "distrusts-broker" },
   ],
-  // In TLS 1.3 some clients send their final alert unencrypted.
+  // In TLS 1.3, some clients that reject the broker's certificate send their final alert unencrypted. The TLS library reports that as a bad
+  // packet length.
   [
     /BAD_PACKET_LENGTH/,
     {

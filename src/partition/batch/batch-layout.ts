@@ -39,7 +39,7 @@ export function readInt64(view: DataView, at: number): number {
   return view.getInt32(at) * TWO_32 + view.getUint32(at + 4);
 }
 
-/** `value` is a safe integer. */
+/** Writes `value` as a big-endian int64. It must be a safe integer. */
 export function writeInt64(view: DataView, at: number, value: number): void {
   const high = Math.floor(value / TWO_32);
   view.setInt32(at, high);
@@ -49,8 +49,8 @@ export function writeInt64(view: DataView, at: number, value: number): void {
 type NewHeader = Pick<StoredBatch, "attributes" | "maxTimestampMs" | "producerId" | "producerEpoch" | "baseSequence" | "recordCount">;
 
 /**
- * Creates a batch that the broker itself writes, such as a marker, with one timestamp. Its offsets, leader epoch, records and CRC are still
- * zero.
+ * Allocates a batch that the broker itself writes, such as a transaction marker, and fills in its header. The base and max timestamp are
+ * the same. Its offsets, leader epoch, records and CRC are still zero.
  */
 export function newBatch(sizeBytes: number, header: NewHeader): Uint8Array {
   const bytes = new Uint8Array(sizeBytes);
@@ -130,7 +130,10 @@ export function addToSequence(sequence: number, increment: number): number {
   return sum > 0x7fffffff ? sum - 0x80000000 : sum;
 }
 
-/** Clamps a batch's timestamp to the safe integers that storage holds. A copied batch may have any int64, such as nanoseconds. */
+/**
+ * Clamps a batch's timestamp to the safe integers of JavaScript, which the storage layer needs for its index. A batch that a cluster link
+ * has copied may have any int64 as its timestamp, such as a time in nanoseconds.
+ */
 export function toEntryTime(timestampMs: number): number {
   return Math.max(Number.MIN_SAFE_INTEGER, Math.min(timestampMs, Number.MAX_SAFE_INTEGER));
 }

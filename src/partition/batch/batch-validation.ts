@@ -68,9 +68,12 @@ export interface BatchRules {
 export interface ValidationContext {
   readonly crc32c: Crc32c;
   readonly decompress: Decompress;
-  /** The addon's fast scan. Without it, records are always validated one by one. */
+  /**
+   * Validates all records of a batch in one call into the native Rust addon. Without it, records are always validated one by one in
+   * JavaScript.
+   */
   readonly scanRecords?: ScanRecords | undefined;
-  /** Without this function, batches stay in the producer's codec. */
+  /** Compresses records with the topic's `compression.type`. Without this function, batches stay in the producer's codec. */
   readonly compress?: Compress | undefined;
   readonly nowMs: number;
   /** The topic and partition, for error messages. */
@@ -103,8 +106,11 @@ export interface BatchRefusal {
   readonly reason: RefusalReason;
   readonly message: string;
   /**
-   * The stage of validation that failed. It decides what Kafka tells the client besides the error code: nothing for "request", `message`
-   * for "framing", the log start offset for "log", and all of these and the record errors for "records".
+   * The stage of validation that failed. As in Kafka, it decides what the client gets besides the error code:
+   * - "request": nothing.
+   * - "framing": `message`.
+   * - "log": the log start offset.
+   * - "records": `message`, the log start offset and `recordErrors`.
    */
   readonly stage: "request" | "framing" | "log" | "records";
   readonly recordErrors: readonly RecordError[];
@@ -164,7 +170,7 @@ export interface BatchProducer {
   readonly isTransactional: boolean;
 }
 
-/** `bytes` hold a whole batch of magic 2. */
+/** Reads the producer fields from a batch's header. `bytes` must hold a whole batch in message format v2. */
 export function readBatchProducer(bytes: Uint8Array): BatchProducer {
   return {
     producerId: getInt64Number(bytes, PRODUCER_ID_AT),
@@ -194,7 +200,10 @@ export function validateFramedBatch(bytes: Uint8Array, rules: BatchRules, contex
   return checkHeader(batch, rules, context) ?? checkRecords(batch, rules, context);
 }
 
-/** Checks the framing of a records field, which needs no log. These errors take precedence over the check of acks. */
+/**
+ * Checks that a partition's records field holds exactly one batch in message format v2. That needs no access to the log. As in Kafka, these
+ * errors take precedence over INVALID_REQUIRED_ACKS.
+ */
 export function findFramingRefusal(
   bytes: Uint8Array | null,
   context: Pick<ValidationContext, "topicName" | "partition" | "isZstdAllowed">,
@@ -233,7 +242,10 @@ function checkFraming(
   return refuse("invalid-record", "Produce requests are only allowed to contain exactly one record batch per partition", "request");
 }
 
-/** Size of the batch at `start`, 0 when less than a whole one is left. */
+/**
+ * Returns the size in bytes of the batch at `start`, or 0 if less than a whole batch is left. Returns a rejection if its length or magic
+ * byte is invalid.
+ */
 function measureBatch(bytes: Uint8Array, start: number): number | BatchRefusal {
   const remaining = bytes.length - start;
   if (remaining < BATCH_LOG_OVERHEAD) return 0;
@@ -426,7 +438,10 @@ function describeTimestamp(bytes: Uint8Array, index: number, delta: number, rule
   return `Timestamp ${timestamp} of message with offset ${index} is out of range. The timestamp should be within [${from}, ${to}]`;
 }
 
-/** Describes the record as Kafka prints it. Where Kafka skips the key and value of a compressed record, a null has the length -1. */
+/**
+ * Builds Kafka's error message for a record whose producer has set the timestamp type LogAppendTime. `isSkimmed` is true if Kafka would not
+ * decode the key and value of this compressed record. It then prints a null key or value with the length -1, and otherwise with 0.
+ */
 function describeTimeType(record: WalkedRecord, timestamp: bigint, isSkimmed: boolean): string {
   const name = isSkimmed ? "PartialDefaultRecord" : "DefaultRecord";
   const [key, value] = [record.keyLength, record.valueLength].map((length) => (isSkimmed ? Math.max(-1, length) : Math.max(0, length)));

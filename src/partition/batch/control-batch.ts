@@ -28,8 +28,8 @@ const KEY_AT = 5;
 const VALUE_AT = KEY_AT + 4 + 1;
 
 /**
- * The maximum difference between a marker's commit time and this broker's clock. It limits how far a coordinator's wrong clock can change
- * the retention of a partition.
+ * A transaction marker gets its timestamp from the coordinator's commit time only if that is within this distance of this broker's clock.
+ * This limits how far a coordinator's wrong clock can change the retention of a partition.
  */
 const MAX_COMMIT_DISTANCE_MS = 900_000;
 

@@ -1,5 +1,6 @@
 /**
- * Record batches without records, which cover offsets that no record has. Fetches leave stored ones out (`api/fetch/fetch-gaps.ts`).
+ * Builds record batches without records, which stand for offsets that no record has. Such batches are stored in the log, but are left out
+ * of Fetch responses (`api/fetch/fetch-gaps.ts`).
  */
 import type { Crc32c } from "../../base/crc32c.ts";
 import { viewOf } from "../../protocol/big-endian.ts";
@@ -12,8 +13,8 @@ export const MAX_EMPTY_OFFSETS = 2 ** 31;
 export const NO_TIMESTAMP = -1;
 
 /**
- * The base sequence that identifies an empty batch as standing for records that a cluster link could not copy (`isLoss`). The field is free
- * for that, because nothing else reads the sequence of a batch without a producer.
+ * This base sequence marks an empty batch that stands for records which a cluster link could not copy, because the source had already
+ * deleted them. The field can be used for that, because nothing else reads the sequence of a batch without a producer id.
  */
 const LOSS_SEQUENCE = -2;
 

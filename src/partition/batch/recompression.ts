@@ -1,7 +1,7 @@
 /**
- * Stores a batch in the codec that its topic's `compression.type` names (LogValidator.buildRecordsAndAssignOffsets). The records keep their
- * bytes. Of the attributes, only the codec and the transactional bit are set here, and `finish` in batch-validation sets the time type and
- * the CRC.
+ * Recompresses a batch with the codec of its topic's `compression.type`, like Kafka's LogValidator.buildRecordsAndAssignOffsets. The
+ * uncompressed bytes of the records do not change. Of the attributes, only the codec and the transactional bit are set here. `finish` in
+ * `batch-validation.ts` then sets the timestamp type and the CRC.
  *
  * Transaction markers are never recompressed, as in Kafka.
  */
@@ -17,7 +17,10 @@ import {
 import { CODEC_NONE } from "./batch-layout.ts";
 import { type Compress, type Decompress, MAX_DECOMPRESSED_BATCH_BYTES } from "./record-content.ts";
 
-/** Returns a new batch, which still has the CRC of the old one. `bytes` must have passed validation. */
+/**
+ * Returns a copy of the batch whose records are compressed with `codec`. The copy still has the original's CRC, which the caller must
+ * recompute. `bytes` must have passed validation.
+ */
 export function recompressBatch(
   bytes: Uint8Array,
   codec: number,

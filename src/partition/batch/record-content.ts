@@ -24,7 +24,10 @@ export type ScanRecords = (
   maxContentBytes: number,
 ) => RecordScan | undefined;
 
-/** Compresses a batch's records; `codec` is 0..4, `level` the codec's own (undefined: Kafka's default). */
+/**
+ * Compresses a batch's records. `codec` is Kafka's compression type id, from 0 to 4. `level` is the codec's compression level, or undefined
+ * for Kafka's default.
+ */
 export type Compress = (codec: number, content: Uint8Array, level: number | undefined) => Uint8Array;
 
 /** Decompresses a batch's records. Throws if they are corrupt or larger than `maxBytes`. `codec` is 1..4. */

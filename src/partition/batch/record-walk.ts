@@ -68,7 +68,10 @@ export interface WalkedRecord {
   timestampDelta: number;
   hasKey: boolean;
   sizeBytes: number;
-  /** The length is -1 for null. `keyAt` and `valueAt` are valid only if there is a key or a value. */
+  /**
+   * The key's length in bytes, or -1 for a null key. `keyAt` is its byte position, and is valid only if there is a key. The same holds for
+   * `valueLength` and `valueAt`.
+   */
   keyLength: number;
   keyAt: number;
   valueLength: number;

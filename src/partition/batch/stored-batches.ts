@@ -15,7 +15,10 @@ export function forEachBatch(bytes: Uint8Array, view: DataView, visit: (batch: S
   }
 }
 
-/** Enough for the header of a batch, and for all of a control batch as Kafka and this broker write them. */
+/**
+ * The number of bytes that are copied from the start of each batch to read its header. That is also enough for a whole control batch, as
+ * Kafka and Weir write them.
+ */
 const HEADER_COPY_BYTES = 128;
 
 /**

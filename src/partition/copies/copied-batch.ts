@@ -19,7 +19,10 @@ import {
 import { CODEC_NONE, CODEC_ZSTD, readStoredBatch, type StoredBatch } from "../batch/batch-layout.ts";
 import { readMarker } from "../batch/control-batch.ts";
 
-/** The highest offset that a link copies. It leaves room below 2^53 for gaps, and for the topic's life after the link. */
+/**
+ * The highest offset that a cluster link copies. It leaves room below 2^53 for the offsets that a failover skips, and for the records that
+ * are produced after the link has ended.
+ */
 export const MAX_COPIED_OFFSET = 2 ** 52;
 
 export interface CopyContext {

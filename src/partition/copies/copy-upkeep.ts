@@ -1,7 +1,8 @@
 /**
- * Maintains the open logs of topics that a cluster link copies. It ends the copying at a promotion or failover. It advances each log start
- * offset to the source's, but not past records that an Iceberg table still needs. After the topic has switched to this cluster, it goes on
- * until the source's last log start is reached. Without such logs it has no timer.
+ * Maintains the open logs of topics that a cluster link copies from a source cluster. It ends the copying when such a topic is promoted or
+ * failed over to this cluster. It advances each log start offset to the source's, but not past records that an Iceberg table still needs.
+ * After the topic has switched to this cluster, it continues until the log start that the source had at the switch is reached. Its timers
+ * run only while there are such logs.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
@@ -23,7 +24,10 @@ export interface CopyUpkeepOptions {
 }
 
 const FOLLOW_STARTS_MS = 5_000;
-/** The interval at which a failover is retried while the partition is frozen or the WAL is full. */
+/**
+ * When a linked topic fails over from its source cluster, each partition must append a few batches. This is the interval at which that is
+ * retried while the partition is frozen for a move, or the WAL is full.
+ */
 const RETRY_FAILOVER_MS = 50;
 const STARTS_PER_CHANGE = 1_000;
 const CHANGE_DEADLINE_MS = 60_000;
@@ -32,8 +36,8 @@ export class CopyUpkeep {
   readonly #options: CopyUpkeepOptions;
   readonly #logs = new Set<PartitionLog>();
   /**
-   * For topics that have switched from a link's source to this cluster: the source's log start offset at the switch, until the local one
-   * has reached it.
+   * Maps the log of a topic that has switched from a link's source to this cluster to the log start offset that the source had at the
+   * switch. An entry is removed when the local log start has reached that offset.
    */
   readonly #lastStarts = new Map<PartitionLog, number>();
   readonly #failingOver = new Set<PartitionLog>();
@@ -57,18 +61,22 @@ export class CopyUpkeep {
   }
 
   /**
-   * Returns whether the log is treated as a cluster link's copy. A failed-over partition counts as a copy until `add` has found its
-   * failover complete. A partition that was added to the topic after the failover does not count, and is recognized by its lower leader
-   * epoch.
+   * Returns whether the log must be treated as a cluster link's copy. After a topic has failed over to this cluster, its partitions still
+   * count as copies when they are opened, so that `add` can complete the failover. A partition that was added to the topic after the
+   * failover does not count. It is recognized by a leader epoch below `firstTerm`, the first leader epoch of the copy.
    */
   isLinked({ topicId, leaderEpoch }: PartitionLog): boolean {
     const entry = LINKED_TOPICS.get(this.#options.metadata.image, topicId);
-    // `firstTerm` is 0 for an ordinary topic whose writes a link's resync has stopped. Such a topic has no copied records.
+    // `firstTerm` is the first leader epoch of the copy. It is 0 for an ordinary topic whose writes `weir link resync` has stopped, and
+    // which has no copied records.
     if (entry?.state === "failed-over") return entry.firstTerm > 0 && leaderEpoch >= entry.firstTerm;
     return isCopy(entry);
   }
 
-  /** Makes the log a copy if its topic is linked or being restored. Call it before the log serves. */
+  /**
+   * Puts the log into copy mode, in which batches keep their original offsets, if a cluster link copies its topic or it is being restored
+   * from a backup. Call it before the log serves requests.
+   */
   prepare(log: PartitionLog): void {
     const mark = this.#findRestoreMark(log);
     if (mark !== undefined) log.beginCopy(mark.leaderEpoch);
@@ -76,8 +84,8 @@ export class CopyUpkeep {
   }
 
   /**
-   * Returns the mark of a topic that is being restored from a backup, or undefined. Its log stays a copy until it is closed, and this class
-   * does nothing more for it.
+   * Returns the metadata that says that the log's topic is being restored from a backup, or undefined if it is not. Such a log stays in
+   * copy mode until it is closed, and this class does nothing more for it.
    */
   #findRestoreMark({ topicId }: PartitionLog) {
     return findRestoreMark(this.#options.metadata.image.getTopicById(topicId));
@@ -143,8 +151,8 @@ export class CopyUpkeep {
   }
 
   /**
-   * Advances the log start offsets to those of the source. A log start offset never passes the committed end, so a copy whose WAL is lost
-   * can fetch again from there.
+   * Advances the log start offsets of copied partitions to those of the source cluster. A log start never passes the end of the uploaded
+   * records. So if the WAL is lost, the link can resume copying from that end.
    */
   async #followLogStarts(): Promise<void> {
     const { metadata, logger } = this.#options;

@@ -1,8 +1,9 @@
 /**
- * The behaviour of a partition log while a cluster link copies its topic from another cluster, or while it is restored.
+ * The behaviour of a partition log while a cluster link copies its topic from another cluster, or while it is restored from a backup.
  *
- * A batch keeps its bytes, including its offsets and its leader epoch. Storage needs entries without holes, and keeps their offsets apart
- * from their bytes. So an entry begins at the log's end, wherever its batch begins.
+ * A copied batch keeps its bytes, including its offsets and its leader epoch, so there can be offsets without records between batches. The
+ * storage layer needs consecutive offset ranges, and stores each batch's range separately from its bytes. So that range begins at the log's
+ * previous end, even if the batch itself begins later.
  */
 import type { Crc32c } from "../../base/crc32c.ts";
 import { SOURCE_END_STEP } from "../../metadata/links/link-maps.ts";
@@ -23,7 +24,7 @@ import { ReadersAhead } from "./readers-ahead.ts";
  */
 export type CopyOutcome = "appended" | "known" | "not-owner" | CopyRefusal;
 
-/** The part of `PartitionLog` that a copy reads. */
+/** The members of `PartitionLog` that `LogCopy` reads. */
 export interface CopiedLog {
   readonly logStartOffset: number;
   readonly logEndOffset: number;
@@ -32,7 +33,7 @@ export interface CopiedLog {
   listOpenTransactions(): readonly OpenTransaction[];
 }
 
-/** The operations on a log that only a copy may use. */
+/** The private operations of `PartitionLog` that it gives only to `LogCopy`, for appending batches from another cluster or a backup. */
 export interface CopyAccess {
   readonly crc32c: Crc32c;
   readonly epochs: LeaderEpochs;
@@ -44,7 +45,10 @@ export interface CopyAccess {
 
 export class LogCopy {
   readonly readersAhead = new ReadersAhead();
-  /** The state from a backup. If it is set, checkpoints store it instead of the state derived from the batches (`restored-log.ts`). */
+  /**
+   * The producer state and leader epochs from a backup. If it is set, the partition's checkpoints store it instead of the state that is
+   * derived from the copied batches (`restored-log.ts`).
+   */
   restoredState: Omit<CheckpointInput, "endOffset"> | undefined;
   readonly #log: CopiedLog;
   readonly #access: CopyAccess;
@@ -58,8 +62,8 @@ export class LogCopy {
   constructor(log: CopiedLog, access: CopyAccess, firstTerm: number) {
     this.#log = log;
     this.#access = access;
-    // A failover skips a range of offsets, and stores that gap under the epoch before the leader epoch. So that epoch belongs to this
-    // cluster too.
+    // `firstTerm` is the copy's first leader epoch in this cluster. A failover skips a range of offsets, and may store that gap under the
+    // epoch before it. So that earlier epoch belongs to this cluster too.
     this.#firstOwnEpoch = firstTerm - 1;
   }
 
@@ -72,8 +76,9 @@ export class LogCopy {
   }
 
   /**
-   * Returns where a leader epoch of the copy ends, if it is the newest epoch or a later one. That end is unbounded, because a consumer may
-   * have read further at the source. Returns undefined for older epochs.
+   * Answers OffsetForLeaderEpoch for a copied partition, if `epoch` is the newest copied leader epoch or a later one. The end offset is
+   * then unbounded, because a consumer may have read further at the source cluster than has been copied. Returns undefined for older
+   * epochs.
    */
   findOpenEpoch(epoch: number): EpochEnd | undefined {
     return epoch >= (this.#access.epochs.latest ?? 0) ? { epoch, endOffset: Number.MAX_SAFE_INTEGER } : undefined;
@@ -103,8 +108,8 @@ export class LogCopy {
   }
 
   /**
-   * Advances the log end to `offset`, without records. It appends one empty batch for the single offset before that, whatever the distance.
-   * So the batch cannot be mistaken for the long gap that follows a lost WAL.
+   * Advances the log end to `offset` without adding records. It appends one empty batch that covers only `offset - 1`, however far the log
+   * end moves. So the batch cannot be mistaken for the long empty batches that mark a lost WAL.
    */
   skipTo(offset: number, reservation: Reservation, isLoss = false): CopyOutcome {
     const { logEndOffset } = this.#log;
@@ -142,10 +147,13 @@ export class LogCopy {
   }
 
   /**
-   * Completes a failover from a link's source. It appends what is still missing of the gap of skipped offsets (`offset-gap.ts`), and an
-   * abort marker for each open transaction of the source. The log itself shows how much of that an earlier leader has done. A log that is
-   * far below `sourceEndOffset`, the source's end, skips there first. Returns false if `reserve` had no room in the WAL, and the call must
-   * be repeated.
+   * Completes the failover of a copied partition from the link's source cluster to this one. It has three steps:
+   * - If the log ends far below `sourceEndOffset`, the source's end, it skips to that offset.
+   * - It skips 2^32 offsets with two empty batches (`offset-gap.ts`).
+   * - It appends an abort marker for each transaction that the source had left open.
+   *
+   * Steps that an earlier leader has done show in the log, and are not repeated. Returns false if `reserve` found no room in the WAL, and
+   * the call must be repeated.
    */
   tryFailOver(reserve: () => Reservation | undefined, nowMs: number, sourceEndOffset = 0): boolean {
     const log = this.#log;
@@ -162,7 +170,8 @@ export class LogCopy {
       room.release();
     }
     const gapStartOffset = this.#listOwnEpochs()[0]!.startOffset;
-    // The log start has passed the gap's start only if the failover was complete.
+    // If the log start has moved past the beginning of the skipped offsets, the failover was completed earlier, and there is nothing to
+    // abort.
     if (gapStartOffset > 0 && gapStartOffset === log.logStartOffset && !this.#endsWithGap(gapStartOffset)) return true;
     for (const open of log.listOpenTransactions()) {
       if (open.firstOffset >= gapStartOffset) continue;
@@ -178,7 +187,10 @@ export class LogCopy {
     return this.#log.logEndOffset - gapStartOffset === 2 * MAX_EMPTY_OFFSETS;
   }
 
-  /** Returns the leader epoch for the next of the gap's two batches, or undefined if the gap is complete. */
+  /**
+   * A failover skips offsets by appending two empty batches. Returns the leader epoch for the next of them, or undefined if both are in the
+   * log.
+   */
   #findGapEpoch(): number | undefined {
     const [first, second] = this.#listOwnEpochs();
     if (first === undefined) return this.#log.leaderEpoch - 1;
@@ -190,9 +202,9 @@ export class LogCopy {
   }
 
   /**
-   * Treats open transactions that begin below `stableOffset` as committed. The source has decided all of them, and their markers were
-   * copied. So one that is still open has no marker at the source. That happens if a Weir source was forked or resynced inside it
-   * (`forking.ts`).
+   * Treats open transactions that begin below `stableOffset`, the source cluster's last stable offset, as committed. The source has decided
+   * all of them, and their markers were copied. So one that is still open here has no marker at the source. That happens if the source is a
+   * Weir topic that was forked or resynced in the middle of that transaction (`forking.ts`).
    */
   settleBelow(stableOffset: number): void {
     for (const { producerId, firstOffset } of this.#log.listOpenTransactions())

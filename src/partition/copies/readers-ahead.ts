@@ -1,7 +1,7 @@
 /**
- * Tracks consumers that wait beyond the end of a partition that a cluster link copies. A consumer that has come from the source may be
- * ahead of the copy. It cannot be ahead of an end that the source has reported after the consumer's fetch, so such an offset is out of
- * range, as it is at the source.
+ * Tracks consumers that fetch beyond the end of a partition that a cluster link copies. A consumer that has switched over from the source
+ * cluster may be ahead of the copy, and should wait for it. But it cannot be ahead of an end offset that the source has reported after the
+ * consumer's fetch. Such an offset is out of range, as it would be at the source.
  */
 
 /**

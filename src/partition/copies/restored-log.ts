@@ -1,10 +1,11 @@
 /**
- * Writes the partitions of a topic that is being restored from a backup (`api/own/restore-request.ts`). Each step may be repeated, also by
- * two commands at once.
+ * Writes the partitions of a topic that is being restored from a backup (`api/own/restore-request.ts`). Each step may be repeated, even by
+ * two restore commands at once.
  *
- * The batches do not tell the outcome of every transaction. A fork may end before a commit marker, and log compaction removes markers. So
- * the command sends the state, and it is stored as a checkpoint. Uploads take checkpoints only together with batches. Therefore an empty
- * batch follows the restored ones, and the fork that finishes the restore leaves it out.
+ * The batches alone do not show the outcome of every transaction. A forked topic may end before a commit marker, and log compaction removes
+ * markers. So the command also sends the producer and transaction state, which is stored as the partition's checkpoint. An upload stores a
+ * checkpoint only together with batches. Therefore an empty batch is appended after the restored ones. The last step of the restore forks
+ * the topic below that batch, which drops it.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
@@ -96,8 +97,8 @@ export async function storeCheckpoints(all: readonly RestoredPart[], step: Resto
   for (const part of parts) {
     const { log } = part;
     log.copy!.restoredState = readState(part, step.crc32c);
-    // Nothing is appended if the checkpoint is already stored. Another restore command may have reported success by now, and a further
-    // batch could then be recovered without the restored state.
+    // Nothing is appended if the backup's checkpoint is already stored. Another restore command may have reported success by now. If a
+    // further batch were then recovered from the WAL after a crash, it would be uploaded without the backup's state.
     if (await isStored(part, step)) continue;
     const isAppended = await store(BATCH_HEADER_BYTES, step, (room) => {
       log.requireCheckpoint();

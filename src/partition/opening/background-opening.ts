@@ -1,13 +1,16 @@
 /**
- * Opens this broker's partitions before a client asks for them, after a start or a move. An open partition takes records while the bucket
- * is unavailable, and its first request waits for no read (decision 0067).
+ * Opens this broker's partitions before a client asks for them, after a start or a leader change. An open partition accepts records even
+ * while the bucket is unavailable, and its first request waits for no read (decision 0067).
  *
  * - A *busy* partition was written a moment before it moved here. Its clients are on their way, so it is opened at once.
  * - The others are opened in small rounds, the most recently written first, until their memory reaches a limit. A round waits while
- *   requested openings run, and while the network is saturated. After a round in which the bucket has failed, the pause doubles.
+ *   partitions are being opened for requests, and while the network is saturated. After a round in which the bucket has failed, the pause
+ *   doubles.
  *
- * Three kinds are left to their first request. A partition without uploaded records needs no read. A topic that is being restored has no
- * clients. A fork without records of its own may never get any, and opening it can append markers.
+ * Three kinds of partition are opened only by their first request:
+ * - A partition without uploaded records, because opening it needs no read.
+ * - A partition of a topic that is being restored, because it has no clients.
+ * - A partition of a forked topic without records of its own. It may never get any, and opening it can append transaction markers.
  */
 import { type Backoff, drawPauseMs } from "../../base/backoff.ts";
 import { forEachInSlices, sortInSlices } from "../../base/collections/in-slices.ts";
@@ -68,13 +71,16 @@ export class BackgroundOpening {
   readonly #rounds: PeriodicTask;
   /** The partitions whose leader this broker has become since the last round of background opening. */
   #arrived: Iterable<StreamId>[] = [];
-  /** The partitions to open. The last one is opened next. */
+  /** The partitions that are still to be opened in the background. The last one is opened next. */
   #queue: Candidate[] = [];
   /** The estimated memory of each log that was opened in the background. An entry is removed when the log is closed. */
   readonly #charged = new Map<string, number>();
   #freeBytes: number;
   #failedRounds = 0;
-  /** The progress of the current pass, or undefined while there is nothing to open. */
+  /**
+   * When the current run of background opening began, and how many partitions it has opened, for the log lines. It is undefined while there
+   * is nothing to open.
+   */
   #pass: { readonly startedMs: number; loggedMs: number; openedCount: number } | undefined;
 
   constructor(options: BackgroundOpeningOptions) {
@@ -120,8 +126,8 @@ export class BackgroundOpening {
   }
 
   /**
-   * Opens recently written partitions at once. Their checkpoints are read while the former leader redirects the clients. A later round
-   * retries the partitions that fail here.
+   * Opens those of the partitions that were written in the last 10 s, without waiting for a background round. Their producer state is then
+   * read while the former leader still redirects the clients. A later round retries the partitions that fail here.
    */
   #openAtOnceIfBusy(ids: readonly StreamId[]): Promise<void> {
     const { partitions, clock } = this.#options;
@@ -132,7 +138,10 @@ export class BackgroundOpening {
     });
   }
 
-  /** Returns undefined if the partition is open, is not led by this broker, or is left to its first request. */
+  /**
+   * Returns the partition with the time of its last write, if it should be opened in the background. Returns undefined if it is already
+   * open, is not led by this broker, or should be opened only by a request.
+   */
   #findCandidate(id: StreamId): Candidate | undefined {
     const { partitions, metadata, ranges } = this.#options;
     const { topicId, partition } = id;
@@ -164,7 +173,10 @@ export class BackgroundOpening {
     if (!this.#tasks.isClosed) this.#report(this.#pass);
   }
 
-  /** Adds the arrived partitions to the queue, which keeps only as many as could ever fit into the memory limit. */
+  /**
+   * Adds the partitions that this broker has newly begun to lead to the queue for background opening. The queue keeps only the most
+   * recently written ones, as many as could ever fit into the memory limit.
+   */
   async #enqueueArrived(): Promise<void> {
     const { clock, memoryBytes = MEMORY_BYTES } = this.#options;
     const slices = new TimeSlices(clock, OPENING);
@@ -188,14 +200,15 @@ export class BackgroundOpening {
     return round;
   }
 
-  /** Opens one partition. Returns false if it will be retried, after all others. */
+  /** Opens one partition in the background. Returns false if that has failed, and the partition was queued again behind all others. */
   async #open(candidate: Candidate): Promise<boolean> {
     const { partitions } = this.#options;
     const { topicId, partition } = candidate;
     try {
       const log = await partitions.open(topicId, partition);
       if (typeof log !== "string") this.#charge(log);
-      // The hand-over of a frozen partition may still be abandoned, so that partition is retried.
+      // A partition that is frozen for a move to another broker cannot be opened now. It is retried, because the move may still be
+      // abandoned.
       if (typeof log !== "string" || !partitions.isFrozen(candidate)) return true;
     } catch (error) {
       const { code, message } = keepTrouble(error);

@@ -22,7 +22,10 @@ import type { TopicRulesCache } from "../topic-rules.ts";
 
 export interface LogSources {
   readonly storage: Storage;
-  /** The locations of committed data, including data below the log start offset that is kept for its producer state. */
+  /**
+   * The locations of the partitions' uploaded batches in the bucket. They include batches below the log start offset, which are kept for
+   * rebuilding the producer state.
+   */
   readonly ranges: CommittedRangesPort;
   readonly metadata: Pick<ClusterMetadata, "image">;
   readonly config: Config;
@@ -30,7 +33,7 @@ export interface LogSources {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly crc32c: Crc32c;
-  /** Batches between a partition's checkpoints; see `CHECKPOINT_BATCHES`, the default. */
+  /** The number of batches after which a partition stores a new checkpoint of its producer state. The default is `CHECKPOINT_BATCHES`. */
   readonly checkpointBatches?: number;
 }
 
@@ -43,13 +46,14 @@ export interface LogLoaderOptions extends LogSources {
 type LogPlace = Pick<PartitionView, "leaderEpoch" | "logStartOffset" | "committedEndOffset">;
 
 /**
- * The number of concurrent openings above which they are queued and spread over event-loop iterations. One response of the bucket can bring
- * the checkpoints of a thousand partitions that have moved here, and pings would wait until all of them are open.
+ * If more than this many logs are being opened at once, their work is queued and spread over event-loop iterations. One response of the
+ * bucket can bring the checkpoints of a thousand partitions that have moved here. Without the queue, pings from other brokers would go
+ * unanswered until all of them are open.
  */
 const OPENED_AT_ONCE = 32;
 /** The label under which the time spent on opening partitions is reported (`noteWork`). */
 export const OPENING = "opening partitions";
-/** Bytes read at once while producer state is rebuilt. */
+/** The maximum number of bytes of batches that are read at once while a partition's producer state is rebuilt. */
 const REBUILD_READ_BYTES = 4 * 1024 * 1024;
 /** The most uploaded ranges whose sizes are added up to choose the size of one read. With more, REBUILD_READ_BYTES is used. */
 const SIZED_RANGES = 64;
@@ -66,12 +70,18 @@ export class LogLoader {
     this.#waiting = new TaskQueue(options.clock, OPENING, (resume) => resume());
   }
 
-  /** A counter that rises while any opening makes progress. The reads of consumers count too, because a log may wait behind them. */
+  /**
+   * A counter that rises while any log that is being opened makes progress. Completed reads of consumers count too, because the reads for
+   * opening a log may be queued behind them.
+   */
   get progress(): number {
     return this.#stepCount + this.#options.storage.answeredReadCount;
   }
 
-  /** Returns a log that does not serve yet. The caller closes its stream. Rejects with a Trouble, and then the stream is closed. */
+  /**
+   * Opens the partition's storage stream, and rebuilds its producer state and leader epochs. The returned log does not serve requests yet,
+   * and the caller must close its stream. If it rejects with a Trouble, the stream is already closed.
+   */
   async load({ topicId, partition }: StreamId, { leaderEpoch, logStartOffset, committedEndOffset }: LogPlace): Promise<PartitionLog> {
     const { storage, ranges, crc32c, logger, checkpointBatches, flows, onBusy, onFailedRead } = this.#options;
     const id = { topicId, partition };
@@ -136,15 +146,19 @@ export class LogLoader {
   }
 
   /**
-   * Returns whether the next upload must take a checkpoint. A fork needs one, so that it no longer depends on its source's checkpoint. A
-   * partition also needs one if the metadata log gives its checkpoint a higher end offset than the checkpoint itself has.
+   * Returns whether the partition's next upload must store a checkpoint of its producer state. A forked partition needs one, so that it no
+   * longer depends on its source's checkpoint. A partition also needs one if the loaded checkpoint ends at a lower offset than the metadata
+   * log records for it.
    */
   #lacksOwnCheckpoint(id: StreamId, checkpointEnd: number): boolean {
     const { ranges } = this.#options;
     return checkpointEnd <= (ranges.getForkedEnd(id) ?? -1) || checkpointEnd < ranges.getStateEnd(id);
   }
 
-  /** Reads the newest checkpoint. If `forkedEnd` is set, the checkpoint belongs to the fork's source, and the fork point is that offset. */
+  /**
+   * Reads the partition's newest checkpoint. `forkedEnd` is set if the partition is a fork that has no checkpoint of its own yet. The
+   * checkpoint is then that of its source, and `forkedEnd` is the offset at which it was forked.
+   */
   async #readState(id: StreamId): Promise<{ readonly bytes: Uint8Array | undefined; readonly forkedEnd: number | undefined }> {
     const { storage, ranges } = this.#options;
     const findForkedEnd = (): number | undefined => {
@@ -154,7 +168,8 @@ export class LogLoader {
     for (;;) {
       const forkedEnd = findForkedEnd();
       const bytes = await storage.readCheckpoint(id);
-      // An upload that was running when the log was closed may have stored the fork's first own checkpoint meanwhile.
+      // Read again if the checkpoint has changed its owner meanwhile. An upload that was still running from before the log was last closed
+      // may have stored the fork's first own checkpoint.
       if (findForkedEnd() === forkedEnd) return { bytes, forkedEnd };
     }
   }
@@ -167,7 +182,7 @@ export class LogLoader {
     return this.#isCompacted(id.topicId) ? this.#options.ranges.getCommittedEnd(id) : 0;
   }
 
-  /** Replays batches up to `endOffset`, and returns their number. */
+  /** Rebuilds the log's producer state from the headers of its batches from `fromOffset` to `endOffset`. Returns the number of batches. */
   async #replay(log: PartitionLog, stream: Stream, fromOffset: number, endOffset: number): Promise<number> {
     const nowMs = this.#options.clock.latestWallMs();
     let batches = 0;
@@ -194,9 +209,9 @@ export class LogLoader {
   }
 
   /**
-   * Returns the size limit for the next read of batches to replay. A read reserves its whole limit of the catch-up memory while it waits
-   * for the bucket. With 4 MiB each, only 16 logs could be loaded at a time, although most partitions with little traffic have a few
-   * hundred bytes to read.
+   * Returns the size limit for the next read of batches whose headers are replayed. It is as small as the stored ranges allow. While a read
+   * waits for the bucket, it reserves its whole limit from the memory for such reads. With 4 MiB each, only 16 logs could be loaded at a
+   * time, although most partitions with little traffic have only a few hundred bytes to read.
    */
   #findReadBytes(id: StreamId, fromOffset: number, endOffset: number): number {
     let bytes = 0;
@@ -210,8 +225,8 @@ export class LogLoader {
   }
 
   /**
-   * Reads batches, and retries while the catch-up memory is full. After a start, thousands of logs may wait for that memory. That is no
-   * failure as long as any of them makes progress.
+   * Reads batches, and retries while the memory for reads from the bucket is full ("catch-up-busy"). After a start, thousands of logs may
+   * wait for that memory. That counts as a failure only if none of them has made progress meanwhile.
    */
   async #read(stream: Stream, fromOffset: number, limits: ReadLimits): Promise<RecordsSlice> {
     for (;;) {

@@ -17,7 +17,10 @@ import type { Lookup } from "../partition-registry.ts";
 
 export interface RecoveredOpeningOptions extends PeriodicOptions {
   readonly open: (topicId: string, partition: number) => Promise<Lookup>;
-  /** Called for a stream that this broker does not lead. Its data in the WAL need not be kept, if the metadata log agrees. */
+  /**
+   * Called for a partition that has records in the WAL, but that this broker no longer leads. Those records can be dropped, if the metadata
+   * log confirms that.
+   */
   readonly drop: (id: StreamId) => void;
   readonly metadata: Pick<ClusterMetadata, "image">;
   readonly random: Random;
@@ -54,7 +57,10 @@ export class RecoveredOpening {
     this.#progress = new PeriodicTasks(options);
   }
 
-  /** Opens the streams, and may be called only once. Resolves when none is left, or never if `close` comes first. Rejects on a bug. */
+  /**
+   * Opens the given partitions. It may be called only once. Resolves when all are open or dropped, and never resolves if `close` is called
+   * first. Rejects on a bug.
+   */
   run(streams: readonly StreamId[]): Promise<void> {
     const { clock, metadata } = this.options;
     const isInternal = (id: StreamId): boolean => metadata.image.getTopicById(id.topicId)?.isInternal === true;

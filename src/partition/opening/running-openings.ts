@@ -1,14 +1,15 @@
 /**
- * The openings that are under way, one for each partition, and how long a client's request waits for them.
+ * Tracks the partition logs that are being opened, one attempt for each partition, and decides how long a client's request waits for them.
  *
- * The responses of a connection leave in order, so a request that waits holds up all others. But a producer with acks=0 or without retries
- * loses a record that is rejected. So time alone is no reason to give up. A request waits as long as any opening makes progress, even if
- * its own takes a minute behind thousands of others. It gives up only on an opening that is *stuck*:
+ * The responses of a connection are sent in order, so a request that waits holds up all others. But a producer with acks=0 or without
+ * retries loses a record that is rejected. So time alone is no reason to give up. A request waits as long as any opening makes progress,
+ * even if its own takes a minute behind thousands of others. It gives up only on an opening that is *stuck*, which is so in two cases:
  *
  * - No opening has made progress for 6 s. Until one does, each further opening is stuck after half a second.
- * - The partition's last opening has failed, and this one has not succeeded within half a second.
+ * - The partition's previous opening has failed, and this one has not succeeded within half a second.
  *
- * A stuck opening goes on. If a retry has taken long and has failed too, clients are rejected at once for 2 s, and cause no attempt.
+ * A stuck opening keeps running. If a retry has taken long and has failed too, clients are rejected at once for 2 s, and start no new
+ * attempt.
  */
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import { Trouble } from "../../base/trouble.ts";
@@ -25,7 +26,10 @@ export interface RunningOpeningsOptions<Result> {
 interface Opening<Result> {
   readonly result: Promise<Result>;
   readonly firstTick: number;
-  /** The promise for clients, which is created for the first one that waits. */
+  /**
+   * The promise on which client requests wait for the log to open. Unlike `result`, it rejects as soon as the opening is stuck. It is
+   * created for the first request that waits.
+   */
   forClients: PromiseWithResolvers<Result> | undefined;
   /** The error that explains why the opening is stuck. */
   stuckBy: unknown;
@@ -37,16 +41,19 @@ interface Failure {
   readonly pauseEndMs: number;
 }
 
-/** The length of a tick. Time is counted in ticks, so that a paused process does not mistake its own pause for silence of the bucket. */
+/**
+ * The interval of the timer that checks whether the opening of logs makes progress. Waiting time is counted in these ticks and not by the
+ * clock, so that a suspended process does not mistake its own pause for an unresponsive bucket.
+ */
 const TICK_MS = 250;
 /**
- * The time without progress after which openings count as stuck. A bucket that takes 3 s is only slow, and a read on a dead connection is
- * retried after 4 s (`objectstore/hung-calls.ts`).
+ * If no partition log that is being opened makes progress for this long, waiting clients get an error. A bucket that takes 3 s is only
+ * slow, and a read on a dead connection is retried after 4 s (`objectstore/hung-calls.ts`).
  */
 export const SILENT_MS = 6_000;
 /**
- * The minimum time before an opening can count as stuck. One that needs no read, or a few quick ones, ends within it. It is two ticks,
- * because the first tick may come at once.
+ * The minimum time for which a client waits for a partition's log to open. An opening that needs no read, or a few quick ones, ends within
+ * it. It is two timer ticks, because the first tick may come at once.
  */
 export const GRACE_MS = 2 * TICK_MS;
 /**
@@ -72,17 +79,20 @@ export class RunningOpenings<Result> {
     this.#options = options;
   }
 
-  /** The number of running openings that are not stuck. */
+  /** The number of logs that are being opened, without those that make no progress ("stuck"). */
   get promisingCount(): number {
     return this.#running.size - this.#stuckCount;
   }
 
-  /** Begins an opening unless one is under way, and waits for its end. */
+  /** Starts to open the partition's log unless that is already under way, and waits for the result. */
   join(id: StreamId): Promise<Result> {
     return this.#findOrBegin(id).result;
   }
 
-  /** As `join`, but it rejects as soon as the opening is stuck. */
+  /**
+   * Opens the partition's log for a client's request. Unlike `join`, it rejects as soon as the opening counts as stuck, although the
+   * opening continues.
+   */
   joinForClient(id: StreamId): Promise<Result> {
     const key = streamKey(id);
     const failure = this.#running.has(key) ? undefined : this.#failures.get(key);

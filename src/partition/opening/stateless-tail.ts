@@ -1,11 +1,12 @@
 /**
- * Lets an evacuation upload a partition's tail (the records that are only in the WAL) without loading its producer state.
+ * Lets the failover of a dead broker upload a partition's records from the WAL without loading the partition's producer state.
  *
- * An evacuation opens a log only to store a checkpoint with the tail, so that the new leader need not replay it. But the evacuation shares
- * the memory of a running broker, and the failed broker may have had a million producers. So a tail with a large state is uploaded without
- * a checkpoint, like most uploads of a running broker. The new leader loads the older checkpoint, and replays the batches above it.
+ * The failover opens a log only to store a checkpoint of that state with the records, so that the new leader need not replay them. But it
+ * shares the machine's memory with a running broker, and the failed broker may have had a million producers. So if the state is large, the
+ * records are uploaded without a checkpoint, like most uploads of a running broker. The new leader loads the older checkpoint, and replays
+ * the batches above it.
  *
- * Neighbours: `hand-over.ts` asks for each partition, and `log-loader.ts` opens the others.
+ * Neighbours: `hand-over.ts` calls this for each partition, and `log-loader.ts` opens the partitions whose state is small.
  */
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
 import type { CommittedRangesPort } from "../../storage/ports.ts";
@@ -14,30 +15,36 @@ import type { StreamId } from "../../storage/types.ts";
 import type { PartitionRegistry } from "../partition-registry.ts";
 
 /**
- * The stored bytes of producer state that one hand-over may load, however short its tails are. Its partitions share them equally. They
- * take three times as much memory, and an evacuation runs four hand-overs at once, so this costs about 25 MiB.
+ * The stored bytes of producer state that a failover may always load for one group of partitions that it hands over. The partitions share
+ * this amount equally. Loaded state takes three times as much memory, and a failover hands over four groups at once, so this costs about 25
+ * MiB.
  */
 const LOADED_STATE_BYTES = 2 * 1024 * 1024;
-/** A partition may also load a state of up to this share of its tail's size. Replaying such a tail would delay the new leader more. */
+/**
+ * A failover may load additional producer state for a partition, up to this fraction of the bytes that the partition has only in the WAL.
+ * Without a new checkpoint, the new leader would have to replay those bytes, which would take longer.
+ */
 const STATE_SHARE_OF_TAIL = 1 / 4;
 
 export interface StatelessTailOptions {
   readonly partitions: Pick<PartitionRegistry, "find">;
   readonly storage: MovableStorage;
   readonly metadata: Pick<ClusterMetadata, "image"> & { readonly committedRanges: CommittedRangesPort };
-  /** The default is LOADED_STATE_BYTES. */
+  /** The stored bytes of producer state that may always be loaded for one group of partitions. The default is LOADED_STATE_BYTES. */
   readonly loadedStateBytes?: number | undefined;
 }
 
 /**
- * Queues the tail for its upload if the partition's producer state is too large to load. Returns false if the log must be opened instead.
- * `tailCount` is the number of partitions with a tail in the same hand-over. Rejects with a Trouble.
+ * If the partition's producer state is too large to load, this queues its records in the WAL for an upload without a checkpoint, and
+ * returns true. Otherwise it returns false, and the caller must open the log. `tailCount` is the number of partitions with records in the
+ * WAL that are handed over together. Rejects with a Trouble.
  */
 export async function tryQueueWithoutState(id: StreamId, tailCount: number, options: StatelessTailOptions): Promise<boolean> {
   const { partitions, storage, metadata, loadedStateBytes = LOADED_STATE_BYTES } = options;
   const ranges = metadata.committedRanges;
   const place = ranges.getCheckpoint(id);
-  // Without a checkpoint, the state is small. A fork must store a checkpoint of its own with its first upload.
+  // Two kinds of partition are always opened. One without a checkpoint has only a small producer state. A forked partition that still uses
+  // its source's checkpoint must store its own with its first upload.
   if (place === undefined || place.storedAs !== undefined || place.endOffset <= (ranges.getForkedEnd(id) ?? -1)) return false;
   const allowedBytes = loadedStateBytes / tailCount + storage.getWaitingBytes([id]) * STATE_SHARE_OF_TAIL;
   const replayedBytes = sumRanges(ranges, id, place.endOffset, allowedBytes);
@@ -46,7 +53,8 @@ export async function tryQueueWithoutState(id: StreamId, tailCount: number, opti
   // During the read, the partition may have been deleted or opened, or have got another leader.
   if (view === undefined || partitions.find(id.topicId, id.partition) !== undefined || !storage.isRecovering(id)) return false;
   const { leaderEpoch, logStartOffset, committedEndOffset } = view;
-  // Storage uploads the records of a closed stream too.
+  // Opening the storage stream queues its recovered records for upload. It can be closed at once, because storage uploads the records of a
+  // closed stream too.
   storage.openStream(id, { leaderEpoch, logStartOffset, committedEndOffset, checkpointSource: undefined });
   storage.closeStream(id);
   return true;

@@ -1,10 +1,10 @@
 /**
  * Decides when the open partitions forget a producer. That happens after `producer.id.expiration.ms`, and earlier if a partition or the
- * broker has too many. A forgotten producer can go on writing, but a retry of its last batches would be a duplicate.
+ * broker has too many producers. A forgotten producer can keep writing, but a retry of its last batches would be stored twice.
  *
- * So a producer is kept for `RETRY_MINUTES` after its last write, unless the setting is shorter. That time is counted by timers, and
- * starts over when the partition is opened. No record timestamp can shorten it, and the wall clock only in `trimLoaded`. If the broker is full of such
- * producers, Produce rejects new ones instead (decision 0072).
+ * So a producer is kept for `RETRY_MINUTES` after its last write, unless the config is shorter. That time is counted by timers, and starts
+ * again when the partition is opened. No record timestamp can shorten it. The wall clock can shorten it only in `trimLoaded`. If the
+ * broker's memory is full of producers that must be kept, Produce rejects new ones instead (decision 0072).
  */
 
 import { forEachInSlices } from "../../base/collections/in-slices.ts";
@@ -33,13 +33,22 @@ const IDLE_MINUTES = [640, 320, 160, 80, 40, 20, RETRY_MINUTES];
  * producers is not rejected.
  */
 const CROWDED_SHARE = 7 / 8;
-/** An application's idle producers are not forgotten early if their memory is less than this share of the largest application's. */
+/**
+ * When memory for producer state is short, only large applications lose their idle producers early. An application is spared if it uses
+ * less than this fraction of what the largest one uses.
+ */
 const SPARED_SHARE = 1 / 4;
 
-/** A takeover can double the entries. More than that come only from checkpoints that still hold forgotten producers. */
+/**
+ * Producer state may exceed its memory limit by this factor before producers are dropped from newly opened logs. A failover can double a
+ * broker's producers. More than that can only come from checkpoints that still hold forgotten producers.
+ */
 const OVERFULL_FACTOR = 2;
 
-/** Returns for how long the state of a producer's last batches must be kept, whatever clocks and timestamps say. */
+/**
+ * Returns the minimum time for which a producer's state is kept after its last write, so that its retries are recognized. That is 10
+ * minutes, or 0 if `producer.id.expiration.ms` is not longer than that.
+ */
 export function getRetryMs(config: Pick<Config, "getNumber">): number {
   return config.getNumber("producer.id.expiration.ms") > RETRY_MINUTES * MINUTE_MS ? RETRY_MINUTES * MINUTE_MS : 0;
 }
@@ -69,8 +78,9 @@ export class IdleProducers implements ProducerMemory {
   }
 
   /**
-   * Call it when a log has begun to serve. The checkpoint of an idle partition keeps the producers that were forgotten since, so the
-   * checkpoints together may exceed the memory. Only then is the stored time of the last write trusted.
+   * Drops idle producers from a log that has just been opened, if the broker's producer state is far above its memory limit. That can
+   * happen because the checkpoint of an idle partition still has the producers that were forgotten since. This is the only case in which
+   * the stored wall-clock time of a producer's last write is trusted by itself.
    */
   trimLoaded(log: Pick<PartitionLog, "expireProducers">): void {
     if (this.budget.bytes > this.budget.limitBytes * OVERFULL_FACTOR)

@@ -31,7 +31,7 @@ export const DUPLICATE_WINDOW = 5;
 export const NO_ROW = -1;
 /**
  * The bytes that the memory budget is charged for one producer, including its share of the index and of unused rows. IRREGULAR_BYTES is
- * added if its older batches are stored as objects.
+ * added for a producer whose older batches do not fit into its fixed-size row, and are stored as JavaScript objects.
  */
 export const PRODUCER_ENTRY_BYTES = 136;
 const IRREGULAR_BYTES = 320;
@@ -58,7 +58,7 @@ const IRREGULAR = 255;
 const ROW_BYTES = OLDER + SLOT_COUNT * OLDER_BYTES;
 const PAGE_SHIFT = 7;
 const PAGE_ROWS = 1 << PAGE_SHIFT;
-/** A table of up to this many rows has no index. Most partitions have few producers. */
+/** A table with at most this many producers is searched linearly, and has no hash index. Most partitions have few producers. */
 const SCANNED_ROWS = 2;
 const PER_WORD = 2 ** -32;
 const SEQUENCE_MASK = 0x7fffffff;
@@ -70,7 +70,7 @@ export interface RememberedBatch {
   readonly maxTimestampMs: number;
 }
 
-/** What the tables of a broker's serving partitions share (`idle-producers.ts`). */
+/** The memory budget and the minute counter that the producer tables of all of a broker's partitions share (`idle-producers.ts`). */
 export interface ProducerMemory {
   readonly budget: Pick<StateBudget, "add">;
   /**
@@ -90,7 +90,10 @@ function hash(producerId: number, buckets: Int32Array): number {
 
 export class ProducerTable {
   #pages: DataView[] = [];
-  /** The first row of each hash. The length is a power of two, and at least the number of rows. */
+  /**
+   * The hash index. For each hash of a producer id, it has the first row of the chain. Its length is a power of two, and at least the
+   * number of rows.
+   */
   #buckets: Int32Array | undefined;
   /** The older batches of producers for which they do not fit into the row, by producer id, oldest first. */
   #irregular: Map<number, readonly RememberedBatch[]> | undefined;
@@ -110,7 +113,10 @@ export class ProducerTable {
     return this.#batchCount;
   }
 
-  /** Moves the charge for all rows to `memory`, or to nobody. Each row counts as used now, because its stored time may be wrong. */
+  /**
+   * Charges all producers to the budget `memory` instead of the previous one. Without an argument, they are charged to no budget. Each
+   * producer's idle time starts again at 0, because its stored time of last use may be wrong.
+   */
   chargeTo(memory: ProducerMemory = UNCOUNTED): void {
     for (let row = 0; row < this.#size; row++) this.#charge(row, -1);
     this.#memory = memory;
@@ -146,7 +152,7 @@ export class ProducerTable {
     return row;
   }
 
-  /** Adds a row without batches or a transaction. The producer must have none yet. */
+  /** Adds a row for a producer that has none yet, and returns its number. The row has no batches and no transaction. */
   add(producerId: number, epoch: number, owner: StateOwner = UNKNOWN_OWNER): number {
     const row = this.#size++;
     const at = startOf(row);
@@ -165,7 +171,10 @@ export class ProducerTable {
     return row;
   }
 
-  /** Gives the last page room for its rows, and for up to `spareRows` more. New rows are zero. */
+  /**
+   * Resizes the last of the buffers that hold the rows, so that it has room for its rows and for up to `spareRows` more. New rows are
+   * filled with zeros.
+   */
   #resizeLastPage(spareRows: number): void {
     const last = this.#size - 1;
     const usedBytes = startOf(last) + ROW_BYTES;
@@ -220,7 +229,7 @@ export class ProducerTable {
     for (let at = 0; at < ROW_BYTES; at += 4) target.setInt32(to + at, source.getInt32(from + at, true), true);
   }
 
-  /** Returns a copy for reading by row number. It is charged to nobody, and has no index. */
+  /** Returns a copy of the table that can be read only by row number. It has no hash index, and is charged to no memory budget. */
   copy(): ProducerTable {
     const copy = new ProducerTable();
     copy.#pages = this.#pages.map((page) => new DataView(page.buffer.slice(0)));
@@ -257,7 +266,7 @@ export class ProducerTable {
     return Math.max(0, ((this.#memory.minute - this.#page(row).getUint16(startOf(row) + MINUTE, true)) & 0xffff) - 1);
   }
 
-  /** Notes a write. Another epoch clears the batches. */
+  /** Records the time of a producer's write. If the producer epoch has changed, its remembered batches are cleared. */
   noteUse(row: number, epoch: number, timestampMs: number, nowMs: number): void {
     const page = this.#page(row);
     const at = startOf(row);
@@ -363,7 +372,7 @@ export class ProducerTable {
       const slot = (page.getUint8(at + SLOT) + 1) % SLOT_COUNT;
       const older = at + OLDER + slot * OLDER_BYTES;
       page.setUint8(at + SLOT, slot);
-      // Without `| 0`, the compiler does not inline the store of a number that may be a double.
+      // The `| 0` below makes the values int32. Without it, the JIT compiler does not inline the store of a number that may be a double.
       page.setInt32(older, page.getInt32(at + FIRST_SEQUENCE, true), true);
       page.setInt32(older + 4, offsets | 0, true);
       page.setInt32(older + 8, timeMs | 0, true);

@@ -18,7 +18,7 @@ export interface FetchWaiter {
   wake(): void;
 }
 
-/** A waiter's place in one list. Only the list reads its fields. */
+/** A node of the doubly linked list of fetches that wait for a log. Only `WaiterList` reads its fields. */
 export interface WaiterPlace<Waiter = FetchWaiter> {
   /** The waiter, or undefined after its removal. */
   waiter: Waiter | undefined;
@@ -59,8 +59,8 @@ export class WaiterList<Waiter = FetchWaiter> {
     else next.previous = previous;
     place.waiter = undefined;
     place.previous = undefined;
-    // The link is cleared unless an iteration needs it. A removed entry in the garbage collector's old generation would keep all later ones
-    // alive.
+    // The removed node's `next` is cleared, unless an iteration in progress needs it. A removed node in the garbage collector's old
+    // generation would otherwise keep all later nodes alive.
     if (this.#walkCount === 0) place.next = undefined;
     this.#size -= 1;
   }

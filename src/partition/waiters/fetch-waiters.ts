@@ -1,11 +1,12 @@
 /**
- * Long polls. A waiting fetch is one promise, a place in the waiter lists of its partitions, and a place in a shared deadline heap: no
- * timer of its own, no polling. A WAL commit wakes only the waiters of its own partitions, and only when enough bytes have arrived.
+ * Implements the long polls of fetches. A waiting fetch is one promise, an entry in the waiter list of each of its partitions, and an entry
+ * in a shared heap of deadlines. It has no timer of its own, and nothing polls. A durable WAL write wakes only the fetches that wait for
+ * its partitions, and only when enough bytes have arrived.
  *
  * A wake-up does not guarantee enough data. The handler repeats its read and may wait again.
  *
- * Waits that end together continue a few at a time. Those with new records have a queue of their own, so they never wait behind expired
- * ones.
+ * If many waits end together, they are resumed a few at a time. Fetches with new records have a queue of their own, so they never wait
+ * behind fetches that have timed out.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -75,8 +76,8 @@ export class FetchWaiters {
   readonly #clock: Clock;
   readonly #woken: TaskQueue<Waiter>;
   /**
-   * The fetches whose deadline has passed. They are still in the waiter lists of their logs. If records arrive, a fetch is also in
-   * `#woken`, and the faster queue ends its wait.
+   * The fetches whose deadline has passed, and that wait to be resumed. They are still in the waiter lists of their logs. If records
+   * arrive, such a fetch is also added to `#woken`, and the queue that reaches it first resumes it.
    */
   readonly #expired: TaskQueue<Waiter>;
   readonly #buckets = new Map<number, WaiterList<Waiter>>();
@@ -108,20 +109,20 @@ export class FetchWaiters {
     return this.#count;
   }
 
-  /** True if fetches no longer wait, and each returns the records that are available. */
+  /** True once the broker is shutting down. Fetches then no longer wait, and return the records that are available. */
   get isDraining(): boolean {
     return this.#isDraining;
   }
 
-  /** Ends all current and future waits at once, so that idle consumers do not delay a drain. */
+  /** Ends all current and future long polls at once, so that idle consumers do not delay the broker's shutdown. */
   drain(): void {
     this.#isDraining = true;
     for (const bucket of this.#buckets.values()) bucket.forEach(wake);
   }
 
   /**
-   * Resolves when `missingBytes` have become readable in these logs, one of them changed otherwise, `maxWaitMs` passed, or `signal` aborted:
-   * never rejects.
+   * Waits until `missingBytes` have become readable in these logs, one of them has changed in another way, `maxWaitMs` has passed, or
+   * `signal` has aborted. It never rejects.
    */
   wait(logs: readonly Awaitable[], missingBytes: number, maxWaitMs: number, signal: Signal, isReadCommitted = false): Promise<void> {
     if (signal.aborted || this.#isDraining) return Promise.resolve();
@@ -129,7 +130,10 @@ export class FetchWaiters {
     return new Promise((resume) => this.add(logs, missingBytes, deadlineMs, signal, isReadCommitted, { resume }));
   }
 
-  /** Like `wait`, without a promise. The signal must not have aborted, and no drain must have begun. */
+  /**
+   * Like `wait`, but it calls `fetch.resume` instead of resolving a promise. It must not be called after `signal` has aborted, or after
+   * `drain`.
+   */
   add(
     logs: readonly Awaitable[],
     missingBytes: number,

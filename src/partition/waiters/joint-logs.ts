@@ -10,7 +10,7 @@ export class JointLogs implements Awaitable, FetchWaiter {
   /** The isolation level, which all of its waiters share. */
   readonly isReadCommitted: boolean;
   readonly #logs: readonly Awaitable[];
-  /** Its entries in the logs' waiter lists, in the order of `#logs`. It is undefined while it is in none of them. */
+  /** This object's entries in the waiter lists of its logs, in the order of `#logs`. It is undefined while no fetch waits on it. */
   #places: readonly WaiterPlace[] | undefined;
 
   constructor(logs: readonly Awaitable[], isReadCommitted: boolean) {
@@ -18,7 +18,10 @@ export class JointLogs implements Awaitable, FetchWaiter {
     this.isReadCommitted = isReadCommitted;
   }
 
-  /** Joins or leaves the logs' waiter lists, so that it is in them only while it has waiters. Call it after adding or removing a waiter. */
+  /**
+   * Subscribes to the logs while any fetch waits on this object, and unsubscribes when none does. Call it after adding or removing a
+   * waiter.
+   */
   follow(): void {
     if (this.waiters.size > 0) this.#places ??= this.#logs.map((log) => log.waiters.add(this));
     else {

@@ -13,7 +13,10 @@ import { canonicalAddress, tryParseAddress } from "../../base/ip-address.ts";
 
 /** The classic BPF opcodes (linux/bpf_common.h): load 4 bytes, load 1 byte, bitwise AND, jump, jump if equal, and return. */
 const [LD_W, LD_B, AND, JA, JEQ, RET] = [0x20, 0x30, 0x54, 0x05, 0x15, 0x06] as const;
-/** SKF_NET_OFF: offsets from here on count from the IP header, all others from the TCP header. */
+/**
+ * SKF_NET_OFF of Linux's socket filters. An offset that is added to this value counts from the start of the IP header. Other offsets count
+ * from the TCP header.
+ */
 const IP_HEADER = -0x100000;
 const TCP_FLAGS_AT = 13;
 const [SYN, ACK] = [0x02, 0x10] as const;
@@ -22,7 +25,10 @@ const IPV6_SOURCE_AT = IP_HEADER + 8;
 const KEEP = 0xffffffff;
 const DROP = 0;
 
-/** A struct sock_filter has the opcode, the numbers of instructions to skip if equal and if not equal, and the operand. */
+/**
+ * One BPF instruction, as in Linux's `struct sock_filter`. It has the opcode, the numbers of instructions to skip if a comparison is equal
+ * and if it is not, and the operand.
+ */
 type Instruction = readonly [code: number, ifEqual: number, ifNot: number, value: number];
 const INSTRUCTION_BYTES = 8;
 

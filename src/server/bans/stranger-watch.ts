@@ -7,11 +7,14 @@ import type { Clock } from "../../base/clock.ts";
 const WINDOW_MS = 1000;
 const BAN_MS = 1000;
 /**
- * The number of connections without a valid Kafka request, from one address in one second, that causes a ban. It is far above what honest
- * clients with the wrong port make, even many behind one address.
+ * An address is banned after this many connections in one second without a valid Kafka request. That is far more than misconfigured clients
+ * make, even many behind one address.
  */
 const MAX_STRANGERS = 100;
-/** The maximum number of addresses that are tracked. Further addresses are not banned. */
+/**
+ * The maximum number of client addresses whose connections without a Kafka request are counted in one second. Further addresses are not
+ * banned.
+ */
 const MAX_REMEMBERED = 1000;
 
 export class StrangerWatch {

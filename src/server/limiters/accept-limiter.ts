@@ -14,14 +14,15 @@ import { closeDescriptor, duplicateDescriptor, openEmptyListener, replaceDescrip
 import { HANDSHAKE_MS } from "../tls-sockets.ts";
 
 /**
- * A TLS connection costs about 1 ms, so the next one is accepted only after an idle event-loop iteration. An iteration is idle if it is
- * shorter than `iterationMs`. The listener waits up to `awaitedMs` for one, which outlasts a garbage collection. If that wait times out,
- * the event loop is busy, and the following waits last only `awaitedAgainMs`.
+ * Accepting a TLS connection costs about 1 ms of CPU, so the next one is accepted only after an idle event-loop iteration. An iteration is
+ * idle if it is shorter than `iterationMs`. The listener waits up to `awaitedMs` for one, which outlasts a garbage collection. If that wait
+ * times out, the event loop is busy, and the following waits last only `awaitedAgainMs`.
  */
 const IDLE = { iterationMs: 0.1, awaitedMs: 30, awaitedAgainMs: 4 } as const;
 /**
- * A plaintext listener may accept more connections after a longer event-loop iteration. Its limit grows by one step for each 4 ms of the
- * iteration, up to `MAX_GROWTH` steps in all. A TLS listener's limit grows only after an iteration that is long enough for all steps.
+ * The longer an event-loop iteration has taken, the more connections a listener may accept in the next. A plaintext listener accepts 8 more
+ * for each 4 ms, up to `MAX_GROWTH` times 8. A TLS listener accepts 2 instead of 1 only after an iteration that is long enough for that
+ * maximum.
  */
 const ITERATION_MS_FOR_ONE_MORE = 4;
 const MAX_GROWTH = 5;
@@ -34,8 +35,9 @@ const MAX_HANDSHAKES = 2;
 /** The number of plaintext connections that cost as much as one TLS connection. */
 const PLAIN_PER_HANDSHAKE = 8;
 /**
- * A listener counts as backlogged after `afterIterations` long event-loop iterations in a row in which it has reached its limit. It stays
- * backlogged for `forMs` after it last reached the limit.
+ * When a TLS listener counts as backlogged, which means that connections wait because the event loop is too slow to accept them. That
+ * begins after `afterIterations` long iterations in a row in which it has accepted its maximum. It ends `forMs` after the last iteration in
+ * which it accepted its maximum.
  */
 const BACKLOGGED = { afterIterations: 3, forMs: 1_000 } as const;
 /**
@@ -65,7 +67,10 @@ export class AcceptLimiter {
   /** True if the last wait for an idle event-loop iteration found one. */
   #wasIdle = true;
   #longFullIterations = 0;
-  /** The time until which the listener counts as backlogged, or 0 if it does not. */
+  /**
+   * The monotonic time until which connections are assumed to wait in the listen backlog because the event loop is slow. It is 0 if they
+   * are not.
+   */
   #backloggedUntilMs = 0;
   #acceptedAllMs = Number.NEGATIVE_INFINITY;
   #hidden: { readonly descriptor: number; readonly duplicate: number } | undefined;
@@ -75,7 +80,10 @@ export class AcceptLimiter {
     this.#isTls = isTls;
   }
 
-  /** True if the whole backlog was accepted recently, so a handshake may time out through no fault of its client. */
+  /**
+   * True if all waiting connections were recently accepted at once (`acceptAll`). A TLS handshake may then time out through no fault of its
+   * client.
+   */
   get hasAcceptedAll(): boolean {
     return this.#clock.monotonicMs() < this.#acceptedAllMs + HANDSHAKE_MS;
   }
@@ -100,8 +108,9 @@ export class AcceptLimiter {
   }
 
   /**
-   * Accepts the whole backlog in this event-loop iteration, because clients are timing out in it. If they were accepted one by one, each
-   * client would get its handshake just before its own timeout. The runtime begins with the newest connection instead.
+   * Lifts the limit for this event-loop iteration, so that all waiting connections are accepted, because clients are timing out in the
+   * listen backlog. If they were accepted one by one, each client would get its handshake only just before its own timeout. With all
+   * accepted, the runtime handles the newest connection's handshake first.
    */
   acceptAll(): void {
     if (this.#count++ === 0) this.#beginIteration();
@@ -110,7 +119,10 @@ export class AcceptLimiter {
     this.#backloggedUntilMs = this.#beganMs + HANDSHAKE_MS;
   }
 
-  /** Points the descriptor back at the real listening socket. Call it before the descriptor is used or the listener is stopped. */
+  /**
+   * Makes the listener's file descriptor refer to the real listening socket again, if it was redirected to the dummy socket to pause
+   * accepting. Call it before the descriptor is used or the listener is stopped.
+   */
   restore(): void {
     if (this.#hidden === undefined) return;
     const { descriptor, duplicate } = this.#hidden;
@@ -142,8 +154,8 @@ export class AcceptLimiter {
   }
 
   /**
-   * Resumes accepting after an idle event-loop iteration, or at `latestMs`. The handshake runs in the next iteration. Requests that arrive
-   * during it need a few more iterations, and no further handshake is added to those.
+   * Resumes accepting after an idle event-loop iteration, or at `latestMs`. The TLS handshake of the connection that was just accepted runs
+   * in the next iteration. Requests that arrive during it need a few more iterations, which should not be slowed by another handshake.
    */
   #endWhenIdle(latestMs: number): void {
     const beganMs = this.#clock.monotonicMs();

@@ -30,7 +30,7 @@ export class CloseLimiter {
    * after `BURST.maxMs`.
    */
   readonly #left: Closable[] = [];
-  /** The number of disconnects in this period. */
+  /** The number of clients that have disconnected in the current period of `PERIOD_MS`. */
   #count = 0;
   #isInPeriod = false;
 
@@ -58,7 +58,7 @@ export class CloseLimiter {
   }
 
   #closeNow(socket: Closable): void {
-    // After `close`, a TLS socket with unsent bytes would stay open until its client reads them.
+    // A TLS socket with unsent bytes is terminated. After a normal `close`, it would stay open until its client reads them.
     if (this.#isTls && readTcpMovement(descriptorOf(socket))?.isSending === true) socket.terminate();
     else socket.close();
   }

@@ -22,7 +22,7 @@ const SLICE_MS = 4;
  * one connection that an iteration accepts takes about half of it.
  */
 const LOGINS_SLICE_MS = 1;
-/** The size of the largest chunk that is queued. Larger chunks have records, and are not delayed. */
+/** The size of the largest socket read that may be queued. A larger read carries records, and is not delayed. */
 const MAX_CHUNK_BYTES = 1024;
 
 export class ReadLimiter<Connection> {
@@ -31,9 +31,9 @@ export class ReadLimiter<Connection> {
   /** The queued chunk of each connection, the oldest first. */
   readonly #waiting = new Map<Connection, Uint8Array>();
   #isScheduled = false;
-  /** True if the listener is backlogged, and the last event-loop iteration has left chunks in the queue. */
+  /** True if new TLS connections wait to be accepted, and the last event-loop iteration could not handle all queued socket reads. */
   isSaturated = false;
-  /** Whether the listener was backlogged when the newest waiting chunk came. */
+  /** Whether new TLS connections were waiting to be accepted when the newest socket read was queued. */
   #isBacklogged = false;
 
   constructor(clock: Clock, deliver: (connection: Connection, chunk: Uint8Array) => void) {
@@ -70,7 +70,7 @@ export class ReadLimiter<Connection> {
     const endMs = this.#clock.monotonicMs() + (this.#isBacklogged ? SLICE_MS : LOGINS_SLICE_MS);
     for (const connection of this.#waiting.keys()) {
       this.flush(connection);
-      // The handler continues here, so that its time counts for this event-loop iteration.
+      // The await lets the request's handler run its microtasks now, so that their time counts towards this event-loop iteration's limit.
       await undefined;
       if (this.#clock.monotonicMs() >= endMs) break;
     }
