@@ -1,4 +1,7 @@
-/** Starts the child process that parses schemas and records for a command, with a broker's default limits. */
+/**
+ * Starts the decoder for a CLI command. That is the child process that parses schemas and records. It has a broker's default limits of time
+ * and memory.
+ */
 import { SystemClock } from "../base/system/system-clock.ts";
 import { DEFAULT_DECODER_MEMORY_BYTES, DEFAULT_DECODER_TIMEOUT_MS } from "../config/limits.ts";
 import { openSchemaDecoder } from "../schema/decoder/process-decoder.ts";
@@ -9,7 +12,8 @@ import { writeLine } from "./terminal.ts";
 /** The decoder's process starts at the first call, and ends with the command. */
 export function openCommandDecoder(): SchemaDecoder {
   const ignore = (): void => {};
-  // Only these two events are printed. The user learns of the others because a decoder call fails.
+  // Of the decoder's log events, only a missing sandbox and a bug are printed. Any other problem makes a call to the decoder fail, and the
+  // user sees that error.
   const tell = (event: string, message: string, fields: LogFields = {}): void => {
     if (event !== "decoder.unconfined" && event !== "decoder.bug") return;
     writeLine(2, `weir: ${message} (${event})${fields.stack === undefined ? "" : ` ${JSON.stringify(fields.stack)}`}`);

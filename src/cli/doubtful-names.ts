@@ -47,8 +47,8 @@ function warnOfStar(name: string, option: string, command: Command): void {
 }
 
 /**
- * Returns whether a principal such as `pay.*` is valid here. On a topic that another tenant shares, it stands for all members of the tenant
- * `pay`.
+ * Returns whether `name` is a principal of the form `TENANT.*` whose star really is a wildcard, so that it needs no warning. For example,
+ * `pay.*` stands for all users of the tenant `pay`, but only in an ACL on a topic that another tenant shares with them.
  */
 function namesReaders(name: string, command: Command): boolean {
   const prefix = /^(?:User:)?([a-z0-9]+\.)\*$/.exec(name)?.[1];

@@ -1,4 +1,4 @@
-/** The settings that a Weir process passes to its child processes. `machine/own-program.ts` transports them. */
+/** The settings that a Weir process passes to its child processes. `machine/own-program.ts` has the code that sends and receives them. */
 import { ignoreTrouble } from "../base/trouble.ts";
 import type { MachineWals } from "../broker/start/surplus-wals.ts";
 import type { WorldInheritance } from "../broker/system-world.ts";
@@ -17,7 +17,7 @@ export interface Inheritance extends WorldInheritance {
   readonly firstUsers: readonly FirstUser[];
   /** The WALs of all brokers on this machine, which the broker gets in its `StartOptions`. */
   readonly machineWals?: MachineWals | undefined;
-  /** The command line of the first process. */
+  /** The command-line options of the original `weir start`. A child process needs them to read the configuration again. */
   readonly origin: StartOptions;
 }
 

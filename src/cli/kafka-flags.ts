@@ -1,7 +1,7 @@
 /**
- * Kafka's flags on Weir's subcommands: `weir topic --create --topic orders` does what `weir topic create orders` does. The command line is
- * rewritten by the tables of `kafka-tools.ts` before commander reads it. Words that no table names pass unchanged, so Weir's own options
- * are not touched.
+ * Lets Weir's subcommands accept the flags of Kafka's tools. For example, `weir topic --create --topic orders` does what `weir topic create
+ * orders` does. The arguments are rewritten with the mappings in `kafka-tools.ts` before the library commander parses them. Arguments
+ * without a mapping stay unchanged, so Weir's own options are not affected.
  */
 
 import { usage } from "../base/trouble.ts";
@@ -42,8 +42,8 @@ function translate(noun: string, tool: KafkaTool, args: readonly string[]): read
 }
 
 /**
- * Removes the subcommand from `given` and returns it. It is the one that a flag selects, or the first word that is not an option. Kafka's
- * tools take some options before their subcommand.
+ * Removes the subcommand from the arguments in `given`, and returns it. A flag such as `--create` can select the subcommand. Otherwise it
+ * is the first argument that is not an option, because Kafka's tools accept some options before their subcommand.
  */
 function takeSubcommand(noun: string, given: (string | GivenFlag)[]): string | undefined {
   const subcommands = new Set(
@@ -62,7 +62,7 @@ function takeSubcommand(noun: string, given: (string | GivenFlag)[]): string | u
 
 const isOption = (word: string | GivenFlag | undefined): boolean => typeof word === "string" && word.startsWith("-");
 
-/** Splits the arguments into the tool's flags with their values, and words that pass unchanged. */
+/** Parses the arguments. Each flag of the Kafka tool becomes a `GivenFlag` with its value, and every other argument stays a string. */
 function parse(tool: KafkaTool, args: readonly string[]): (string | GivenFlag)[] {
   const given: (string | GivenFlag)[] = [];
   for (let index = 0; index < args.length; index++) {

@@ -8,7 +8,10 @@ import { invalidValue, usage } from "../base/trouble.ts";
 export interface Piece {
   readonly at: number;
   readonly words: readonly string[];
-  /** The name of an option that this part removes from the command line, because it has no effect with this flag. */
+  /**
+   * The name of an option to remove from the rewritten command line. For example, Kafka's `parse.key=false` removes `--key-separator`,
+   * which then has no effect.
+   */
   readonly cancels?: string;
 }
 
@@ -48,7 +51,7 @@ const withValue = (become: ServedFlag["become"]): Flag => ({ takes: "a value", b
 const asSubcommand = (subcommand: string): Flag => ({ takes: "nothing", subcommand, become: () => [] });
 const asOption = (name: string): Flag => withValue((value) => [option(name, value)]);
 const asProperty = (name: string): Flag => withValue((value) => [option("--command-property", `${name}=${value}`)]);
-/** A flag for something that Weir does anyway, or that only tunes the Java client. */
+/** A flag of a Kafka tool that is accepted and ignored. It asks for something that Weir does anyway, or only tunes the Java client. */
 const needless: Flag = { takes: "nothing", become: () => [] };
 const needlessValue: Flag = withValue(() => []);
 
@@ -104,7 +107,10 @@ function isTrue(name: string, value: string): boolean {
   return value.trim().toLowerCase() === "true";
 }
 
-/** Maps a Java client setting to the subcommand's option for it. Other settings become `--command-property`. */
+/**
+ * Returns the translation of a flag such as `--producer-property NAME=VALUE`. `options` maps a NAME to Weir's own option for it, such as
+ * `acks` to `--acks`. Any other setting becomes `--command-property NAME=VALUE`.
+ */
 const clientProperty = (options: Readonly<Record<string, string>>): Flag =>
   withValue((text) => {
     const [name, value] = readProperty(text);
@@ -114,7 +120,10 @@ const clientProperty = (options: Readonly<Record<string, string>>): Flag =>
 
 const HEADER_OPTIONS = ["--headers-delimiter", "--headers-separator", "--headers-key-separator"];
 
-/** Converts a property that Kafka reads as a regular expression to the plain text that it matches. Throws if it is a real pattern. */
+/**
+ * Converts the value of a property that Kafka reads as a regular expression to the plain text that it matches. For example, `\|` becomes
+ * `|`. Throws if it uses a feature such as `*` or `[`, because Weir takes only plain text.
+ */
 function toLiteral(name: string, pattern: string): string {
   if (pattern.length === 1 || /^(?:\\[\Wt]|[^\\[(*+?|])*$/.test(pattern))
     return pattern.replace(/\\(.)/gs, (_, escaped: string) => (escaped === "t" ? "\t" : escaped));
@@ -243,7 +252,7 @@ const GROUPS: KafkaTool = {
   },
 };
 
-/** Maps the plural that Kafka's tool takes to Weir's entity type. */
+/** Maps the values of `--entity-type` in kafka-configs.sh to the entity types of `weir config`. */
 const ENTITY_KINDS: Readonly<Record<string, string>> = { topics: "topic", brokers: "broker", groups: "group" };
 const entity = (kind: string): Flag => withValue((name) => [asArgument(1, kind), asArgument(2, name)]);
 const NO_ENTITY = "Weir has settings of topics, brokers and groups only";
@@ -314,7 +323,7 @@ const ACLS: KafkaTool = {
   },
 };
 
-/** Remedies for flags that the bench does not support. */
+/** The advice that is printed for flags of kafka-producer-perf-test.sh that `weir bench` does not support. */
 const OWN_VALUES = "the bench writes values that it can check; use --record-size and --values";
 const OWN_KEYS = "use --keys COUNT; records take the keys in turn";
 const OWN_TRANSACTIONS = "use --transactions, which commits every 100 ms";

@@ -69,7 +69,10 @@ export function renderJson(value: unknown): string {
   return `${JSON.stringify(value, (_, each: unknown) => (typeof each === "bigint" ? (Number.isSafeInteger(Number(each)) ? Number(each) : String(each)) : each))}\n`;
 }
 
-/** Escapes the control characters in a command's output, except tabs and line feeds. JSON keeps its value. */
+/**
+ * Escapes the control characters in a command's output, except tabs and line feeds. If the output is JSON, it still parses to the same
+ * value.
+ */
 export function escapeOutput(text: string): string {
   return escapeHighControls(text).replace(/[^\P{Cc}\t\n]/gu, escapeControls);
 }
@@ -80,8 +83,8 @@ export function renderLines(lines: readonly string[]): string {
 }
 
 /**
- * Escapes the control characters U+007F to U+009F. JSON allows them in strings, and some terminals obey them. The JSON value stays the
- * same.
+ * Replaces the control characters U+007F to U+009F by `\u` escapes. `JSON.stringify` does not escape them, and some terminals interpret
+ * them. The JSON still parses to the same value.
  */
 export function escapeHighControls(json: string): string {
   return json.replace(/[\u007f-\u009f]/g, (control) => `\\u00${control.charCodeAt(0).toString(16)}`);

@@ -80,7 +80,7 @@ interface StartFlags extends ConfigFlags {
   readonly allInterfaces?: true;
 }
 
-/** Describes an option as commander does, but omits the defaults false and []. */
+/** Returns an option's help text as the library commander does, but does not show a default value of false or []. */
 function describeOption(option: Option): string {
   const { defaultValue, description } = option;
   const isNothing = defaultValue === false || (Array.isArray(defaultValue) && defaultValue.length === 0);
@@ -180,8 +180,8 @@ function addGeneral(program: Command, finish: Finish): void {
 }
 
 /**
- * Builds the tree of subcommands. `finish` gets the exit code of the command that ran. `args` is the command line, which is needed to hide
- * its secrets in error messages.
+ * Builds the tree of subcommands. `finish` is called with the exit code of the command that ran. `args` are the command-line arguments,
+ * which are passed so that secrets in them can be masked in error messages.
  */
 export function buildProgram(finish: (exitCode: number) => void, args: readonly string[] = []): Command {
   const program = new Command("weir")
@@ -235,14 +235,15 @@ export async function runCommandLine(argv: readonly string[]): Promise<void> {
     exitCode = code;
   }, argv);
   try {
-    // This variable is hidden from the runtime, because it would turn TLS certificate checks off. Reading the configuration still warns of
-    // it.
+    // NODE_TLS_REJECT_UNAUTHORIZED is hidden from the runtime, because it would turn off the verification of TLS certificates. The
+    // configuration loader still sees the variable, and warns of it.
     hideVariable(NO_CHECK_VARIABLE);
     refuseUnsafeRuntimeOptions(process.execArgv);
     await program.parseAsync([...argv.slice(0, PROGRAM_WORDS), ...translateKafkaFlags(argv.slice(PROGRAM_WORDS))]);
   } catch (error) {
     if (error instanceof CommanderError) {
-      // Help was requested (0), or the usage was wrong. Commander has already written its message.
+      // Commander, the argument parser, throws after it has printed the help (exit code 0) or a usage error. So nothing more is printed
+      // here.
       exitCode = error.exitCode === 0 ? 0 : 2;
     } else {
       const end = renderEnd(error);

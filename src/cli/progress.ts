@@ -9,7 +9,10 @@ import { writeLine } from "./terminal.ts";
 const FIRST_DRAW_MS = 1_000;
 const REDRAW_MS = 200;
 const TICK_MS = 1_000;
-/** The interval between progress lines for work that can take hours, whose stderr is often a log. */
+/**
+ * The interval between progress lines if stderr is not a terminal. It is for commands that can take hours, whose stderr often goes to a
+ * log.
+ */
 export const LOG_EVERY_MS = 5_000;
 
 /** Reports progress. It is cheap enough to call for each record. If `text` is a function, it is called only when the text is shown. */
@@ -29,7 +32,10 @@ export function makeProgress(clock: Pick<Clock, "monotonicMs">, logEveryMs = Num
   };
 }
 
-/** Shows a wait for work whose progress is unknown. A terminal shows the text and the seconds that have passed, until this is disposed. */
+/**
+ * Shows that the command is waiting for work whose progress is unknown. On a terminal, the status line shows `text` and the elapsed seconds
+ * until the returned object is disposed. Without a terminal, nothing is shown.
+ */
 export function showWait(clock: Pick<Clock, "monotonicMs" | "schedule">, text: string | (() => string)): Disposable {
   if (!hasStatusLine()) return { [Symbol.dispose]() {} };
   const startMs = clock.monotonicMs();

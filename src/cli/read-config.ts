@@ -27,9 +27,9 @@ export interface StartOptions {
   readonly firstUsers?: readonly string[];
   /** Process id of the supervisor of several brokers. */
   readonly parentId?: number;
-  /** Whether this process ran a broker before, which left the cluster after the cloud's termination notice. */
+  /** Whether the broker is being started again after it left the cluster because the cloud had announced the machine's termination. */
   readonly isAfterNotice?: boolean;
-  /** The settings come from the process that has started this one (`inheritance.ts`). */
+  /** Whether this is a child process that gets its settings from its parent, instead of reading them (`inheritance.ts`). */
   readonly inherits?: boolean;
 }
 
@@ -44,16 +44,16 @@ export function readBrokerConfig(options: StartOptions): LoadedConfig {
 }
 
 /**
- * Builds a configuration from the settings of another one, without reading their files again. Throws a Trouble with exit code 2 if it is
- * invalid.
+ * Builds a broker's configuration from `values`, the settings of a configuration that was loaded before, and from `overrides`. No file is
+ * read again. Throws a Trouble with exit code 2 if the result is invalid.
  */
 export function buildConfig(values: BrokerConfig["values"], overrides: readonly string[]): BrokerConfig {
   return overrideConfig(values, { overrides, ...readMachine(), hostName: hostname() });
 }
 
 function readInput(options: StartOptions): ConfigInput {
-  // The command line is checked before the file is read. In `--override KEY VALUE`, the value is mistaken for the file's name, and the
-  // error about that file would reveal it.
+  // The overrides are validated before the configuration file is read. If the user writes `--override KEY VALUE` instead of `KEY=VALUE`,
+  // VALUE is taken for the file's name. The error about that file would then print VALUE, which may be a secret.
   readCommandLine(options);
   return {
     ...(options.configFile === undefined ? {} : { file: readPropertiesFile("--config", options.configFile) }),
@@ -67,12 +67,18 @@ function readInput(options: StartOptions): ConfigInput {
   };
 }
 
-/** Returns each broker's own settings with `brokers=N`. The list is empty for a single broker. Throws a Trouble with exit code 2. */
+/**
+ * Returns the node id and the individual settings of each broker that this machine runs with the setting `brokers=N`. The list is empty for
+ * a single broker. Throws a Trouble with exit code 2.
+ */
 export function listBrokers(config: BrokerConfig, owners?: DeviceOwners): readonly BrokerShare[] {
   return shareAmongBrokers(config, readMachine(), owners);
 }
 
-/** Returns the warnings about how `count` brokers use this machine. */
+/**
+ * Returns the configuration warnings for a machine that runs `count` brokers. They say why it runs fewer brokers than expected, or name
+ * limits that are not divided among the brokers.
+ */
 export function listMachineWarnings(config: BrokerConfig, count: number): readonly ConfigWarning[] {
   const fewer = explainFewerBrokers(config, readMachine());
   return [...(fewer === undefined ? [] : [{ message: fewer, names: ["brokers"] }]), ...listUndividedLimits(config, count)];
@@ -96,8 +102,8 @@ function readMachine(): Machine {
 }
 
 /**
- * Returns the `weir restore` command for this cluster. It repeats only the override of `object.store`, because the command is logged and
- * other overrides may hold secrets.
+ * Returns the `weir restore` command line that a log message suggests for this cluster. Of the `--override` options it includes only
+ * `object.store`, because the others may contain secrets.
  */
 export function describeRestore({ configFile, overrides }: StartOptions): string {
   const file = configFile === undefined ? [] : [`--config ${toShellWord(configFile)}`];

@@ -7,8 +7,9 @@ import { hideSecrets } from "../base/hide-secrets.ts";
 const TAKES_SETTING = /^--(override|command-property|add-scram)(=|$)/;
 
 /**
- * Returns `message` without the secrets of URLs, the value of an unknown option, and the stray words that follow a secret setting in
- * `args`.
+ * Returns the error `message` with possible secrets masked. These are the secrets in URLs, the value of an unknown option, and the
+ * arguments in `args` that directly follow a secret setting. For example, after `--override ssl.key.password=my pass`, the word "pass" is
+ * masked.
  */
 export function hideSecretArguments(message: string, args: readonly string[]): string {
   const stray: string[] = [];

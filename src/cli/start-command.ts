@@ -52,12 +52,15 @@ import { StartStatus } from "./service/start-status.ts";
 import { onStopSignal } from "./stop-signals.ts";
 import { renderEnd, renderTrouble, writeLine } from "./terminal.ts";
 
-/** The system's monotonic clock counts from the start of the process. */
+/** The time at which this process started, on the monotonic clock. It is 0 because that clock counts from the start of the process. */
 const PROCESS_STARTED_MS = 0;
-/** The time to wait for signals that were sent at the end of a drain, or in reaction to its last log line. */
+/**
+ * After a cloud termination notice, a broker drains, and its process then restarts itself. Before that restart it waits this long for a
+ * stop signal, which may have been sent at the end of the drain or in reaction to its last log line.
+ */
 const SIGNALS_ARRIVE_MS = 100;
 
-/** Resolves with the exit code; rejects with a Trouble when the broker cannot start. */
+/** Runs `weir start` until the broker ends, and resolves with the exit code. Rejects with a Trouble if the broker cannot start. */
 export async function runStart(options: StartOptions): Promise<number> {
   const status = new StartStatus(options.parentId !== undefined);
   try {
@@ -66,8 +69,8 @@ export async function runStart(options: StartOptions): Promise<number> {
     if (!(error instanceof Trouble)) throw error;
     status.follow(() => ({ phase: "starting", status: `the start has failed: see ${error.code} in the journal` }));
     if (!error.mayBeLate) throw error;
-    // The cause may go away by itself, such as a file that appears later. So the exit code is 1, because after exit code 2 no supervisor
-    // would try again.
+    // The cause of this configuration error may go away by itself, such as a missing file that appears later. So the exit code is 1 instead
+    // of 2, because a supervisor does not restart a broker after exit code 2.
     writeLine(2, renderTrouble(error), "error");
     return 1;
   }
@@ -197,8 +200,9 @@ async function readStart(options: StartOptions): Promise<Omit<LoadedConfig, "use
 }
 
 /**
- * On Azure, which would throttle the requests of several brokers, the supervisor serves the cloud's termination notices to them. The
- * returned `overrides` point the brokers at it.
+ * On Azure, lets the supervisor of several brokers read the cloud's termination notices and serve them to the brokers. Azure's metadata
+ * service would throttle the brokers if each polled it. The returned `overrides` set their `cloud.metadata.url` to the supervisor. In other
+ * clouds it does nothing.
  */
 function shareNotices(config: Config, logger: StructuredLogger): { readonly overrides: readonly string[]; close(): void } {
   const clock = new SystemClock();
@@ -216,7 +220,7 @@ async function superviseBrokers(
   status: StartStatus,
   health: StatusSource,
 ): Promise<number> {
-  // While all brokers wait for their next start, only a timer keeps this process alive.
+  // `holdsProcess` makes pending timers keep the supervisor alive. If all brokers have exited and wait to be restarted, nothing else would.
   const clock = new SystemClock({ holdsProcess: true });
   const writeError = (line: string): void => writeLine(2, line, line.startsWith("weir: warning: ") ? "warn" : "error");
   const nodeIds = brokers.map(({ nodeId }) => nodeId);
@@ -269,11 +273,11 @@ async function superviseBrokers(
 }
 
 /**
- * Handles SIGTERM and SIGINT. Before the broker serves, the process just exits. Later, the first signal starts a graceful shutdown, and the
- * second ends the process at once, as a power cut would. No acknowledged record depends on a graceful shutdown.
+ * Handles SIGTERM and SIGINT for a broker. Before the broker serves, a signal just ends the process. Later, the first signal starts a
+ * graceful shutdown, and the second ends the process at once, as a power cut would. No acknowledged record depends on a graceful shutdown.
  *
- * One of several brokers on a machine ignores further signals. A terminal signals both it and its supervisor, which forwards the signal. If
- * the user wants an immediate end, the supervisor ends the broker.
+ * A broker that runs under a supervisor (`isChild`) ignores the second signal, because one Ctrl-C reaches it twice: from the terminal, and
+ * forwarded by the supervisor. If the user wants an immediate end, the supervisor kills the broker.
  */
 class SignalWatch {
   isDraining = false;

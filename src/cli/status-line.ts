@@ -14,7 +14,7 @@ export function hasStatusLine(): boolean {
 }
 
 export function drawStatusLine(text: string): void {
-  // A line that wraps cannot be erased.
+  // The text is cut to the terminal's width, because a status line that wraps could not be erased.
   const width = (process.stderr.columns || USUAL_COLUMNS) - 1;
   const line = escapeControls(text.trim().replaceAll("\n", "; "));
   write(ERASE + Bun.sliceAnsi(line, 0, width, "…"));

@@ -56,8 +56,9 @@ export function printAll(data: string | Uint8Array): Promise<boolean> {
 }
 
 /**
- * Whether the program was started without a stdout, as by `>&-`. The runtime then opens /dev/null in its place, so writes succeed. That
- * descriptor closes on exec, which an inherited one never does. False without /proc.
+ * Returns whether the program was started with stdout closed, as by `>&-`. Writes do not reveal that, because the runtime then opens
+ * /dev/null as stdout. That descriptor is recognized by its flag O_CLOEXEC, which an inherited descriptor never has. Returns false if /proc
+ * cannot be read.
  */
 export function isStdoutClosed(): boolean {
   try {
@@ -68,7 +69,10 @@ export function isStdoutClosed(): boolean {
   }
 }
 
-/** Returns why the output is incomplete, unless its reader has merely closed the pipe. */
+/**
+ * Returns the error that has left the command's output on stdout incomplete. Returns undefined if there was none, or if the reader has
+ * merely closed the pipe.
+ */
 export function getOutputTrouble(): Trouble | undefined {
   if (failure === undefined || READER_IS_GONE.includes(codeOf(failure.error) ?? "")) return undefined;
   return nonRetryable(

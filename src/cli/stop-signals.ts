@@ -9,7 +9,10 @@ type StopSignal = "SIGTERM" | "SIGINT";
 
 const COPIES_WITHIN_MS = 1_000;
 
-/** Calls `listener` once for each request to stop. */
+/**
+ * Calls `listener` for SIGTERM and SIGINT. A repetition of the same signal within `COPIES_WITHIN_MS` counts as the same request, and is
+ * ignored.
+ */
 export function onStopSignal(
   clock: Pick<Clock, "monotonicMs">,
   listener: (signal: StopSignal) => void,
@@ -35,8 +38,11 @@ export function watchForStop(clock: Pick<Clock, "monotonicMs">): () => boolean {
   return () => isStopping;
 }
 
-/** Whether the process was started with SIGHUP ignored, as by nohup. A listener would undo that. */
+/**
+ * Returns whether the process was started with SIGHUP ignored, as by nohup. The caller must then not install a SIGHUP handler, which would
+ * undo that.
+ */
 export function isHangUpIgnored(status = tryReadFile("/proc/self/status") ?? ""): boolean {
-  // SIGHUP is the lowest bit of the mask.
+  // SIGHUP is the lowest bit of the hexadecimal mask SigIgn, so it is ignored if the last digit is odd.
   return /^SigIgn:\s*[\da-f]*[13579bdf]$/m.test(status);
 }

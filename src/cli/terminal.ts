@@ -13,8 +13,8 @@ const WRITE_TRIES = 100;
 let isStdoutLog = false;
 
 /**
- * Declares that stdout is a log, as in a command that runs a broker. A line that is lost there then neither stops the process nor changes
- * its exit code.
+ * Declares that stdout carries a log instead of a command's result, as in `weir start`. A failed write to stdout then neither stops the
+ * process nor changes its exit code.
  */
 export function useStdoutAsLog(): void {
   isStdoutLog = true;

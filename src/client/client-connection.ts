@@ -54,13 +54,19 @@ export interface ConnectionOptions {
    * (`prefixed-names.ts`).
    */
   readonly namePrefix?: string;
-  /** Rewords the Trouble of a `request`, for a user who is not at the command line. */
+  /**
+   * Replaces the error with which `request` rejects. The usual texts name command-line options, which do not apply if the client runs
+   * inside a broker, as for a cluster link.
+   */
   readonly reword?: (trouble: Trouble) => Trouble;
   /** Called for each request. The result is disposed when the request ends. */
   readonly onRequest?: () => Disposable;
 }
 
-/** The API versions that a caller can use. They narrow the range of the API's definition. */
+/**
+ * The lowest and highest API version that the caller of a request accepts. They further restrict the versions that the client and the
+ * broker both support.
+ */
 export interface VersionBounds {
   readonly min?: number;
   readonly max?: number;
@@ -94,7 +100,10 @@ const NO_BYTES = new Uint8Array(0);
 
 export const formatPlace = ({ host, port }: Place): string => formatHostAndPort(host, port);
 
-/** The buffer pool retains enough memory for one Fetch response of a search. */
+/**
+ * The settings of a connection's pool of response buffers. It retains enough memory for one Fetch response of the size that a record search
+ * requests.
+ */
 const FRAME_POOL = { retainedBytes: 3 * 1024 * 1024, idleMs: 500 };
 
 /**
@@ -104,8 +113,8 @@ const FRAME_POOL = { retainedBytes: 3 * 1024 * 1024, idleMs: 500 };
 const assembledFrames = new WeakMap<ArrayBufferLike, () => void>();
 
 /**
- * Returns the buffer of the response that `part` is a view of to its pool. Nothing may refer to that response any more. Leaving large
- * responses to the garbage collector would cause frequent pauses.
+ * Returns a response's buffer to its connection's pool for reuse. `part` is any view of that response. After the call, nothing may use any
+ * part of the response. Leaving large responses to the garbage collector would cause frequent pauses.
  */
 export function freeAnswer(part: Uint8Array): void {
   const giveBack = assembledFrames.get(part.buffer);
@@ -123,7 +132,7 @@ export class ClientConnection {
   readonly #flushed: { readonly resolve: () => void; readonly reject: (error: Trouble) => void }[] = [];
   readonly #framePool: BufferPool;
   #socket: TransportConnection | undefined;
-  /** The first bytes of the next response's length prefix. */
+  /** The bytes of the next response's 4-byte length prefix that have arrived, if a network chunk ended within that prefix. */
   #head: Uint8Array = NO_BYTES;
   /** The response that is being received. */
   #frame: Uint8Array | undefined;
@@ -139,8 +148,8 @@ export class ClientConnection {
   #held: Held[] | undefined;
 
   /**
-   * Large requests are encoded over several event-loop iterations. This promise settles when the last request in that queue is encoded.
-   * Later requests wait for it, so that they keep their order.
+   * Keeps requests in order while large ones are encoded over several event-loop iterations. The promise resolves or rejects when the
+   * latest such request is encoded, and later requests wait for it. It is undefined if no encoding is in progress.
    */
   #encoding: Promise<unknown> | undefined;
 
@@ -172,7 +181,10 @@ export class ClientConnection {
     return !this.#isClosed;
   }
 
-  /** `message` may depend on the version that was agreed. Rejects with a Trouble; "broker-too-old" when no version is common. */
+  /**
+   * Sends a request in the highest version that both sides support, and resolves with the response. `message` can be a function that builds
+   * the request for that version. Rejects with a Trouble, whose code is "broker-too-old" if there is no common version.
+   */
   async request<Request, Response>(
     api: ApiDefinition<Request, Response>,
     message: Request | ((version: number) => Request),
@@ -275,8 +287,8 @@ export class ClientConnection {
   }
 
   /**
-   * Sends a request, or queues it during re-authentication, when the broker accepts no other requests. It starts the re-authentication if
-   * that is due.
+   * Sends a request, unless a SASL re-authentication is in progress or due. In that case the request is queued until the re-authentication
+   * has finished, because the broker accepts no other requests meanwhile.
    */
   #sendLoggedIn(request: Held): void {
     const { clock, login } = this.#options;
@@ -290,7 +302,8 @@ export class ClientConnection {
     try {
       await this.#logIn(login);
     } catch (error) {
-      // The connection is closed. If the cause is more than a lost connection, the caller gets that error when it reconnects.
+      // A failed re-authentication closes the connection, so pending requests get a retryable error. If the cause is permanent, such as a
+      // changed password, the caller gets that error when it reconnects.
       this.#end(`re-authentication failed: ${messageOf(error)}`);
       this.#socket?.close();
     }
@@ -328,8 +341,8 @@ export class ClientConnection {
   }
 
   /**
-   * A broker that does not know our version responds with UNSUPPORTED_VERSION in version 0, and the request is retried with a lower
-   * version.
+   * Sends ApiVersions, and returns the broker's response. A broker that does not support the request's version answers UNSUPPORTED_VERSION
+   * in the format of version 0. The request is then retried with a lower version.
    */
   async #negotiate(): Promise<ApiVersionsResponse> {
     const { softwareVersion, usesShortNames = false } = this.#options;
@@ -452,8 +465,8 @@ export class ClientConnection {
   }
 
   /**
-   * Copies received bytes into the current response, and returns those that follow it. Each chunk is copied as it arrives, because one copy
-   * of a whole large response would block a broker's event loop.
+   * Copies received bytes into the buffer of the current response, and returns the bytes that belong to the next one. Each chunk is copied
+   * as it arrives. Copying a large response at once would block the event loop, which matters because brokers use this client too.
    */
   #fillFrame(frame: Uint8Array, bytes: Uint8Array): Uint8Array {
     const part = bytes.subarray(0, frame.length - this.#filledBytes);
@@ -480,8 +493,8 @@ export class ClientConnection {
   }
 
   /**
-   * Ends a connection that the broker has closed, and guesses why. A TLS listener closes a plain connection before any response. A SASL
-   * listener responds only to ApiVersions before the login.
+   * Ends a connection that the broker has closed, and adds a hint about the likely cause to the error. If no response has arrived, the
+   * listener may need TLS. If only ApiVersions was answered, it may need a SASL login.
    */
   #endByBroker(): void {
     if (this.#isCutOff) {

@@ -6,7 +6,7 @@ import { randomText, SCRAM_MECHANISMS } from "../security/scram.ts";
 /** A SASL mechanism with its credentials. The client of a schema registry may reuse `user` and `password`, or `getToken`. */
 export interface ClientLogin extends Partial<ScramIdentity> {
   readonly mechanism: string;
-  /** Returns a valid token. Rejects with a Trouble. */
+  /** Returns an OAuth bearer token that has not expired. It is set only for OAUTHBEARER. Rejects with a Trouble. */
   readonly getToken?: () => Promise<string>;
   /**
    * Runs one authentication. `send` returns the broker's reply, and rejects if the broker refuses. `host` is the name that was connected
@@ -18,7 +18,7 @@ export interface ClientLogin extends Partial<ScramIdentity> {
 /** An OAUTHBEARER client sends this after a rejection, so that it receives the reason (RFC 7628). */
 const REFUSAL_SEEN = Buffer.from("\x01");
 
-/** For PLAIN and the mechanisms of SCRAM. */
+/** Returns the login for a user name and a password, with the SASL mechanism PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512. */
 export function passwordLogin(login: ScramIdentity & { readonly mechanism: string }): ClientLogin {
   const scram = SCRAM_MECHANISMS.find((each) => each === login.mechanism);
   if (scram === undefined) return { ...login, exchange: (send) => send(Buffer.from(`\0${login.user}\0${login.password}`)) };

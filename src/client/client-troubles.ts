@@ -23,11 +23,14 @@ type TroubleFacts = Pick<Trouble, "code" | "message" | "retryable">;
 
 /** An error response of a broker. Its `remedy` may name commands and their options. */
 export class KafkaTrouble extends Trouble {
-  /** The remedy for the console. */
+  /** The advice to show in the web console. Unlike `remedy`, it names no CLI command or option. */
   readonly plainRemedy: string | undefined;
   /** The permissions that are known to be missing. */
   missing: readonly Need[] = [];
-  /** The permissions to ask an administrator for, if that is the remedy. */
+  /**
+   * The permissions that the user should ask an administrator for. It is set only if the error is an authorization failure that a grant
+   * would fix.
+   */
   wanted: WantedAccess | undefined;
   /** The setting whose name or value was rejected. */
   setting: string | undefined;
@@ -39,8 +42,10 @@ export class KafkaTrouble extends Trouble {
 }
 
 /**
- * Makes the Trouble for a Kafka error. `code` is the numeric error code, and must not be NONE. `said` is the broker's error message, if
- * any. Kafka calls an unknown topic retriable, but here it is retried only if the caller has just requested its creation (`isAwaited`).
+ * Returns the Trouble for the Kafka error code `code`, which must not be NONE. `subject` says what has failed, and `said` is the broker's
+ * error message, if any.
+ * In Kafka, UNKNOWN_TOPIC_OR_PARTITION is retriable. Here it is retryable only with `isAwaited`, which means that the caller has just
+ * requested the topic's creation.
  */
 export function kafkaTrouble(code: number, subject: string | Task, said?: string | null, isAwaited = false, cause?: ErrorCause): Trouble {
   const info = errorInfo(code);
@@ -52,13 +57,15 @@ export function kafkaTrouble(code: number, subject: string | Task, said?: string
   const [standard, sentence] = [info?.message ?? `error code ${code}`, said ?? ""].map((text) => text.replace(/\.$/, ""));
   const detail = sentence === standard ? undefined : rewordSentence(sentence!);
   const area = cause?.kind === "tenant-rule" ? cause.kind : typeof subject === "string" ? undefined : subject.area;
-  // The missing permissions are derived from the task only if the broker has sent no explanation of its own, which would be more exact.
+  // For an authorization error, the missing ACLs are inferred from the permissions that `subject` lists as needed. That is skipped if the
+  // broker has sent its own explanation, which is more exact.
   const refusal = typeof subject === "string" || detail !== undefined ? undefined : explainRefusal(name, subject);
   if (refusal !== undefined) return denialTrouble({ ...facts, message: refusal.message }, { grant: refusal.grant, area }, refusal.missing);
   const { text = standard, remedy, commandRemedy, grant } = (info && PLAIN_ERRORS[info.name]) ?? {};
   const message = joinPlainly(typeof subject === "string" ? subject : subject.failure, detail?.text ?? text!);
   if (grant !== undefined) return denialTrouble({ ...facts, message }, { grant, area });
-  // A login that the tenant's state or limit has rejected does not get the usual remedy, because its password was right.
+  // A login can also fail because the user's tenant is closed or at its connection limit. The usual advice to check the password would then
+  // be wrong.
   if (cause?.kind === "tenant-closed") return new KafkaTrouble({ ...facts, message }, undefined);
   if (cause?.kind === "tenant-connections") return new KafkaTrouble({ ...facts, message }, FEWER_CONNECTIONS);
   return Object.assign(new KafkaTrouble({ ...facts, message }, remedy, commandRemedy), { setting: detail?.setting });
@@ -112,10 +119,16 @@ function findConnectionRemedy(detail: string, cause: Error | undefined): string 
 /** The cause of a "broker-unreachable" whose broker has taken the request, and has not answered in time. */
 export class RequestTimeout extends Error {}
 
-/** A RequestTimeout on a connection that has had responses. So the address and the security settings are right. */
+/**
+ * The cause of a request timeout on a connection that has had responses before. It shows that the address and the security settings are
+ * right, and that the broker is only slow.
+ */
 export class LateResponse extends RequestTimeout {}
 
-/** The cause of a "broker-unreachable" whose broker has closed the connection for the reason `CUT_OFF`. */
+/**
+ * The cause of a "broker-unreachable" error if the broker serves no clients, because it can reach neither the object store nor another
+ * broker.
+ */
 export class CutOff extends Error {}
 
 export const CUT_OFF = "reaches neither the object store nor another broker";
@@ -147,10 +160,16 @@ export function peerTrouble(who: string, cause: Trouble): Trouble {
 
 const OWNER_IS_AWAY = new Set(["leader-not-available", "not-leader-or-follower", "coordinator-not-available", "not-coordinator"]);
 
-/** Returns whether the cluster responds, but a partition's leader or a coordinator is unavailable. A failover ends such an error. */
+/**
+ * Returns whether a failover would fix this error. That is so if the cluster responds, but a partition's leader or a coordinator is
+ * unavailable.
+ */
 export function isEndedByTakeover({ code, cause }: Trouble): boolean {
   return OWNER_IS_AWAY.has(code) || (code === "broker-unreachable" && cause instanceof Trouble);
 }
 
-/** This error clears by itself, but only when the coordinator has loaded its log. */
+/**
+ * Returns whether the error is COORDINATOR_LOAD_IN_PROGRESS. It ends by itself when the coordinator has loaded its log, which can take
+ * long.
+ */
 export const isCoordinatorLoading = ({ code }: Trouble): boolean => code === "coordinator-load-in-progress";

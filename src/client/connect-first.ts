@@ -8,7 +8,10 @@ import { connectionTrouble } from "./client-troubles.ts";
 /** How long a connection attempt runs before the next address is tried too. */
 const HEAD_START_MS = 500;
 
-/** Tries `places` in their order, and resolves with the first success. The caller must close any other connection that opens. */
+/**
+ * Calls `connect` for `places` in their order, and resolves with the first connection that opens. The attempts overlap, so others may open
+ * later. The caller must close those.
+ */
 export async function connectFirst<Connection>(
   places: readonly Place[],
   connect: (place: Place) => Promise<Connection>,
@@ -22,7 +25,8 @@ export async function connectFirst<Connection>(
     connect(place).then(
       (connection) => outcome.resolve({ connection }),
       (error: unknown) => {
-        // Only an unreachable broker leads to the next address. Any other failure would be the same there.
+        // Only after "broker-unreachable" is the next address tried. Any other error, such as a wrong password, would be the same at every
+        // address, so it is thrown at once.
         if (error instanceof Trouble && error.code === "broker-unreachable") failure.resolve(error);
         else outcome.reject(error);
       },

@@ -38,7 +38,7 @@ const MAX_PARTITION_BYTES = 1024 * 1024;
 /** The maximum decompressed size of a batch. Kafka's default limit for a record is far lower. */
 const MAX_BATCH_CONTENT_BYTES = 256 * 1024 * 1024;
 
-/** Partitions of `topic` by the broker that leads them. Throws a retryable Trouble for one without a leader. */
+/** Groups the `wanted` partitions of a topic by the node id of their leader. Throws a retryable Trouble if one of them has no leader. */
 export function byLeader(topic: TopicInfo, wanted: (partition: number) => boolean = () => true): ReadonlyMap<number, readonly number[]> {
   const leaders = new Map<number, number[]>();
   for (const { partition, leaderId } of topic.partitions) {
@@ -140,7 +140,8 @@ export function listBatches({ records, abortedTransactions }: Pick<PartitionData
     while (ahead.length > 0 && ahead.at(-1)!.firstOffset < nextOffset) aborting.add(ahead.pop()!.producerId);
     const attributes = batchAttributes(bytes, 0);
     const isControl = (attributes & CONTROL_BIT) !== 0;
-    // A producer has one transaction at a time, so its next control batch ends its aborted transaction.
+    // A producer has one transaction at a time, so its next control batch is the marker that ends the aborted transaction. Its later
+    // batches are visible again.
     if (isControl) aborting.delete(batchProducerId(bytes, 0));
     const isAborted = (attributes & TRANSACTIONAL_BIT) !== 0 && aborting.has(batchProducerId(bytes, 0));
     batches.push({ bytes, baseOffset, nextOffset, isHidden: isControl || isAborted });

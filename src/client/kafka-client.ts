@@ -25,9 +25,14 @@ export interface KafkaClientOptions extends ConnectionOptions {
   readonly bootstrap: readonly Place[];
   /** The number of attempts after the first one. */
   readonly retries: number;
-  /** For this long after the first failure, an unavailable leader or coordinator is retried even if `retries` is used up. */
+  /**
+   * For how many milliseconds after the first failure a request is retried if a leader or coordinator is unavailable, even when `retries`
+   * is used up. That gives a failover time to finish.
+   */
   readonly takeoverWaitMs?: number;
-  /** Like `takeoverWaitMs`, for a coordinator that is still loading. */
+  /**
+   * For how many milliseconds after the first failure a request is retried on COORDINATOR_LOAD_IN_PROGRESS, even when `retries` is used up.
+   */
   readonly loadWaitMs?: number;
   /** This long after the first failure, the client gives up on a broker that does not respond, even if retries are left. */
   readonly silenceMs?: number;
@@ -36,12 +41,13 @@ export interface KafkaClientOptions extends ConnectionOptions {
   /** When it aborts, the connections are closed and nothing is tried again. */
   readonly signal?: AbortSignal;
   /**
-   * Called at the first retry of a call, with a function that returns the call's latest Trouble. The result is disposed when the call ends.
+   * Lets the caller show that a request is being retried. It is called at the first retry, with a function that returns the latest error.
+   * The object that it returns is disposed when the retries end.
    */
   readonly onRetrying?: (getTrouble: () => Trouble) => Disposable;
-  /** Called with a sentence that names the address, once for each address whose connection is still not open after 5 s. */
+  /** Called with a warning for the user if a connection has still not opened after 5 s. It is called at most once for each address. */
   readonly onSilence?: (text: string) => void;
-  /** Replaces `ClientConnection.open` with these options. */
+  /** A custom function to open a connection. The default is `ClientConnection.open` with these options. */
   readonly openConnection?: (place: Place) => Promise<ClientConnection>;
 }
 
@@ -63,7 +69,10 @@ export interface TopicInfo {
 
 const MAX_PAUSE_MS = 1000;
 const CHECK_LISTED_MS = 1000;
-/** The delay before `onSilence` is called. A firewall drops packets without a response, so all attempts together take a minute. */
+/**
+ * How long a connection attempt may hang before the user is warned through `onSilence`. If a firewall drops the packets, the user would
+ * otherwise see nothing for the minute that all attempts take.
+ */
 const SAY_SILENCE_MS = 5000;
 /** The highest Metadata version that is used. Topics are requested by name, not by id. */
 const METADATA_MAX_VERSION = 12;
@@ -186,7 +195,10 @@ export class KafkaClient {
     return this.topics(names, false, true);
   }
 
-  /** Rejects with the Trouble of the first topic that has an error. */
+  /**
+   * Returns the metadata of the topics `names`, or of all topics if that is null. If any topic has an error code, it rejects with the
+   * Trouble for the first one.
+   */
   async topics(names: readonly string[] | null, allowAutoTopicCreation = false, wantsOwners = false): Promise<readonly TopicInfo[]> {
     const { topics } = await this.metadata(names, allowAutoTopicCreation, wantsOwners);
     return collectInSlices(startListing(this.options), topics, (topic) => {
@@ -220,7 +232,10 @@ export class KafkaClient {
     this.#connections.clear();
   }
 
-  /** Connects to a broker whose address came from another broker. */
+  /**
+   * Connects to a broker at an address that another broker has given, as in Metadata. If it is unreachable, the error names it as `who`,
+   * and points to its advertised address instead of the bootstrap servers.
+   */
   async #reach(who: string, nodeId: number, place: Place): Promise<ClientConnection> {
     using _ = this.#watchSilence(`broker ${nodeId}`, [place]);
     try {

@@ -1,10 +1,16 @@
-/** Replaces the remedies that a member of a tenant cannot follow, for the commands and the console. */
+/**
+ * Adapts the advice in error messages for a user who is a member of a tenant. Such a user cannot follow advice like changing a broker
+ * setting. The CLI and the console both use it.
+ */
 import type { TenantReport } from "../protocol/tenants/tenant-call.ts";
 import { KafkaTrouble } from "./client-troubles.ts";
 import { ANY_ACL, askFor, type WantedAccess } from "./plain-errors.ts";
 
 const TRY_AGAIN = "try again; if it lasts, tell an operator of the cluster";
-/** Remedies by error code. The usual remedies for these errors need a broker's settings, its log or the cluster's health. */
+/**
+ * Maps an error code to the advice for a member of a tenant. The usual advice for these errors needs access to a broker's settings, its log
+ * or the cluster's health, which only operators have.
+ */
 const FOR_OPERATORS: Readonly<Record<string, string>> = {
   "topic-deletion-disabled": "ask an operator of the cluster to set delete.topic.enable=true",
   "delegation-token-auth-disabled": "ask an operator of the cluster to set delegation.token.secret.key",

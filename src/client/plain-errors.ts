@@ -9,7 +9,7 @@ export interface PlainError {
   /** The text that replaces Kafka's standard message. A broker's own explanation takes priority over it. */
   readonly text?: string;
   readonly remedy?: string;
-  /** It names commands or their options, so it replaces `remedy` only on the command line. */
+  /** Advice that names `weir` commands or their options. The CLI shows it instead of `remedy`, and the console does not. */
   readonly commandRemedy?: string;
   /** The permission to ask an administrator for (`WantedAccess.grant`). It is used instead of a remedy. */
   readonly grant?: string;
@@ -20,8 +20,8 @@ export interface WantedAccess {
   /** The text that follows "ask for", such as "READ on topic orders". */
   readonly grant: string;
   /**
-   * What a cluster authorization failure was about, so that a member of a tenant can get a suitable remedy. "topic" means that a permission
-   * on a topic is missing. "tenant-rule" means that the broker has named that `ErrorCause`.
+   * What a CLUSTER_AUTHORIZATION_FAILED error was about, so that a member of a tenant can get suitable advice. "topic" means that what is
+   * really missing is a permission on a topic. "tenant-rule" means that the broker has said that a rule for tenants forbids the request.
    */
   readonly area?: "topic" | "users-and-acls" | "costs" | "tenant-rule" | undefined;
 }
@@ -132,7 +132,10 @@ function rewordRule(name: string, value: string, why: string): string {
   return unit === "bytes" ? 'write a size such as "500 MB"' : 'write a duration such as "3 days" or "2h"';
 }
 
-/** Returns undefined if the sentence adds nothing to the error's name. */
+/**
+ * Rewrites a broker's error message `said` in plain words, or keeps it if no pattern of `SENTENCES` matches. Returns undefined if the
+ * message says no more than the error code does.
+ */
 export function rewordSentence(said: string): Reworded | undefined {
   if (said === "" || EMPTY_SENTENCES.test(said)) return undefined;
   for (const [pattern, reword] of SENTENCES) {
@@ -145,8 +148,8 @@ export function rewordSentence(said: string): Reworded | undefined {
 }
 
 /**
- * Joins a subject and a reason into a message. If the subject is only a name, it replaces a leading "it", as in "topic orders does not
- * exist".
+ * Joins the subject of an error and its reason as "SUBJECT: REASON". If the subject is only a topic or group, and the reason begins with
+ * "it", they form one sentence instead. For example, "topic orders" and "it does not exist" give "topic orders does not exist".
  */
 export function joinPlainly(subject: string, reason: string): string {
   return /^(topic|group) \S+$/.test(subject) && reason.startsWith("it ") ? subject + reason.slice("it".length) : `${subject}: ${reason}`;
@@ -169,7 +172,10 @@ export interface Task {
 
 export const task = (failure: string, action: string, ...needs: Need[]): Task => ({ failure, action, needs });
 
-/** A task about users or ACLs. Inside a tenant, its administrators may do it too. */
+/**
+ * Describes a request about users or ACLs, for its error messages. It needs a permission on the cluster, but inside a tenant the tenant's
+ * administrators may send it too.
+ */
 export const accessTask = (failure: string, action: string, operation: "ALTER" | "DESCRIBE"): Task => ({
   ...task(failure, action, [operation, "cluster"]),
   area: "users-and-acls",
@@ -181,7 +187,10 @@ export const reading = (topic: string, partition: number): Task =>
 export const writing = (topic: string, partition: number): Task =>
   task(`records were not written to ${topic}-${partition}`, `write to topic ${topic}`, ["WRITE", "topic", topic]);
 
-/** Returns undefined unless the error denies a permission that the task is known to need. */
+/**
+ * Explains an authorization error: what the user may not do, and which permissions and role to ask for. `name` is Kafka's name of the
+ * error. Returns undefined unless it is the authorization error for a resource in the task's `needs`.
+ */
 export function explainRefusal(
   name: string,
   { action, needs }: Task,

@@ -13,8 +13,8 @@ import { addPrefix, removePrefix } from "../protocol/tenants/name-prefix.ts";
 import { Writer } from "../protocol/writer.ts";
 
 /**
- * Adds the prefix to every name. The broker's own Reader would let a special name refer to another tenant's shared topic, which no name
- * from a link's source may do.
+ * A protocol reader that adds the tenant's prefix to every topic, group and transactional id. The base class makes an exception for the
+ * special names that refer to another tenant's shared topic. A name from a link's source cluster must never get that exception.
  */
 class PrefixingReader extends Reader {
   override toStoredName(name: string): string;
@@ -60,7 +60,10 @@ export function shortenRequest<Request>(apiKey: number, request: Request, prefix
   return { ...request, resources: renameTopics((request as DescribeConfigsRequest).resources, (name) => removePrefix(prefix, name)) };
 }
 
-/** The reverse of `shortenRequest`. */
+/**
+ * Adds the prefix to the topic names in a response that the codec does not recognize as such. They are the resource names of
+ * DescribeConfigs, and the names inside the binary assignments of DescribeGroups.
+ */
 export function prefixResponse<Response>(apiKey: number, response: Response, prefix: string): Response {
   if (prefix === "") return response;
   const rename = (name: string): string => addPrefix(prefix, name);

@@ -25,7 +25,7 @@ export interface ProducerOptions {
   readonly client: KafkaClient;
   readonly topic: string;
   readonly acks: -1 | 0 | 1;
-  /** Idempotence applies only with acks=-1. */
+  /** Whether batches carry a producer id and sequence numbers. Set it only with acks=-1. */
   readonly isIdempotent: boolean;
   /** Kafka's codec number, 0 for none. */
   readonly codec: number;
@@ -76,7 +76,8 @@ export class Producer {
       try {
         await this.#options.client.retrying(() => this.#sendBatch(partition, batch));
       } catch (error) {
-        // A batch that was too large gives its sequence numbers back, because the caller may continue with smaller batches.
+        // After MESSAGE_TOO_LARGE, the partition's sequence number is reset to that of the rejected batch. The caller may resend its
+        // records in smaller batches, which must continue from there.
         if (isTooLarge(error)) this.#sequences.set(partition, sequence);
         throw error;
       }
@@ -95,7 +96,10 @@ export class Producer {
     return buildBatch(options, crc32c);
   }
 
-  /** After any failure, also one to connect, the leader is looked up again. It may have moved. */
+  /**
+   * Sends one batch to the partition's leader, without retries. Any failure, even one to connect, clears the cached leaders, because the
+   * leader may have moved.
+   */
   async #sendBatch(partition: number, bytes: Uint8Array): Promise<void> {
     const { client, topic, acks } = this.#options;
     const request = makeProduceRequest(topic, partition, bytes, acks);
@@ -105,7 +109,7 @@ export class Producer {
       const answer = await leader.request(produceApi, request, { max: PRODUCE_MAX_VERSION });
       if (answer.throttleTimeMs > 0) this.#options.onThrottle?.(answer.throttleTimeMs);
       const result = answer.responses[0]?.partitionResponses[0];
-      // An earlier try of this batch has been written, and its response was lost.
+      // DUPLICATE_SEQUENCE_NUMBER counts as success. An earlier attempt has written this batch, and only its response was lost.
       if (result?.errorCode === ErrorCodes.DUPLICATE_SEQUENCE_NUMBER) return;
       expectSuccess(result, writing(topic, partition));
     } catch (error) {
@@ -130,7 +134,8 @@ export class Producer {
 export async function requestProducerId(client: KafkaClient): Promise<ProducerIdentity> {
   const request = newInitProducerIdRequest({ transactionalId: null, transactionTimeoutMs: 60_000 });
   const answer = await (await client.any()).request(initProducerIdApi, request, { max: 5 });
-  // Kafka reports this as a cluster authorization failure, but WRITE on any topic is enough.
+  // Kafka denies InitProducerId with CLUSTER_AUTHORIZATION_FAILED, although WRITE on any topic would be enough. So the error message asks
+  // for that permission instead of one on the cluster.
   if (answer.errorCode === ErrorCodes.CLUSTER_AUTHORIZATION_FAILED) {
     const facts = { code: "cluster-authorization-failed", message: "you may not write to any topic", retryable: false };
     throw denialTrouble(facts, { grant: "WRITE on the topic, which the role producer includes", area: "topic" });
@@ -150,7 +155,10 @@ export function estimateBytes(record: RecordInput): number {
   return bytes;
 }
 
-/** A record above the size limit gets a batch of its own. The broker decides whether it is too large. */
+/**
+ * Splits records into groups that each fit into a batch of `MAX_BATCH_BYTES`. A larger record gets a batch of its own, and the broker
+ * decides whether that is too large.
+ */
 export function splitBySize<Input extends RecordInput>(records: readonly Input[]): Generator<readonly Input[]> {
   return groupBySize(records, MAX_BATCH_BYTES, estimateBytes);
 }

@@ -1,6 +1,7 @@
 /**
- * A member of a share group (KIP-932) that reads one topic. It works in rounds: `poll` acquires records, and `acknowledge` ends their locks. A heartbeat is sent
- * before a round when one is due. A member that was removed meanwhile joins again. It renews no locks.
+ * A member of a share group (KIP-932) that reads one topic. The caller alternates between `poll`, which acquires records, and
+ * `acknowledge`, which ends their acquisition locks. Locks are never renewed. `poll` also sends a heartbeat when one is due, and joins the
+ * group again if the member was removed.
  */
 import { randomUuid } from "../base/random.ts";
 import { nonRetryable, Trouble } from "../base/trouble.ts";
@@ -17,7 +18,10 @@ const [JOIN_EPOCH, LEAVE_EPOCH] = [0, -1];
  * pause doubles up to the group's heartbeat interval.
  */
 const FIRST_PAUSE_MS = 50;
-/** The maximum fetch wait with several leaders. A poll ends with its slowest leader, and the records of the others wait for that. */
+/**
+ * The maximum wait of a ShareFetch request if the assigned partitions have several leaders. A poll returns only when all leaders have
+ * responded, so an idle leader would delay the records of the others.
+ */
 const SHARED_WAIT_MS = 100;
 
 export class ShareConsumer {

@@ -20,7 +20,7 @@ const RECORD_LIMIT_MODE = 1;
 const MODES_FROM_VERSION = 2;
 
 export interface DeliveredRecord extends ConsumedRecord {
-  /** 1 for the first delivery. */
+  /** How often the record has been delivered to the share group, including this time. It is 1 for the first delivery. */
   readonly deliveryCount: number;
 }
 
@@ -85,7 +85,10 @@ export class ShareSession {
     this.#blocks = blocks;
   }
 
-  /** `troubles` are those of single partitions. Rejects with a Trouble when the whole request fails. */
+  /**
+   * Sends one ShareFetch request, and returns the acquired records. `troubles` has the errors of individual partitions. It rejects with a
+   * Trouble if the whole request fails.
+   */
   async fetch(
     partitions: readonly number[],
     maxWaitMs: number,
@@ -143,7 +146,10 @@ export class ShareSession {
     await this.connection.request(shareAcknowledgeApi, newShareAcknowledgeRequest({ ...this.#member, shareSessionEpoch: CLOSING_EPOCH }));
   }
 
-  /** After an error the broker's epoch is not known, so the next fetch opens a new session. */
+  /**
+   * Advances the share session's epoch after a response, and throws if the response has an error code. After an error, the epoch that the
+   * broker expects is unknown, so the next fetch opens a new session.
+   */
   #advance(errorCode: number, subject: string, said: string | null): void {
     this.#epoch = errorCode === ErrorCodes.NONE ? nextSessionEpoch(this.#epoch) : OPENING_EPOCH;
     expectNone(errorCode, subject, said);

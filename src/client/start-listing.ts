@@ -1,6 +1,6 @@
 /**
- * Returns a time slicer for work on lists that grow with the cluster. The console runs this client on a broker's event loop, so such work
- * is split across event-loop iterations.
+ * Returns a helper that splits a long loop across event-loop iterations. It is used for lists that grow with the cluster, such as all
+ * topics. The console runs this client on a broker's event loop, which such a loop must not block.
  */
 import type { Clock } from "../base/clock.ts";
 import { TimeSlices } from "../base/time-slices.ts";

@@ -19,7 +19,7 @@ export function checkBackup(facts: ClusterFacts, backup: BackupFacts | undefined
   return [checkPlace(backup, store), checkAge(backup, facts.clusterId, store)];
 }
 
-/** Returns the bucket of a place. For example, "s3://vault/weir" is in the bucket "s3://vault". */
+/** Returns the bucket part of an object store's URI. For example, "s3://vault/weir" is in the bucket "s3://vault". */
 const nameBucket = ({ uri }: StorePlace): string => uri.split("/", 3).join("/");
 
 /**
@@ -50,8 +50,9 @@ function checkAge({ place, newest }: BackupFacts, clusterId: Read<string>, store
   if (ageMs > OLDEST_POINT_MS) return failed(AGE, detail, CREATE);
   if (newest.hasDamagedSuccessor) return failed(AGE, "the manifest of the newest point is damaged", REPAIR);
   if (bucketNames === undefined) return checkObjects(newest, detail);
-  // A copy of the cluster's bucket has the same cluster id, so the bucket that the backup was made from is compared too. A folder has other
-  // names on other machines, so it is not compared.
+  // The cluster id alone does not prove that the backup is of this cluster, because a copy of the cluster's bucket has the same id. So the
+  // bucket that the backup was made from must be the cluster's `object.store` too. A store in a local directory is exempt, because its path
+  // can differ between machines.
   if (store instanceof Unread) return unread(AGE, store);
   if (store.keptIn === "directory" || bucketNames.includes(store.name)) return checkObjects(newest, detail);
   return failed(AGE, `point ${number} is of ${bucketNames[0]}, and object.store is ${store.name}`, ownUrl);

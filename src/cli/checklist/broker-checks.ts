@@ -106,7 +106,8 @@ function findWalFault({ survives, caveat, degraded, needsMemory }: BrokerReportF
   if (degraded) return `the WAL is degraded, because ${degraded}`;
   if (survives === "nothing") return "the WAL is in memory";
   if (needsMemory && caveat) return caveat;
-  // With a caveat, the result is unknown. For example, a broker cannot tell a regional disk from a local one.
+  // A broker reports a caveat if it is not sure which failures its WAL survives. For example, it cannot tell a regional disk from a local
+  // one. The verdict is then "unknown".
   if (caveat) return new Unread(`its WAL survives "${survives.replace("-", " ")}", with a caveat: ${caveat}`);
   if (survives === "zone" || survives === "all-machines") return undefined;
   return `the WAL does not survive the loss of its ${survives === "process" ? "machine" : "zone"}`;

@@ -16,7 +16,7 @@ export interface ChecklistOptions {
   /** The URL of the backup. */
   readonly backup?: string;
   readonly profile?: string;
-  /** The timeout in milliseconds. It applies separately to the cluster and to the backup. */
+  /** The timeout in milliseconds. Reading the cluster and reading the backup may each take this long. */
   readonly timeout: number;
 }
 
@@ -37,7 +37,7 @@ export function summarize(rows: readonly Check[]): { readonly line: string; read
 /** Resolves with the exit code. Rejects with a Trouble if no broker accepts the connection and the login. */
 export async function runChecklist({ client, output, print }: BrokerSession, options: ChecklistOptions): Promise<number> {
   const { backup: url, profile, timeout } = options;
-  // `withBackup` comes first, so that an invalid backup URL is rejected before any broker is asked.
+  // `withBackup` opens the backup before the cluster is read, so that an invalid backup URL is rejected before any broker is asked.
   const rows =
     url === undefined
       ? judgeChecklist(await readClusterFacts(client, timeout), undefined)

@@ -29,15 +29,15 @@ export interface BrokerFacts {
   readonly report: BrokerReportFields;
   /** The settings from DescribeConfigs, including the defaults. */
   readonly settings: Read<Settings>;
-  /** The settings that were set when the broker started. Only they include the listener-specific keys. */
+  /** The settings that were set when the broker started. Unlike `settings`, they include the `listener.name.*` keys. */
   readonly startSettings: Read<Settings>;
-  /** Lines in Prometheus' format. */
+  /** The broker's metrics, as lines in Prometheus' text format. */
   readonly metrics: Read<readonly string[]>;
 }
 
 export interface BackupFacts {
   readonly place: StorePlace;
-  /** Whether the backup's bucket lists the cluster's own objects. */
+  /** Whether the backup's bucket contains the cluster's metadata objects. If so, it is the cluster's bucket or a copy of it. */
   readonly hasCluster: Read<boolean>;
   /** The newest backup point. It is null if there is no backup at the URL, or if the backup has no point. */
   readonly newest: Read<NewestPoint | null>;
@@ -53,13 +53,13 @@ export interface NewestPoint {
   /** The number of objects that the point needs. */
   readonly objects: number;
   readonly sample: Read<Sample>;
-  /** A newer point exists, and its manifest is damaged. */
+  /** Whether the backup has a newer point than this one, which cannot be used because its manifest is damaged. */
   readonly hasDamagedSuccessor: boolean;
 }
 
 export interface ClusterFacts {
   readonly clusterId: Read<string>;
-  /** There is at least one broker. Brokers that have left are not included. */
+  /** The facts about each broker, except those that have left the cluster. The list is never empty. */
   readonly brokers: Read<readonly BrokerFacts[]>;
   readonly health: Read<Judgement & Pick<ClusterState, "findings">>;
   readonly format: Read<FormatReport>;
@@ -72,8 +72,8 @@ export const ANONYMOUS = "User:ANONYMOUS";
 const GAP_CODES = ["figures-partial", "findings-partial", "tables-unchecked"];
 
 /**
- * Returns the note that the health report is incomplete, or undefined if it is complete. `weir cluster` says "healthy" even if some brokers
- * have not responded in time.
+ * Returns the message that says why the cluster's health report is incomplete, or undefined if it is complete. The status alone does not
+ * show that, because it is "healthy" even if some brokers have not responded in time.
  */
 export function findHealthGap({ attention }: Judgement): string | undefined {
   return attention.find(({ code }) => GAP_CODES.includes(code))?.message;
@@ -95,7 +95,7 @@ export function findStore(broker: BrokerFacts): Read<StorePlace> {
   return values instanceof Unread ? values : tryParse("object.store", () => parseObjectStore(values[0], "the broker"));
 }
 
-/** All brokers of a cluster have the same object store, so one broker's report is enough. */
+/** Returns the location of the cluster's object store. All brokers have the same `object.store`, so the first readable value is used. */
 export function findClusterStore({ brokers }: Pick<ClusterFacts, "brokers">): Read<StorePlace> {
   if (brokers instanceof Unread) return brokers;
   const stores = brokers.map(findStore);
@@ -116,7 +116,7 @@ export function tryParse<Value>(name: string, parse: () => Value): Read<Value> {
   }
 }
 
-/** Returns the samples of one metric. There is at least one. */
+/** Returns the values of a broker's Prometheus metric `name`, one for each set of labels. Returns `Unread` instead of an empty list. */
 export function findSamples({ metrics }: BrokerFacts, name: string): Read<readonly number[]> {
   if (metrics instanceof Unread) return metrics;
   const lines = metrics.filter((line) => line.startsWith(`${name} `) || line.startsWith(`${name}{`));

@@ -50,7 +50,7 @@ const ANY_ALLOW = {
 
 /** Rejects with a Trouble if no broker accepts the connection and the login. */
 export async function readClusterFacts(client: KafkaClient, timeoutMs: number): Promise<ClusterFacts> {
-  // The first connection is made with the command's own client, because it retries. The clients of `ReportRun` do not.
+  // The first connection is made with `client`, which retries after a failure. The clients that `run` creates do not retry.
   const { place } = await client.retrying(() => client.any());
   using run = new ReportRun(client.options, timeoutMs);
   const connect = (): KafkaClient => run.makeClient([place]);
@@ -135,7 +135,10 @@ async function readBroker(run: ReportRun, id: number, place: Place | undefined):
   };
 }
 
-/** A broker rejects a request for another broker's settings. So an address that leads to the wrong broker gives no settings. */
+/**
+ * Reads the settings of broker `id` with DescribeConfigs. If the connection leads to another broker, that broker rejects the request, so
+ * its settings are never mistaken for those of broker `id`.
+ */
 async function readSettings(connection: ClientConnection, id: number): Promise<Settings> {
   const [answer] = await describeConfigs(connection, ConfigResourceType.BROKER, [String(id)]);
   expectSuccess(answer, "the settings cannot be read");

@@ -1,4 +1,6 @@
-/** Turns what each broker shows into one row of the checklist. A row is `ok` only if every broker was read and has no fault. */
+/**
+ * Combines the results of checking each broker into one row of the checklist. A row is `ok` only if every broker was read and has no fault.
+ */
 import { type Check, ok, unknown } from "../doctor/doctor-rows.ts";
 import { type BrokerFacts, type ClusterFacts, type Read, Unread } from "./facts.ts";
 
@@ -24,7 +26,7 @@ export function judgeEachBroker({ brokers }: Pick<ClusterFacts, "brokers">, rule
   const faults = found.flatMap(({ id, fault }) => (typeof fault === "string" ? [{ id, text: fault }] : []));
   const gaps = found.flatMap(({ id, fault }) => (fault instanceof Unread ? [{ id, text: fault.reason }] : []));
   const detail = describeByBroker([...faults, ...gaps]);
-  // A warning leaves the exit code at 0, so it must not hide a broker that was not checked.
+  // The verdict "warning" gives exit code 0. So if a broker could not be checked (`gaps`), the row is "unknown" instead of "warning".
   if (faults.length > 0 && (verdict === "failed" || gaps.length === 0)) return { check, verdict, detail, remedy };
   return gaps.length > 0 ? unknown(check, detail, null) : ok(check, passed);
 }
@@ -35,7 +37,7 @@ export function describeByBroker(entries: readonly { readonly id: number; readon
   return groups.map(([text, same]) => `broker${same.length === 1 ? "" : "s"} ${same.map(({ id }) => id).join(", ")}: ${text}`).join("; ");
 }
 
-/** Applies `judge` to a fact that was read. */
+/** Returns the result of checking a fact with `judge`. If the fact could not be read, its `Unread` is returned instead. */
 export function ifRead<Value>(fact: Read<Value>, judge: (value: Value) => Fault): Fault {
   return fact instanceof Unread ? fact : judge(fact);
 }

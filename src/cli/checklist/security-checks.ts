@@ -40,8 +40,8 @@ function findListeners(broker: BrokerFacts): Read<readonly ListenerConfig[]> {
   const values = pickSettings(broker, "listeners", "listener.security.protocol.map", "controller.listener.names");
   if (values instanceof Unread) return values;
   const [listeners, protocolMap, controllers] = values;
-  // The parser would advertise 0.0.0.0 and then reject it. So an address for all interfaces is replaced by an empty host. Here it only
-  // matters whether a host is loopback.
+  // `parseListeners` rejects 0.0.0.0 here, because without `advertised` it would have to advertise that address. So 0.0.0.0 and :: are
+  // replaced by an empty host, which also means all interfaces. The checks only need to know whether a host is loopback.
   const opened = listeners.replace(/:\/\/(?:0\.0\.0\.0|\[?::\]?)(?=:\d+\s*(?:,|$))/g, "://");
   const input = { listeners: opened, advertised: null, protocolMap, controllerNames: splitList(controllers), sourceOf: () => "the broker" };
   return tryParse("listeners", () => parseListeners(input).listeners);
@@ -98,8 +98,8 @@ const HTTP_TLS: BrokerRule = {
 };
 
 /**
- * Only `console.access=open` fails, even on loopback, because a proxy may expose that listener. With `auto`, a listener that other machines
- * reach always needs a login.
+ * The check that the HTTP listeners need a login. Only `console.access=open` fails it, even on loopback, because a proxy may expose that
+ * listener. With `console.access=auto`, a listener that other machines can reach always needs a login.
  */
 const HTTP_LOGIN: BrokerRule = {
   check: "http login",
@@ -126,8 +126,8 @@ function hasNoCertificate(broker: BrokerFacts): boolean {
 }
 
 /**
- * Applies the rule of the alert WeirCertificateExpires. Releases up to 0.4.0 do not report when a renewal is due, so for them only the days
- * until expiry count.
+ * Returns a fault if a broker's TLS certificate is due for renewal, as the alert WeirCertificateExpires does. Releases up to 0.4.0 do not
+ * report when a renewal is due. For them, the fault is an expiry in less than `RENEWAL_DAYS`.
  */
 function findExpiryFault(broker: BrokerFacts): Fault {
   return ifRead(findSamples(broker, "weir_certificate_expiry_seconds"), (seconds) => {
@@ -161,8 +161,8 @@ const AUTHORIZER: BrokerRule = {
 };
 
 /**
- * Returns whether a public ACL allows too much. An ACL for `User:*` on a single resource or prefix passes, because it may be shared on
- * purpose.
+ * Returns whether an ACL for `User:ANONYMOUS` or `User:*` allows too much. Only an ACL for `User:*` on a single resource or prefix is
+ * accepted, because that resource may be shared on purpose.
  */
 const isTooWide = ({ principal, resourceType, resourceName }: Acl): boolean =>
   principal !== EVERY_USER || resourceType === AclResource.CLUSTER || resourceName === WILDCARD;

@@ -12,7 +12,7 @@ const REACH_REMEDY = "check advertised.listeners, name resolution and firewalls,
 interface Expected {
   /** Undefined if the cluster id cannot be read from the bucket. */
   readonly clusterId: string | undefined;
-  /** Whether the broker is running. Only then does an address that does not respond fail the check. */
+  /** Whether the broker is running. If it is not, an advertised address that does not respond is only a warning. */
   readonly isRunning: boolean;
 }
 

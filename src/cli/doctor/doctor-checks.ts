@@ -41,7 +41,10 @@ const HUNG_REMEDY = "look at the kernel log and the volume's health; a volume th
 /** The flush latency above which a device cannot give single-digit millisecond acknowledgements. */
 const SLOW_FLUSH_MS = 10;
 const RACES = 5;
-/** The maximum clock skew. AWS rejects signatures beyond 15 minutes, but Weir needs a far smaller skew. */
+/**
+ * The difference between this machine's clock and the object store's above which the check fails. AWS rejects request signatures only
+ * beyond 15 minutes, but Weir needs a far smaller skew.
+ */
 const MAX_SKEW_MS = 60_000;
 const WARN_SKEW_MS = 2_000;
 const STORE_DEADLINE = { deadlineMs: 10_000 } as const;
@@ -85,7 +88,8 @@ export async function checkDevice(
       await judgeContent(place, file, "file", world, clusterId);
       await file.close();
     }
-    // A file's latency is that of its file system. So a scratch file beside it is measured, and the WAL is not touched.
+    // The write latency of a WAL file is that of its file system. So a scratch file next to the WAL file is measured, and the WAL is not
+    // written.
     const scratch = openScratchFile(addon, world.random, wal.path, { createSizeBytes: 16 * WAL_BLOCK_BYTES, ...writing });
     const rows = await measureOpen(place, wal.path, scratch, config, world);
     if (!found.exists) await inTime(refuseFullDisk(place, wal.path, wal.createSizeBytes ?? 0), world, `looking at ${wal.path}`);
@@ -120,8 +124,8 @@ export const nameWrites = (path: string, what: string): string =>
   findMemoryAt(path) === undefined ? `durable ${what}` : `${what} to memory`;
 
 /**
- * Returns the kind of content on the WAL device. Rejects if a broker would not start with that content, and then closes the device unless
- * it hangs.
+ * Returns what the WAL device contains, such as "wal" or "blank". Rejects if a broker would refuse to start with that content, for example
+ * with the WAL of another cluster. Before it rejects, it closes the device, unless the device hangs.
  */
 async function judgeContent(place: string, device: WalDevice, kind: "file" | "block", world: World, clusterId?: string): Promise<string> {
   const { capacityBytes, description } = device;
@@ -142,7 +146,10 @@ async function judgeContent(place: string, device: WalDevice, kind: "file" | "bl
   }
 }
 
-/** Returns no row for a WAL on a local file system or a block device. */
+/**
+ * Checks the file system of a `wal=file:` WAL, and returns a row if it is a network file system or an overlay. Returns no row for a local
+ * file system or a block device.
+ */
 export async function checkFileSystem({ wal }: Config, world: World): Promise<readonly Check[]> {
   const { filePath } = getWalKind(wal);
   if (filePath === undefined) return [];
@@ -167,7 +174,7 @@ async function measureOpen(place: string, path: string, device: WalDevice, confi
   rows.push(
     await measureVolume({ write, depth: WAL_WRITE_DEPTH, clock: world.clock, statedIops: readVolumeTotal(config, "wal.volume.iops") }),
   );
-  // The device is not closed after a failure, because closing waits for a hung write. The process ends soon anyway.
+  // If a measurement throws, the device deliberately stays open, because `close` would wait for a hung write. The process ends soon anyway.
   await device.close();
   return rows;
 }
@@ -236,7 +243,10 @@ export async function checkStore(
   return rows;
 }
 
-/** Returns no row for a store that needs no credentials, or that got none. The row `bucket` then names the source that has failed. */
+/**
+ * Returns the row that says where the object store's credentials come from. There is no row if the store needs no credentials, or if none
+ * were found. In the second case the row `bucket` names the credential source that failed.
+ */
 function nameCredentials({ credentialSource }: ObjectStore): readonly Check[] {
   return credentialSource === undefined ? [] : [ok("credential source", credentialSource)];
 }
@@ -351,8 +361,9 @@ async function checkManyKeys(store: ObjectStore, nonce: string, { permissions, v
 }
 
 /**
- * Writes an object with a wrong checksum, and expects a rejection. Some S3-compatible stores accept the header and ignore it. The caller
- * must have shown that a correct write succeeds. Returns no row for a vendor's own service.
+ * Checks that an S3-compatible store verifies checksums, because some accept the checksum header and ignore it. It writes an object with a
+ * wrong checksum, and expects a rejection. The caller must have shown that a correct write succeeds. Returns no row for a store without a
+ * custom endpoint, such as AWS S3 itself.
  */
 export async function checkChecksum(
   { server, checksum }: Pick<StorePlace, "server" | "checksum">,

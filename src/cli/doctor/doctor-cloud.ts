@@ -8,12 +8,12 @@ import type { Config } from "../../config/config.ts";
 import { type Check, failedBy, ok, unknown, warning } from "./doctor-rows.ts";
 
 const CHECK = "cloud notices";
-/** The timeout for the metadata service. Only Azure's first response may take longer. */
+/** The time that the check waits for the cloud's instance metadata service. Only the first response of Azure's service may take longer. */
 const WITHIN_MS = 5_000;
 
 /**
- * Checks that termination notices can be read. Returns no row outside a cloud. A broker works without notices, so an error is only a
- * warning unless the setting `cloud` names the cloud.
+ * Checks that the cloud's notices of this machine's termination can be read. Returns no row outside a cloud. A broker works without
+ * notices, so with `cloud=auto` an error is only a warning.
  */
 export async function checkCloud(config: Pick<Config, "get">, world: Pick<World, "findCloud" | "clock">): Promise<readonly Check[]> {
   const cloud = world.findCloud();

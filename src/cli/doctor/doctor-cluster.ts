@@ -47,8 +47,8 @@ export function asksForRelaying(config: Pick<Config, "get">, image: ClusterImage
 }
 
 /**
- * Checks that `broker.rack` lets an `auto:` or `peer:` WAL place its replica on a broker in another zone. `doctor-zones.ts` checks the rack
- * against `zone.buckets`.
+ * Checks that `broker.rack` lets an `auto:` or `peer:` WAL place its replica on a broker in another zone. Whether the rack matches the
+ * setting `zone.buckets` is checked in `doctor-zones.ts`.
  */
 export function checkRack(
   { walRemote, rack }: Pick<Config, "walRemote" | "rack">,

@@ -58,7 +58,8 @@ export async function runDoctor(options: StartOptions, output: OutputForm): Prom
   const logger = new StructuredLogger({ clock, level: "error", format: "text", write: (line) => writeLine(2, line) });
   const world = makeSystemWorld(config, logger, endWithBug);
   const addon = loadAddon();
-  // This timer keeps the process alive, which the store's retry timers do not.
+  // This timer only keeps the process alive during the checks. The object store client's retry timers do not, so the process could exit
+  // while a retry is pending.
   const hold = clock.schedule(LONGEST_RUN_MS, () => {});
   const rows: Check[] = warnings.map(({ message, names }) =>
     warning("configuration", `${message}: ${names.join(", ")}`, "check the names if they are meant for Weir"),
@@ -132,7 +133,8 @@ async function checkBroker(config: BrokerConfig, { image, serverUrl, folder }: S
     ...(await checkFileSystem(config, world)),
   ];
   const isVolatile = !hasDevice && config.walRemote === undefined;
-  // An in-memory store is private to the broker's process, so the cluster id that this process has found is meaningless.
+  // With an in-memory object store, `weir doctor` has its own empty store and cannot see the broker's. So the broker's cluster id is
+  // unknown.
   const clusterId = config.objectStore.keptIn === "memory" ? undefined : folder;
   const ofNetwork = [
     ...(isRunning || isVolatile ? [] : checkPorts(config, world.transport)),
@@ -154,8 +156,8 @@ function isShared(config: BrokerConfig): boolean {
 }
 
 /**
- * Returns whether the cluster runs on several machines. A remote WAL replica implies that. Without one, the machine ids of the running
- * brokers decide.
+ * Returns whether the cluster runs on several machines. That is assumed if the WAL has a remote replica. Otherwise it is true if a serving
+ * broker has registered another machine id than this machine's.
  */
 function spansMachines(config: BrokerConfig, image: ClusterImage | undefined, world: World): boolean {
   if (config.walRemote !== undefined) return true;

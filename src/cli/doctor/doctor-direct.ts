@@ -22,7 +22,7 @@ type BucketsConfig = Pick<Config, "objectStore" | "walRemote" | "zoneBuckets" | 
 type ProbeWorld = Pick<World, "clock" | "random" | "crc32c" | "logger" | "metrics" | "s3Access">;
 
 interface Bucket {
-  /** The prefix of the name of this bucket's row. */
+  /** The text before "direct requests" in the name of this bucket's check, such as "WAL bucket ". It is not a key prefix. */
   readonly prefix: string;
   readonly setting: "object.store" | "wal" | "zone.buckets" | "table.store";
   readonly url: string;
@@ -30,11 +30,11 @@ interface Bucket {
 }
 
 interface Outcome {
-  /** The error with which a broker's call would have failed. */
+  /** The error that made the probe of the bucket fail. A broker's request would fail with the same error. */
   failure?: string | undefined;
   /** Why a request of Weir's own client failed, before it was repeated through the SDK. */
   rejection?: string | undefined;
-  /** Weir's own client is not used at all, for example behind a proxy. */
+  /** Whether all requests go through the AWS SDK because Weir's own S3 client cannot be used, for example behind a proxy. */
   isUnused?: boolean;
 }
 
@@ -42,7 +42,10 @@ const CALL = { deadlineMs: 5_000 } as const;
 /** The size of the probe object. It is large enough to need many packets and TLS records. */
 const PROBE_BYTES = 512 * 1024;
 
-/** Returns a row for each S3 bucket. A bucket that fails with both clients has none, because other rows name the cause. */
+/**
+ * Probes each S3 bucket with the AWS SDK and with Weir's own S3 client, and returns a row for each bucket. A bucket that fails with both
+ * clients gets no row, because other checks report the cause.
+ */
 export async function checkDirectRequests(config: BucketsConfig, world: ProbeWorld, clusterId: string): Promise<readonly Check[]> {
   const rows = await Promise.all(listBuckets(config).map((bucket) => checkBucket(bucket, config, world, clusterId)));
   return rows.filter((row) => row !== undefined);

@@ -9,8 +9,10 @@ import { type Check, unknown } from "./doctor-rows.ts";
 type PlacesConfig = Pick<Config, "objectStore" | "walRemote" | "zoneBuckets" | "table" | "getStatic">;
 
 /**
- * Returns the rows about the vendor-specific settings of all configured buckets. Only the rows of the cluster's bucket have no prefix in
- * their names. That bucket may hold WAL objects with every kind of remote WAL replica, because a replica falls back on it.
+ * Returns the rows about the vendor-specific settings of all configured buckets. A row's name starts with the role of its bucket, such as
+ * "WAL bucket ", except for the cluster's bucket.
+ * If the WAL has any kind of remote replica, the cluster's bucket is checked as one with short-lived objects. The reason is that the WAL is
+ * written there while the usual replica is unavailable.
  */
 export async function checkFindings(
   config: PlacesConfig,

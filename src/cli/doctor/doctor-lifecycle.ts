@@ -16,7 +16,7 @@ type OpenRules = (rules: BucketRules) => Promise<RuleReader>;
 
 const folderOf = (prefix: string): string => (prefix === "" ? "" : `${prefix}/`);
 
-/** Judges the rules that affect keys below `prefix`. An empty prefix means the whole bucket. */
+/** Fails if an enabled lifecycle rule of the bucket expires or archives objects below `prefix`. An empty prefix means the whole bucket. */
 export function judgeLifecycle(rules: readonly LifecycleRule[], prefix: string, holdsWal = false): Check {
   const ours = folderOf(prefix);
   const harmful = rules.filter((rule) => rule.isEnabled && rule.harms && (ours.startsWith(rule.prefix) || rule.prefix.startsWith(ours)));
@@ -49,8 +49,8 @@ export function judgeVersioning(isVersioned: boolean, rules: readonly LifecycleR
 }
 
 /**
- * Checks the rules of the cluster's bucket and of the WAL's own bucket. The cluster's bucket may hold WAL objects with every kind of remote
- * WAL replica, because a replica falls back on it.
+ * Checks the lifecycle rules and the versioning of the cluster's bucket, and of the WAL's own bucket if it has one. With any kind of remote
+ * WAL replica, the cluster's bucket may hold WAL objects too. They are written there while the usual replica is unavailable.
  */
 export async function checkBucketRules(
   { objectStore, walRemote }: Pick<Config, "objectStore" | "walRemote">,
@@ -63,7 +63,10 @@ export async function checkBucketRules(
   return [...ofCluster, ...ofSide.map((row) => ({ ...row, check: `WAL bucket ${row.check}` }))];
 }
 
-/** Any zone bucket may hold the WAL of another broker, regardless of this broker's `wal`. */
+/**
+ * Checks the lifecycle rules and the versioning of each bucket in `zone.buckets`. Each is checked as a bucket with WAL objects, whatever
+ * this broker's `wal` setting is, because another broker may keep its WAL replica there.
+ */
 export async function checkZoneBucketRules({ zoneBuckets }: Pick<Config, "zoneBuckets">, open: OpenRules): Promise<readonly Check[]> {
   const check = async ({ zone, store }: ZoneBucket): Promise<Check[]> => {
     const rows = await checkBucket(parseObjectStore(store, "zone.buckets").rules, true, true, open);

@@ -33,8 +33,8 @@ export function namePortsToOpen(configs: readonly Config[]): readonly Check[] {
 }
 
 /**
- * Checks that the free space suffices for all new WAL files of this machine together. They are in one folder. `checkDevice` has only
- * checked each file by itself.
+ * Checks that the file system has room for all WAL files that this machine's brokers have yet to create. The files are in one folder.
+ * `checkDevice` only checks that each one would fit alone.
  */
 export async function checkRoomForWals(configs: readonly Config[], world: World, devices: readonly Check[]): Promise<readonly Check[]> {
   // If the check of a device has failed, its file system may hang, so it is not touched again.

@@ -19,14 +19,17 @@ const HOST_REMEDY = "set advertised.host=route, or name an address that other ma
 
 const PROBLEMS: Readonly<Record<AddressState, string | undefined>> = {
   "same-node": undefined,
-  // This is no problem, because the listener was reached. It only requires a client certificate.
+  // A rejected TLS handshake is not reported as a problem. The listener was reached, and it only requires a client certificate.
   "tls-rejected": undefined,
   "other-node": "responds as another broker",
   unidentified: "accepts connections, but does not respond as a broker",
   unreachable: "cannot be reached",
 };
 
-/** Finds the node id under which a broker with this configuration is running. Without `node.id`, only its addresses identify it. */
+/**
+ * Returns the node id of the running broker that uses this configuration, or undefined if there is none. The broker is recognized by its
+ * advertised addresses, and by `node.id` if that is set.
+ */
 export async function findRunningNodeId(config: Config, image: ClusterImage | undefined, world: World): Promise<number | undefined> {
   if (image === undefined) return undefined;
   const isOwn = ({ host, port }: { readonly host: string; readonly port: number }): boolean =>
@@ -40,7 +43,7 @@ export async function findRunningNodeId(config: Config, image: ClusterImage | un
   return undefined;
 }
 
-/** Checks the hosts that this broker would advertise, for a cluster on several machines. */
+/** Warns of each host in this broker's advertised listeners that other machines probably cannot reach, such as a loopback address. */
 export function checkAdvertisedHosts(
   { advertisedListeners }: Pick<Config, "advertisedListeners">,
   routes: Routes,
@@ -64,9 +67,10 @@ async function findHostProblem(host: string, routes: Routes): Promise<string | u
 }
 
 /**
- * Checks the ports of each running broker except those in `ownNodeIds`. A broker that responds on no port is only a warning, because the
- * metadata log still lists a crashed broker as running. A closed peer port of a live broker is a failure if the WAL is replicated, because
- * failover and replication need that port.
+ * Checks that this machine can reach the ports of each running broker, except the brokers in `ownNodeIds`. A broker that responds on no
+ * port is only a warning, because the metadata log still lists a crashed broker as running.
+ * If a broker responds to clients but not on its port for other brokers (`peer.listener`), the check fails if the WAL is replicated.
+ * Failover and replication need that port.
  */
 export async function checkPeers(
   config: Config,

@@ -12,10 +12,12 @@ import { type Check, failedBy, ok, warning } from "./doctor-rows.ts";
 
 const TIMEOUTS = { connectTimeoutMs: 3000, requestTimeoutMs: 3000 };
 
-/** Returns one passing row, or one row for each port that cannot be used. */
+/**
+ * Tries to listen on each configured port. Returns one `ok` row if all are free, and otherwise one row for each port that cannot be used.
+ */
 export function checkPorts(config: Config, transport: Transport): readonly Check[] {
   const places = listPlaces(config).filter(({ port }) => port !== 0);
-  // All ports are open at the same time, so that two settings with the same port are detected.
+  // Each port stays open until all have been tried, so that two settings that name the same port conflict here too.
   const opened: TransportListener[] = [];
   const failures = places.flatMap((place) => {
     const mayChange = place.setting === "http.listener" && mayChooseHttpPort(config);
@@ -48,8 +50,9 @@ export function listPlaces(config: Config) {
 }
 
 /**
- * A broker takes another HTTP port if the default is in use (`config/http-fallback.ts`). Returns undefined if the broker has no HTTP
- * listener, or has not reported which port it took. Never rejects.
+ * Returns the HTTP listener of the running broker, with the port that it really uses. The broker may have to be asked, because it takes
+ * another port if the default is in use (`config/http-fallback.ts`). Returns undefined if the broker has no HTTP listener, or does not
+ * report its port. Never rejects.
  */
 export async function findRunningHttpListener(config: Config, world: World): Promise<HttpListenerConfig | undefined> {
   const [listener, kafka] = [config.httpListener, config.listeners[0]];
@@ -61,7 +64,7 @@ export async function findRunningHttpListener(config: Config, world: World): Pro
     const door = (await askBroker(connection, TABLES_CALL, { topics: [], hasDetail: false }))?.door;
     return door ? { ...listener, port: door.listener.port } : undefined;
   } catch {
-    // The check of the advertised listeners reports a broker that does not answer.
+    // If the broker does not respond, `checkAdvertised` reports that, so the error is ignored here.
     return undefined;
   } finally {
     connection?.close();

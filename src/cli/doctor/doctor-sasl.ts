@@ -1,4 +1,7 @@
-/** `weir doctor`: what the SASL mechanisms GSSAPI and OAUTHBEARER need from outside the broker. */
+/**
+ * `weir doctor`: checks what SASL logins depend on outside the broker. GSSAPI needs the Kerberos library and a keytab. OAUTHBEARER needs
+ * the keys that verify tokens.
+ */
 import type { World } from "../../broker/world.ts";
 import type { Config } from "../../config/config.ts";
 import { openKerberosService } from "../../security/sasl/gssapi-exchange.ts";

@@ -29,7 +29,8 @@ const PUT_BYTES = 64 * 1024;
 /** The PUT latency above which a zone bucket is no better than a general purpose bucket. */
 const SLOW_ZONE_PUT_MS = 20;
 /**
- * The size below which the device's region for one WAL replica causes a warning. Such a region is full after a few seconds without uploads.
+ * With `peer:`, the WAL device is divided into regions: one for this broker's WAL, and one for each replica of another broker's WAL. A
+ * region smaller than this size causes a warning, because it is full after a few seconds without uploads to the object store.
  */
 const SMALL_REGION_BYTES = 256 * 1024 ** 2;
 const TRANSFER_BYTES = 1024 ** 2;
@@ -39,7 +40,7 @@ const LONGEST_TRANSFER_MS = 1_000;
 const TOLERATED_SHARE = 0.9;
 
 interface BucketRole {
-  /** The prefix of the names of this bucket's rows. */
+  /** The text with which the names of this bucket's checks begin, such as "WAL bucket". */
   readonly name: string;
   readonly setting: string;
   readonly slowPutMs: number;
@@ -86,7 +87,8 @@ export async function checkZoneBuckets(
 }
 
 async function checkBucket(role: BucketRole, store: string, place: StorePlace, world: BucketWorld, clusterId: string): Promise<Check[]> {
-  // The errors of every store name `object.store`, so the remedy is corrected to this bucket's setting.
+  // An object store's error always names the setting `object.store` in its remedy. That name is replaced by the setting that configures
+  // this bucket.
   const blame = (row: Check): Check => ({ ...row, remedy: row.remedy?.replaceAll("object.store", role.setting) ?? null });
   let bucket: ObjectStore | undefined;
   try {
@@ -117,8 +119,8 @@ async function probeBucket(
       keys.push(key);
       tookMs.push(clock.monotonicMs() - startedMs);
     }
-    // This `put` is sent because only its response shows the bucket's encryption. Its failure is ignored, because the bucket need not allow
-    // it.
+    // The first object is overwritten with a plain `put`, because only the response to that call shows how the bucket is encrypted. A
+    // failure is ignored, because the bucket need not allow overwrites.
     await store.put(`${folder}0`, bytes, { ...STORE_DEADLINE, isSingleAttempt: true }).catch(ignoreTrouble);
     await store.get(`${folder}0`, undefined, STORE_DEADLINE);
     await countObjects(store, folder);
@@ -203,7 +205,8 @@ async function checkThroughput(config: Config, world: World, addon: Addon, isRun
     return unknown("device throughput", "not measured beside a running broker; the device needs twice the producers' traffic", null);
   const { path = "", filePath } = getWalKind(config.wal);
   if (filePath === undefined) {
-    // Only reads are measured, because writing would destroy records. A volume has one limit for reads and writes.
+    // On a raw block device only reads are measured, because writes would destroy the records of the WAL. Reads are enough, because a
+    // volume has one throughput limit for reads and writes.
     const device = openNativeWalDevice(addon, { path, kind: "block", writeDepth: 1, readOnly: true });
     const span = Math.floor(device.capacityBytes / TRANSFER_BYTES);
     const rate = await measureRate((index) => device.read((index % span) * TRANSFER_BYTES, TRANSFER_BYTES), world);

@@ -15,8 +15,8 @@ import { type Check, failedBy, ok } from "./doctor-rows.ts";
 type TableWorld = Pick<World, "openTableStore" | "sendHttp" | "s3Access" | "clock" | "random" | "jobs">;
 
 /**
- * The folder and table name that the probes use. No table's folder has this name. If a catalog has a table with it, that table is only
- * read.
+ * The name of the folder and of the Iceberg table that the checks use in their test requests. No real table has a folder of this name. If
+ * the catalog happens to have a table of this name, that table is only read.
  */
 const PROBE_NAME = "doctor_probe";
 
@@ -31,7 +31,7 @@ export async function checkTables(config: Pick<Config, "table" | "getStatic">, w
 }
 
 async function checkTableStore(place: StorePlace, { openTableStore, random }: TableWorld): Promise<Check> {
-  // The errors of every store name `object.store`, so the remedy is corrected to `table.store`.
+  // An object store's error always names the setting `object.store` in its remedy. That name is replaced by `table.store`.
   const blame = (row: Check): Check => ({
     ...row,
     check: "table store",

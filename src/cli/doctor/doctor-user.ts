@@ -18,25 +18,34 @@ import { parseEnvironmentFile, SERVICE } from "../service/packaged-service.ts";
 import { type ContextWorld, type ServiceContext, tryReadServiceContext } from "../service/service-context.ts";
 import { type Check, ok, warning } from "./doctor-rows.ts";
 
-/** The environment variable that marks a process as restarted with the service's variables. It holds a `Handover` as JSON. */
+/**
+ * `weir doctor` restarts itself with the environment of the broker's systemd service. This environment variable tells the new process that
+ * the restart has happened. Its value is a `Handover` as JSON.
+ */
 const LOADED_VARIABLE = "_WEIR_SERVICE_VARIABLES";
-/** The offset of `pw_gid` in struct passwd, which begins with the name. */
+/** The byte offset of the group id, `pw_gid`, in libc's `struct passwd`. */
 const PASSWD_GROUP_OFFSET = 20;
 
 /** The offset of `gr_gid` in struct group. */
 const GROUP_ID_OFFSET = 16;
 const MOST_GROUPS = 65_536;
 const SYSTEMCTL_TIMEOUT_MS = 60_000;
-/** These variables affect only the output, so the caller's values are kept. */
+/**
+ * Matches the environment variables that only affect terminal output. The user's values of them are kept when `weir doctor` switches to the
+ * environment of the systemd service.
+ */
 const OF_TERMINAL = /^(?:TERM|COLUMNS|NO_COLOR|FORCE_COLOR)$/;
-/** Matches the caller's environment variables that the "environment" row names if the service does not have them. */
+/**
+ * Matches environment variables that can change the result of a check, such as cloud credentials and proxies. If the user has one that the
+ * broker's systemd service lacks, the row "environment" names it.
+ */
 const NOTEWORTHY = /^(?:(?:AWS|AZURE|GOOGLE|GCE|CLOUDSDK|ALIBABA|OSS|WEIR|KAFKA|KRB5|SSL_CERT|NODE_EXTRA)|\w+_proxy$)/i;
 
 type Groups = Pick<ServiceContext, "group" | "supplementaryGroups">;
 
 interface Handover {
   readonly groups?: Groups;
-  /** The names of the caller's variables that the service does not have. */
+  /** The names of the user's environment variables that match `NOTEWORTHY`, and that the systemd service does not have. */
   readonly dropped?: readonly string[];
 }
 
@@ -52,8 +61,10 @@ const SYSTEM: ContextWorld = {
 const isRoot = (): boolean => process.geteuid?.() === 0;
 
 /**
- * If `configFile` is that of the packaged service, takes on the service's variables, folder and user. Call it with the result of `pinPath`,
- * before the configuration is read. It may replace this process, because the runtime reads some variables only at its start.
+ * If `configFile` is the configuration of the packaged systemd service, switches this process to that service's environment variables,
+ * working directory and user. Returns rows that report the switch.
+ * Call it with the result of `pinPath`, before the configuration is read. It may restart this process with `execve`, because the runtime
+ * reads some variables only when it starts.
  */
 export function enterService(configFile: string | undefined): readonly Check[] {
   if (configFile !== SERVICE.configFile || !existsSync(SERVICE.folder)) return [];
@@ -72,7 +83,8 @@ export function enterService(configFile: string | undefined): readonly Check[] {
   }
   if (!isRoot()) return rows;
   process.chdir(SERVICE.folder);
-  // The owner of this folder is the service's user. systemd assigns it to the unit's `User=`, even if a drop-in has changed that.
+  // The service's user is found as the owner of the service's folder. systemd gives that folder to the unit's `User=`, even if a drop-in
+  // file has changed that setting.
   return [...rows, ...becomeOwnerOf([SERVICE.folder], handover.groups)];
 }
 
@@ -97,7 +109,10 @@ function describeVariables({ dropped }: Handover): readonly Check[] {
   return [ok("environment", `the checks have only the variables of ${SERVICE.unit}, with ${SERVICE.environmentFile}${lacking}`)];
 }
 
-/** The path by which the configuration is still found after `enterService` has changed the working directory. */
+/**
+ * Returns the absolute path of the systemd service's configuration if `configFile` refers to that file, and otherwise `configFile`. A
+ * relative path would no longer work after `enterService` has changed the working directory.
+ */
 export const pinPath = (configFile: string | undefined): string | undefined =>
   configFile !== undefined && isSameFile(configFile, SERVICE.configFile) ? SERVICE.configFile : configFile;
 
@@ -137,7 +152,8 @@ function becomeOwnerOf(paths: readonly string[], groups?: Groups): readonly Chec
   const path = paths.map((each) => findExisting(resolve(each))).find((each) => statSync(each).uid !== 0);
   if (path === undefined) return [];
   const { uid, gid } = statSync(path);
-  // The addon is loaded now, because it is loaded through /proc/self, which belongs to root after the change of user.
+  // The native addon must be loaded before the switch to the other user. It is loaded through /proc/self, which belongs to root after that
+  // switch.
   loadAddon();
   const libc = openLibc();
   const entry = libc.getpwuid(uid);

@@ -15,7 +15,10 @@ import { WAL_BLOCK_BYTES } from "../../storage/wal/wal-device.ts";
 import { type Check, ok, unknown, warning } from "./doctor-rows.ts";
 
 const CHECK = "volume limits";
-/** The maximum duration of the measurement. It is long enough to see five periods of a volume that throttles periodically. */
+/**
+ * The maximum duration of the measurement of the volume's write rate. Some volumes throttle by stalling writes at regular intervals, and
+ * this is long enough to see five such intervals.
+ */
 const LONGEST_MS = 600;
 const MOST_WRITES = 3_000;
 const TOLERATED_SHARE = 0.9;
@@ -55,7 +58,7 @@ export async function measureVolume({ write, depth, clock, statedIops }: VolumeP
   return warning(CHECK, detail, remedy);
 }
 
-/** Judges the volume by the metrics of the broker that uses it. */
+/** Fetches /metrics from the running broker, and warns if the WAL's volume has limited that broker's writes in the last 30 s. */
 export async function askForVolume(listener: HttpListenerConfig | undefined, askWeb: AskWeb): Promise<Check> {
   const unchecked = (reason: string): Check =>
     unknown(CHECK, `not checked (${reason}); the broker logs wal.volume-limited if the volume limits it`, null);

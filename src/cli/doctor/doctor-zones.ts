@@ -23,7 +23,7 @@ interface Machine {
 
 interface OwnWal {
   readonly hasDevice: boolean;
-  /** The text that says where the WAL is replicated if no zone bucket can be used. */
+  /** The end of a warning's message. It says where the WAL replica is stored if no bucket of `zone.buckets` can be used. */
   readonly standIn: string;
 }
 
@@ -32,7 +32,10 @@ const MAP_REMEDY = "correct zone.buckets or broker.rack; `aws ec2 describe-avail
 const STAND_IN = "the cluster's bucket holds the WAL, and acknowledgements are as slow as with bucket:";
 const AUTO_STAND_IN = "the WAL stays on a peer, also where a zone bucket would be cheaper";
 
-/** Returns no rows without `zone.buckets` and without a WAL in a directory bucket. */
+/**
+ * Checks that the WAL's bucket is in another zone than this machine, and that `broker.rack` agrees with `zone.buckets`. Returns no rows if
+ * the configuration has neither `zone.buckets` nor a WAL in an S3 Express directory bucket.
+ */
 export async function checkZones(config: ZoneConfig, world: Pick<World, "findCloud">): Promise<readonly Check[]> {
   const { walRemote, zoneBuckets, objectStore } = config;
   const rack = config.rack || undefined;
@@ -72,8 +75,9 @@ function judgeRack(rack: string | undefined, buckets: readonly PlacedBucket[], {
 }
 
 /**
- * Checks that the zone names in `zone.buckets` agree with the zone ids in the buckets' names. A mismatch fails only with `express:`, where
- * it endangers records. For relayed records it only costs time.
+ * Checks that the zone names in `zone.buckets` agree with the AWS zone ids in the buckets' names. A mismatch is a failure if the WAL may be
+ * replicated to these buckets (`isExpress`), because records could then be lost with one zone. If the buckets only carry records that are
+ * relayed between zones, a mismatch only adds latency, and is a warning.
  */
 function judgeIds(rack: string | undefined, buckets: readonly PlacedBucket[], machine: Machine, isExpress: boolean): readonly Check[] {
   const known = buckets.filter(({ zoneId }) => zoneId !== undefined);
@@ -108,7 +112,10 @@ function judgeExpress(sides: readonly PlacedBucket[], rack: string | undefined, 
   return ok(LOSS, `this machine is in ${machine.zoneId}, and its WAL goes to ${sides.map(({ zoneId }) => zoneId).join(" or ")}${caveat}`);
 }
 
-/** Checks a `wal` setting that names one directory bucket. That may be deliberate for a cluster in one zone, so it is at most a warning. */
+/**
+ * Checks whether the WAL survives the loss of a zone if the `wal` setting names one S3 Express directory bucket. If it does not, that is
+ * only a warning, because the cluster may be in one zone on purpose.
+ */
 function judgeNamedBucket({ name, zoneId }: StorePlace, machine: Machine, hasDevice: boolean): Check {
   const remedy = "to survive that, use wal=mirror:DEVICE,auto:, or express: with zone.buckets";
   if (!hasDevice) return warning(LOSS, `the WAL is only in ${name}, so acknowledged records are lost with its zone`, remedy);

@@ -1,4 +1,7 @@
-/** `weir health` exits with 0 only if the broker is serving. In the container it asks the status socket, and elsewhere /readyz. */
+/**
+ * `weir health` exits with 0 only if the broker is serving. In Weir's container image it asks the broker through a local status socket.
+ * Elsewhere it requests /readyz over HTTP.
+ */
 import { hideSecrets } from "../../base/hide-secrets.ts";
 import { readProcessEnvironment } from "../../base/system/process-environment.ts";
 import { SystemClock } from "../../base/system/system-clock.ts";

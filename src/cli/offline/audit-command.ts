@@ -24,12 +24,18 @@ export interface AuditCommandOptions extends StartOptions {
   readonly countsLiveBytes: boolean;
   /** The read rate of `--scrub` in bytes per second, as the user wrote it. */
   readonly rate: string;
-  /** The file in which `--scrub` saves its progress. The default is `weir-scrub-CLUSTER.json` in the current folder. */
+  /**
+   * The file in which `--scrub` saves its progress. `--scrub` reads every object to verify its checksums. The default is
+   * `weir-scrub-CLUSTER.json` in the current folder.
+   */
   readonly stateFile: string | undefined;
   readonly output: OutputForm;
 }
 
-/** Returns the exit code. Rejects with a Trouble. */
+/**
+ * Runs `weir audit`, and returns its exit code: 1 if it has found a missing, orphaned or corrupt object, and otherwise 0. Rejects with a
+ * Trouble.
+ */
 export function runAudit({ isScrubbed, countsLiveBytes, rate, stateFile, output, ...options }: AuditCommandOptions): Promise<number> {
   const bytesPerSecond = parseSize(rate.replace(/\/s$/, "")) ?? 0;
   if (bytesPerSecond < 1) throw invalidValue("--rate", rate, "use bytes a second, 50MiB for example");
@@ -115,7 +121,10 @@ function showCount({ objects, bytes }: Readonly<ObjectCount>, what = ""): string
   return `${objects}${what} (${renderBytes(bytes)})`;
 }
 
-/** Stores the position at which `--scrub` resumes. The file exists only while a pass over all objects is incomplete. */
+/**
+ * The file in which `weir audit --scrub` saves how far it has verified the objects' checksums, so that an interrupted run can resume. The
+ * file is deleted when all objects have been verified.
+ */
 class StateFile {
   readonly path: string;
   readonly #clusterId: string;

@@ -25,8 +25,8 @@ import { readChosenTime } from "./point-choice.ts";
 import { describeSkippedInput } from "./skipped-input.ts";
 
 /**
- * The maximum number of backup points that `weir backup list --max-age` checks. That command runs often. A store that deletes nothing can
- * have thousands of points that release 0.2.0 has abandoned.
+ * The maximum number of backup points that `weir backup list --max-age` checks. The limit keeps that command fast, because monitoring runs
+ * it often. If the backup's store forbids deletions, it can contain thousands of unfinished points that release 0.2.0 has left behind.
  */
 const CHECKS_WITH_MAX_AGE = 100;
 
@@ -36,7 +36,10 @@ export interface Schedule {
   readonly everyMs: number | undefined;
   /** Whether to copy missing or damaged objects again (`--repair`). It applies only until one backup point has succeeded. */
   readonly repairs: boolean;
-  /** The backup point after which the cluster moved to another bucket (`--moved-after`). It applies only until one point has succeeded. */
+  /**
+   * The value of `--moved-after`: the number of the last backup point from before the cluster moved to another bucket. With `--every`, it
+   * is used only until one new point has been created.
+   */
   readonly movedAfter: number | undefined;
 }
 
@@ -55,8 +58,8 @@ export function runCreate(where: BackupPlace, start: StartOptions, { keepMs, eve
       const source = { cluster, bucket: await readSourceBucket(bucket, listNames(objectStore)), movedAfter };
       const create = () => createPoint({ ...source, backup, uploadIntervalMs, keepMs, repairs }, world);
       const created = await create().catch(async (error: unknown) => {
-        // The store's outage is checked too. After several failures, requests are no longer sent, and fail with another code than
-        // "store-full".
+        // A full store may show in the error itself, or only in the store's `outage`. After several failed requests the client stops
+        // sending them, and its errors then have another code than "store-full".
         const full = error instanceof Trouble ? [error, backup.store.outage].find((each) => each?.code === "store-full") : undefined;
         if (full !== undefined && keepMs !== undefined && (await makeRoom(backup, keepMs, world))) return create();
         throw full ?? error;
@@ -70,7 +73,8 @@ export function runCreate(where: BackupPlace, start: StartOptions, { keepMs, eve
       const { point, hasMoved: _, ...copied } = created;
       const done = pruned instanceof Trouble ? undefined : pruned;
       await printAll(where.output === "json" ? renderJson({ ...toJson(point), ...copied, pruned: done ?? null }) : describePruned(done));
-      // This error has exit code 1 instead of 2, so that `--every` goes on adding backup points.
+      // The error is created again to give it exit code 1 instead of 2. With exit code 2, it would end the loop of `--every` in the first
+      // round.
       if (pruned instanceof Trouble && pruned.code === "data-loss-not-accepted")
         throw nonRetryable(pruned.code, `the point was added, but ${pruned.message}`, pruned.remedy);
       const reason = pruned instanceof Trouble ? blame(pruned).message : describeRefused(pruned);
@@ -78,8 +82,8 @@ export function runCreate(where: BackupPlace, start: StartOptions, { keepMs, eve
         writeLine(2, `weir: warning: the point was added, but pruning is incomplete and will be repeated: ${reason}`);
     };
     if (everyMs === undefined) return addPoint().then(() => 0);
-    // It is safe to exit at any moment while a backup point is created. The handler is needed because the first process of a container
-    // ignores signals that it does not handle.
+    // On a stop signal the process exits at once, which is safe even while a backup point is being created. The explicit handler is needed
+    // in a container, where process 1 ignores signals that it does not handle.
     onStopSignal(world.clock, () => {
       eraseStatusLine();
       process.exit(0);
@@ -87,7 +91,8 @@ export function runCreate(where: BackupPlace, start: StartOptions, { keepMs, eve
     for (let isFirst = true; ; isFirst = false) {
       const dueMs = world.clock.monotonicMs() + everyMs;
       const trouble = await addPoint().catch(keepTrouble);
-      // Retrying does not fix a usage error.
+      // Exit code 2 means a mistake in the command line or the configuration. Retrying would not fix it, so in the first round it ends the
+      // command.
       if (trouble?.exitCode === 2 && isFirst) throw trouble;
       if (trouble !== undefined) writeLine(2, renderTrouble(blame(trouble)));
       await world.clock.sleep(Math.max(0, dueMs - world.clock.monotonicMs()));
@@ -102,7 +107,8 @@ export function runCreate(where: BackupPlace, start: StartOptions, { keepMs, eve
 function listNames({ keptIn, name, uri, logDir }: StorePlace): SourceBucket["names"] {
   if (keptIn !== "directory") return [name];
   const found = statSync(logDir, { bigint: true, throwIfNoEntry: false });
-  // Without a creation time, the same inode number may belong to another file system.
+  // The inode is used only together with the directory's creation time, because an inode number alone may also occur on another file
+  // system.
   return found === undefined || found.birthtimeNs === 0n ? [uri] : [uri, `inode ${found.ino} ${found.birthtimeNs}`];
 }
 

@@ -45,7 +45,8 @@ export function withBackup<T>({ url, profile, bufferBytes }: BackupPlace, body: 
   let description = place.name;
   const blame = (trouble: Trouble): Trouble => {
     const { code, message, remedy, retryable, exitCode } = trouble;
-    // A store's description may add the endpoint to its name: "s3://bucket/prefix (endpoint)".
+    // Only errors of the backup's own store are rewritten. The comparison is by prefix, because an error may name the store with its
+    // endpoint: "s3://bucket/prefix (endpoint)".
     if (!(trouble instanceof StoreTrouble && `${trouble.store} `.startsWith(`${description} `))) return trouble;
     const advice = code === "store-full" ? FULL_REMEDY : remedy?.replaceAll("object.store", "the backup's URL");
     const corrected = advice === undefined ? {} : { remedy: advice };
@@ -123,8 +124,8 @@ export function describePartial(transactions: readonly PartialTransactions[]): s
 }
 
 /**
- * Returns a function that forces a garbage collection when the process is large, using at most a twentieth of the time. Otherwise the
- * runtime lets garbage grow in proportion to the cluster metadata in memory.
+ * Returns a function that forces a garbage collection if the process uses more than `COLLECT_ABOVE_BYTES`. The collections take at most 5%
+ * of the time. Without them, the runtime lets garbage grow in proportion to the cluster metadata in memory.
  */
 function makeCollector(clock: Clock): () => void {
   let nextMs = 0;

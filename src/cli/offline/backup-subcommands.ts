@@ -74,8 +74,8 @@ const toPlace = (url: string, { profile, buffer, output }: PlaceFlags) => ({
 });
 
 /**
- * Returns a parser for a duration that must have a unit. Other options read a bare number as milliseconds, but `--keep 86400` would then
- * delete all backup points except the newest.
+ * Returns a parser for a duration option that rejects a number without a unit. Other options read such a number as milliseconds. Here that
+ * is dangerous: `--keep 86400`, meant as a day in seconds, would delete all backup points except the newest.
  */
 function parseWithUnit(name: string): (text: string) => number {
   return (text) => {
@@ -212,7 +212,8 @@ async function restoreTopic(flags: RestoreFlags, topic: string, finish: Finish):
   if (from === undefined) throw usage("--topic needs a backup", "name it with --from");
   if (allGroups && withGroup.length > 0) throw usage("--all-groups and --with-group exclude each other", "give one of them");
   if (isOffsetsOnly && !allGroups && withGroup.length === 0) throw usage("--offsets-only needs groups", "add --with-group or --all-groups");
-  // `--at` is required, because the offsets of a later backup point would skip the next records that are produced to the restored topic.
+  // The user must name the backup point from which the records were restored. A later point may have committed offsets beyond the restored
+  // records, and consumers would then skip records that are newly produced to the topic.
   if (isOffsetsOnly && at === undefined)
     throw usage("--offsets-only needs the point from which the topic was restored", "give its number with --at");
   if (isOffsetsOnly && set.length > 0) throw usage("--offsets-only changes no setting", "leave out --set");

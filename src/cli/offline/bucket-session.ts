@@ -59,7 +59,7 @@ export function refuseMemory({ keptIn }: StorePlace): void {
 
 export async function withStores<T>(body: (stores: Stores) => Promise<T>): Promise<T> {
   const addon = loadAddon();
-  // The clock's timers keep the process alive during the backoff between two attempts.
+  // `holdsProcess` makes pending timers keep the process alive. Otherwise it could exit while an object store request waits to be retried.
   const clock = new SystemClock({ holdsProcess: true });
   const logger = new StructuredLogger({ clock, level: "warn", format: "text", write: (line, level) => writeLine(2, line, level) });
   const world = { clock, random: new SystemRandom(), logger, crc32c: addon.crc32c, jobs: addon, blockCodecs: addon };

@@ -15,7 +15,10 @@ import { findCluster } from "../../recovery/existing-cluster.ts";
 import { readHeader } from "../../storage/wal/header-store.ts";
 import { hasRemoteSide } from "../../storage/wal/wal-format.ts";
 
-/** Builds the evacuation order for `--node`. Rejects with a Trouble. */
+/**
+ * Builds the parameters of `weir wal evacuate --node N`, which recovers the WAL of the failed broker N and reassigns its partitions. If
+ * that WAL is found on this machine at another path than the broker has registered, the result names that path. Rejects with a Trouble.
+ */
 export async function readNodeOrder(nodeId: number, config: Config, world: World): Promise<EvacuationOrder> {
   const undo = new Undo();
   try {
@@ -31,7 +34,9 @@ export async function readNodeOrder(nodeId: number, config: Config, world: World
 }
 
 /**
- * Builds the evacuation order for `--device`. `text` is a path, or a value of `wal` such as `block:/dev/nvme1n1`. Rejects with a Trouble.
+ * Builds the parameters of `weir wal evacuate --device`, which recovers the WAL on that device and reassigns its partitions. The failed
+ * broker is identified by the WAL's header. `text` is a path, or a value of the setting `wal` such as `block:/dev/nvme1n1`. Rejects with a
+ * Trouble.
  */
 export async function readDeviceOrder(text: string, world: World): Promise<EvacuationOrder> {
   const path = resolve(text.replace(/^(?:block|file):([^?]*).*$/s, "$1"));
@@ -51,7 +56,8 @@ export async function readDeviceOrder(text: string, world: World): Promise<Evacu
     const message = `${path} holds the WAL ${walId}, which broker ${claimedBy.nodeId} does not use any more`;
     const isNeeded = image.hasPartitionsOf(walId) || listHeldBy(image.remoteWals(), claimedBy.nodeId).length > 0;
     if (isNeeded) throw mistake("wal-replaced", message, "start that broker with this volume");
-    // Remaining records are rescued first, because an operator deletes the volume after reading "nothing depends on it".
+    // The cluster no longer uses this WAL, but it may contain records that their partitions lack. They are saved to the bucket first,
+    // because the error below says "nothing depends on it", and the operator will then delete the volume.
     const isRescued = hasRemoteSide(read.header) && (await saveRemains(devicePlace, cluster, world));
     const saved = isRescued
       ? "; records that their partitions lack were saved below rescued/ in the bucket (docs/restore.md#rescued-records)"

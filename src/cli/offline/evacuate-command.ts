@@ -1,11 +1,12 @@
 /**
- * `weir wal evacuate --node N` or `--device PATH`: recovers a failed broker's WAL, and reassigns its partitions. Brokers start it by
- * themselves. It can be repeated. Exit code 0: done, 75: the broker is alive, 1 and 2: trouble.
+ * `weir wal evacuate --node N` or `--device PATH` recovers a failed broker's WAL, and reassigns its partitions. Brokers also run this
+ * command themselves, as a child process. It is safe to repeat. The exit code is 0 on success, 75 if the broker turns out to be alive, and
+ * 1 or 2 for an error.
  *
- * With `--standby` the parent names the broker later (`machine/evacuator-process.ts`). Nothing is logged until then: the parent logs about
- * the same object store.
+ * With `--standby`, a broker starts the child process in advance, and names the failed broker later (`machine/evacuator-process.ts`). The
+ * child logs nothing until then, because its parent already logs the problems of the same object store.
  *
- * A process that a broker has started ends with that broker. An evacuation can be cut short at any step, and the next broker repeats it.
+ * A child process ends when its parent broker does. That is safe at any step, because another broker then repeats the recovery.
  */
 import { SystemClock } from "../../base/system/system-clock.ts";
 import { stackOf, Trouble, usage } from "../../base/trouble.ts";
@@ -36,8 +37,8 @@ export async function runEvacuation({ node, device, isStandby }: EvacuationFlags
     throw usage("name one broker", "give either its node.id with --node, or its WAL with --device");
   const isChild = process.send !== undefined;
   if (isChild) {
-    // `dieWithParent` has the kernel send a signal, which also ends a stopped or busy process. The "disconnect" handler covers a parent
-    // that has already ended.
+    // This process must end with its parent broker. `dieWithParent` makes the kernel kill it then, which works even if it is stopped or
+    // busy. The "disconnect" handler covers the case that the parent has ended before that call.
     dieWithParent(process.ppid);
     process.on("disconnect", () => process.exit(1));
   }
@@ -65,7 +66,8 @@ export async function runEvacuation({ node, device, isStandby }: EvacuationFlags
   const order = await (isStandby ? awaitOrder(standby, logger, world.onBug) : readOrder());
   const { nodeId } = order;
   commonFields.broker = nodeId;
-  // `startMs` is the startup time of this process, from which the monotonic clock counts. It is 0 for a standby that was already waiting.
+  // `startMs` is how long this process took to start, which the log reports as part of the failover. The monotonic clock counts from the
+  // start of the process. The value is 0 if the process was started in advance (`--standby`) and was already waiting.
   const startMs = standby.hasFollowed ? 0 : world.clock.monotonicMs();
   try {
     const onSlot = (news: EvacuationNews): void => {

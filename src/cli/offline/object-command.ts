@@ -20,7 +20,7 @@ const WAL_PURPOSES = {
 
 const WORK = { upload: "uploading new records", merge: "merging others", page: "listing other objects in this page" } as const;
 
-/** Returns the exit code. Rejects with a Trouble. */
+/** Runs `weir object inspect`, and returns its exit code: 1 if the object is damaged, and otherwise 0. Rejects with a Trouble. */
 export function inspectObject(keyText: string, options: StartOptions, output: OutputForm): Promise<number> {
   return withBucket(options, async ({ cluster, world, openSideStore }) => {
     const walKey = tryParseWalKey(keyText);

@@ -1,4 +1,7 @@
-/** Parses `--at` of `weir backup verify` and `weir restore --from`. A time that could mean two moments is rejected or explained. */
+/**
+ * Parses the option `--at`, which selects a backup point for `weir backup verify` and `weir restore --from`. An ambiguous time is rejected,
+ * or causes a warning that says how it was understood.
+ */
 import type { Backup } from "../../backup/backup.ts";
 import { invalidValue } from "../../base/trouble.ts";
 import { explainTime, parseTime } from "../remote/records/positions.ts";
@@ -11,16 +14,19 @@ const FORMS = "use a time of `weir backup list`, a point's number, a time of day
 /** Parses the value of `--at`. Throws the Trouble "usage" if it is invalid. */
 export function parseAt(text: string | undefined, nowMs: number): PointChoice {
   if (text === undefined || text === "latest") return { timeMs: undefined };
-  // Longer numbers are dates or timestamps, such as 20270105.
+  // Up to seven digits are the number of a backup point. A longer number is a date or a timestamp, such as 20270105.
   if (/^\d{1,7}$/.test(text)) return { number: Number(text) };
   if (/^-\d+$/.test(text)) throw invalidValue("--at", text, FORMS);
-  // A time without milliseconds is extended to the end of its second, so that it still selects a backup point of that second.
+  // A time that is given in whole seconds means the end of that second. For example, 14:00:05 still selects a backup point of 14:00:05.300.
   const restMs = /(?:^|[T ])\d\d?:\d\d:\d\d(?!\.)/i.test(text) ? 999 : 0;
   const timeMs = Number(parseTime("--at", text, nowMs, { remedy: FORMS }));
   return { timeMs: timeMs + restMs, warning: explainTime(text, new Date(timeMs).toISOString()) };
 }
 
-/** Returns the time with which `Backup.find` finds the chosen point. Rejects with a Trouble. */
+/**
+ * Converts the user's choice of a backup point to the time to pass to `Backup.find`, or to undefined for the newest point. Rejects with a
+ * Trouble if a chosen point number does not exist, or if that point's time selects another point.
+ */
 export async function readChosenTime(choice: PointChoice, backup: Pick<Backup, "find" | "tryRead">): Promise<number | undefined> {
   if (!("number" in choice)) return choice.timeMs;
   const point = await backup.tryRead(choice.number);

@@ -20,7 +20,7 @@ export interface RecoveryOptions extends StartOptions {
 
 export async function withRecoveryWorld(options: StartOptions, body: (config: Config, world: World) => Promise<void>): Promise<void> {
   const { config } = readConfig(options);
-  // The clock's timers keep the process alive during a wait.
+  // `holdsProcess` makes pending timers keep the process alive. Otherwise it could exit while the command sleeps.
   const clock = new SystemClock({ holdsProcess: true });
   const logger = new StructuredLogger({
     clock: new SystemClock(),
@@ -44,7 +44,7 @@ export function describeRecoverable({ walId, nodeId, side }: RecoverableWal): st
   return `WAL ${walId} of broker ${nodeId} is not lost: a running broker, or \`weir wal evacuate --node ${nodeId}\`, recovers it from ${side}`;
 }
 
-/** Formats the transactions that are open where the lost records begin. Returns "" if there are none. */
+/** Formats a table of the transactions that were still open at the first offset that is lost with a WAL. Returns "" if there are none. */
 export function describeTransactions(transactions: readonly TransactionAtGap[]): string {
   if (transactions.length === 0) return "";
   const rows = transactions.map(({ transactionalId, producerId, producerEpoch, topic, partition, firstOffset, outcome }) => [

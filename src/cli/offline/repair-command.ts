@@ -14,13 +14,16 @@ import { withBucket } from "./bucket-session.ts";
 import { withRecoveryWorld } from "./recovery-session.ts";
 
 export interface RepairOptions extends StartOptions {
-  /** Whether to give up the offsets whose objects were not found. */
+  /**
+   * Whether `--accept-data-loss` was given. The repair then proceeds even if some segment objects were not found, and their records are
+   * lost.
+   */
   readonly isLossAccepted: boolean;
   readonly isDryRun: boolean;
   readonly output: OutputForm;
 }
 
-/** Rejects with a Trouble. */
+/** Runs `weir object repair`. Rejects with a Trouble, for example if records would be lost and `--accept-data-loss` was not given. */
 export async function runRepair({ isLossAccepted, isDryRun, output, ...options }: RepairOptions): Promise<void> {
   const repairs = await withBucket(options, ({ cluster, world }) =>
     planRepairs(cluster, world.crc32c, makeProgress(world.clock, LOG_EVERY_MS)),

@@ -5,7 +5,7 @@ import { writeLine } from "../terminal.ts";
 import { describeRecoverable, describeTransactions, type RecoveryOptions, withRecoveryWorld } from "./recovery-session.ts";
 import { AFTER_LOST_WAL } from "./skipped-input.ts";
 
-/** Returns the exit code. Rejects with a Trouble. */
+/** Runs `weir restore` without a backup, and returns the exit code. Rejects with a Trouble. */
 export async function runRestore({ isLossAccepted, isForced, output, ...options }: RecoveryOptions): Promise<number> {
   let hasLoss = false;
   const accept = (loss: ClusterLoss): boolean => {

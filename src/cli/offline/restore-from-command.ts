@@ -21,7 +21,7 @@ const OLD_MS = 3_600_000;
 const FORCED =
   "consumers skip those offsets; if the end of a transaction was among them, read_committed may show aborted records or hide committed ones";
 
-/** Returns the exit code. Rejects with a Trouble. */
+/** Runs `weir restore --from` for a whole cluster, and returns the exit code. Rejects with a Trouble. */
 export function runRestoreFrom(where: BackupPlace, at: string | undefined, options: RecoveryOptions): Promise<number> {
   const { isLossAccepted, isForced, output } = options;
   const { objectStore, nodeId } = readConfig(options).config;

@@ -19,17 +19,19 @@ export interface SchemaTarget {
   readonly registry: RegistryClient;
   /** The name of the restored topic, including any tenant prefix. */
   readonly topic: string;
-  /** Whether an earlier command has begun this restore. It may have left subjects in the mode IMPORT. */
+  /**
+   * Whether an earlier run of `weir restore` has begun to restore this topic. That run may have left registry subjects in the mode IMPORT.
+   */
   readonly isRepeated: boolean;
 }
 
 export interface RestoredSchemas {
   readonly imported: readonly Pick<StoredVersion, "subject" | "version" | "id">[];
-  /** Why readers may not find the schemas. Undefined if they will find them. */
+  /** The reason why consumers of the restored topic may not find its schemas in the registry. Undefined if they will find them. */
   readonly problem: string | undefined;
 }
 
-/** The contents of the target's registry, and where the topic belongs in it. */
+/** The contents of the schema registry that the schemas are imported into, and the tenant and unprefixed name of the restored topic. */
 interface Destination {
   readonly versions: readonly StoredVersion[];
   readonly tenants: readonly string[];
@@ -61,8 +63,9 @@ async function importNeeded(schemas: TopicSchemas, target: SchemaTarget): Promis
 }
 
 /**
- * Describes the schemas that were not imported for a tenant because its members could not read them. Other readers look for such a schema
- * outside the tenants, as before, so it is a problem only if it is missing there.
+ * Returns a message about missing schemas of a tenant's restored topic, or undefined if none is missing. `withheld` are the schemas that
+ * were not imported, because their subjects were outside the tenant and its users could not read them. Consumers outside the tenant still
+ * look for such a schema in the subjects that belong to no tenant. So it counts as missing only if it is not there.
  */
 function describeWithheld(withheld: readonly NeededSchema[], { versions, tenants }: Destination): string | undefined {
   const isThere = ({ id, content }: Version): boolean =>
@@ -82,7 +85,8 @@ async function importAll(
   const moved = moveSchemas(schemas, needed, destination);
   const settings = await readSettings(registry, [...moved.roots], progress);
   const isUnfinished = (subject: string): boolean => isRepeated && settings.get(subject)?.mode === "IMPORT";
-  // A subject that the target had before keeps its settings, also if it has no version yet.
+  // Only a new subject gets its settings from the backup. A subject that already exists in the target registry keeps its own settings, even
+  // if it has no version yet.
   const isNew = (subject: string): boolean =>
     isUnfinished(subject) || (settings.get(subject)?.config === undefined && !versions.some((each) => each.subject === subject));
   const source = {
@@ -116,8 +120,9 @@ async function importAll(
 }
 
 /**
- * Lists the schema versions in the target registry that a reader may get for this schema id. The tenant's other subjects count too, because
- * those that it has adopted are in the default context.
+ * Lists the schema versions in the target registry that a consumer may get when it looks up this schema id. They are the versions with that
+ * id in the same schema context as `subject`, or in any subject of the topic's tenant. The second case is needed because a tenant can also
+ * own subjects in the default context.
  */
 function listTwins(subject: string, id: number, { versions, tenants, tenant }: Destination): readonly StoredVersion[] {
   const isNear = (other: string): boolean =>
@@ -125,7 +130,10 @@ function listTwins(subject: string, id: number, { versions, tenants, tenant }: D
   return versions.filter((each) => each.id === id && isNear(each.subject));
 }
 
-/** Finds the conflicts that `planImport` does not check. */
+/**
+ * Returns the reason why the schema version `added` cannot be imported into the target registry, or undefined if it can. It covers only the
+ * conflicts that `planImport` does not check, such as those with tenants.
+ */
 function findConflict(added: StoredVersion, source: ImportSource, destination: Destination): string | undefined {
   const { subject, version, id, schema } = added;
   const { versions, tenants, tenant } = destination;
@@ -133,7 +141,7 @@ function findConflict(added: StoredVersion, source: ImportSource, destination: D
   if (owner !== tenant) return `the subject belongs to the tenant ${owner}`;
   if (tenants.length > 0 && id > MAX_SHARED_ID) return `an id above ${MAX_SHARED_ID} leaves too few for the tenants`;
   const twin = listTwins(subject, id, destination).find((each) => each.schema !== schema);
-  // `planImport` itself reports a version with the same id in the same context.
+  // Only an id that is taken in another schema context is reported here. `planImport` reports one that is taken in the same context.
   if (twin !== undefined && getContext(twin.subject) !== getContext(subject)) return `its id belongs to another schema in ${twin.subject}`;
   const adopted = tenant === undefined ? undefined : `${tenant}.${splitSubject(subject).name}`;
   if (versions.some((each) => each.subject === adopted)) return `the tenant has this subject already, as ${adopted}`;
@@ -143,7 +151,10 @@ function findConflict(added: StoredVersion, source: ImportSource, destination: D
   return isLatest && !present.every(isRestored) ? "it would become the latest version of a subject that has other schemas" : undefined;
 }
 
-/** The needed versions and those that they refer to, under the subjects that they get in the target. */
+/**
+ * Returns the schema versions to import: those that the topic's records need, and those that they reference. Their subjects are renamed for
+ * the restored topic's name and tenant.
+ */
 function moveSchemas(schemas: TopicSchemas, needed: readonly NeededSchema[], destination: Destination): ImportSource {
   const { state } = schemas;
   const { tenant, shortName } = destination;
@@ -185,8 +196,8 @@ function moveSchemas(schemas: TopicSchemas, needed: readonly NeededSchema[], des
     return added;
   };
   for (const [part, ofPart] of Map.groupBy(needed, (each) => each.part)) {
-    // The records of a forked topic use the subjects of the fork's source topic. In the target, those subjects may belong to an unrelated
-    // topic, so they are renamed after the restored topic.
+    // Subjects such as `orders-value` are renamed after the restored topic. That includes the subjects of another topic: a fork (a copy of
+    // a topic) has records that use the subjects of its source. In the target registry, those names may belong to an unrelated topic.
     const ofTopics = ofPart.filter(({ version }) => hasPartSuffix(version.subject));
     ofTopics.sort((left, right) => Number(left.isOwn) - Number(right.isOwn) || left.version.version - right.version.version);
     const keepsNumbers = new Set(ofTopics.map(({ version }) => version.subject)).size === 1;

@@ -41,10 +41,13 @@ export interface RestoreTopicArguments {
   readonly isSchemasOnly: boolean;
 }
 
-/** If retention would delete restored records within this time, the topic gets `retention.ms=-1` unless the user has set that value. */
+/**
+ * The time for which restored records must be safe from retention. If `retention.ms` would delete some of them sooner, the restored topic
+ * gets `retention.ms=-1`, unless the user has given that setting with `--set`.
+ */
 const RETENTION_MARGIN_MS = 3_600_000;
 
-/** Returns the exit code. Rejects with a Trouble. */
+/** Runs `weir restore --from URL --topic NAME`, and returns the exit code. Rejects with a Trouble. */
 export function runRestoreTopic(session: BrokerSession, where: BackupPlace, args: RestoreTopicArguments): Promise<number> {
   const { name } = args;
   const given = Object.fromEntries(args.set.map(parseSetting));
@@ -145,9 +148,9 @@ function findTopic(image: ClusterImage, { number, timeMs }: Point, name: string)
 interface RecordsStep {
   readonly partitions: readonly PlannedPartition[];
   readonly given: RestoredSettings;
-  /** Collects the schemas that the topic needs. It is shown each restored batch. */
+  /** Collects the ids of the schemas that the restored records use. Each restored batch is passed to it. */
   readonly needs: TopicSchemas | undefined;
-  /** Clients cannot use the topic until this call has finished. */
+  /** Called after the records have been copied. Clients cannot use the restored topic until the call has finished. */
   readonly beforeFinish: () => Promise<void>;
 }
 
@@ -161,8 +164,8 @@ async function restoreRecords(
   const { name } = restore;
   const inherited = [...topic.configs].filter(([setting]) => !isTableSetting(setting) && setting !== REGISTRY_SETTING);
   const settings: Record<string, string> = { ...Object.fromEntries(inherited), ...given };
-  // The restored topic's leader epoch is the source's highest plus 2. One epoch stays unused, as for the offset gap after the failover of a
-  // cluster link.
+  // The restored topic's leader epoch is the highest one of the backed-up partitions plus 2. For example, epoch 5 in the backup gives epoch
+  // 7. The epoch in between stays unused, as it does after the failover of a cluster link.
   const leaderEpoch = topic.partitions.reduce((most, each) => Math.max(most, each.leaderEpoch), 0) + 2;
   const shape = { partitionCount: partitions.length, replicationFactor: topic.replicationFactor };
   const retention = await restore.begin({ source: describeSource(source), leaderEpoch, ...shape, settings });
@@ -217,8 +220,8 @@ function listSettingWarnings(topic: TopicState, name: string, { imported }: Rest
 }
 
 /**
- * Commits the consumer groups' offsets for the restored topic. An offset beyond the restored end is lowered to that end, because new
- * records will get those offsets.
+ * Commits the consumer groups' backed-up offsets for the restored topic. An offset beyond the end of the restored partition is lowered to
+ * that end. Otherwise the group would skip the new records that get the offsets in between.
  */
 async function commitOffsets(restore: TopicRestore, offsets: readonly GroupOffset[], partitions: readonly PlannedPartition[]) {
   const groups: string[] = [];

@@ -8,8 +8,8 @@ const REMEDY = "To process that input again, set the groups back before they sta
 export const AFTER_LOST_WAL = `committed offsets may be ahead of lost output, also those of Kafka Connect, so applications may skip the input that it was made from. ${REMEDY}`;
 
 /**
- * Warns that a backup point's committed offsets may be ahead of the applications' output. Returns "" if the point is proven to contain all
- * output.
+ * Returns a warning that restored applications may skip input, because the backup point may have their committed offsets but lack the
+ * output that they had produced by then. Returns "" if all brokers confirmed that they had uploaded everything for that point.
  */
 export function describeSkippedInput({ unconfirmedBrokers: brokers }: PointFacts): string {
   if (brokers === undefined)

@@ -1,11 +1,15 @@
 /**
- * `weir wal bench PATH` measures how fast a device makes writes durable, before a broker uses it. It uses the same addon calls as a broker.
+ * `weir wal bench PATH` measures how fast a device makes writes durable, before a broker uses it. It uses the same calls of the native
+ * addon as a broker.
  *
- * The device's content is safe unless --force is given. A device that is mounted, or holds a WAL or anything else, is refused as `weir wal
- * format` refuses it, and so is any existing file. Nothing is written to the first and the last MiB, so a blank device is still blank
- * afterwards, even if the command is interrupted. With --force that MiB is zeroed first, so the rest can never be mistaken for a complete
- * WAL. A file that the command creates is unlinked once it is open. See also `wal-command.ts` (content checks and refusals) and
- * `storage/wal/` (the device).
+ * Without --force, no existing content is overwritten. Any existing file is refused. So is a device that is mounted or not blank, as in
+ * `weir wal format`.
+ *
+ * The measurements do not write to the first and the last MiB. So a blank device still counts as blank afterwards, even if the command is
+ * interrupted. With --force, the first MiB is zeroed beforehand, so that a partly overwritten WAL is never mistaken for a complete one. A
+ * file that the command creates is unlinked as soon as it is open.
+ *
+ * The checks of the content are in `wal-command.ts`, and the device is in `storage/wal/`.
  */
 
 import type { Clock } from "../../base/clock.ts";
@@ -25,8 +29,8 @@ const MEBIBYTE = 1024 * KIBIBYTE;
 const GIBIBYTE = 1024 * MEBIBYTE;
 
 /**
- * The number of bytes at each end of the device that the benchmark does not write. A WAL header, a file system signature or a partition
- * table would be there, and `weir wal format` looks there.
+ * The number of bytes at each end of the device that the benchmark does not write. `weir wal format` reads these areas to find a WAL
+ * header, a file system or a partition table. So a blank device still counts as blank after the benchmark.
  */
 const KEPT_BYTES = MEBIBYTE;
 /** The minimum size of the device or file that is measured. */
@@ -40,13 +44,13 @@ const BLOCK_BYTES = 4 * KIBIBYTE;
 export interface WalBenchArguments {
   /** The path of a block device, or of a file to create. */
   readonly device: string;
-  /** The write sizes, such as "4KiB,1MiB". Each is measured with each depth. */
+  /** The write sizes, such as "4KiB,1MiB". Each size is measured with each number of concurrent writes in `depths`. */
   readonly sizes: string;
   /** The numbers of writes in flight, such as "1,4". */
   readonly depths: string;
   /** The duration of each measurement, as the user wrote it. */
   readonly seconds: string;
-  /** The size of a file that is created. */
+  /** The size of the temporary file that is created if `device` does not exist, such as "256MiB". */
   readonly fileSize: string;
   /** Whether existing content may be overwritten. */
   readonly force: boolean;
@@ -70,7 +74,7 @@ export interface WalBenchWorld extends Omit<WalCommandWorld, "openDevice" | "log
   ): WalDevice;
   /** Returns the kernel's facts about the device's write cache and flushes. It is undefined for a file, and if the kernel reports none. */
   readQueue(path: string): DeviceQueue | undefined;
-  /** Returns the kind of memory that backs the path, or undefined if the path is not in memory. */
+  /** Returns the kind of RAM-backed storage that the path is on, such as tmpfs, or undefined if it is on none. */
   findMemory(path: string): string | undefined;
   /** Allocates page-aligned memory, like the broker's ring buffer. */
   allocateRing(bytes: number): Uint8Array;
@@ -80,7 +84,7 @@ export interface WalBenchWorld extends Omit<WalCommandWorld, "openDevice" | "log
   hasFolder(path: string): boolean;
 }
 
-/** One line of the table. Latencies are those of one write, from the call to its completion in the event loop. */
+/** One row of the output of `weir wal bench`. A latency is the time from the call of one write until the event loop sees its completion. */
 export interface WalBenchRow {
   readonly sizeBytes: number;
   readonly depth: number;
@@ -105,7 +109,10 @@ interface Plan {
   readonly writeMethod: WriteMethod;
 }
 
-/** Never rejects: a Trouble becomes one line on stderr and its exit code. `say` gets a line for each measurement that begins. */
+/**
+ * Runs `weir wal bench`, and returns its output and exit code. It never rejects: an error becomes one line on stderr and an exit code.
+ * `say` prints a progress line before each measurement.
+ */
 export async function runWalBench(args: WalBenchArguments, world: WalBenchWorld, say: (line: string) => void): Promise<CommandResult> {
   try {
     const plan = parsePlan(args);
@@ -163,8 +170,8 @@ function showBytes(bytes: number): string {
 }
 
 /**
- * Opens the device for measuring. A device that is refused stays untouched. With --force, the first MiB of existing content is zeroed. A
- * new file is written once in full.
+ * Opens the device or file for the benchmark, or rejects without changing it if it must not be overwritten. With --force, the first MiB of
+ * existing content is zeroed. A new file is first written from start to end.
  */
 async function open(args: WalBenchArguments, plan: Plan, world: WalBenchWorld, say: (line: string) => void): Promise<WalDevice> {
   const { device: path, readOnly, force } = args;
@@ -188,7 +195,8 @@ async function open(args: WalBenchArguments, plan: Plan, world: WalBenchWorld, s
   try {
     device = world.openDevice(path, { readOnly, writeDepth, writeMethod: plan.writeMethod, ...size });
   } catch (error) {
-    // The addon creates the file before it can fail, for example at AIO. A file that is locked belongs to another process.
+    // The open can fail after the file has been created, for example if AIO is unavailable. That file is removed. If the error says that
+    // the file is locked, another process has created it, and it stays.
     if (!inspection.exists && codeOf(error) !== "wal-device-busy" && world.inspectDevice(path).exists) world.unlink(path);
     throw error;
   }
@@ -236,7 +244,8 @@ async function measureAll(
   world: WalBenchWorld,
   say: (line: string) => void,
 ): Promise<WalBenchRow[]> {
-  // The bytes are random, so that no device can skip the work. All writers share one buffer, because nobody reads the data back.
+  // The bytes are random, so that the device cannot compress or skip them. All concurrent writes share one buffer, because nobody reads the
+  // data back.
   const bytes = world.random.fillBytes(world.allocateRing(Math.max(...plan.sizes)));
   const rows: WalBenchRow[] = [];
   const cases = plan.sizes.flatMap((sizeBytes) => plan.depths.map((depth) => ({ sizeBytes, depth })));
@@ -257,7 +266,10 @@ async function measureAll(
   return rows;
 }
 
-/** Measures one write size at one depth. It goes through the device sequentially and wraps around, as a WAL does. */
+/**
+ * Measures operations of one size, with `depth` of them in flight. They go through the device sequentially and wrap around, like the writes
+ * of a WAL.
+ */
 async function measure(
   operate: (offset: number) => Promise<void>,
   sizeBytes: number,

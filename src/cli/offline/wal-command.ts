@@ -32,15 +32,18 @@ export interface WalCommandArguments {
   /** For `format` only: overwrites any existing content. */
   readonly force?: boolean;
   /**
-   * For `format` only: keeps an existing WAL. `force` then applies only to a block device with data of no known kind, such as a new
-   * encrypted volume.
+   * For `format` only: an existing WAL is kept. Together with this option, `force` overwrites only unrecognized data on a block device,
+   * such as the random bytes of a new encrypted volume.
    */
   readonly ifBlank?: boolean;
   readonly output?: "table" | "json";
 }
 
 export interface WalCommandWorld {
-  /** Resolves when the device can be read, or when opening it will report the error. Warns on stderr if it hangs. */
+  /**
+   * Waits until the device responds, and warns on stderr if it hangs. It also resolves if the device has an error, which the following open
+   * then reports.
+   */
   awaitDevice(path: string): Promise<void>;
   inspectDevice(path: string): DeviceInspection;
   /** Opens the device exclusively unless it is read-only. Throws a Trouble. */
@@ -60,7 +63,10 @@ export interface CommandResult {
 type Field = string | number | boolean | null;
 type Fields = Readonly<Record<string, Field | readonly Readonly<Record<string, Field>>[]>>;
 
-/** Never rejects: a Trouble becomes one line on stderr and its exit code. `verify` exits 1 when it finds damage. */
+/**
+ * Runs `weir wal format`, `inspect` or `verify`, and returns the output and the exit code. It never rejects: an error becomes one line on
+ * stderr and an exit code. `verify` exits with 1 if it finds damage.
+ */
 export async function runWalCommand(args: WalCommandArguments, world: WalCommandWorld): Promise<CommandResult> {
   try {
     await world.awaitDevice(args.device);
@@ -112,7 +118,8 @@ export async function formatIfBlank(device: string, force: boolean, world: WalCo
 }
 
 /**
- * Returns whether the device holds known data of another program. A read error counts as no, so that such a device can still be formatted.
+ * Returns whether the device has the signature of another program's data, such as a file system. After a read error it returns false, so
+ * that the device can still be formatted.
  */
 async function holdsForeignData(device: WalDevice, { crc32c }: WalCommandWorld): Promise<boolean> {
   return (await readDeviceContent(device, "block", crc32c).catch(ignoreTrouble))?.kind === "foreign";
@@ -138,8 +145,9 @@ export async function examine(
 }
 
 /**
- * Determines what a device holds. If Weir's own check finds neither a WAL nor a known signature, the addon's guess is used. The addon also
- * recognizes content that has only a short magic number, such as a boot sector.
+ * Determines whether the device is blank, or holds a WAL or other data. If `readDeviceContent` finds neither a WAL nor a known signature,
+ * the native addon's result in `inspection.content` is used. The addon also recognizes content that has only a short magic number, such as
+ * a boot sector.
  */
 async function readContent(device: WalDevice, inspection: DeviceInspection, crc32c: Crc32c): Promise<DeviceContent> {
   const content = await readDeviceContent(device, inspection.kind === "file" ? "file" : "block", crc32c);
@@ -152,7 +160,10 @@ function nameContent(content: DeviceContent): string {
   return content.kind === "foreign" ? content.name : { wal: "a WAL", blank: "blank", unknown: "data" }[content.kind];
 }
 
-/** Throws a Trouble unless the device is unused and blank. `subcommand` is the verb with which the remedy says what --force would do. */
+/**
+ * Throws a Trouble if the device is in use, for example mounted, or is not blank. `subcommand` is the verb in the error's advice: "use
+ * --force, which formats it and destroys its data".
+ */
 export async function refuseUsed(
   path: string,
   inspection: DeviceInspection,

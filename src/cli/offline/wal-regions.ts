@@ -9,8 +9,8 @@ import type { WalHeader } from "../../storage/wal/wal-format.ts";
 type Row = Readonly<Record<string, string | number | null>>;
 
 /**
- * Describes each region of the device that can hold another broker's WAL replica. Returns {} for a device without regions. A replica is
- * "open" also after this device's broker has crashed, because nobody could close it.
+ * Describes each region of the device that can hold another broker's WAL replica. Returns {} for a device without such regions. The state
+ * "open" does not prove that a replica is still written, because a replica also stays open if the broker that stores it crashes.
  */
 export async function describeRegions(
   device: WalDevice,

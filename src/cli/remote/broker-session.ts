@@ -54,11 +54,15 @@ export interface BrokerSession {
   readonly client: KafkaClient;
   /** An external schema registry. If it is undefined, the brokers' built-in registry is used. */
   readonly registry: HttpRegistry | undefined;
-  /** The client properties that the subcommand interprets itself, such as `linger.ms`. It is absent if there are none. */
+  /**
+   * The client properties that the subcommand interprets itself, such as `linger.ms` for `weir bench`. Undefined if the subcommand
+   * interprets none.
+   */
   readonly properties?: OwnProperties | undefined;
   readonly output: OutputForm;
   /**
-   * Resolves when stdout has accepted the data, or with false if stdout accepts nothing any more. Strings are escaped, and bytes are not.
+   * Prints to stdout, and waits until the data is accepted. Resolves with false if stdout is closed. Control characters are escaped in a
+   * string, but not in bytes.
    */
   print(data: string | Uint8Array): Promise<boolean>;
   warn(text: string): void;
@@ -95,8 +99,8 @@ function readSubcommandSettings(flags: BrokerFlags, use: RegistryUse | undefined
     if (use !== "optional" || !(error instanceof Trouble)) throw error;
     const settings = readSettingsOf(flags, "--command-config");
     const readHeaders = (): Promise<never> => Promise.reject(error);
-    // Every use of the registry fails with this error. The brokers' built-in registry is no substitute, because it may have other schemas
-    // with the same ids.
+    // The registry settings are invalid, but the subcommand may not need a registry. So it gets one whose every request fails with the
+    // settings' error. It must not fall back on the brokers' built-in registry, which may have other schemas under the same ids.
     return { ...settings, registry: { urls: [], readHeaders, tls: undefined } };
   }
 }
@@ -124,8 +128,8 @@ export async function withBroker(
 }
 
 /**
- * Replaces the error's remedy if the user is a member of a tenant and that changes the advice. The membership is looked up only here, after
- * a failure.
+ * Returns the error with advice that suits a member of a tenant, if the user is one and the usual advice does not apply to members. The
+ * broker is asked for the user's tenant only now, after a failure, and at most once for each client.
  */
 export async function adviseMember(client: KafkaClient, error: Trouble): Promise<Trouble> {
   if (!dependsOnMembership(error.code)) return error;
@@ -141,7 +145,7 @@ export function makeClient({
   properties: _properties,
   ...settings
 }: ClientSettings & Pick<KafkaClientOptions, "namePrefix" | "usesShortNames">): KafkaClient {
-  // The clock's timers keep the process alive during the backoff between two attempts.
+  // `holdsProcess` makes pending timers keep the process alive. Otherwise it could exit while a request waits to be retried.
   const clock = new SystemClock({ holdsProcess: true });
   const transport = new BunTransport(endWithBug);
   const statusPath = findStatusPath(readProcessEnvironment());
@@ -152,7 +156,8 @@ export function makeClient({
     random: new SystemRandom(),
     softwareVersion: VERSION,
   };
-  // Reads the brokers' reports while another request is waiting. It needs its own connections, because responses arrive in request order.
+  // If a request is slow, this function asks the brokers for their status, to find out whether they are waiting for the object store. It
+  // uses a separate client, because on the same connection its response would queue behind the slow one.
   const readReports: ReadReports = async () => {
     const stop = new AbortController();
     const asking = askBrokersById(new KafkaClient({ ...options, signal: stop.signal }), {});

@@ -13,7 +13,7 @@ export const NAME_CHARACTERS = 256;
 export const SENTENCE_CHARACTERS = 1000;
 const NAMED_APPLICATIONS = 5;
 
-/** Escapes invisible characters without changing the value of JSON. */
+/** Replaces invisible characters by `\u` escapes. If the text is JSON, it still parses to the same value. */
 export function escapeInvisible(text: string): string {
   return text.replace(INVISIBLE, (mark) => `\\u${mark.charCodeAt(0).toString(16).padStart(4, "0")}`);
 }

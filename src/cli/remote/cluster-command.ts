@@ -20,8 +20,8 @@ import { renderAttention } from "./render-attention.ts";
 import { renderWalCells, WAL_COLUMNS } from "./wal-cells.ts";
 
 /**
- * Runs `weir cluster`. If the broker reports that it is cut off, the command prints what that broker knows, and then fails. So does `weir
- * cluster brokers`. Monitoring scripts rely on that exit code.
+ * Runs `weir cluster`. If the broker reports that it can reach neither the object store nor another broker, the command prints what that
+ * broker knows, and then fails. Monitoring scripts rely on that exit code. `weir cluster brokers` behaves the same.
  */
 export async function describeCluster(session: BrokerSession): Promise<void> {
   const { client, output, print } = session;
@@ -94,7 +94,10 @@ export interface BrokersOptions {
   readonly byMachine: boolean;
 }
 
-/** For servers that report no WALs, such as Apache Kafka, the WAL columns show dashes. */
+/**
+ * Runs `weir cluster brokers`, which prints a row for each broker. For servers that report no WALs, such as Apache Kafka, the WAL columns
+ * show dashes.
+ */
 export async function listBrokers({ client, output, print }: BrokerSession, { wide: isWide, byMachine }: BrokersOptions): Promise<void> {
   const { cluster, topics, failures, connection } = await client.retrying(async () => {
     const connection = await client.any();
@@ -104,8 +107,8 @@ export async function listBrokers({ client, output, print }: BrokerSession, { wi
     expectSuccess(answer, "the cluster cannot be described");
     const reported = BROKERS_CALL.answer.read(answer);
     const history = reported && (await readClusterEvents(client, { limit: 0 }));
-    // Partition leaders are requested only if a broker's report lacks its partition count, because a broker that is cut off names no
-    // leaders.
+    // If every broker's report has its partition count, no Metadata request is sent to count the leaders. That request would not work on a
+    // broker that is cut off from the cluster, which names no leaders.
     const hasCounts = reported?.every(({ partitions }) => partitions !== undefined) === true;
     return { cluster: answer, topics: hasCounts ? [] : await client.owners(null), failures: history?.failures ?? [], connection };
   });
@@ -164,8 +167,8 @@ export async function listBrokers({ client, output, print }: BrokerSession, { wi
         ...(isWide ? [busy] : []),
       ];
     });
-    // The column NOTE contains spaces, so scripts count VERSION and COMMIT from the end of the line. So a new column may only appear behind
-    // a flag.
+    // Do not add a column to the default output. The column NOTE contains spaces, so scripts find VERSION and COMMIT by counting from the
+    // end of the line. A new column must be enabled by a flag, such as `--wide`.
     const columns = ["broker", "address", "rack", "partitions", "state", "wal", "since", ...WAL_COLUMNS, "version", "commit"];
     await print(renderTable([...(byMachine ? ["machine"] : []), ...columns, ...(isWide ? ["busy"] : [])], cells));
     const recent = judgeFailures(failures, reports);

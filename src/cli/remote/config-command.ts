@@ -43,7 +43,10 @@ function findResource(kind: string, name: string): Resource {
   return { kind, name, title: `${kind} ${name}`, resourceType, resourceName: kind === "broker" && name === ALL_BROKERS ? "" : name };
 }
 
-/** Without `showAll`, it shows only the settings that differ from Kafka's defaults. */
+/**
+ * Runs `weir config describe`, which prints the settings of a topic, broker or group. Without `showAll`, it omits those that have their
+ * default value.
+ */
 export async function describeConfig(session: BrokerSession, kind: string, name: string, showAll: boolean): Promise<void> {
   const { client, output, print } = session;
   const resource = findResource(kind, name);
@@ -80,7 +83,7 @@ async function alter(session: BrokerSession, request: ChangeRequest, changes: Se
   const { kind, name, dryRun: isDryRun, acceptDataLoss: isLossAccepted } = request;
   const resource = findResource(kind, name);
   await checkKeys(session, resource, changes);
-  // The records are counted first, because the change can delete them at once.
+  // The records that the new settings would delete are counted before the change, because a shorter retention can delete them immediately.
   const loss =
     kind === "topic"
       ? await findRecordLoss(client, name, changes)
@@ -138,8 +141,8 @@ function describeLoss(loss: RecordLoss | "unknown", where: string, isUndecided: 
 }
 
 /**
- * Catches mistyped setting names before the request. As in Kafka, a broker accepts any name for a broker setting, and removes any unknown
- * name without an error.
+ * Rejects a setting name that is probably mistyped, and warns of any other unknown name. The broker would not notice the mistake in two
+ * cases. As in Kafka, it accepts any name for a broker setting, and it lets a client unset any name.
  */
 async function checkKeys({ client, warn }: BrokerSession, resource: Resource, changes: SettingChanges): Promise<void> {
   const isBroker = resource.kind === "broker";

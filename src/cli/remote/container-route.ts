@@ -31,13 +31,16 @@ function findEntry(statuses: readonly LocalStatus[], { bootstrap, tls, login }: 
   if (bootstrap !== DEFAULT_PLACES) return findAt(toInside) ?? findAt(({ advertised }) => advertised);
   const protocol = getSecurityProtocol({ tls, login });
   const usable = all.filter(({ securityProtocol }) => securityProtocol === protocol);
-  // In a cluster of several containers, a listener that does not advertise loopback is preferred, because it also reaches the other
-  // brokers.
+  // If the cluster spans several containers, a listener that advertises a non-loopback address is preferred. Only through such a listener
+  // does the client learn addresses at which it can reach the other containers' brokers.
   const between = statuses.some(({ isShared }) => isShared) ? usable.filter(({ advertised }) => !isLoopbackHost(advertised.host)) : [];
   return findAt(toInside, between) ?? between[0] ?? findAt(toInside, usable) ?? usable[0] ?? findAt(toInside) ?? all[0];
 }
 
-/** Returns the address that a connection to `place` really goes to. */
+/**
+ * Returns the address that a command inside a broker's container must connect to in order to reach `place`. An advertised address of this
+ * container's brokers is replaced by the address that they listen on.
+ */
 export function routeInContainer(statuses: readonly LocalStatus[], client: Client, place: Place): Place {
   const entry = findEntry(statuses, client);
   if (entry === undefined) return place;
@@ -49,8 +52,9 @@ export function routeInContainer(statuses: readonly LocalStatus[], client: Clien
 }
 
 /**
- * Wraps a transport so that it connects to the container's brokers at their inside addresses. Their status is read again for each
- * connection until all of them serve, because a command may be waiting for their start.
+ * Wraps a transport so that connections to this container's brokers go to the addresses that they listen on, instead of their advertised
+ * ones. `read` gets those addresses from the brokers' status sockets. It is called for each connection until all brokers are serving,
+ * because a command may run while they still start.
  */
 export function withContainerRoute(transport: Transport, client: Client, read: () => Promise<readonly LocalStatus[]>): Transport {
   let known: readonly LocalStatus[] | undefined;

@@ -16,12 +16,16 @@ export interface RemainingReplica {
 
 const POLL_MS = 200;
 const WAIT_MS = 60_000;
-/** How long to wait while a replica has no place to move to. A place that has just failed is retried within 3 s. */
+/**
+ * How long `weir cluster drain` waits for WAL replicas that currently have no other broker or bucket to move to. It is longer than the 3 s
+ * within which a broker retries a destination that has just failed.
+ */
 const NO_PLACE_WAIT_MS = 4_000;
 
 /**
- * Waits until the WAL replicas have left a cordoned broker (`isKeptEmpty`), or cannot move. Returns those that are still there. Without a
- * cordon it returns at once.
+ * Waits until the drained broker `nodeId` stores no more WAL replicas of other brokers, or until the wait times out. Returns the replicas
+ * that are still there, each with a reason. Replicas only move off a cordoned broker, so it returns at once if `isKeptEmpty`
+ * (`--keep-empty`) is false.
  */
 export async function awaitReplicas(client: KafkaClient, nodeId: number, isKeptEmpty: boolean): Promise<readonly RemainingReplica[]> {
   const { clock } = client.options;

@@ -46,8 +46,8 @@ function listFeatures({ versions }: ClientConnection): readonly FeatureLevel[] {
 }
 
 /**
- * Prints the feature levels and the cluster format. The JSON lists the format separately, so that a script that raises every feature does
- * not also raise the format, which prevents a rollback.
+ * Prints the feature levels, and the level of Weir's own cluster format. The JSON lists the format apart from the features, so that a
+ * script that upgrades every feature does not upgrade the format too. After that, brokers could not be rolled back to an earlier release.
  */
 export async function describeFeatures({ client, output, print }: BrokerSession): Promise<void> {
   const { features, format } = await client.retrying(async () => {
@@ -60,7 +60,10 @@ export async function describeFeatures({ client, output, print }: BrokerSession)
   );
 }
 
-/** "latest" selects the highest level that the broker supports for every feature. Either all features change, or none. */
+/**
+ * Upgrades or downgrades features with UpdateFeatures. Either all of them change, or none. `named` is a list of FEATURE=LEVEL, or "latest"
+ * for the highest supported level of every feature.
+ */
 export async function changeFeatures(
   session: BrokerSession,
   named: readonly string[] | "latest",
@@ -80,11 +83,12 @@ export async function changeFeatures(
     const answer = await connection.request(updateFeaturesApi, request, { min: FIRST_WITH_UPGRADE_TYPE });
     expectSuccess(answer, "no feature level was changed");
     const features = levels.map(({ name, level }) => ({ name, from: known.find((each) => each.name === name)?.level ?? null, level }));
-    // Even a successful response may have an `errorMessage`. It says that a level needs a higher cluster format, or summarizes the effects.
+    // Weir also uses `errorMessage` in a successful response, as a note for the user. The note says that a feature level has no effect
+    // until the cluster format is upgraded, or it summarizes what the change does.
     return { changed: features, note: answer.errorMessage || undefined, effects: FORMAT_EFFECTS.read(answer) };
   });
   const lines = changed.map(({ name, from, level }) => {
-    // The previous level is unknown for the cluster format, because ApiVersions does not list it.
+    // `from` is null for Weir's cluster format. The previous levels come from ApiVersions, which does not list that format as a feature.
     if (from === null) return isDryRun ? `${name} can go to ${level}\n` : `${name} is at ${level}\n`;
     if (from === level) return `${name} is at ${level} already\n`;
     return isDryRun ? `${name} can go from ${from} to ${level}\n` : `${name} went from ${from} to ${level}\n`;

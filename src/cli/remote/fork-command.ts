@@ -43,7 +43,8 @@ export async function forkTopic({ client, output, print, warn }: BrokerSession, 
   }
   if (fork.tableWarning !== undefined) warn(fork.tableWarning);
   for (const warning of await findCopyWarnings(client, { source, name })) warn(warning);
-  // The fork offsets are unknown if the user may not describe topic settings. The new topic's end offsets are used instead.
+  // `forkedAt` has, for each partition, the offset at which the fork branches off from its source. It is read from the fork's settings,
+  // which the user may not be allowed to describe. The new topic's end offsets are then used instead.
   const forkedAt = fork.forkedAt ?? (await client.retrying(async () => readOffsets(client, (await client.topics([name]))[0]!, LATEST)));
   const { completeFrom } = fork;
   for (const group of groups) await client.retrying(() => copyOffsets(client, group, source, name, forkedAt));

@@ -4,8 +4,9 @@ import type { OnMissing } from "../../client/admin/groups/partition-bounds.ts";
 import type { BrokerSession } from "./broker-session.ts";
 
 /**
- * Reads everything, with retries. If that fails, it reads once more whatever is available, warns of the rest, and returns exit code 1.
- * Rejects with a Trouble if nothing is available.
+ * Calls `read` with retries, demanding a complete result. If that fails with a retryable error, it calls `read` once more with `onMissing`,
+ * which lets it skip what is unavailable. Each skipped part causes a warning and exit code 1. Rejects with a Trouble if that call fails
+ * too.
  */
 export async function readKnown<Found>(
   { client, warn }: Pick<BrokerSession, "client" | "warn">,

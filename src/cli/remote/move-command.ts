@@ -22,11 +22,14 @@ import { awaitReplicas, renderReplicas } from "./drain-replicas.ts";
 
 const POLL_MS = 200;
 /**
- * How many more times the leaders are polled after a move has left the list of reassignments. The broker that is asked may learn of the new
- * leader a moment later.
+ * How many more times the partition leaders are polled after ListPartitionReassignments no longer lists a move, before the move counts as
+ * failed. The broker that answers Metadata may learn of the new leader a moment later.
  */
 const MAX_GONE_POLLS = 25;
-/** The maximum number of drain rounds. Topics may be created, and get partitions on the broker, while it is drained. */
+/**
+ * How often `weir cluster drain` lists a broker's partitions and moves them away before it gives up. One round may not be enough, because
+ * topics that are created meanwhile can get partitions on that broker.
+ */
 const MAX_DRAIN_ROUNDS = 10;
 
 export async function movePartitions(session: BrokerSession, names: readonly string[], to: number): Promise<void> {
@@ -54,7 +57,10 @@ export async function drainBroker(session: BrokerSession, nodeId: number, isKept
   if (note !== "") writeLine(2, note);
 }
 
-/** Returns a note that the drain leaves out the other brokers on the same machine. It is "" if there are none, or if that is unknown. */
+/**
+ * Returns a note that the other brokers on the machine of `nodeId` were not drained. Returns "" if the machine has no other broker, or if
+ * that is unknown.
+ */
 async function describeNeighbours(client: KafkaClient, nodeId: number): Promise<string> {
   const reports = (await client.retrying(async () => askBroker(await client.any(), BROKERS_CALL, null))) ?? [];
   const onMachine = listOnMachine(reports, nodeId);
@@ -91,8 +97,8 @@ async function moveAllAway(session: BrokerSession, nodeIds: readonly number[], i
     const plan = await prepareDrain(client, nodeIds[0]!, nodeIds.slice(1));
     if (plan === undefined) throw invalidValue("<id>", String(nodeIds[0]), "`weir cluster brokers` shows the brokers that are running");
     const { topics, moves } = plan;
-    // All brokers are cordoned at once. A WAL replica leaves a broker as soon as it is cordoned, and must not move to another broker of the
-    // same machine.
+    // All brokers of the machine are cordoned concurrently. A WAL replica starts to leave a broker as soon as that is cordoned, and must
+    // not move to another broker of the same machine.
     if (isKeptEmpty && round === 0) await Promise.all(nodeIds.map((nodeId) => orderMark(client, { nodeId, isKeptEmpty })));
     if (moves.length > 0) {
       await moveAll(session, moves, true);
@@ -103,8 +109,8 @@ async function moveAllAway(session: BrokerSession, nodeIds: readonly number[], i
     const hidden = await Promise.all(nodeIds.map((nodeId) => client.retrying(() => countRemaining(client, nodeId, topics))));
     const at = hidden.findIndex((each) => each > 0);
     if (at < 0) return moved;
-    // Partitions that this user cannot see are an error only in the second round in a row. They may belong to a topic that was created a
-    // moment ago.
+    // The broker still leads partitions that this user's Metadata response did not list. They may belong to a topic that was created a
+    // moment ago, so the first time the round is repeated. The second time in a row, they are taken to be hidden by ACLs.
     if (wereHidden) throw hiddenTrouble(nodeIds[at]!, hidden[at]!, moved);
     wereHidden = true;
   }
@@ -116,8 +122,8 @@ async function moveAllAway(session: BrokerSession, nodeIds: readonly number[], i
 }
 
 /**
- * Counts the partitions that a broker still leads after all partitions of the topics `visible` have moved away. Metadata leaves out the
- * topics that this user may not describe, so there may be more.
+ * Counts the partitions that a broker still leads after those of the topics `visible` have been moved away. Some may remain, because
+ * Metadata does not list the topics that this user may not describe.
  */
 async function countRemaining(client: KafkaClient, nodeId: number, visible: readonly LedTopic[]): Promise<number> {
   const failure = `the partitions of broker ${nodeId} cannot be counted`;

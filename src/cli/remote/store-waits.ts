@@ -10,14 +10,14 @@ import type { StatsReport } from "../../protocol/stats-report.ts";
 
 type Reports = readonly (readonly [broker: number, report: Pick<StatsReport, "vitals">])[];
 
-/** Returns what the brokers report. It does not reject. */
+/** Asks all brokers for their status reports, and returns those that arrive, each with its node id. It never rejects. */
 export type ReadReports = () => Promise<Reports>;
 
 const ASK_EVERY_MS = 1_500;
 
 /**
- * Returns a function to call when a request is sent. Its result must be disposed when the response arrives. While a request waits, the
- * brokers' reports are polled, and at most one warning is printed.
+ * Warns the user, at most once, if a request is slow while a broker reports trouble with the object store. Call the returned function when
+ * a request is sent, and dispose its result when the response arrives. In between, the brokers' status is polled every `ASK_EVERY_MS`.
  */
 export function watchStoreWaits(clock: Pick<Clock, "schedule">, readReports: ReadReports, warn: (text: string) => void): () => Disposable {
   let [isAsking, hasWarned] = [false, false];

@@ -5,7 +5,10 @@ import { parseAmount } from "../../base/units.ts";
 import type { BrokerFlags, RegistryUse, Subcommand } from "./broker-session.ts";
 
 export type Finish = (exitCode: number) => void;
-/** Connects to the cluster, and runs the subcommand. `ownKeys` are the client properties that it reads itself. */
+/**
+ * Connects to the cluster, and runs the subcommand `work`. `use` says how it uses a schema registry. `ownKeys` names the client properties
+ * that the subcommand interprets itself, such as `linger.ms`.
+ */
 export type Run = (flags: BrokerFlags, work: Subcommand, use?: RegistryUse, ownKeys?: readonly string[]) => Promise<void>;
 
 export interface ConfigFlags {
@@ -18,7 +21,10 @@ export interface DataLossFlags {
   readonly acceptDataLoss: boolean;
 }
 
-/** The maximum duration. A time this far ahead is still exact in a JavaScript number. */
+/**
+ * The longest duration that a command-line option accepts, in milliseconds. Added to the current time, it is still a safe JavaScript
+ * integer.
+ */
 const LONGEST_MS = 10 ** 15;
 
 export const collect = (value: string, previous: readonly string[]): readonly string[] => [...previous, value];

@@ -30,7 +30,10 @@ import { readKnown } from "./known-answers.ts";
 import { checkRowLosses, reportDeletions } from "./outcomes.ts";
 import { renderAttention } from "./render-attention.ts";
 
-/** For a server that reports no summaries, such as Apache Kafka, those columns show dashes. */
+/**
+ * Runs `weir topic list`. The record counts and cleanup policies come from a Weir-specific request, so with Apache Kafka those columns show
+ * dashes.
+ */
 export async function listTopics({ client, output, print }: BrokerSession, showInternal: boolean): Promise<void> {
   const all = await client.retrying(() => client.topics(null));
   const topics = all.filter((topic) => showInternal || !topic.isInternal).sort((left, right) => (left.name < right.name ? -1 : 1));
@@ -87,7 +90,10 @@ export async function createTopic({ client, output, print, warn }: BrokerSession
 
 const ASK_EVERY_MS = 200;
 
-/** Returns when a broker responds, or after `waitMs`. The request that follows reports what is wrong then. */
+/**
+ * Waits until a broker responds, for at most `waitMs`. A timeout is not an error here, because the caller's next request will fail and
+ * report the cause.
+ */
 async function awaitBroker(client: KafkaClient, waitMs: number): Promise<void> {
   const { clock } = client.options;
   const endMs = clock.monotonicMs() + waitMs;
@@ -116,7 +122,8 @@ export async function describeTopics(session: BrokerSession, names: readonly str
     const whole = topics.filter(({ name }) => !restoring.includes(name));
     const reading = Promise.all([EARLIEST, LATEST].map((place) => readPlaces(client, whole, place, onMissing)));
     const [starts, ends] = await reading.catch(async (error: unknown) => {
-      // A topic that is being restored has no offsets to show, so the next attempt leaves it out.
+      // A topic that is being restored from a backup answers ListOffsets with NOT_LEADER_OR_FOLLOWER. Such topics are looked up now, so
+      // that the retry can skip their offsets.
       if (codeOf(error) === "not-leader-or-follower") restoring = await listRestoring(client, topics);
       throw error;
     });
@@ -135,8 +142,8 @@ export async function describeTopics(session: BrokerSession, names: readonly str
   ]);
   const findingsByTopic = Map.groupBy(findings, ({ topic }) => topic);
   const getFindings = (topic: string) => findingsByTopic.get(topic) ?? [];
-  // Unchecked findings are not mentioned if the server reports no applications, as with Apache Kafka. With exit code 1, a warning was
-  // printed already.
+  // `unchecked` has a message for each kind of problem that could not be checked. They are not printed for a server that reports no
+  // applications, such as Apache Kafka. Nor are they with exit code 1, where a warning about missing data was printed already.
   if (exitCode === 0 && described.some(({ name }) => getWriters(name).writers !== null))
     for (const sentence of unchecked) session.warn(sentence);
   if (output === "json") {
@@ -216,7 +223,7 @@ function reportUndo({ warn, output }: BrokerSession, name: string, undo: Undo | 
   }
 }
 
-/** `total` is the new number of partitions, as in Kafka's tool. */
+/** Runs `weir topic add-partitions`. As in kafka-topics.sh, `total` is the new number of partitions, and not the number to add. */
 export async function addPartitions({ client, output, print }: BrokerSession, name: string, total: number): Promise<void> {
   await client.retrying(() => changes.growTopic(client, name, total));
   await print(output === "json" ? renderJson({ topic: name, partitions: total }) : `topic ${name} has ${total} partitions\n`);

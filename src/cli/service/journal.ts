@@ -6,7 +6,10 @@ import { fstatSync } from "node:fs";
 import { readProcessEnvironment } from "../../base/system/process-environment.ts";
 import type { LogLevel } from "../../telemetry/telemetry.ts";
 
-/** A line without a prefix has the unit's `SyslogLevel=`, which is "info". */
+/**
+ * The syslog priority prefix for each log level. "info" needs none, because the journal gives a line without a prefix the unit's
+ * `SyslogLevel=`, which is "info".
+ */
 const PREFIXES: Readonly<Record<LogLevel, string>> = { debug: "<7>", info: "", warn: "<4>", error: "<3>" };
 
 const isJournal = new Map<number, boolean>();

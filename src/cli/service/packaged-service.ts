@@ -1,4 +1,6 @@
-/** The names that `packaging/systemd/weir.service` gives its files, and the syntax of its `EnvironmentFile=`. */
+/**
+ * The paths and names that the packaged systemd service (`packaging/systemd/weir.service`) uses, and a parser for its `EnvironmentFile=`.
+ */
 export const SERVICE = {
   unit: "weir.service",
   configFile: "/etc/weir/weir.properties",
@@ -8,8 +10,8 @@ export const SERVICE = {
 } as const;
 
 /**
- * Matches one entry of an environment file: a comment, or NAME= followed by quoted parts and an unquoted rest. Within that rest, quotes are
- * ordinary characters.
+ * Matches one entry of a systemd environment file: a comment, or NAME=VALUE. A value consists of any number of quoted strings, followed by
+ * unquoted text. Once the unquoted text has begun, quotes are ordinary characters.
  */
 const ENTRY = /^[ \t]*(?:[#;].*|([^=\n]+)=((?:[ \t]*(?:'[^']*'|"(?:\\[\s\S]|[^"\\])*"))*)[ \t]*((?:\\[\s\S]|[^\\\n])*))/gm;
 const QUOTED = /'([^']*)'|"((?:\\[\s\S]|[^"\\])*)"/g;

@@ -4,7 +4,7 @@ import { parseEnvironmentFile, SERVICE } from "./packaged-service.ts";
 export interface ContextWorld {
   /** Runs a program and returns its standard output. Returns undefined if the program is missing or fails. */
   tryRun(command: readonly string[]): string | undefined;
-  /** Returns undefined if the file does not exist. Throws if it cannot be read. */
+  /** Reads a text file. Returns undefined if the file does not exist, and throws if it cannot be read. */
   readFile(path: string): string | undefined;
 }
 
@@ -18,7 +18,10 @@ export interface ServiceContext {
 const PROPERTIES = "LoadState,User,Group,SupplementaryGroups,Environment,EnvironmentFiles,UnsetEnvironment";
 const ESCAPES: Readonly<Record<string, string>> = { a: "\x07", b: "\b", f: "\f", n: "\n", r: "\r", t: "\t", v: "\v" };
 
-/** Returns undefined if no systemd runs the unit here, as in a container. Throws if a file with variables cannot be read. */
+/**
+ * Asks `systemctl` for the environment variables and the Unix groups of weir.service. Returns undefined if systemd does not have that unit,
+ * as in a container. Throws if one of its environment files cannot be read.
+ */
 export function tryReadServiceContext(world: ContextWorld): ServiceContext | undefined {
   const unit = world.tryRun(["systemctl", "show", SERVICE.unit, `--property=${PROPERTIES}`]) ?? "";
   const list = (name: string): string[] => [...unit.matchAll(new RegExp(`^${name}=(.+)$`, "gm"))].map(([, value = ""]) => value);
@@ -26,7 +29,8 @@ export function tryReadServiceContext(world: ContextWorld): ServiceContext | und
   if (ofManager === undefined) return undefined;
   const [user] = list("User");
   const home = user === undefined ? undefined : (world.tryRun(["getent", "passwd", user])?.split(":")[5] ?? SERVICE.folder);
-  // A later source wins, as in systemd.exec(5).
+  // The variables are merged in the order of systemd.exec(5), where a later source overrides an earlier one: systemd's own environment, the
+  // user's, `Environment=`, and then each `EnvironmentFile=`.
   const variables: Record<string, string> = {
     ...toVariables(splitWords(ofManager)),
     ...(user === undefined || home === undefined ? {} : { USER: user, LOGNAME: user, HOME: home }),

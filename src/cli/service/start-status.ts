@@ -1,4 +1,7 @@
-/** What `weir start` tells systemd about itself. Without NOTIFY_SOCKET it does nothing. */
+/**
+ * Reports the state of `weir start` to systemd (sd_notify): starting, serving or stopping, with a status text. Without NOTIFY_SOCKET it
+ * does nothing.
+ */
 
 import { readProcessEnvironment } from "../../base/system/process-environment.ts";
 import { SystemClock } from "../../base/system/system-clock.ts";
@@ -10,7 +13,7 @@ import { toText } from "../../protocol/causes/conditions.ts";
 import type { EventName } from "../../telemetry/events.ts";
 import { warn, writeLine } from "../terminal.ts";
 
-/** The log events whose messages say what a start is doing or waiting for. */
+/** The log events whose messages become systemd's status text while the broker starts. They say what the broker is doing or waiting for. */
 const START_EVENTS: ReadonlySet<string> = new Set<EventName>([
   "broker.held",
   "broker.waiting",
@@ -23,7 +26,7 @@ const START_EVENTS: ReadonlySet<string> = new Set<EventName>([
 ]);
 
 export class StartStatus {
-  /** Undefined if no watchdog monitors this process. */
+  /** The timeout of systemd's watchdog (`WatchdogSec=`) in milliseconds. Undefined if no watchdog monitors this process. */
   readonly watchdogMs: number | undefined;
   /** The longest time that a graceful shutdown may take (`drain.timeout.ms`). */
   drainMs = 0;
@@ -50,8 +53,8 @@ export class StartStatus {
   }
 
   /**
-   * Reports the broker's state to systemd from now on. The status text has the problems that /readyz shows. They do not delay the report
-   * that the service has started, because some last until an operator acts.
+   * Reports the broker's state to systemd from now on. The status text lists the problems that /readyz shows. systemd is told that the
+   * service has started even if there are such problems, because some of them last until an operator acts.
    */
   followBroker({ broker }: Life, isStopping: boolean): void {
     this.follow(() => {

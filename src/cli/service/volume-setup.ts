@@ -1,7 +1,7 @@
 /**
- * `weir wal setup DEVICE...` prepares volumes for the packaged systemd service. It formats them, gives them to the service's user with a
- * udev rule, and ties the unit to them with a drop-in. All checks come before the first change. A second run skips the steps that are done
- * and repeats the reloads, so it also completes an interrupted run.
+ * `weir wal setup DEVICE...` prepares volumes for the packaged systemd service. It formats them as WALs, writes a udev rule that makes the
+ * service's user their owner, and writes a systemd drop-in that makes the service depend on them. All checks come before the first change.
+ * A second run skips the finished steps and reloads udev and systemd again, so it also completes an interrupted run.
  */
 import { mistake, nonRetryable } from "../../base/trouble.ts";
 import { refuseOtherContent } from "../../storage/wal/content/device-content.ts";
@@ -10,7 +10,7 @@ import { SERVICE } from "./packaged-service.ts";
 
 export interface SetupArguments {
   readonly devices: readonly string[];
-  /** Formats a device with data of no known kind, as a new encrypted volume has. */
+  /** Whether to format a device that has unrecognized data, such as the random bytes of a new encrypted volume. */
   readonly force: boolean;
   readonly dryRun: boolean;
 }
@@ -23,13 +23,13 @@ export interface SetupWorld extends WalCommandWorld {
   /** Replaces the file atomically, and creates its folder. */
   writeFile(path: string, text: string): void;
   print(line: string): void;
-  /** Resolves with true if there is nobody to ask. */
+  /** Asks the user a yes/no question. Without a terminal, or with `--yes`, it resolves with true at once. */
   confirm(question: string): Promise<boolean>;
 }
 
 interface Step {
   readonly text: string;
-  /** Absent if the step is already done, or another step does it. */
+  /** Performs the step. It is absent if the step is only printed, because it is already done or because another step does it. */
   readonly act?: () => unknown;
 }
 
@@ -42,7 +42,7 @@ const PLAIN_PATH = /^\/dev\/[\w#+.:=@/-]+$/;
 /** Matches device names that change when a volume is attached again. */
 const PASSING_NAME = /^\/dev\/(?:block|disk\/by-diskseq)\//;
 
-/** Resolves with the exit code. Rejects with a Trouble. */
+/** Runs `weir wal setup`, and resolves with its exit code. Rejects with a Trouble. */
 export async function setUpVolumes({ devices: named, force, dryRun }: SetupArguments, world: SetupWorld): Promise<number> {
   const devices = [...new Set(named)];
   if (!world.isRoot) throw mistake("setup-not-root", "only root can set a volume up", "repeat the command with sudo");
@@ -51,7 +51,8 @@ export async function setUpVolumes({ devices: named, force, dryRun }: SetupArgum
   if (!/^LoadState=loaded$/m.test(state) || (await world.run(["id", user])).exitCode !== 0) {
     throw mistake("setup-no-service", `${SERVICE.unit} or its user is not installed`, "install the package first");
   }
-  // udev may still be reading a volume that was just attached or formatted. A queue that is stuck on another device is no reason to stop.
+  // Waits for udev, which may still be examining a volume that was just attached or formatted. A timeout is ignored, because udev may be
+  // stuck on an unrelated device.
   await world.run(["udevadm", "settle", "--timeout=30"]);
   const steps: Step[] = [];
   const units: string[] = [];
@@ -96,8 +97,9 @@ async function mustRun(world: SetupWorld, command: readonly string[]): Promise<s
 }
 
 /**
- * Checks a device, and returns the step that formats it or keeps its WAL. `namesByNode` maps the kernel name of each device so far to the
- * name that the user gave, to detect a volume that is named twice. This device is added to it.
+ * Checks a device, and returns the setup step that formats it or keeps its WAL. `namesByNode` detects a volume that the user has named
+ * twice. It maps the kernel's name of each device checked so far, such as /dev/nvme1n1, to the user's name for it. This device is added to
+ * it.
  */
 async function planFormat(device: string, force: boolean, namesByNode: Map<string, string>, world: SetupWorld): Promise<Step> {
   await world.awaitDevice(device);
@@ -111,8 +113,8 @@ async function planFormat(device: string, force: boolean, namesByNode: Map<strin
   if (first !== device) throw mistake("setup-same-volume", `${first} and ${device} are the same volume`, "name each volume once");
   if (inspection.usedBy.length > 0) await refuseUsed(device, inspection, world, "formats");
   const { content, header } = await examine(device, inspection, world);
-  // udev's view is checked too, because it recognizes more kinds of content. It also acts on what it finds, for example by assembling a
-  // RAID.
+  // The device is also refused if udev sees a file system or a partition table on it. udev recognizes more kinds of content than Weir does.
+  // It also acts on what it finds, for example by assembling a RAID.
   const name = getProperty("ID_FS_TYPE") ?? getProperty("ID_PART_TABLE_TYPE");
   if (content.kind === "foreign") refuseOtherContent(device, content);
   if (name !== undefined) refuseOtherContent(device, { kind: "foreign", name, hasHeader: header !== undefined });
@@ -151,7 +153,7 @@ function planFile(path: string, text: string, world: SetupWorld): Step {
     .slice(HEADER.length)
     .trimEnd()
     .replace(/^(?=.)/gm, "    ");
-  // Neither udev nor systemd reads a file with this ending.
+  // The previous file is kept with the suffix ".old", which both udev and systemd ignore.
   const copy = `${path}.old`;
   return {
     text: `${present === undefined ? `write ${path}` : `replace ${path}, and keep the present one as ${copy}`}\n${lines}`,
@@ -168,9 +170,10 @@ function renderRules(devices: readonly string[], user: string): string {
 }
 
 /**
- * Returns the systemd drop-in for the volumes. With one volume, the unit stops when it is detached, and may open no other disk. With
- * several, the other brokers must keep running when one is detached. That volume may return under another device number, so the unit keeps
- * its own list of allowed disk types.
+ * Returns the text of the systemd drop-in file for the WAL volumes. With one volume, the service stops if that volume is detached, and may
+ * open no other disk.
+ * With several volumes, the service does not stop, because the brokers on the other volumes must keep running. A detached volume may return
+ * under another device number. So the unit's general `DeviceAllow=` entries for disk types are not cleared.
  */
 function renderDropIn(devices: readonly string[], units: readonly string[]): string {
   const allowed = devices.map((device) => `DeviceAllow=${device} rw\n`).join("");

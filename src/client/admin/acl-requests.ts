@@ -37,7 +37,7 @@ export async function createAcls(client: KafkaClient, acls: readonly Acl[], onAd
   });
 }
 
-/** Returns each ACL once, even if several filters match it. */
+/** Returns the ACLs that match any of the filters (DescribeAcls). An ACL that matches several filters is returned once. */
 export async function findAcls(client: KafkaClient, filters: readonly AclFilter[]): Promise<readonly Acl[]> {
   const found: Acl[] = [];
   const keys = new Set<string>();
@@ -75,7 +75,10 @@ export async function deleteAcls(client: KafkaClient, filters: readonly AclFilte
   });
 }
 
-/** Returns undefined if the principal is in no tenant that this client sees, or the server has no tenants. */
+/**
+ * Returns the name of the tenant that a user or group principal belongs to. Returns undefined if it belongs to no tenant that this client
+ * may see, or if the server has no tenants.
+ */
 async function findRoleTenant(client: KafkaClient, principal: string): Promise<string | undefined> {
   if (!isGroup(principal)) return findVisibleTenant(client, tryReadPrincipalTenant(principal));
   const tenants = await listVisibleTenants(client);
@@ -98,8 +101,9 @@ async function listVisibleTenants(client: KafkaClient): Promise<readonly TenantR
 }
 
 /**
- * Returns the resource type that the role needs and `scope` lacks, like `findMissingType`. A grant that shares a topic with another tenant
- * needs no consumer group, because the reading tenant uses its own.
+ * Returns the resource type that a role needs and that `scope`, the resources of the grant, lacks. For example, the role "consumer" needs a
+ * topic and a consumer group. Returns undefined if nothing is missing. Unlike `findMissingType`, it demands no group for a grant that
+ * shares a topic with another tenant, because that tenant uses its own groups.
  */
 export async function findMissingScope(
   client: KafkaClient,
@@ -113,12 +117,15 @@ export async function findMissingScope(
   if (sharings.includes(undefined)) return missing;
   const visible = new Set((await listVisibleTenants(client)).map(({ name }) => name));
   const areOwned = sharings.every((sharing) => visible.has(sharing!.owner));
-  // The caller must see either all owning tenants or all reading tenants. An administrator who accepts a shared topic sees only the reading
-  // one.
+  // The grant counts as sharing between tenants if the user can see all tenants that own the topics, or all tenants that will read them.
+  // The second case is an administrator who accepts a shared topic, and who can see only the reading tenant.
   return areOwned || sharings.every((sharing) => visible.has(sharing!.reader)) ? undefined : missing;
 }
 
-/** The reverse of `planGrant`. The result picks the ACLs to remove from those that the principal holds. */
+/**
+ * Prepares the removal of a role from a principal. Returns a function that takes the ACLs that the principal has, and returns those to
+ * delete.
+ */
 export async function planRevocation(
   client: KafkaClient,
   role: RoleName,
@@ -129,7 +136,10 @@ export async function planRevocation(
   return (held) => listRevocations(role, scope, held, tenant);
 }
 
-/** The ACLs of a role (`security/roles.ts`). They depend on whether the principal is inside a tenant. */
+/**
+ * Returns the ACLs that grant a role, such as "consumer", to a principal on the resources in `scope` (`security/roles.ts`). They depend on
+ * whether the principal belongs to a tenant.
+ */
 export async function planGrant(
   client: KafkaClient,
   role: RoleName,

@@ -30,12 +30,15 @@ export interface BrokerAnswers {
   readonly missing: MissingBroker[];
 }
 
-/** Returns undefined if `work` rejects with a Trouble or times out. */
+/** Returns the result of `work`, or undefined if it rejects with a Trouble or takes longer than `ANSWER_WITHIN_MS`. */
 export function tryInTime<Result>(clock: Clock, work: Promise<Result>): Promise<Result | undefined> {
   return withDeadline(clock, ANSWER_WITHIN_MS, work).catch(ignoreTrouble);
 }
 
-/** Requests the stats of all brokers. `findHome` must return the node id for the host name of the broker that is asked first. */
+/**
+ * Requests the stats of all brokers. It asks any one broker first, learns the others from its response, and asks them in parallel.
+ * `findHome` is given the host name of that first broker, and must return its node id.
+ */
 export async function askBrokers(kafka: KafkaClient, question: StatsRequest, findHome: (host: string) => number): Promise<BrokerAnswers> {
   const { clock } = kafka.options;
   const ask = async (connection: ClientConnection, asked: StatsRequest) => {
@@ -67,8 +70,8 @@ export async function askBrokers(kafka: KafkaClient, question: StatsRequest, fin
 }
 
 /**
- * Works like `askBrokers` for a client outside the cluster. A bootstrap address does not say which broker it is, so that broker is asked
- * again by its node id.
+ * Requests the stats of all brokers, for a caller that does not know the node id behind its bootstrap address. The broker at that address
+ * is therefore asked twice: first to list the brokers, and then by its node id like the others.
  */
 export async function askBrokersById(kafka: KafkaClient, question: StatsRequest): Promise<BrokerAnswers> {
   const asked = await askBrokers(kafka, question, () => NO_NODE);

@@ -20,7 +20,7 @@ export interface Judgement {
     readonly headline: string;
     readonly reasons: string[];
   };
-  /** The most severe first. */
+  /** The problems and notes for the operator, the most severe first. */
   readonly attention: Attention[];
 }
 
@@ -46,9 +46,12 @@ export interface ClusterFacts {
   /** The names of the topics whose restore is not finished. */
   readonly restoring?: readonly string[];
   readonly missing: readonly { readonly id: number; readonly reason: string }[];
-  /** The findings about groups, transactions and Iceberg tables. A user sees them without any permission on the cluster. */
+  /**
+   * The problems that were found with consumer groups, transactions and Iceberg tables. Unlike `cluster`, they are available to a user
+   * without any permission on the cluster resource.
+   */
   readonly findings?: readonly Attention[];
-  /** Undefined if the user may not describe the cluster. */
+  /** What the brokers report about themselves. Undefined if the user lacks DESCRIBE on the cluster. */
   readonly cluster:
     | {
         readonly oldFormat?: VitalFields["oldFormat"];
@@ -88,7 +91,8 @@ export function judgeCluster({ offlinePartitions, restoring = [], missing, findi
     const remedy = cluster === undefined ? "`weir cluster` shows the cause to a user with DESCRIBE on the cluster." : undefined;
     noteOf(null)("error", "partitions-offline", `${partitionsHave(offlinePartitions)} no leader.`, remedy);
   }
-  // The WALs that partitions wait for come early, because they explain the offline partitions, and the Overview shows only the first items.
+  // Unavailable WALs, whose partitions are offline until they are recovered, are listed right after the offline partitions that they
+  // explain. The order matters, because the console's Overview page shows only the first items.
   attention.push(...(cluster?.brokers ?? []).flatMap(judgeWaiting));
   attention.push(...judgeRestoring(restoring));
   // Broker failures come next, because a lost broker is often the cause of the other warnings.
@@ -136,7 +140,8 @@ function judgeBrokers(
   for (const broker of cluster.brokers) {
     const note = noteOf(broker.id);
     const vitals = cluster.vitals.get(broker.id);
-    // A degraded WAL is not reported twice. If the broker itself warns of it, that warning is used, because it has the reason.
+    // A degraded WAL can appear both in the cluster's list of brokers and in that broker's own warnings. If it is in both, only the
+    // broker's warning is shown, because it has the reason.
     const isWarnedOf = vitals && readConditions(vitals).warnings.some(({ cause }) => FALLBACK_CAUSES.has(cause));
     judgeBroker(isWarnedOf ? { ...broker, degraded: null } : broker, note);
     judgeVitals(broker.id, vitals, note);
@@ -158,7 +163,8 @@ export function judgeFailures(failures: readonly FailureReport[], brokers: reado
   const listed = recent.map(({ broker, status, message, atMs }): Attention => {
     const facts = { message, broker, atMs };
     if (status !== "lost") return { severity: "info", code: "broker-failed", ...facts, remedy: FIND_CAUSE };
-    // A broker can be forgotten only after it has left. Until then, partitions depend on its registration.
+    // `weir cluster forget` is suggested only if the broker has left the cluster. Until then, partitions still depend on its registration,
+    // and the command would fail.
     const mayForget = (brokers.find(({ id }) => id === broker)?.state ?? "left") === "left";
     const forget = mayForget ? ` If you no longer need it, run: weir cluster forget ${broker}` : "";
     return {
@@ -192,7 +198,8 @@ function judgeBroker({ id, state, takeover, degraded, degradation, survives, mar
 function judgeVitals(id: number, vitals: ReturnType<NonNullable<ClusterFacts["cluster"]>["vitals"]["get"]>, note: Note): void {
   if (vitals === undefined) return;
   for (const { text, cause } of readConditions(vitals).problems) {
-    // Every reason of /readyz?strict gets the code "broker-unready", even if the broker is ready, because scripts match that code.
+    // Every problem that makes /readyz?strict fail is reported with the code "broker-unready", even if the broker still serves clients.
+    // Scripts match that code.
     const state = vitals.isReady === true ? "serves clients, but has a problem" : "is not ready";
     note("error", "broker-unready", `Broker ${id} ${state}: ${text.replace(/\.$/, "")}.`, cause && STORE_REMEDIES[cause]);
   }

@@ -15,11 +15,14 @@ import { askBroker } from "../own-calls.ts";
 import { describeBrokers } from "./brokers.ts";
 
 export interface ListedBroker extends BrokerReportFields {
-  /** Null if the broker has not failed within a day, or the server keeps no events. */
+  /** The broker's latest failure. Null if it has not failed within a day, or if the server keeps no events. */
   readonly failure: FailureReport | null;
 }
 
-/** Returns undefined if the server keeps no events. Needs DESCRIBE on the cluster. */
+/**
+ * Reads the cluster's events, such as broker starts and failovers, and its broker failures. Returns undefined if the server keeps no
+ * events. It needs DESCRIBE on the cluster.
+ */
 export async function readClusterEvents(client: KafkaClient, question: EventRequest): Promise<EventsReport | undefined> {
   return askBroker(await client.any(), EVENTS_CALL, question, "the events cannot be read");
 }
@@ -30,8 +33,9 @@ export function addFailures(brokers: readonly BrokerReportFields[], failures: re
 }
 
 /**
- * Lists the failed brokers that are still missing, and that the cluster no longer reports. That happens after the takeover of a broker with
- * a remote WAL replica. They are kept apart from the list of brokers, because scripts wait until a lost broker has left that list.
+ * Lists the brokers that have failed within a day, are neither back nor replaced, and are no longer in `brokers`. A broker with a remote
+ * WAL replica disappears from that list after its failover. The result is not merged into `brokers`, because scripts wait until a failed
+ * broker has disappeared from there.
  */
 export function listRemoved(brokers: readonly BrokerReportFields[], failures: readonly FailureReport[]): ListedBroker[] {
   const ids = new Set(brokers.map(({ id }) => id));
@@ -41,19 +45,23 @@ export function listRemoved(brokers: readonly BrokerReportFields[], failures: re
     .map((failure) => ({ ...empty, id: failure.broker, rack: failure.rack, failure }));
 }
 
-/** Returns whether the cluster still lacks a broker because of this failure. */
+/** Returns whether the failure is recent, and its broker has neither come back nor been replaced. */
 export function isMissed(failure: FailureReport | null): boolean {
   return failure?.status === "lost" && failure.isRecent;
 }
 
-/** Returns whether the broker is down without a clean shutdown. Its `state` says only how far its takeover has progressed. */
+/**
+ * Returns whether the broker has ended without a clean shutdown, and has not come back. The broker's `state` does not tell that, because it
+ * only shows how far the failover has progressed.
+ */
 export function hasFailed({ failure }: Pick<ListedBroker, "failure">): boolean {
   return failure !== null && failure.status !== "back";
 }
 
 /** Removes a departed broker without partitions from the list of brokers. The warning about its failure is removed too. */
 export async function forgetBroker(client: KafkaClient, brokerId: number): Promise<void> {
-  // This call fails against Apache Kafka, which is intended, because Kafka would unregister even a running broker.
+  // `describeBrokers` uses a Weir-specific request, so against Apache Kafka this function fails here. That is intended, because Kafka would
+  // obey the UnregisterBroker request below even for a running broker.
   const reported = await describeBrokers(client);
   const failures = (await readClusterEvents(client, { limit: 0 }))?.failures ?? [];
   const broker = [...reported, ...listRemoved(reported, failures)].find(({ id }) => id === brokerId);

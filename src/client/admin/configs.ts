@@ -29,8 +29,8 @@ const SOURCES: Readonly<Record<number, string>> = {
 export const nameSource = (configSource: number): string => SOURCES[configSource] ?? `source ${configSource}`;
 
 /**
- * Returns whether a setting belongs in a list that leaves out defaults. `rest.proxy.mode` also does if this cluster's default differs from
- * that of the release.
+ * Returns whether a setting is shown in a list that omits settings with default values. `rest.proxy.mode` is a special case, because its
+ * default can differ between clusters. It is also shown if this cluster's default is not that of this release.
  */
 export function isNonDefault({ name, value, source }: Pick<DescribedConfig, "name" | "value" | "source">): boolean {
   return source !== "default" || (name === REST_PROXY_MODE && value !== REST_PROXY_SETTING.default);
@@ -49,7 +49,7 @@ export function topicResource(name: string): ConfigResource {
   return { title: `topic ${name}`, resourceType: ConfigResourceType.TOPIC, resourceName: name };
 }
 
-/** A null value resets the setting to its default. */
+/** Changes to settings, as pairs of name and new value. A null value resets the setting to its default. */
 export type SettingChanges = readonly (readonly [string, string | null])[];
 
 export interface DescribedConfig {
@@ -60,7 +60,10 @@ export interface DescribedConfig {
   readonly isReadOnly: boolean;
 }
 
-/** Requests about one broker's settings go to that broker. */
+/**
+ * Returns the connection for a request about a resource's settings. That is the broker itself for one broker's settings, and otherwise any
+ * broker.
+ */
 function connect(client: KafkaClient, { resourceType, resourceName }: ConfigResource) {
   return resourceType === ConfigResourceType.BROKER && /^\d{1,9}$/.test(resourceName) ? client.broker(Number(resourceName)) : client.any();
 }

@@ -9,7 +9,10 @@ import { type Task, task } from "../plain-errors.ts";
 import { type Spent, sumZoneBucketCosts } from "./zones/zone-bucket-costs.ts";
 import { sumZoneCosts } from "./zones/zone-costs.ts";
 
-/** Reads one report from each broker. Tries once, and rejects with a Trouble. `what` names the report if a broker is too old for it. */
+/**
+ * Sends the cost request `call` to every broker, and returns their reports. It does not retry, and rejects with a Trouble. `what` names the
+ * report in the error for a broker that is too old to support it.
+ */
 export async function readFromAllBrokers<Report>(client: KafkaClient, call: OwnCall<null, Report>, what: string): Promise<Report[]> {
   const read = async (nodeId: number): Promise<Report> => {
     const failure: Task = {
@@ -61,7 +64,7 @@ export function sumCosts(reports: readonly CostReportFields[], onlyTopic?: strin
     producedBytes: ofTopic,
     objectBytes,
     ...(tableBytes > 0 && { tableBytes }),
-    // Requests serve all topics together, so each topic pays for its share of the produced bytes.
+    // An object store request carries data of many topics, so the cost of requests is divided among the topics by their produced bytes.
     dollarsPerMonth: storageDollars + (producedBytes === 0 ? 0 : (ofTopic / producedBytes) * monthlyRequests),
   }));
   rows.sort((left, right) => right.dollarsPerMonth - left.dollarsPerMonth || left.name.localeCompare(right.name));
@@ -70,7 +73,7 @@ export function sumCosts(reports: readonly CostReportFields[], onlyTopic?: strin
   const service = reports.find((report) => report.service !== undefined)?.service;
   return {
     ...(service === undefined ? {} : { service }),
-    /** For how long costs were measured, at the broker that started last. */
+    /** The number of seconds that the costs cover. Each broker measures from its start, and this is the shortest of those times. */
     elapsedSeconds: reports.length === 0 ? 0 : Math.round(Math.min(...reports.map(({ elapsedMs }) => elapsedMs)) / 1_000),
     producedBytes,
     sentBytes: sum(({ sentBytes }) => sentBytes),

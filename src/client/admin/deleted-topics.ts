@@ -18,7 +18,7 @@ export async function listDeleted(client: KafkaClient): Promise<DeletedTopics> {
 
 /** Says whether, and for how long, the deletion of a topic can be undone. */
 export interface Undo {
-  /** For how long the topic can be undeleted. 0: not at all. */
+  /** For how many milliseconds the topic can be undeleted. It is 0 if the deletion cannot be undone. */
   readonly undeleteMs: number;
   /** A sentence that says why `undeleteMs` is 0. */
   readonly obstacle: string | null;
@@ -33,15 +33,15 @@ export interface Undo {
 export async function findUndo(client: KafkaClient): Promise<((name: string) => Undo) | undefined> {
   const kept = await tryInTime(client.options.clock, listDeleted(client));
   if (kept === undefined) return undefined;
-  // A topic counts as internal only if its name begins with "__". Its absence from the list is not enough, because the list also omits
-  // the topics that this user may not describe.
+  // Deleted internal topics are not kept. A topic is taken for one if the list of deleted topics lacks it, and its name begins with "__".
+  // The first test alone is not enough, because the list also omits the topics that this user may not describe.
   const isInternal = (name: string): boolean => name.startsWith("__") && !kept.topics.some((topic) => topic.name === name);
   return (name) => (kept.obstacle === null && isInternal(name) ? { undeleteMs: 0, obstacle: "Internal topics are not kept." } : kept);
 }
 
 export interface DeletedChoice {
   readonly name: string;
-  /** Undefined selects all deleted topics of that name. */
+  /** The id of the deleted topic. Undefined selects all deleted topics of that name. */
   readonly topicId: string | undefined;
 }
 
@@ -50,7 +50,8 @@ export async function findDeleted(client: KafkaClient, { name, topicId }: Delete
   const { topics, obstacle, limit } = await listDeleted(client);
   const found = topics.filter((topic) => topic.name === name && (topicId ?? topic.topicId) === topic.topicId);
   if (found.length > 0) return found;
-  // The list omits the topics that this user may not describe. This request finds out whether that is the cause.
+  // The list of deleted topics omits those that this user may not describe. This Metadata request throws an authorization error if that is
+  // why none was found.
   await client.topics([name]).catch((error: unknown) => {
     if (!(error instanceof Trouble) || error.code === "topic-authorization-failed") throw error;
   });
@@ -102,8 +103,8 @@ export function purgeDeleted(client: KafkaClient, { name, topicId }: DeletedTopi
 }
 
 /**
- * Replaces the remedy for an undelete whose name is taken. The usual remedy is to delete the existing topic, but the next undelete would
- * then restore that one.
+ * Rethrows an error of an undelete. If a topic of that name exists, the advice becomes to choose another name. The usual advice, to delete
+ * the existing topic, would be wrong here, because the next undelete would then restore that topic.
  */
 function replaceRemedy(error: unknown): never {
   if (!(error instanceof Trouble) || error.code !== "topic-already-exists") throw error;

@@ -1,4 +1,7 @@
-/** Forks a topic: the new one begins with its log and shares its objects. The broker's part is in `api/topics/topic-fork.ts`. */
+/**
+ * Forks a topic. The fork is a new topic that starts with the source's records, and shares their objects in the bucket instead of copying
+ * them. The broker's part is in `api/topics/topic-fork.ts`.
+ */
 
 import { FORK_AT, FORK_COMPLETE_FROM, FORK_INHERITED, FORK_LEFT_TABLE, FORK_SOURCE, FORK_UNCLEANED } from "../../config/fork-settings.ts";
 import type { CreatableTopicResult } from "../../protocol/messages/create-topics.ts";
@@ -27,7 +30,10 @@ export interface Fork {
   readonly tableWarning: string | undefined;
 }
 
-/** Tries once, and rejects with a Trouble. */
+/**
+ * Creates a fork of the topic `source`: a new topic that starts with its records up to the position `at`. It does not retry, and rejects
+ * with a Trouble.
+ */
 export async function createFork(client: KafkaClient, source: TopicInfo, { name, settings, at, isUncleaned }: WantedFork): Promise<Fork> {
   const ofFork: [string, string][] = [
     [FORK_SOURCE, source.name],
@@ -42,8 +48,8 @@ export async function createFork(client: KafkaClient, source: TopicInfo, { name,
     ["CREATE", "topic", wanted.name],
   );
   const leaders = [...byLeader(source).keys()];
-  // Each leader must upload its records before the fork. With several leaders, a validate-only request makes each do that. A single leader
-  // does it when it receives the fork request.
+  // A fork shares objects in the bucket, so each leader of the source must first upload its latest records. With several leaders, a
+  // validate-only CreateTopics request to each triggers that upload. A single leader uploads when it receives the real request.
   if (leaders.length > 1) await Promise.all(leaders.map(async (id) => requestTopic(await client.broker(id), wanted, failure, true)));
   const created = await requestTopic(await client.controller(), wanted, failure);
   return {
@@ -65,8 +71,8 @@ function findOffsets(created: CreatableTopicResult, setting: string): Offsets | 
 }
 
 /**
- * Returns the value of the FORK_AT setting: an end offset for each partition, separated by commas. An offset followed by "+" means the
- * partition's whole log.
+ * Returns the value of the topic setting `FORK_AT`, which lists for each partition the offset at which the fork ends, such as "120,98+". A
+ * "+" after an offset means that the fork takes the partition's whole log.
  */
 async function planEnds(client: KafkaClient, topic: TopicInfo, at: StartTarget): Promise<string> {
   const ends = await readOffsets(client, topic, LATEST);

@@ -1,4 +1,7 @@
-/** Reads the findings about groups and transactions. The brokers detect them in the background, and filter them by the client's ACLs. */
+/**
+ * Reads the problems (findings) that brokers have diagnosed in consumer groups and transactions, such as a stuck group. The brokers detect
+ * them in the background, and report only those that the user's ACLs allow.
+ */
 
 import { showElapsed } from "../../base/text/elapsed.ts";
 import { dropExplained, GROUP_CODES, gradeTransaction } from "../../protocol/lag/finding-grades.ts";
@@ -72,7 +75,10 @@ export function judgeLag(reports: readonly LagFindings[], { group, topic }: Find
   return shortenFindings([...groupTransactions(open).map(([first]) => describeTransaction(first!)), ...ofGroups], shown, omitted);
 }
 
-/** Returns whether this release can describe a finding. Brokers of other releases may report other kinds, or lack fields. */
+/**
+ * Returns whether this release can build the message for a reported problem. A broker of another release may report an unknown kind of
+ * problem, or omit a field that the message needs.
+ */
 const isKnown = (finding: GroupFindingFields): boolean =>
   finding.kind in GROUP_CODES && (finding.kind !== "rebalancing" || "restarts" in finding);
 

@@ -8,13 +8,13 @@ export interface Machine {
   readonly name: string;
   /** The machine's brokers that have not stopped, in order of node id. */
   readonly nodeIds: readonly number[];
-  /** Whether a broker of another machine is serving, and is not cordoned by an operator. */
+  /** Whether another machine has a serving broker that no operator has cordoned, so that it could take this machine's partitions. */
   readonly hasOthers: boolean;
 }
 
 const RUNNING_STATES = ["serving", "silent"];
 
-/** A broker whose machine is unknown counts as a machine of its own. */
+/** Groups the brokers by the machine that they run on. A broker whose machine is unknown forms a group of its own. */
 export function groupByMachine<Report extends BrokerReportFields>(reports: readonly Report[]): readonly (readonly Report[])[] {
   return [...Map.groupBy(reports, ({ id, machineId }) => machineId ?? id).values()];
 }

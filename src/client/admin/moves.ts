@@ -53,7 +53,7 @@ export async function prepareDrain(
 ): Promise<{ readonly topics: readonly LedTopic[]; readonly moves: readonly Move[] } | undefined> {
   const { brokers } = await client.retrying(() => client.metadata([]));
   if (!brokers.some((broker) => broker.nodeId === nodeId)) return undefined;
-  // The plan treats all drained brokers as one.
+  // The partitions of the brokers in `alsoDrained` are counted as those of `nodeId`, so that one plan moves them all.
   const topics = (await client.retrying(() => client.owners(null))).map(({ name, partitions }) => ({
     name,
     partitions: partitions.map(({ partition, leaderId }) => ({ partition, leaderId: alsoDrained.includes(leaderId) ? nodeId : leaderId })),
@@ -63,7 +63,9 @@ export async function prepareDrain(
   return { topics, moves: planDrain(topics, preferUnmarked(others), nodeId, homes) };
 }
 
-/** Resolves when the leaders have accepted the moves, which then continue in the background. */
+/**
+ * Requests partition moves with AlterPartitionReassignments. It resolves when they are accepted, and they then continue in the background.
+ */
 export async function submitMoves(client: KafkaClient, moves: readonly Move[], isDrain: boolean): Promise<void> {
   const topics = [...Map.groupBy(moves, ({ topic }) => topic)].map(([name, ofTopic]) =>
     newReassignableTopic({
@@ -84,7 +86,10 @@ export async function submitMoves(client: KafkaClient, moves: readonly Move[], i
   });
 }
 
-/** The other brokers that accept moves. */
+/**
+ * Lists the brokers that can receive the partitions of the drained brokers `drainedIds`. Brokers that are shutting down, or are cordoned
+ * because of a fault (`REFUSING_MARKS`), are left out.
+ */
 async function listOthers(
   client: KafkaClient,
   brokers: readonly Omit<Receiver, "marks">[],
@@ -103,7 +108,10 @@ function preferUnmarked(receivers: readonly Receiver[]): readonly number[] {
   return (unmarked.length > 0 ? unmarked : receivers).map(({ nodeId }) => nodeId);
 }
 
-/** Maps each topic name to the receivers in the topic's `weir.zone`, if there are any. */
+/**
+ * Maps each topic that is pinned to a zone by `weir.zone` to the brokers in that zone that can receive its partitions. A topic is left out
+ * if there are none.
+ */
 async function findHomes(client: KafkaClient, topics: readonly LedTopic[], others: readonly Receiver[], nodeId: number): Promise<Homes> {
   if (new Set(others.map(({ rack }) => rack)).size < 2) return new Map();
   const led = topics.filter(({ partitions }) => partitions.some(({ leaderId }) => leaderId === nodeId));
@@ -135,8 +143,8 @@ async function readHomeZones(client: KafkaClient, names: readonly string[]): Pro
 }
 
 /**
- * Assigns each partition of the broker to the other broker that then has the fewest. A topic in `homes` goes only to the brokers listed
- * there.
+ * Plans the moves that drain broker `nodeId`. Each of its partitions goes to the broker of `brokerIds` that leads the fewest partitions at
+ * that point. `homes` maps a topic that is pinned to a zone to the only brokers that may receive its partitions.
  */
 export function planDrain(
   topics: readonly LedTopic[],

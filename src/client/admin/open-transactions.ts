@@ -57,9 +57,9 @@ export async function countOfflinePartitions(client: KafkaClient, topics: readon
 }
 
 /**
- * Returns the remedy for an open transaction, and the command that aborts it. The command names the first offset and not the transactional
- * id. So it contains no text that a client has chosen, and cannot abort a later transaction. Callers suggest it only for a hanging
- * transaction, because the producer of an ongoing one may still commit.
+ * Returns advice about an open transaction, and the `weir` command that aborts it. The command identifies the transaction by its first
+ * offset instead of its transactional id. So it contains no text that a client has chosen, and it cannot abort a later transaction of that
+ * producer. Callers suggest the command only for a hanging transaction, because the producer of an ongoing one may still commit.
  */
 export function adviseOnTransaction(open: OpenTransactionFields): { readonly remedy: string; readonly command: string | null } {
   const command = `weir transaction abort --topic ${open.topic} --partition ${open.partition} --offset ${open.firstOffset}`;
@@ -78,9 +78,10 @@ export function adviseOnTransaction(open: OpenTransactionFields): { readonly rem
 }
 
 /**
- * Aborts the transaction, and waits until it has ended in its partition. `find` must return it for as long as it is open. The result is
- * "committed" if its producer was faster. It is "unknown" if its records are deleted, or the leader runs an earlier release. Rejects with a
- * Trouble.
+ * Aborts an open transaction, and waits until it has ended in its partition. `find` must look the transaction up again, and return
+ * undefined once it is no longer open. Rejects with a Trouble.
+ * The result is "committed" if the producer committed before the abort took effect. It is "unknown" if the transaction's records were
+ * deleted, or if the leader's release is too old to report the outcome.
  */
 export async function abortTransaction(
   client: KafkaClient,
@@ -95,7 +96,8 @@ export async function abortTransaction(
       if (owner < 0) return "not-owner";
       return (await askBroker(await client.broker(owner), TRANSACTION_OUTCOME_CALL, { topic, partition, firstOffset }))?.outcome;
     }
-    // The abort is repeated while the transaction is still ongoing, because a busy coordinator responds as if the abort had begun.
+    // The abort request is repeated on each poll until the transaction is seen to end. One request is not enough, because a busy
+    // coordinator answers CONCURRENT_TRANSACTIONS just like one that has begun the abort.
     const isEnding = found.state === "ending" ? state !== "ending" : found.state === "unknown" && isRequested;
     if (!isEnding) await requestAbort(client, found);
     isRequested = true;

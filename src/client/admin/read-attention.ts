@@ -1,4 +1,7 @@
-/** Collects the input of the health check in `attention.ts`. The console and `weir cluster` both call this, so they agree. */
+/**
+ * Collects from the brokers the facts from which `attention.ts` derives the cluster's health. The console and `weir cluster` both use it,
+ * so they show the same result.
+ */
 import type { EventsReport } from "../../protocol/broker-report.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 import type { BrokerAnswers } from "./ask-brokers.ts";
@@ -9,17 +12,23 @@ import { readFindings } from "./findings/read-findings.ts";
 import { OVERVIEW_FINDINGS } from "./findings/shorten-findings.ts";
 import { readTableAttention } from "./table-attention.ts";
 
-/** `members` and `history` are undefined without DESCRIBE on the cluster. */
+/** A cluster's health, with the facts behind it. `members` and `history` are undefined if the user lacks DESCRIBE on the cluster. */
 export interface ClusterState {
   readonly judgement: Judgement;
   /** The entries of `judgement.attention` that are about applications and tables. */
   readonly findings: readonly Attention[];
-  /** The brokers that the cluster should have. */
+  /**
+   * The brokers that the cluster should have. They include failed brokers that are neither back nor replaced, and departed ones whose WAL
+   * is still awaited.
+   */
   readonly members: readonly ListedBroker[] | undefined;
   readonly history: EventsReport | undefined;
 }
 
-/** `eventCount` is how many of the newest events are wanted. */
+/**
+ * Reads the cluster's health and the problems that need an operator's attention. The second argument is the result of `askBrokers`.
+ * `eventCount` is the number of the newest cluster events to read too.
+ */
 export async function readAttention(kafka: KafkaClient, { home, reports, missing }: BrokerAnswers, eventCount = 0): Promise<ClusterState> {
   // Brokers and events are requested only if the report has `vitals`, which shows that the user may describe the cluster. Otherwise the
   // requests would be denied, and each denial is logged.

@@ -1,7 +1,7 @@
 /**
- * Counts the records that a change of a topic's settings would delete. Records are counted by their offsets, so transaction markers and
- * records that log compaction has removed count too. Retention deletes whole ranges of offsets, so some of the counted records stay for a
- * while.
+ * Estimates how many records a change of a topic's settings would delete. The counts are differences of offsets, so they include
+ * transaction markers and records that log compaction has removed. Retention deletes records in large chunks, so some of the counted
+ * records may stay for a while.
  */
 
 import { countBigRecords } from "../../base/collections/offset-gaps.ts";
@@ -19,15 +19,15 @@ import { toKafkaValue } from "./setting-values.ts";
 import { readGaps } from "./topics/read-gaps.ts";
 
 export interface RecordLoss {
-  /** Records beyond the new retention. For `retention.bytes` it assumes that all records have one size. */
+  /** The number of records that the new retention would delete. For `retention.bytes`, all records are assumed to have the same size. */
   readonly deleted: bigint;
-  /** The other records that become subject to log compaction. */
+  /** The number of remaining records that would newly be subject to log compaction. */
   readonly compacted: bigint;
   readonly total: bigint;
 }
 
 interface Rules {
-  /** Infinity: no limit. */
+  /** The topic's `retention.ms`. It is Infinity if there is no limit, or if the cleanup policy lacks "delete". */
   readonly retentionMs: number;
   readonly retentionBytes: number;
   readonly isCompacted: boolean;
@@ -38,10 +38,16 @@ const DECIDING = ["cleanup.policy", "retention.ms", "retention.bytes"];
 const TOPICS_AT_ONCE = 16;
 const MOST_TOPICS = 1_000;
 
-/** Undefined means that nothing is deleted. "unknown" means that records may be deleted, but cannot be counted. */
+/**
+ * The records that a change of settings would delete. It is undefined if there are none, and "unknown" if there may be some but they cannot
+ * be counted.
+ */
 export type LossFinding = RecordLoss | "unknown" | undefined;
 
-/** The loss from a change of broker defaults, summed over the topics that do not override them. */
+/**
+ * Estimates the records that a change of broker defaults, such as `log.retention.ms`, would delete. It sums over the topics that do not
+ * override those defaults.
+ */
 export async function findLossOfDefaults(client: KafkaClient, changes: SettingChanges): Promise<LossFinding> {
   const deciding = changes.filter(([setting]) => DECIDING.some((each) => setting === `log.${each}`));
   const ofTopics = deciding.map(([setting, value]) => [setting.slice("log.".length), value] as const);
@@ -62,9 +68,12 @@ export async function findLossOfDefaults(client: KafkaClient, changes: SettingCh
 }
 
 interface LossOptions {
-  /** The changes apply only to settings that the topic does not have itself. */
+  /** Whether the changes are to broker defaults. They then apply only where the topic does not override the setting. */
   readonly areDefaults?: boolean;
-  /** Returns a setting's value after a reset. Without it, a broker's settings are read, which needs a permission on the cluster. */
+  /**
+   * Returns the default value that a topic setting gets when it is reset. If this function is absent, the defaults are read from a broker's
+   * settings, which needs DESCRIBE_CONFIGS on the cluster.
+   */
   readonly getDefault?: GetDefault;
 }
 type GetDefault = (setting: TopicSetting) => string;
@@ -138,7 +147,7 @@ async function countLoss(client: KafkaClient, topic: TopicInfo, rules: Rules): P
     Number.isFinite(rules.retentionBytes) ? readStoredBytes(client, topic) : 0,
   ]);
   if (storedBytes === undefined) return "unknown";
-  // The end offsets are read last, so that no other offset lies beyond them.
+  // The end offsets are read last, so that the offsets read above cannot exceed them while records are being produced.
   const ends = await readOffsets(client, topic, LATEST);
   const gaps = await readGaps(client, topic, (partition) => ends.get(partition));
   const logs = [...ends].map(([partition, end]) => {
@@ -152,7 +161,10 @@ async function countLoss(client: KafkaClient, topic: TopicInfo, rules: Rules): P
   return { deleted: BigInt(total - staying), compacted: BigInt(rules.isCompacted ? staying : 0), total: BigInt(total) };
 }
 
-/** Includes the records that are only in WALs, which DescribeLogDirs leaves out. Returns undefined if a broker reports no stats. */
+/**
+ * Returns the size of a topic in bytes, from the leaders' stats. Unlike DescribeLogDirs, it includes the records that are still only in a
+ * WAL. Returns undefined if a leader reports no stats.
+ */
 async function readStoredBytes(client: KafkaClient, topic: TopicInfo): Promise<number | undefined> {
   const ask = async (nodeId: number) => (await askBroker(await client.broker(nodeId), STATS_CALL, { topics: [topic.name] }))?.topics[0];
   const rows = await Promise.all([...byLeader(topic).keys()].map(ask));

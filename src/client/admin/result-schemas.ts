@@ -1,4 +1,7 @@
-/** The results of `client/admin/` that the HTTP API passes on unchanged. The rules of `protocol/report-schemas.ts` hold here too. */
+/**
+ * The zod schemas of those results of `client/admin/` that the HTTP API returns unchanged. The rules in the header of
+ * `protocol/report-schemas.ts` apply to these schemas too.
+ */
 import { z } from "@hono/zod-openapi";
 import { Count } from "../../protocol/report-schemas.ts";
 
@@ -13,7 +16,10 @@ export type NamedApplication = Readonly<z.infer<typeof NamedApplication>>;
 
 export const NamedApplications = z.array(NamedApplication).readonly();
 
-/** An error makes the cluster unhealthy, and a warning makes it degraded. The findings of an application do neither. */
+/**
+ * One item in the list of what needs an operator's attention. The severity "error" makes the cluster unhealthy, and "warning" makes it
+ * degraded. An item about a client application does neither.
+ */
 export const Attention = z
   .object({
     severity: z.enum(["error", "warning", "info"]),

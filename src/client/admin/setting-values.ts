@@ -1,10 +1,10 @@
-/** Kafka's protocol has no units, so "3 days" becomes a number before a setting is sent. */
+/** Converts setting values with units to the plain numbers that Kafka's protocol needs. For example, "3 days" becomes 259200000. */
 
 import { Trouble } from "../../base/trouble.ts";
 import { parseSettingValue } from "../../base/units.ts";
 import { refuseValue } from "../plain-errors.ts";
 
-/** A value that is rejected before a broker sees it. */
+/** The error for a setting's value that the client cannot parse, and so rejects before it sends a request. */
 export class InvalidSetting extends Trouble {
   readonly setting: string;
 

@@ -21,7 +21,7 @@ export async function findSettingsWithoutEffect(client: KafkaClient, kind: strin
   return warnings.length > 0 && (await isWeir(client).catch(ignoreTrouble)) === true ? warnings : [];
 }
 
-/** Returns undefined if the setting has an effect, or is unknown. */
+/** Returns the explanation for a setting that has no effect in Weir. Returns undefined if the setting has an effect, or is unknown. */
 function findNote(kind: string, name: string): string | undefined {
   if (kind === "topic") {
     const meaning = TOPIC_SETTINGS.find((each) => each.name === name)?.meaning;

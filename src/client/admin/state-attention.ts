@@ -6,7 +6,10 @@ import { renderBytes } from "../../base/text/render-bytes.ts";
 import type { ClientStateFields } from "../../protocol/stats-report.ts";
 import { getStateNoun } from "../../telemetry/state-nouns.ts";
 
-/** The share of a limit from which it is reported. The alert WeirApplicationStateFull has the same threshold. */
+/**
+ * A broker's client state, such as its fetch sessions, is reported as nearly full from this share of its limit. The alert
+ * WeirApplicationStateFull has the same threshold.
+ */
 const NEARLY_FULL_SHARE = 0.8;
 
 /** What happens at the limit, and the remedy, for each kind of state that is limited by count and not by memory. */
@@ -41,12 +44,14 @@ export function judgeClientState(broker: number, kinds: readonly ClientStateFiel
     const { kind, items, bytes = 0, limitItems, limitBytes, application } = usage;
     const remedy = limitBytes === undefined ? OUTLOOKS[kind] : MEMORY_OUTLOOK;
     if (remedy === undefined || (kind === "total" && isTotalExplained)) return [];
-    // A nearly full list of applications is normal, and is reported only if one application has caused it.
+    // It is normal that the broker's list of known client applications is nearly full. So that is reported only if a single application is
+    // named as the cause.
     if (kind === "applications" && application === undefined) return [];
     const limit = limitBytes === undefined ? `and its limit is ${limitItems}` : `in ${renderBytes(bytes)} of ${renderBytes(limitBytes)}`;
     const shared = getShare(usage) < NEARLY_FULL_SHARE ? " All kinds of client state together have reached their limit." : "";
     const message = `Broker ${broker} has ${items} ${getStateNoun(kind)}, ${limit}.${shared}${describe(application)}`;
-    // Below the limit nobody is harmed, and a steady rate of new producers keeps a broker there. At the limit it rations all applications.
+    // The severity is "warning" only if the broker is at the limit and rejects clients, because below the limit nobody is harmed. A steady
+    // rate of new producers can keep a broker just below it.
     const isRationed = getShare(usage) >= 1 || application?.isRejected === true || (limitBytes !== undefined && isTotalFull);
     const isHarmful = isRationed && (limitBytes !== undefined || kind === "share_sessions" || kind === "connections");
     return [{ severity: isHarmful ? "warning" : "info", message, remedy }];

@@ -6,9 +6,12 @@ import { tryInTime } from "./ask-brokers.ts";
 import type { Attention } from "./attention.ts";
 import { listTables } from "./tables.ts";
 
-/** The most findings that are shown for each code. */
+/** The maximum number of tables that are listed for each kind of problem. The others are only counted. */
 const SHOWN = 3;
-/** The table lag from which a finding is a warning. A shorter lag is only a note, because a new table starts with a lag. */
+/**
+ * The lag from which an Iceberg table that is behind its topic causes a warning. A shorter lag only causes a note, because a new table
+ * starts with a lag.
+ */
 const LONG_LAG_MS = 15 * 60_000;
 const RECENT_GAP_MS = 86_400_000;
 

@@ -1,6 +1,7 @@
 /**
- * Says what the deletion of a topic does to its Iceberg table. A controller of a release before 0.2.0 drops the table of every deleted
- * topic, and any broker can become the controller. Only cluster format 16 rules such brokers out.
+ * Tells the user what happens to a topic's Iceberg table when the topic is deleted. Normally the table is kept while the topic can be
+ * undeleted. But a controller of a release before 0.2.0 drops it at once, and any broker can become the controller. Only from cluster
+ * format 16 on can no such broker join.
  */
 import { FORMAT_CALL } from "../../protocol/broker-report.ts";
 import type { ClientConnection } from "../client-connection.ts";
@@ -16,15 +17,21 @@ import { listTables } from "./tables.ts";
 const KEEPING_FORMAT = 16;
 const EARLY_RELEASE = "a release before 0.2.0, which drops the tables of deleted topics";
 
-/** Why an undeletion may not bring a table back. */
+/** The reason why undeleting a topic may not bring its Iceberg table back. */
 export interface TableRisk {
   /** The reason, as a sentence for the user. */
   readonly reason: string;
-  /** False if all running brokers keep tables, and only the start of an older one would drop them. */
+  /**
+   * Whether a running broker may drop the tables of deleted topics. If it is false, the risk arises only if a broker of an older release is
+   * started.
+   */
   readonly isPresent: boolean;
 }
 
-/** Returns undefined if the table of a deleted topic is kept with it. Rejects with a Trouble. */
+/**
+ * Checks whether a broker of a release before 0.2.0 could drop the Iceberg table of a deleted topic. Returns undefined if the table is
+ * certain to be kept with the topic. Rejects with a Trouble.
+ */
 export async function findTableRisk(client: KafkaClient): Promise<TableRisk | undefined> {
   const readLevel = async (connection: Promise<ClientConnection>) => (await askBroker(await connection, FORMAT_CALL, null))?.level ?? 0;
   if ((await client.retrying(() => readLevel(client.any()))) >= KEEPING_FORMAT) return undefined;

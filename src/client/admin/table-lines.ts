@@ -23,8 +23,8 @@ const SPARK_STORE_MODULES: Readonly<Record<string, string>> = {
   oss: "aws-bundle",
 };
 /**
- * The statement that gives DuckDB its credentials, by the URL scheme of a table's location. That for `s3` is built from the bucket's
- * settings.
+ * Maps the URL scheme of a table's location to the SQL statement that gives DuckDB the credentials for that store. `s3` has no entry,
+ * because its statement is built from the bucket's settings.
  */
 const DUCKDB_SECRETS: Readonly<Record<string, string>> = {
   gs: "CREATE SECRET (TYPE gcs, KEY_ID 'HMAC_KEY', SECRET 'HMAC_SECRET');",
@@ -57,8 +57,8 @@ export function writeReaderLines(
 }
 
 /**
- * Writes the SELECT statement. Only a name that begins with a digit is quoted with `mark`. Names have only letters, digits and `_`, and
- * after a dot even SQL keywords are read as names.
+ * Returns the example SELECT statement for a table. A name is put in the quote character `mark` only if it begins with a digit. No other
+ * needs quotes, because names have only letters, digits and `_`, and after a dot even SQL keywords are read as names.
  */
 function writeSelect({ namespace, name }: TableAddress, mark: string): string {
   const parts = [namespace, name].map((part) => (/^\d/.test(part) ? mark + part + mark : part));
@@ -149,7 +149,8 @@ function writePyIceberg(table: TableAddress): string {
 
 function writeSpark(table: TableAddress): string {
   const delegation = table.files === "vended" ? "vended-credentials" : undefined;
-  // S3FileIO reads OSS through its S3 API, but is not chosen for oss:// by default.
+  // For Alibaba Cloud OSS, Iceberg's S3FileIO is set explicitly. It can read OSS through the S3 API, but is not the default for oss://
+  // locations.
   const fileIo = isInOss(table) ? "org.apache.iceberg.aws.s3.S3FileIO" : undefined;
   const properties = listSet({ ...describeCatalog(table), "io-impl": fileIo, "header.X-Iceberg-Access-Delegation": delegation });
   const module = table.files === "folder" ? undefined : SPARK_STORE_MODULES[table.scheme ?? "s3"];

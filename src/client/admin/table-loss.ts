@@ -14,7 +14,10 @@ import { toKafkaValue } from "./setting-values.ts";
 import { findTableRisk } from "./table-fates.ts";
 import { dropTable, listTables, losesRows } from "./tables.ts";
 
-/** With these error codes, the deletion fails or loses no table. */
+/**
+ * The error codes of a dry run of a table drop that can be ignored. With them, either there is no table to lose, or deleting the topic will
+ * fail too.
+ */
 const HARMLESS: ReadonlySet<string> = new Set(["no-table", "unknown-topic-or-partition", "topic-authorization-failed"]);
 
 /**

@@ -33,18 +33,25 @@ export async function listTables(client: KafkaClient, question: Partial<TablesRe
   return answer ?? { tables: [], obstacle: UNSUPPORTED, door: null, reading: null };
 }
 
-/** Returns exactly one table. Its `detail` is missing if the broker that commits to the table has not responded. */
+/**
+ * Describes the Iceberg table of a topic. The result has exactly that one table, or the call rejects. The table's `detail` is missing if
+ * the broker that writes its Iceberg commits has not responded.
+ */
 export async function describeTable(client: KafkaClient, topic: string): Promise<TablesAnswer> {
   const answer = await listTables(client, { topics: [topic], hasDetail: true });
   if (answer.tables.length > 0) return answer;
-  // The list leaves out a topic that does not exist, or that this user may not describe.
+  // The list of tables also omits a topic that does not exist, or that this user may not describe. A Metadata request finds out whether
+  // that is the cause.
   const refusal = await client.topics([topic]).then(() => undefined, keepTrouble);
   if (refusal !== undefined) throw (await tryExplainTableName(client, topic, refusal)) ?? refusal;
   const remedy = answer.obstacle?.replace(/\.$/, "") ?? `set ${TABLE_SETTING} of the topic to append, upsert or debezium`;
   throw nonRetryable("no-table", `topic ${topic} has no table`, remedy);
 }
 
-/** Explains the error to a user who has given the name of a table instead of its topic. */
+/**
+ * If the user has given the name of an Iceberg table instead of a topic, returns an error that names the table's topic. Otherwise it
+ * returns undefined.
+ */
 async function tryExplainTableName(client: KafkaClient, given: string, { code }: Trouble): Promise<Trouble | undefined> {
   if (code !== "unknown-topic-or-partition") return undefined;
   const { tables } = await listTables(client);
@@ -65,7 +72,7 @@ export async function resumeTable(client: KafkaClient, topic: string, isDryRun: 
   throw nonRetryable(code, `${failure}: ${message}`, remedy ?? undefined);
 }
 
-/** A dry run changes nothing, and says what would be lost. */
+/** Drops the Iceberg table of a topic, and returns what is lost with it. A dry run returns the same, and changes nothing. */
 export async function dropTable(client: KafkaClient, topic: string, { isDryRun = false } = {}): Promise<DroppedTable> {
   const failure = `the table of topic ${topic} was not dropped`;
   const wanted = task(failure, `drop the table of topic ${topic}`, ["DELETE", "topic", topic]);
@@ -75,7 +82,7 @@ export async function dropTable(client: KafkaClient, topic: string, { isDryRun =
   throw nonRetryable(code, `${failure}: ${message}`, remedy ?? undefined);
 }
 
-/** The table may have rows that cannot be built from the topic again. */
+/** Returns whether dropping an Iceberg table may lose rows that cannot be rebuilt from its topic. */
 export function losesRows(dropped: DroppedTable): boolean {
   return !dropped.isOutside && (lacksRecords(dropped) || dropped.mayLackSchemas === true);
 }

@@ -33,7 +33,10 @@ const DELETE_TOPICS_NAMED_STATES = 6;
 const DELETE_RECORDS_TAGS_FROM_VERSION = 2;
 const PURGING = { unknownTaggedFields: PURGE.write(null) };
 
-/** The client is above its quota for created and deleted partitions. */
+/**
+ * The error for THROTTLING_QUOTA_EXCEEDED: the client has exceeded its quota for creating and deleting partitions. `waitMs` is the throttle
+ * time.
+ */
 export class MutationsThrottled extends Trouble {
   readonly waitMs: number;
 
@@ -62,13 +65,13 @@ function expectDone(result: Result | undefined, failure: string | Task, throttle
 
 export interface WantedTopic {
   readonly name: string;
-  /** Undefined selects the broker's default. */
+  /** The number of partitions. Undefined selects the broker's default. */
   readonly partitions?: number | undefined;
   readonly replicationFactor?: number | undefined;
   readonly settings: readonly (readonly [string, string])[];
 }
 
-/** `failure` is how the message of a Trouble begins. */
+/** Sends a CreateTopics request for one topic, and returns its result. If that fails, the error's message begins with `failure`. */
 export async function requestTopic(
   broker: ClientConnection,
   { name, partitions = -1, replicationFactor = -1, settings }: WantedTopic,
@@ -86,7 +89,10 @@ export async function requestTopic(
 
 export interface CreatedTopic {
   readonly topicId: string;
-  /** Null if it is the broker's default, and this user may not describe the topic's settings. */
+  /**
+   * The new topic's number of partitions. It is null if the broker's default was used, and the response hides it because this user lacks
+   * DESCRIBE_CONFIGS.
+   */
   readonly partitions: number | null;
 }
 
@@ -130,7 +136,7 @@ export async function deleteTopic(client: KafkaClient, name: string, isPurged = 
   if (trouble !== undefined) throw trouble;
 }
 
-/** `failure` is how the message of a Trouble begins. */
+/** Permanently removes the deleted topic with this id. If that fails, the error's message begins with `failure`. */
 export async function purgeById(client: KafkaClient, topicId: string, failure: string): Promise<void> {
   const request = newDeleteTopicsRequest({ topics: [newDeleteTopicState({ name: null, topicId })], timeoutMs: TIMEOUT_MS, ...PURGING });
   const answer = await (await client.controller()).request(deleteTopicsApi, request, { min: DELETE_TOPICS_NAMED_STATES });
@@ -138,7 +144,7 @@ export async function purgeById(client: KafkaClient, topicId: string, failure: s
   if (answer.responses[0]?.errorCode !== ErrorCodes.UNKNOWN_TOPIC_ID) expectDone(answer.responses[0], failure, answer.throttleTimeMs);
 }
 
-/** `total` is the new number of partitions, as in Kafka's tool. */
+/** Adds partitions to a topic. As in kafka-topics.sh, `total` is the new number of partitions, and not the number to add. */
 export async function growTopic(client: KafkaClient, name: string, total: number): Promise<void> {
   const controller = await client.controller();
   const topics = [newCreatePartitionsTopic({ name, count: total, assignments: null })];

@@ -4,7 +4,10 @@ import { parseTopicValue } from "../../config/topic-settings.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 import { ZONE_SETTING } from "./moves.ts";
 
-/** A warning if these settings name a zone without a broker. It is no error, because the zone may be empty only for now. */
+/**
+ * Returns a warning if the `weir.zone` in these topic settings names a zone without a running broker. It is not an error, because brokers
+ * may start there later.
+ */
 export async function findZoneWarning(
   client: KafkaClient,
   settings: readonly (readonly [string, string | null | undefined])[],

@@ -21,7 +21,10 @@ export interface ScramUser {
   readonly credentials: { readonly mechanism: ScramMechanism; readonly iterations: number }[];
 }
 
-/** A null name selects all users. */
+/**
+ * Reads the SCRAM mechanisms and iterations of the user `name`, or of all users if it is null. A user that does not exist gives an empty
+ * list.
+ */
 export function readUsers(client: KafkaClient, name: string | null): Promise<readonly ScramUser[]> {
   return client.retrying(async () => {
     const request = newDescribeUserScramCredentialsRequest({ users: name === null ? null : [{ name }] });
@@ -36,7 +39,7 @@ export function readUsers(client: KafkaClient, name: string | null): Promise<rea
   });
 }
 
-/** Creates or replaces each of the credentials. */
+/** Sets a user's password. For each SCRAM mechanism in `user.credentials`, it creates or replaces the credential. */
 export async function setPassword(client: KafkaClient, hasher: PasswordHasher, user: ScramUser, password: string): Promise<void> {
   const { name, credentials } = user;
   const changes = credentials.map(async ({ mechanism, iterations }) => {

@@ -1,4 +1,7 @@
-/** The findings about a broker's WALs: why partitions wait for one, or why it is degraded, and how that ends. */
+/**
+ * Builds the health messages about a broker's WALs. They say why partitions are offline until a WAL is recovered, or why a WAL's
+ * replication is degraded, and when that will end.
+ */
 
 import type { BrokerReportFields, Degradation, WaitingWal } from "../../protocol/broker-report.ts";
 import type { ConditionCause } from "../../protocol/causes/conditions.ts";
@@ -34,7 +37,7 @@ export const DEGRADATION_OUTLOOKS: Readonly<Record<Degradation, string>> = {
   fallback: MOVES_BACK,
 };
 
-/** The remedy if the broker does not say why partitions wait for a WAL, because it runs an earlier release. */
+/** The advice for partitions that wait for a WAL's recovery, if the reporting broker's release is too old to give the reason. */
 const UNKNOWN_OUTLOOK =
   "A takeover ends this by itself if a running broker can read that WAL. Otherwise its broker must start with its volume. The brokers log the reason as partitions.offline.";
 

@@ -1,7 +1,7 @@
 /** Limits the size of one part of a bug report. It works on any JSON value. */
 
 export const PART_CHARACTERS = 1024 * 1024;
-/** The maximum number of items of a list inside a row, such as the topics of a group. */
+/** In a bug report, the maximum number of items of a list that is nested in another list, such as the topics of one group. */
 export const INNER_ITEMS = 100;
 const TEXT_CHARACTERS = 1_000;
 

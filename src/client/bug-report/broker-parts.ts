@@ -1,4 +1,7 @@
-/** The parts of a bug report that each broker gives about itself. The command connects to its address, also if Metadata omits it. */
+/**
+ * Collects the parts of a bug report that each broker gives about itself. The command connects directly to each broker's address, even if
+ * Metadata does not list that broker.
+ */
 import { findBrokerSetting, HIDDEN, showBrokerValue } from "../../config/sources/harmless-values.ts";
 import { REPORT_CALL, type ReportPart, type ReportParts, type SettingFields } from "../../protocol/bug-report-call.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
@@ -20,8 +23,8 @@ export async function askPart<Part extends ReportPart>(connection: ClientConnect
 }
 
 /**
- * Collects one broker's machine facts, log, settings and metrics. Returns null if it cannot be reached. The requests share one connection,
- * so the slowest comes last.
+ * Collects one broker's machine facts, log, settings and metrics. Returns null if it cannot be reached. The requests are sent in turn on
+ * one connection. The metrics come last, because they are the slowest.
  */
 export async function collectBroker(run: ReportRun, { id, host, port }: BrokerPlace) {
   const name = `broker ${id}`;
@@ -54,7 +57,10 @@ async function readSetSettings(connection: ClientConnection, id: number): Promis
   });
 }
 
-/** A setting that is overridden at run time appears twice, and the value in force is the first. */
+/**
+ * Merges the settings from DescribeConfigs with those that the broker had at its start, sorted by name. A setting that was changed at run
+ * time appears twice, with its current value first.
+ */
 function joinSettings(described: readonly SettingFields[], atStart: readonly SettingFields[] | undefined): SettingFields[] {
   const all = atStart === undefined ? described : [...described.filter(({ source }) => source !== "static broker"), ...atStart];
   return all.toSorted((left, right) => left.name.localeCompare(right.name, "en"));

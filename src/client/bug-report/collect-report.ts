@@ -90,7 +90,10 @@ async function readEvents(client: KafkaClient) {
   return { failures: report.failures, rows: report.events.map(({ atMs, ...event }) => ({ time: new Date(atMs).toISOString(), ...event })) };
 }
 
-/** A cluster with `cluster.brokers=one` has no balancer, and rejects the request. */
+/**
+ * Reads the report of `weir cluster balance`. With `cluster.brokers=one` there is no balancer and the broker rejects the request, which is
+ * reported as the mode "off".
+ */
 async function readBalance(client: KafkaClient) {
   return (await unlessTrouble(describeBalance(client, true), "invalid-request")) ?? { mode: "off" };
 }
@@ -123,7 +126,10 @@ async function collectApplications(run: ReportRun, places: readonly BrokerPlace[
 
 type CollectedBroker = Promise<{ readonly broker: BrokerPlace; readonly own: Awaited<ReturnType<typeof collectBroker>> }>;
 
-/** Asks the first broker that turns out to have `console.connect.urls`. Without one, the list is empty. */
+/**
+ * Reads the state of the Kafka Connect connectors for the bug report, through the first broker that is found to have
+ * `console.connect.urls`. The list is empty if no broker has that setting.
+ */
 async function collectConnectors(run: ReportRun, brokers: readonly CollectedBroker[]) {
   const findPlace = async (collected: CollectedBroker): Promise<BrokerPlace> => {
     const { broker, own } = await collected;

@@ -10,14 +10,17 @@ import type { LinkStatus } from "../../protocol/links/link-reports.ts";
 import type { TableFields } from "../../protocol/tables/table-report.ts";
 import type { Attention } from "../admin/attention.ts";
 
-/** The codes of findings whose messages have only names and numbers. */
+/** Matches the codes of health findings whose messages contain only names and numbers. These messages go into a bug report unchanged. */
 const PLAIN_FINDING =
   /^(?:partitions-(?:offline|held|opening)|figures-partial|findings-partial|format-old|takeover|tables-unchecked|table-gap|wal-(?:volatile|filling)|broker-(?:failed|lost|silent|leaving|slow|notice|unwritable|unreadable|unproven|unreachable|kept-empty)|group-[a-z-]+|topic-(?:uneven|old-timestamps|restoring)|client-only-metadata|transaction-(?:old|hanging))(?:-more)?$/;
-/** The codes of findings whose messages are "Broker 1 warns: ", and then the broker's own sentence. */
+/**
+ * Matches the codes of health findings whose message has a prefix such as "Broker 1 warns: ", followed by the broker's own text. Only the
+ * text after the prefix is shortened for a bug report.
+ */
 const BROKER_FINDING = /^(?:broker-unready|broker-warning|wal-degraded)$/;
 /**
- * The errors whose reasons contain only names and numbers. Other reasons are dropped. That of INVALID_RECORD, for example, can name a field
- * of a record.
+ * Matches the Kafka errors whose reason texts contain only names and numbers, and so may go into a bug report. The reasons of other errors
+ * are dropped. That of INVALID_RECORD, for example, can name a field of a record.
  */
 const PLAIN_ERROR =
   /^(?:MESSAGE_TOO_LARGE|OFFSET_OUT_OF_RANGE|THROTTLED|UNKNOWN_TOPIC_OR_PARTITION|PRODUCER_FENCED|[A-Z_]+_AUTHORIZATION_FAILED)$/;

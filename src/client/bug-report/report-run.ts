@@ -1,8 +1,8 @@
 /**
- * Runs the parts of a bug report side by side, within one deadline, and notes what is missing or was left out.
+ * Collects the parts of a bug report concurrently, within one deadline. It records which parts failed or were truncated.
  *
- * Each part has connections of its own. A connection's responses keep their order, so a request that waits for the bucket would hold back
- * all those behind it.
+ * Each part has its own connections. Responses on a connection arrive in request order, so a request that waits for the bucket would delay
+ * all later ones.
  */
 import { findFailureSigns } from "../../base/text/failure-signs.ts";
 import { messageOf, Trouble } from "../../base/trouble.ts";
@@ -20,8 +20,8 @@ export interface MissingPart {
 }
 
 /**
- * The request timeout is the deadline divided by this number. So a part that asks all brokers in several steps still ends in time if one
- * broker hangs in each step.
+ * The timeout of a single request is the report's total timeout divided by this number. So a part of the report that sends several requests
+ * in turn can still finish in time if a broker hangs in each.
  */
 const REQUESTS_IN_TIME = 4;
 
@@ -89,7 +89,10 @@ export class ReportRun implements Disposable {
     this.noteMissing(part, code, signs.length === 0 ? cause : `${cause} (${signs.join(", ")})`, messageOf(error));
   }
 
-  /** A cause that repeats, as for each partition of a lost broker, is noted once. */
+  /**
+   * Records that a part of the report is missing, and why. The same error code is recorded only once for a part, although it may occur for
+   * each partition of a lost broker.
+   */
   noteMissing(part: string, code: string, cause: string, detail?: string): void {
     if (this.#ending.signal.aborted || this.missing.some((known) => known.part === part && known.code === code)) return;
     this.missing.push({ part, code, cause, detail });

@@ -1,4 +1,7 @@
-/** The topics and groups of a bug report. They have one row each, and none for a partition. Those in trouble come first. */
+/**
+ * Collects the topics and consumer groups for a bug report. Each gets one row, without details of its partitions. Those with problems come
+ * first.
+ */
 import { showTopicValue } from "../../config/sources/harmless-values.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
 import { ErrorCodes, errorInfo } from "../../protocol/error-codes.ts";
@@ -36,7 +39,7 @@ export async function collectTopics(run: ReportRun, client: KafkaClient) {
   };
 }
 
-/** Reads only the settings that each topic sets itself. */
+/** Reads the settings that each topic overrides. Settings that come from a default are left out. */
 async function readTopicSettings(run: ReportRun, client: KafkaClient, names: readonly string[]) {
   const settings = new Map<string, Record<string, string>>();
   for (const { resourceName, errorCode, configs } of await describeConfigs(await client.any(), ConfigResourceType.TOPIC, names)) {

@@ -44,19 +44,25 @@ export interface GroupOffsets {
 
 export type FetchedLog = Pick<PartitionData, "records" | "abortedTransactions">;
 
-/** Each method retries as its client does, and rejects with a Trouble that names the cluster. */
+/**
+ * One of the two clusters of a cluster link, as `weir link verify` and `weir link return` access it. Each method retries after retryable
+ * errors, and rejects with a Trouble whose message names the cluster.
+ */
 export interface ClusterView {
-  /** "the source" or "this cluster". */
+  /** The cluster's name in messages: "the source" or "this cluster". */
   readonly title: string;
   readClusterId(): Promise<string | null>;
   listTopics(): Promise<readonly string[]>;
-  /** Returns the bounds of each partition. The last stable offsets are read before the end offsets. */
+  /**
+   * Returns each partition's log start offset, last stable offset and log end offset. The last stable offset is read before the end offset,
+   * so it never exceeds it.
+   */
   readBounds(topic: string): Promise<readonly LogBounds[]>;
   /** Returns, for each partition, the first offset whose record is not older than `timeMs`, or -1. */
   findTime(topic: string, timeMs: bigint): Promise<readonly number[]>;
-  /** Returns undefined if the offset is outside the log. */
+  /** Fetches one partition's records from `offset` on. Returns undefined if that offset is out of range. */
   fetch(topic: string, partition: number, offset: number, isCommitted: boolean): Promise<FetchedLog | undefined>;
-  /** Returns the base offset of the appended batch. */
+  /** Produces one record batch to a partition with acks=all, and returns its base offset. */
   append(topic: string, partition: number, batch: Uint8Array): Promise<number>;
   readSettings(topic: string): Promise<readonly DescribedConfig[]>;
   /** Reads all ACLs. The result is empty if the cluster has no authorizer. */
@@ -77,7 +83,10 @@ export class ClientView implements ClusterView {
   /** Cached topic metadata. It is dropped after a failure, because a leader may have moved. */
   readonly #topics = new Map<string, TopicInfo>();
 
-  /** `toCompared` converts the cluster's ACLs as the link does. */
+  /**
+   * `toCompared` converts this cluster's ACLs to the form in which they can be compared with those of the link's other cluster
+   * (`chooseComparedAcls`).
+   */
   constructor(title: string, client: KafkaClient, toCompared = (acls: readonly Acl[]) => acls) {
     this.#toCompared = toCompared;
     this.title = title;
@@ -122,7 +131,8 @@ export class ClientView implements ClusterView {
         if (data?.errorCode === ErrorCodes.OFFSET_OUT_OF_RANGE) return undefined;
         expectNone(data?.errorCode ?? ErrorCodes.UNKNOWN_SERVER_ERROR, `${topic}-${partition} at offset ${offset}`);
         if (data!.logStartOffset > offset) return undefined;
-        // Kafka answers without records while a quota is used up.
+        // An empty response with a throttle time means that a quota is used up, and not that the log has ended. The fetch is then repeated
+        // after that time.
         if (throttleTimeMs <= 0 || (data!.records instanceof Uint8Array && data!.records.length > 0)) return data;
         await this.#client.options.clock.sleep(throttleTimeMs);
       }

@@ -28,8 +28,10 @@ export function chooseComparedAcls({ tenant, otherTenants = [] }: LinkStatus): B
 }
 
 /**
- * Compares the ACLs. One that only one cluster has is a difference, with two exceptions that are only notes. After a promotion or failover,
- * the operator may have changed ACLs to lock the source. Also, this cluster may have its own users, which the source's ACLs do not mention.
+ * Compares the ACLs of a cluster link's source with those of this cluster. An ACL that only one of them has fails the verification, with
+ * two exceptions that are only notes:
+ * - The link's topics were promoted or failed over, after which the operator may have changed ACLs to lock the source.
+ * - Only this cluster has the ACL, and its principal occurs in no ACL of the source. It may be one of this cluster's own users.
  */
 export function compareAcls({ topics }: LinkStatus, { source, copy }: Both<readonly Acl[]>): Verdict {
   const [differences, notes]: [Finding[], Finding[]] = [[], []];

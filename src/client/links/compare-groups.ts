@@ -1,7 +1,11 @@
 /**
- * Compares the committed offsets of groups in a cluster link's two clusters, topic by topic. The source's offsets are read repeatedly,
- * until the link has had time to copy the first reading. A copied offset must lie between the lowest and highest that the source has shown
- * meanwhile, so that of an idle group must be equal. If a group has moved to this cluster, its offset here must not be behind the source's.
+ * Compares the committed offsets of consumer groups in a cluster link's two clusters, for `weir link verify`.
+ *
+ * An active group keeps committing, and the link copies its offsets with a delay. So both clusters are read repeatedly, until the link has
+ * had time to copy the offsets of the first reading. A copied offset must lie between the lowest and the highest that the source has shown
+ * meanwhile. For an idle group, that means that it must be equal.
+ *
+ * If a group's consumers have moved to this cluster, its offset here must not be behind the source's.
  */
 import { forEachAtOnce } from "../../base/collections/lists.ts";
 import type { LinkedTopicStatus, LinkStatus } from "../../protocol/links/link-reports.ts";
@@ -9,7 +13,10 @@ import type { GroupOffset, GroupOffsets } from "./cluster-view.ts";
 import { type Findings, settle, type Verdict } from "./findings.ts";
 import { findGroupState, isSwitched, type LinkClusters } from "./link-clusters.ts";
 
-/** A group's offset at the first reading of the source, with the lowest and highest values seen there since. */
+/**
+ * A consumer group's committed offset in one partition of the link's source cluster, as first read. `lowest` and `highest` are the extremes
+ * of all readings since.
+ */
 interface Span extends GroupOffset {
   lowest: number;
   highest: number;
@@ -114,8 +121,9 @@ function judge(status: LinkStatus, topics: ReadonlyMap<string, LinkedTopicStatus
     if (!hasMoved && !isSwitched(linked)) {
       differences.push({ code: "group-offset-differs", message: values, group, topic, partition, offset });
     } else if ((here ?? -1) < Math.min(lowest, linked.endOffsets?.[partition] ?? lowest)) {
-      // Being behind the source is only a note in two cases. A failover has accepted the loss. And after a promotion, a group that has
-      // received its last offsets from the source may be reset to earlier ones.
+      // The group's offset here is behind that at the source. In two cases that is expected, and only a note. After a failover, the
+      // operator has accepted such a loss. After a promotion, a group that has moved to this cluster may have been reset to earlier
+      // offsets.
       const isExpected = linked.state === "failed-over" || (linked.state === "promoted" && hasMoved);
       const finding = { code: "group-behind-source", message: `${values}, where it is no longer copied`, group, topic, partition, offset };
       (isExpected ? notes : differences).push(finding);
@@ -126,8 +134,9 @@ function judge(status: LinkStatus, topics: ReadonlyMap<string, LinkedTopicStatus
     if (state === "moved" || isSwitched(topics.get(topic)!)) continue;
     const { partition, offset } = offsets[0]!;
     const finding = { code: "group-offset-only-here", group, topic, partition, offset };
-    // An offset that only this cluster has is a difference only while the link copies the group and the source still has it. The link keeps
-    // a group that the source has deleted, and does not touch this cluster's own groups.
+    // An offset that only this cluster has fails the verification only if the link is copying the group, and the source still has that
+    // group. Otherwise it is expected, because the link keeps the copy of a group that the source has deleted, and leaves this cluster's
+    // own groups alone.
     const list = state === "copying" && rest.isAtSource ? differences : notes;
     list.push({ ...finding, message: `the group's offset is ${offset} here, and missing at the source` });
   }

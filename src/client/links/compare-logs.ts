@@ -23,7 +23,10 @@ export interface LogComparison {
    * transactions that were open.
    */
   readonly state: "linked" | "promoted" | "failed-over";
-  /** Set for a compacted topic. Tombstones with a timestamp below `expiredBeforeMs` may be gone. */
+  /**
+   * Set only for a compacted topic. Compaction may have removed tombstones with a timestamp below `expiredBeforeMs`. `maxKeys` limits how
+   * many keys of missing records one pass over the log keeps in memory.
+   */
   readonly compaction: { readonly expiredBeforeMs: number; readonly maxKeys: number } | undefined;
   /**
    * Receives the offset that the comparison has reached, and the bytes that were compared since the last call. Only the first pass over the
@@ -39,14 +42,14 @@ export interface LogDifference {
 }
 
 export interface ComparedLog {
-  /** Offsets of the range that retention deleted before they were read. */
+  /** The number of offsets that could not be compared, because retention deleted them during the comparison. */
   readonly overtakenOffsets: number;
   /** The hash of the batches that both clusters have. It is null if some were compared record by record, or if there is a difference. */
   readonly sha256: string | null;
   readonly difference: LogDifference | undefined;
 }
 
-/** One cluster's position in the comparison. */
+/** The read position in the log of one cluster, the link's source or the copy, while the two logs are compared. */
 interface Head {
   readonly side: WhichCluster;
   readonly cursor: LogCursor;
@@ -57,7 +60,8 @@ interface Head {
 
 const CLUSTERS = ["source", "copy"] as const;
 /**
- * The minimum size of an offset gap that is attributed to a failover. Such a gap has 2^32 offsets, and no other hole is nearly as large.
+ * A hole of at least this many offsets in a log is taken for the gap that a cluster link's failover leaves. A failover skips 2^32 offsets,
+ * and no other hole is nearly as large.
  */
 const LEAST_GAP_OFFSETS = 2 ** 31;
 
@@ -75,7 +79,10 @@ export async function compareLogs(comparison: LogComparison): Promise<ComparedLo
   return result;
 }
 
-/** Returns an upper bound for the end of the copied records of a failed-over partition. */
+/**
+ * Returns an upper bound for the offset at which the records that a link has copied end, in a partition that was failed over. The failover
+ * has skipped 2^32 offsets after them, and newer records follow that gap.
+ */
 export async function findGap(copy: ClusterView, topic: string, partition: number, bounds: Both<LogBounds>): Promise<number> {
   const probe = Math.max(bounds.source.end, bounds.copy.start);
   if (probe >= bounds.copy.end) return Math.min(bounds.source.end, bounds.copy.end);
@@ -89,8 +96,8 @@ class Pass {
   readonly #missing: MissingKeys;
   readonly #hash = createHash("sha256");
   /**
-   * Maps a producer id to its transaction that only the copy has aborted. A failover explains that, unless the transaction's marker was
-   * copied from the source.
+   * Maps a producer id to the difference to report if its transaction is aborted only in the copy. That is expected after a failover, which
+   * aborts open transactions. So the difference is reported only if the transaction's marker turns out to have been copied from the source.
    */
   readonly #abortedHere = new Map<bigint, LogDifference>();
   #isHashed = true;
@@ -142,7 +149,8 @@ class Pass {
     }) as [Head, Head];
     for (;;) {
       [source.batch, copy.batch] = await Promise.all([source.batch ?? source.cursor.next(), copy.batch ?? copy.cursor.next()]);
-      // A compacted, failed-over copy may end before the source. Log compaction can hide the offset at which the failover's gap begins.
+      // After a failover, the copy of a compacted topic may end before the source does, and that is no difference. The exact offset at
+      // which copying stopped is unknown, because log compaction may have removed the last copied records.
       const isAtGap = state === "failed-over" && compaction !== undefined;
       if (copy.batch === undefined && (source.batch === undefined || isAtGap)) break;
       const isWhole = source.records === undefined && copy.records === undefined;
@@ -172,7 +180,7 @@ class Pass {
     return undefined;
   }
 
-  /** Compares the current batches record by record, until one of the two has ended. */
+  /** Compares the current batch of the source with that of the copy, record by record, until one of the two batches has no records left. */
   #passRecords(source: Head, copy: Head, start: number): LogDifference | undefined {
     this.#isHashed = false;
     const heads = [source, copy].filter(({ batch }) => batch !== undefined);
@@ -193,8 +201,8 @@ class Pass {
       this.#task.onProgress(this.#position, head.side === "copy" ? head.batch!.bytes.length : 0);
       [head.batch, head.records] = [undefined, undefined];
     }
-    // Equal records in different bytes are allowed in a compacted topic, and in the batch at the log start, from which a cluster may have
-    // removed deleted records.
+    // The two batches have equal records but different bytes. That is allowed in a compacted topic, whose batches get rewritten. It is also
+    // allowed in the batch that contains the log start offset, from which a cluster may have removed the deleted records.
     if (this.#task.compaction !== undefined || baseOffset < start) return undefined;
     return { code: "batch-differs", offset: baseOffset, message: "the batches have equal records, but different bytes" };
   }
@@ -237,8 +245,9 @@ class Pass {
     if (compaction === undefined)
       return { code: "record-missing", offset: missing.offset, message: `the ${missing.lacking} lacks the record` };
     this.#supersede(batch!, [record]);
-    // Only a committed record with a key must be explained, because log compaction also removes markers and records without a key. A
-    // transaction that was open may have been aborted since.
+    // One cluster lacks this record of a compacted topic. That is suspicious only for a committed record with a key, which a later record
+    // with the same key must then have replaced. Log compaction may remove markers, aborted records and records without a key, and an open
+    // transaction may have been aborted since.
     if (batch!.kind !== "committed" || record.key === null) return undefined;
     if (record.value !== null || record.timestamp >= compaction.expiredBeforeMs) this.#missing.add(record.key, missing);
     return undefined;
@@ -249,8 +258,9 @@ class Pass {
   }
 
   /**
-   * Reads both logs beyond the compared range, because a later record with the same key explains a missing one. It may even have arrived
-   * during the comparison. Returns the first record that stays unexplained.
+   * Checks that log compaction explains the records that only one cluster has, because each was replaced by a later record with the same
+   * key. That record may lie beyond the compared range, so both logs are read to their current end. Returns a difference for the first
+   * missing record that was not replaced.
    */
   async #explainMissing(): Promise<LogDifference | undefined> {
     const { views, topic, partition, end, codecs } = this.#task;

@@ -1,4 +1,7 @@
-/** Compares a topic's settings in a link's two clusters: those that either cluster has set for the topic, and those in DECISIVE. */
+/**
+ * Compares a topic's settings in the two clusters of a cluster link. It covers the settings that either cluster overrides for the topic,
+ * and always those that decide which records the topic accepts and keeps.
+ */
 
 import { TOPIC_SETTINGS } from "../../config/topic-settings.ts";
 import type { DescribedConfig } from "../admin/configs.ts";
@@ -11,7 +14,10 @@ import type { Finding, Verdict } from "./findings.ts";
  */
 const DECISIVE = TOPIC_SETTINGS.flatMap(({ name, isAlwaysCompared }) => (isAlwaysCompared ? name : [])).sort();
 
-/** Matches the settings of tiered storage and replica throttling, and those that are specific to one Weir cluster. */
+/**
+ * Matches the topic settings that are not compared, because they apply to only one cluster: those of tiered storage and replica throttling,
+ * and Weir's own.
+ */
 const OF_ONE_CLUSTER = /^(?:weir|remote|local|internal)\.|\.throttled\.replicas$/;
 
 const normal = (value: string | null): string => (value ?? "").replaceAll(" ", "").split(",").sort().join(",");
@@ -20,8 +26,8 @@ const isSame = (left: string | null, right: string | null): boolean =>
   normal(left) === normal(right) || (/^\d*\.\d+$/.test(left ?? "") && Number(left) === Number(right));
 
 /**
- * Compares the settings. One that Weir does not have is only a note. So is a different `max.message.bytes` with `isLowered`, which means
- * that the source allows larger batches than this cluster can store.
+ * Compares a topic's settings at the link's source with those of its copy. A setting that Weir does not have is only a note. So is a
+ * different `max.message.bytes` if `isLowered` is true, which means that the source allows larger batches than this cluster can store.
  */
 export function compareSettings(topic: string, { source, copy }: Both<readonly DescribedConfig[]>, isLowered: boolean): Verdict {
   const [differences, notes]: [Finding[], Finding[]] = [[], []];

@@ -34,7 +34,10 @@ export class Findings {
   }
 }
 
-/** How long a difference may last. It allows 10 s for the link's polling, and some time for its requests. */
+/**
+ * How long `weir link verify` waits for a difference between the clusters to disappear before it reports it. The link polls the source
+ * every 10 s, and its requests take some time too.
+ */
 const SETTLE_MS = 15_000;
 const POLL_MS = 500;
 

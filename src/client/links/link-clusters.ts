@@ -13,7 +13,10 @@ export interface LinkClusters {
   readonly codecs: Codecs;
   readonly clock: Clock;
   readStatus(): Promise<LinkStatus>;
-  /** Lists the topics of all links of this cluster, except those in the states "waiting" and "conflict". */
+  /**
+   * Lists the topics that any cluster link of this cluster has copied. Topics that a link has not begun to copy (states "waiting" and
+   * "conflict") are left out.
+   */
   listLinkedTopics(): Promise<readonly string[]>;
   /** Makes the link resume copying a group whose offsets were written to the source. Rejects with a Trouble. */
   followGroup(group: string): Promise<void>;
@@ -22,7 +25,10 @@ export interface LinkClusters {
 export const isSwitched = ({ state }: LinkedTopicStatus): boolean => state === "promoted" || state === "failed-over";
 export const isLinked = ({ state }: LinkedTopicStatus): boolean => state !== "waiting" && state !== "conflict";
 
-/** Returns undefined if the link has not copied the group's offsets of that topic. */
+/**
+ * Returns whether a cluster link still copies a consumer group's offsets of one topic ("copying"), or the group has "moved" to this cluster
+ * for it. Returns undefined if the link has not copied the group's offsets of that topic.
+ */
 export function findGroupState(status: LinkedGroupStatus | undefined, topic: string): LinkedGroupStatus["state"] | undefined {
   if (status?.movedTopics === undefined) return status?.state;
   return status.movedTopics.includes(topic) ? "moved" : status.copiedTopics?.includes(topic) ? "copying" : undefined;
@@ -36,7 +42,10 @@ export function noTopicMatches(link: string, patterns: readonly string[]): Troub
   return refusal("link-no-match", `link ${link} has no topic that matches ${patterns.join(" or ")}`, "`weir link status` shows its topics");
 }
 
-/** Rejects with a Trouble unless the source's address leads to the cluster that the link copies. */
+/**
+ * Reads the cluster link's status. It rejects with a Trouble if the client for the source is connected to another cluster than the one that
+ * the link copies.
+ */
 export async function readCheckedStatus({ views, readStatus }: LinkClusters): Promise<LinkStatus> {
   const status = await readStatus();
   const clusterId = await views.source.readClusterId();
@@ -52,7 +61,8 @@ export function choosesTopic({ topicPatterns, excludePatterns, tenant }: LinkSta
 /** Returns a finding for each ordinary topic of this cluster that matches the link's patterns, but does not exist at the source. */
 export async function findOwnTopics(clusters: LinkClusters, status: LinkStatus, patterns: readonly string[]): Promise<Finding[]> {
   const isOfOthers = (topic: string): boolean => status.otherTenants?.some((tenant) => topic.startsWith(`${tenant}.`)) === true;
-  // The copy is listed before the source. So a topic that is created at the source and copied meanwhile is not reported.
+  // This cluster's topics are listed before the source's. In the other order, a topic that is created at the source and copied between the
+  // two listings would seem to exist only here.
   const here = (await clusters.views.copy.listTopics()).filter(
     (topic) => choosesTopic(status, topic) && !isOfOthers(topic) && matchesAny(patterns, topic),
   );

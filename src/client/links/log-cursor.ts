@@ -33,7 +33,10 @@ export interface LogBatch {
   readonly bytes: Uint8Array;
   readonly baseOffset: number;
   readonly nextOffset: number;
-  /** "open" marks a batch of a transaction that had not ended when the range was chosen. */
+  /**
+   * What the batch is. Batches outside transactions count as "committed", and "marker" is a control batch. "open" is a transactional batch
+   * beyond the last stable offset that was read before the fetch.
+   */
   readonly kind: "committed" | "aborted" | "open" | "marker";
   readonly producerId: bigint;
   readonly producerEpoch: number;
@@ -60,7 +63,7 @@ export class LogCursor {
   readonly #view: ClusterView;
   readonly #range: LogRange;
   #position: number;
-  /** The fetched batches, in reverse order. */
+  /** The batches that were fetched but not yet returned. They are in reverse order, so that `pop` gives the next one. */
   #batches: LogBatch[] = [];
 
   constructor(view: ClusterView, range: LogRange) {
@@ -69,7 +72,10 @@ export class LogCursor {
     this.#position = range.start;
   }
 
-  /** Returns undefined if the range has ended. The first batch may begin below the range. Rejects with a Trouble. */
+  /**
+   * Returns the next record batch of the offset range, or undefined after the last. The first batch may begin below the range. Rejects with
+   * a Trouble.
+   */
   async next(): Promise<LogBatch | undefined> {
     for (let emptyAnswers = 0; this.#batches.length === 0 && this.#position < this.#range.end; ) {
       const position = this.#position;
@@ -130,7 +136,7 @@ export function hasValidCrc({ bytes }: LogBatch, { crc32c }: Codecs): boolean {
   return crc32c(bytes, BATCH_CRC_START, bytes.length) >>> 0 === viewOf(bytes).getUint32(CRC_AT);
 }
 
-/** The records from offset `from` on. Throws Trouble "batch-damaged". */
+/** Decodes a batch, and returns its records from the offset `from` on. Throws the Trouble "batch-damaged" if it cannot be decoded. */
 export function decodeBatch({ bytes, baseOffset }: LogBatch, from: number, { blocks }: Codecs): DecodedRecord[] {
   try {
     const records = iterateRecords(bytes, 0, (codec, payload) => decompress(codec, payload, MAX_CONTENT_BYTES, blocks));

@@ -1,7 +1,9 @@
 /**
- * Finds which records of a promoted partition `weir link return` has already written back to the source, using only the two logs. Returned
- * batches carry a producer id that is derived from the promotion, so writes by anybody else are detected. Returned records are matched with
- * this cluster's by their content.
+ * `weir link return` writes the records that a topic has received since its promotion back to the link's source cluster. This file finds
+ * which of them the source already has, using only the two logs.
+ *
+ * All returned batches carry one producer id, which is derived from the promotion. So a write by any other producer is detected. The
+ * returned records are matched with this cluster's by their content.
  */
 import { createHash } from "node:crypto";
 import type { DecodedRecord } from "../../protocol/records.ts";
@@ -12,7 +14,7 @@ import { decodeBatch, type LogBatch, LogCursor } from "./log-cursor.ts";
 export interface PromotedPartition {
   readonly topic: string;
   readonly partition: number;
-  /** Where both logs ended at the promotion. */
+  /** The end offset that the partition had in both clusters when its topic was promoted, that is, made writable in this cluster. */
   readonly switchedAt: number;
   readonly bounds: Both<LogBounds>;
   readonly producerId: bigint;
@@ -24,10 +26,10 @@ export interface PromotedPartition {
 export interface ReturnedSoFar {
   /** This cluster's offset of the first record that the source lacks, or the end offset if it has all. */
   readonly nextOffset: number;
-  /** The producer epoch and the sequence of the next batch. */
+  /** The producer epoch and the sequence number for the next batch that is written back to the source cluster. */
   readonly producerEpoch: number;
   readonly sequence: number;
-  /** Some returned record has another offset at the source. */
+  /** Whether any record that was written back has another offset at the source than in this cluster. */
   readonly isShifted: boolean;
   /**
    * Maps each requested offset of this cluster, up to `nextOffset`, to the source's offset from which a consumer would read the same
@@ -42,10 +44,16 @@ interface Fingerprint {
 }
 
 const SEQUENCES = 2 ** 31;
-/** The maximum number of this cluster's records that are searched for a match, after log compaction has left a hole at the source. */
+/**
+ * The maximum number of this cluster's records that are searched for the one that equals a record at the source. A search is needed where
+ * log compaction has removed records at the source.
+ */
 const MAX_LOOK_AHEAD = 500_000;
 
-/** Derives a producer id above the ids that clusters assign, and below 2^53. */
+/**
+ * Returns the producer id with which `weir link return` writes a partition's records back to the source. Every run derives the same id. It
+ * is far above the ids that clusters assign, and below 2^53.
+ */
 export function deriveProducerId(clusterId: string, topic: string, partition: number, switchedAt: number): bigint {
   const digest = createHash("sha256")
     .update(JSON.stringify([clusterId, topic, partition, switchedAt]))
@@ -73,8 +81,9 @@ export function writtenByOthers({ topic, partition }: PromotedPartition, offset:
 }
 
 /**
- * Matches the source's records after the promotion with this cluster's. `asked` are offsets of this cluster after the promotion that are to
- * be translated. Rejects with a Trouble if a record at the source cannot be matched.
+ * Finds how far `weir link return` has written a promoted partition back to the source, by matching the source's newer records with this
+ * cluster's. `asked` are offsets of this cluster to translate to the source's offsets, such as those of consumer groups. Rejects with a
+ * Trouble if a record at the source has no match.
  */
 export async function matchReturned(
   clusters: LinkClusters,
@@ -97,7 +106,8 @@ export async function matchReturned(
     for (const record of decodeBatch(batch, switchedAt, clusters.codecs)) {
       const { offset, digest } = takeFingerprint(record, promoted);
       [holes, expected] = [holes + offset - expected, offset + 1];
-      // Without log compaction, each offset that the source has deleted stands for one record of this cluster, which is skipped.
+      // `holes` counts the offsets that are missing at the source before this record. Without log compaction, each stands for exactly one
+      // record of this cluster that was returned and then deleted there. So that many records are skipped here.
       if (!mayBeGone) for (; holes > 0; holes--) await own.take();
       const index = await own.find(digest, Math.min(holes, MAX_LOOK_AHEAD));
       if (index === undefined && (!mayBeGone || holes > MAX_LOOK_AHEAD)) throw unmatched(offset);
@@ -128,9 +138,9 @@ class OwnRecords {
   readonly #clusters: LinkClusters;
   readonly #promoted: PromotedPartition;
   readonly #batches: AsyncGenerator<LogBatch>;
-  /** The records that were read but not yet consumed, by their running number. */
+  /** Fingerprints of the records that were read ahead but not yet consumed by `take`. The key counts the records from 0, in log order. */
   readonly #ahead = new Map<number, Fingerprint>();
-  /** Maps a digest to the running number of the last record in `#ahead` that has it. */
+  /** Maps the hash of a record's content to the key in `#ahead` of the last record with that hash. */
   readonly #numbers = new Map<string, number>();
   #takenCount = 0;
 

@@ -1,6 +1,9 @@
 /**
- * Tracks the records of a compacted partition that one cluster lacks, until a later record with the same key explains them. One pass over
- * the log tracks a limited number of keys. If there are more, it drops half of them by their hashes, and leaves those to a later pass.
+ * Tracks the records of a compacted partition that only one of a link's two clusters has. Such a record is forgotten when a later record
+ * has the same key, because log compaction then explains its absence.
+ *
+ * To bound memory, one pass over the log tracks a limited number of keys. If there are more, it drops half of them by their hashes, and
+ * leaves those to a later pass.
  */
 import type { WhichCluster } from "./cluster-view.ts";
 
@@ -9,7 +12,7 @@ export interface MissingRecord {
   readonly lacking: WhichCluster;
 }
 
-/** The key hashes that leave `remainder` when divided by `divisor`. */
+/** A subset of all record keys: those whose hash modulo `divisor` equals `remainder`. */
 export interface KeySlice {
   readonly divisor: number;
   readonly remainder: number;
@@ -40,7 +43,7 @@ export class MissingKeys {
     return this.#records.size === 0;
   }
 
-  /** Notes that a later record has this key. */
+  /** Forgets the missing record with this key, if there is one. A later record has the same key, so log compaction may have removed it. */
   supersede(key: Uint8Array | null): void {
     if (key !== null && !this.isEmpty) this.#records.delete(hashOf(key));
   }

@@ -77,7 +77,11 @@ export async function returnGroup(clusters: LinkClusters, group: string): Promis
   return { link, partitions: [], offsets: returned, notes: [...notes, ...(await followGroups(clusters, status, returned))] };
 }
 
-/** Rejects with a Trouble. Everything is checked before the first write, and an interrupted run can be repeated. */
+/**
+ * Runs `weir link return` for the topics that match `patterns`. It writes the records since their promotion, and their groups' offsets,
+ * back to the link's source. The preconditions are checked before the first write, and an interrupted run can be repeated. Rejects with a
+ * Trouble.
+ */
 export async function returnTopics(
   clusters: LinkClusters,
   patterns: readonly string[],
@@ -125,15 +129,18 @@ export async function returnTopics(
   return { link: status.name, partitions, offsets, notes: [...notes, ...(await followGroups(clusters, status, offsets))] };
 }
 
-/** Leaves out topics whose offsets the link still copies, because the source has their newest offsets. */
+/**
+ * Returns a group's `offsets` without those that the link still copies from the source. They need not be written back, because the source
+ * has the newest ones.
+ */
 function dropCopied({ groups }: LinkStatus, group: string, offsets: readonly GroupOffset[]): GroupOffset[] {
   const status = groups.find((each) => each.group === group);
   return offsets.filter(({ topic }) => findGroupState(status, topic) !== "copying");
 }
 
 /**
- * Makes the link copy these groups' offsets from the source again. The link would notice that itself only when they have members there.
- * Returns a note for each group for which this fails.
+ * Tells the link to resume copying the offsets of the groups that were just written back to the source. By itself, it would resume only
+ * when those groups have members at the source. Returns a note for each group for which the request fails.
  */
 async function followGroups(clusters: LinkClusters, status: LinkStatus, returned: readonly ReturnedOffset[]): Promise<Finding[]> {
   const copies = new Set(status.topics.filter((each) => !isSwitched(each)).map(({ topic }) => topic));

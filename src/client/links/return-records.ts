@@ -1,7 +1,8 @@
 /**
- * Produces the committed records of a promoted partition to its source, one batch at a time. Every run continues the sequence numbers of
- * the last batch at the source. So if a request of an interrupted run arrives late, the source takes it as a duplicate or as out of order,
- * and does not append it.
+ * Writes the committed records that a partition has received since its promotion back to the link's source cluster, one batch at a time.
+ *
+ * Each run continues the producer sequence of the last batch at the source. So if a request of an interrupted run arrives late, the source
+ * rejects it as a duplicate or as out of order.
  */
 import { keepTrouble } from "../../base/trouble.ts";
 import { compress } from "../../protocol/compression.ts";
@@ -27,7 +28,10 @@ const MAX_BATCH_BYTES = 512 * 1024;
 /** The maximum overhead of a record header, beyond its key and value. */
 const HEADER_BYTES = 10;
 
-/** `maxMessageBytes` is the limit of the source's topic. Rejects with a Trouble, and some records may have been written then. */
+/**
+ * Produces a promoted partition's records from `soFar.nextOffset` on to the link's source. `maxMessageBytes` is the source topic's
+ * `max.message.bytes`. If it rejects with a Trouble, some records may have been written.
+ */
 export async function returnRecords(
   clusters: LinkClusters,
   promoted: PromotedPartition,
@@ -51,7 +55,8 @@ export async function returnRecords(
   const maxBytes = Math.min(MAX_BATCH_BYTES, 0.9 * maxMessageBytes - BATCH_HEADER_BYTES);
   for await (const bundle of readBundles(clusters, promoted, soFar.nextOffset, maxBytes)) {
     const offset = await append(bundle).catch((error: unknown) => {
-      // Older releases of Kafka forget a producer whose records have old timestamps, and accept only a sequence that starts at 0.
+      // Older releases of Kafka forget a producer whose records have old timestamps. They answer UNKNOWN_PRODUCER_ID unless the sequence
+      // starts at 0. So the batch is sent again with the next epoch and sequence 0.
       if (keepTrouble(error).code !== "unknown-producer-id") throw error;
       [producerEpoch, sequence] = [producerEpoch + 1, 0];
       return append(bundle);

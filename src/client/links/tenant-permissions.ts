@@ -9,7 +9,7 @@ import { narrowToTenant, tryReadAclTenant } from "../../security/tenants/tenant-
 export interface MovedAcls {
   /** The converted ACLs. All of them are inside the tenant. */
   readonly acls: readonly Acl[];
-  /** The source's ACLs that a member cannot have, or only in part. */
+  /** The source's ACLs that could not be converted, or only in part, because a member of a tenant cannot have such a permission. */
   readonly leftOut: readonly Acl[];
 }
 
@@ -20,8 +20,11 @@ const coversCreation = ({ operation }: Acl): boolean => operation === Operation.
 export const isIdempotentWrite = (acl: Acl): boolean => isOnCluster(acl) && acl.operation === Operation.IDEMPOTENT_WRITE;
 
 /**
- * `*` becomes the tenant's prefix, and CREATE on the cluster becomes CREATE on that prefix. `User:*` would also mean the users outside the
- * tenant, so it becomes each principal that the source's ACLs name.
+ * Converts the ACLs of a link's source cluster to ACLs inside a tenant, by adding the tenant's prefix to principals and resource names.
+ * There are three special cases:
+ * - The resource name `*` becomes the tenant's prefix.
+ * - CREATE on the cluster becomes CREATE on topics with that prefix.
+ * - `User:*` would include users outside the tenant, so it is replaced by each principal that the source's ACLs name.
  */
 export function moveAclsIntoTenant(source: readonly Acl[], tenant: string): MovedAcls {
   const prefix = `${tenant}.`;

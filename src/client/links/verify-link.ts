@@ -33,7 +33,7 @@ import { readPromoted } from "./return-link.ts";
 export interface VerifyRequest {
   /** The patterns that select the topics. */
   readonly topics: readonly string[];
-  /** Records before the first one of this time are left out. */
+  /** The time of `--since`, in ms since the epoch. Each partition is compared from its first record with this timestamp or a later one. */
   readonly sinceMs?: bigint | undefined;
   readonly onProgress?: (progress: VerifyProgress) => void;
 }
@@ -51,7 +51,10 @@ export interface VerifiedPartition {
   readonly partition: number;
   readonly start: number;
   readonly end: number;
-  /** The number of offsets between `start` and `end`, without gaps. It is absent if there is no gap. */
+  /**
+   * The number of offsets between `start` and `end`, minus the ranges that were skipped, as at a failover. It is absent if none was
+   * skipped.
+   */
   readonly records?: number;
   readonly bytes: number;
   readonly sha256: string | null;
@@ -63,7 +66,7 @@ export interface Verification {
   readonly passed: boolean;
   readonly partitions: readonly VerifiedPartition[];
   readonly groupCount: number;
-  /** Null if ACLs were not compared. */
+  /** The number of ACLs at the source. Null if ACLs were not compared. */
   readonly aclCount: number | null;
   readonly differences: readonly Finding[];
   readonly unread: readonly Finding[];
@@ -74,10 +77,16 @@ type Range = Omit<LogComparison, "views" | "codecs" | "onProgress">;
 
 const TOPICS_AT_ONCE = 16;
 const PARTITIONS_AT_ONCE = 6;
-/** The maximum number of missing keys that are tracked for each partition being compared. More keys take more passes. */
+/**
+ * In a compacted partition, the comparison remembers the keys of records that only one cluster has. This is the most keys that it keeps in
+ * memory for each partition. With more, the partition is read in several passes.
+ */
 const MAX_MISSING_KEYS = 500_000;
 
-/** Rejects with a Trouble if it cannot begin. */
+/**
+ * Compares a cluster link's topics, groups and ACLs with those of its source. Parts that cannot be read are listed in the result. It
+ * rejects with a Trouble only if it cannot begin, for example because no topic matches.
+ */
 export function verifyLink(clusters: LinkClusters, request: VerifyRequest): Promise<Verification> {
   return new Verifier(clusters, request).run();
 }
@@ -125,8 +134,9 @@ class Verifier {
     const own = await findOwnTopics(this.#clusters, status, this.#request.topics);
     if (topics.length === 0 && wanted.length === 0 && own.length === 0) throw noTopicMatches(name, this.#request.topics);
     const { differences, notes } = this.#findings;
-    // A link that forwards writes promises that the source has every record, until all its topics are promoted or failed over. A topic that
-    // exists only here is then a difference, except the registry's, whose writes are not forwarded.
+    // If the link forwards writes to the source, the source should have every record until all the link's topics are promoted or failed
+    // over. A topic that exists only here then fails the verification. The schema registry's topic is exempt, because its writes are not
+    // forwarded.
     const isPromised = status.forwards && !(status.topics.some(isSwitched) && status.topics.filter(isLinked).every(isSwitched));
     const isAskedFor = topics.length === 0 && wanted.length === 0;
     for (const finding of own) (isAskedFor || (isPromised && finding.topic !== SCHEMAS_TOPIC) ? differences : notes).push(finding);
@@ -161,7 +171,8 @@ class Verifier {
     const hasReached = (copy: readonly LogBounds[]): boolean =>
       state !== "linked" || target.every(({ stable, end }, index) => copy[index] && copy[index].end >= end && copy[index].stable >= stable);
     const copy = await settle(clock, sinceMs, () => views.copy.readBounds(topic), hasReached);
-    // The source's bounds are read after the copy's, so the copy can be neither ahead of the source nor trimmed further.
+    // The source's start and end offsets are read after the copy's. In this order, neither offset of a correct copy can be above the
+    // source's.
     const source = await views.source.readBounds(topic);
     if (copy.length < target.length || copy.length > source.length) {
       const message = `the source has ${source.length} partitions, and the copy ${copy.length}`;
@@ -305,8 +316,8 @@ class Verifier {
   }
 
   /**
-   * Moves the differences of topics that were promoted or failed over during the verification to `unread`. Such topics were compared by the
-   * wrong rules.
+   * A topic may have been promoted or failed over during the verification, and was then compared as if the link still copied it. Its
+   * differences are therefore unreliable, and are moved to `unread`, the list of what could not be compared.
    */
   async #excuseChanges(before: LinkStatus): Promise<void> {
     const { differences, unread } = this.#findings;

@@ -1,7 +1,8 @@
 /**
- * Searches a record for a JSON field with a given value. It scans the bytes without parsing or validating them, so no number is rounded,
- * and it can pause anywhere. A path applies to every item of an array, unless it names an index. A field name may contain dots, as in
- * "service.name".
+ * Searches a record's JSON for a field with a given value. It scans the bytes without parsing or validating them. So no number is rounded,
+ * and the scan can yield to the event loop at any position.
+ *
+ * A path applies to every item of an array, unless it names an index. A field name may contain dots, as in "service.name".
  */
 import { tryParseJson } from "../../base/text/json.ts";
 import * as json from "../../schema/columns/json/json-text.ts";
@@ -10,17 +11,25 @@ import { toText } from "./text-filter.ts";
 
 const { BACKSLASH, CLOSE_ARRAY, CLOSE_OBJECT, COLON, COMMA, OPEN_ARRAY, OPEN_OBJECT, POINT, QUOTE, SPACE } = json;
 const PIECE_BYTES = 64 * 1024;
-/** The maximum nesting depth. The path does not limit it, because arrays within arrays consume no part of the path. */
+/**
+ * The maximum nesting depth of JSON that is searched. The length of the searched path does not bound the depth, because nested arrays match
+ * without using up any part of the path.
+ */
 const MAX_DEPTH = 1000;
-/** The maximum length of a number, or of a string with escapes, that is compared. */
+/**
+ * The maximum length in bytes of a JSON number, or of a JSON string with escapes, that is decoded to compare it with the searched value.
+ */
 const MAX_TOKEN_BYTES = 8000;
-/** The value of `reached` at a position that the searched path does not lead to. */
+/**
+ * The scan tracks in `reached` how many bytes of the searched path, such as "customer.city", it has matched. This value means that the
+ * current JSON position is not on that path.
+ */
 const OFF_PATH = -1;
 const NO_STRING = -1;
 
-/** An object or an array that the path leads into. */
+/** An open JSON object or array that lies on the searched path. */
 interface Level {
-  /** The number of path bytes that were matched to reach this level. */
+  /** How many bytes of the searched path, such as "customer.city.", were matched by the field names that lead to this object or array. */
   readonly reached: number;
   readonly isArray: boolean;
   index: number;
@@ -29,9 +38,9 @@ interface Level {
 interface Walk {
   at: number;
   readonly levels: Level[];
-  /** The number of open objects and arrays that are not on the path. */
+  /** The number of currently open JSON objects and arrays that are not on the searched path. Their contents are skipped. */
   offPathDepth: number;
-  /** The number of path bytes that were matched to reach the next value. */
+  /** How many bytes of the searched path were matched by the field names that lead to the next JSON value, or `OFF_PATH`. */
   reached: number;
   /** The next string is the name of a field. */
   isName: boolean;
@@ -99,7 +108,10 @@ class FieldFinder {
     return "match";
   }
 
-  /** Returns true if the field was found. It is a separate method because a loop runs much faster outside a generator. */
+  /**
+   * Scans the next `PIECE_BYTES` of the JSON, and returns true if the searched field was found. It is separate from the generator `find`,
+   * because a loop runs much faster outside a generator.
+   */
   #walkPiece(bytes: Uint8Array, walk: Walk): boolean {
     const goal = this.#path.length;
     const limit = Math.min(bytes.length, walk.at + PIECE_BYTES);

@@ -45,7 +45,10 @@ export function decodeInternal(
   }
 }
 
-/** Makes two things readable: a transaction's numeric state, and the binary subscriptions and assignments of a classic group. */
+/**
+ * Returns a decoded record of an internal topic in a more readable form. A transaction's numeric state is replaced by its name. The binary
+ * subscriptions and assignments of a classic consumer group are decoded.
+ */
 function explain(definition: AnyCoordinatorRecordDefinition, value: unknown): unknown {
   if (definition === transactionLogRecord) {
     const { transactionStatus } = value as TransactionLogValue;
@@ -61,7 +64,10 @@ function explain(definition: AnyCoordinatorRecordDefinition, value: unknown): un
   return { ...group, members };
 }
 
-/** No 64-bit number is rounded. Bytes become base64. */
+/**
+ * Serializes a value as JSON. Unlike `JSON.stringify`, it writes a bigint as an exact number, a byte array as base64, and a Map as an
+ * object.
+ */
 function toJson(value: unknown): string {
   if (typeof value === "bigint") return `${value}`;
   if (typeof value !== "object" || value === null) return JSON.stringify(value ?? null);

@@ -11,7 +11,10 @@ const HIGH_ESCAPE = /\\u(?!00[0-7])/;
 export const isKcatLine = (fields: JsonObject): boolean =>
   ("payload" in fields || "tstype" in fields) && OWN_FIELDS.every((name) => !(name in fields));
 
-/** For a line that is not UTF-8. Each character of the strings is one byte. Returns undefined if kcat has not written this line. */
+/**
+ * Parses a line of `kcat -J` that is not valid UTF-8. The line is decoded as Latin-1, so each character of the resulting strings is one
+ * byte. Returns undefined if the line is not in kcat's format.
+ */
 export function tryParseBinaryLine(json: Buffer): JsonObject | undefined {
   const text = json.toString("latin1");
   if (!text.startsWith("{") || HIGH_ESCAPE.test(text.replaceAll("\\\\", ""))) return undefined;
@@ -19,7 +22,10 @@ export function tryParseBinaryLine(json: Buffer): JsonObject | undefined {
   return parsed !== undefined && isKcatLine(parsed) ? parsed : undefined;
 }
 
-/** `isBinary`: the line is a result of `tryParseBinaryLine`. A string says what is wrong with the line. */
+/**
+ * Converts a parsed line of `kcat -J` to the fields of Weir's export format. If that is impossible, it returns a string that says why.
+ * `isBinary` must be true if the line comes from `tryParseBinaryLine`.
+ */
 export function fromKcatLine(line: JsonObject, isBinary: boolean): JsonObject | string {
   const { key, payload, headers = [], ts, tstype: _type, broker: _broker, ...others } = line;
   if (payload === undefined) return 'it has no payload; a tombstone has "payload": null';

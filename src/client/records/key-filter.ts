@@ -7,8 +7,8 @@ import { SchemaError } from "../../schema/schema.ts";
 import { type DecoderChoice, encodePlain, type PlainDecoder } from "./plain-decoders.ts";
 
 /**
- * A decoded key is parsed for the comparison only if it is at most this many times longer than the typed key. Only spaces and escapes could
- * make longer JSON equal.
+ * A record's key, decoded to JSON, is parsed and compared with the user's search key only if it is at most this many times as long. Longer
+ * JSON could only be equal through extra spaces and escapes.
  */
 const MAX_GROWTH = 8;
 

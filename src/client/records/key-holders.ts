@@ -1,6 +1,6 @@
 /**
- * Finds the partitions in which a key has a value, from the records that a search has found. The console's browser code imports this file,
- * so it may import only code that runs there too.
+ * Finds the partitions in which a key still has a value, so that deleting the key can write a tombstone to each. Its input is the records
+ * that a search for the key has found. The console's browser code imports this file, so it may import only code that runs in a browser too.
  */
 import { includesCompact } from "../../config/topics/cleanup-policy.ts";
 import type { SCHEMA_ID_HEADERS } from "../../schema/wire-format.ts";
@@ -15,7 +15,10 @@ export interface HeldKey {
   readonly headers?: readonly { readonly key: string; readonly valueBase64: string }[];
 }
 
-/** The part of a `HeldKey` that comes from the headers of its record. */
+/**
+ * Picks the header with the id of the key's schema from a record's headers, so that the tombstone for that key can carry it too. Returns {}
+ * if the record has no such header.
+ */
 export function pickKeyHeaders<Value>(
   headers: readonly { readonly key: string; readonly value: Value | null }[],
   toBase64: (value: Value) => string,
@@ -26,7 +29,7 @@ export function pickKeyHeaders<Value>(
 
 export class KeyHolders {
   readonly #held = new Map<string, HeldKey>();
-  /** Whether any record has the key, also a tombstone. */
+  /** Whether any record with the searched key was found, even if it was only a tombstone. */
   isSeen = false;
 
   /**
@@ -37,11 +40,12 @@ export class KeyHolders {
     const id = `${key.partition} ${key.keyBase64}`;
     this.isSeen = true;
     if (!isTombstone) this.#held.set(id, key);
-    // Only a stable tombstone deletes the key, because any other may still be aborted.
+    // A tombstone counts only if it is committed and below the last stable offset (`isStable`). Any other may still be aborted, and the key
+    // would then keep its value.
     else if (isStable) this.#held.delete(id);
   }
 
-  /** The tombstones to write, by partition. */
+  /** Returns the keys that still have a value, sorted by partition. Each of them needs a tombstone. */
   list(): HeldKey[] {
     return [...this.#held.values()].sort((left, right) => left.partition - right.partition);
   }

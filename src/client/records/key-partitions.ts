@@ -1,7 +1,9 @@
 /**
- * Infers a topic's partitioner from a sample of its oldest and newest keys. Clients have different default partitioners, producers can
- * choose partitions, and partitions can be added. So a search trusts a partitioner only if it explains every sampled key. A write follows
- * one that explains nearly all of them, because one misplaced key must not misplace all others.
+ * Infers which partitioner a topic's producers use, from a sample of its oldest and newest keys. It cannot be assumed, because clients have
+ * different defaults, producers can choose partitions, and partitions can be added.
+ *
+ * A search for a key trusts a partitioner only if it matches every sampled key. Producing uses one that matches nearly all of them, so that
+ * a single misplaced key does not send all new records to the wrong partitions.
  */
 import { crc32 } from "node:zlib";
 import { partitionOfKey } from "../partitioner.ts";
@@ -14,12 +16,18 @@ import type { WriteWarning } from "./write-warnings.ts";
  * 4 distinct keys.
  */
 const MIN_ODDS = 10_000;
-/** The share of sampled keys that a partitioner must explain before a write prefers it to Java's. */
+/**
+ * The share of a topic's sampled keys that must be in the partition that a partitioner would choose. Only then are new records produced
+ * with that partitioner instead of Java's default, murmur2.
+ */
 const MIN_SHARE = 0.9;
 /** The maximum size of a sampled key. Longer keys would take too long to hash. */
 const MAX_KEY_BYTES = 1024;
 const NAMED_KEYS = 300;
-/** How many partitions the source topic of an import is assumed to have at most, beyond the highest one that its records name. */
+/**
+ * An import of records tries to find the partition count of the topic that they were exported from. It tries counts up to this many above
+ * the highest partition number in the records.
+ */
 const MAX_UNSEEN_PARTITIONS = 256;
 
 function fnv1a(bytes: Uint8Array): number {
@@ -28,7 +36,7 @@ function fnv1a(bytes: Uint8Array): number {
   return hash;
 }
 
-/** The defaults of Java, of librdkafka and of Sarama. */
+/** The default partitioners of the Java client, librdkafka and Sarama, in that order. */
 export const PARTITIONER_NAMES = ["murmur2", "crc32", "fnv1a"] as const;
 export type PartitionerName = (typeof PARTITIONER_NAMES)[number];
 
@@ -67,7 +75,8 @@ export function placeKey(forms: readonly KeyForm[], sampled: readonly SampledKey
 }
 
 /**
- * Keeps the encodings of a typed key that resemble the topic's sampled keys. For example, 42 can be text, or an integer of several sizes.
+ * Returns those byte encodings (`forms`) of a user's search key that resemble the topic's sampled `keys`, or all if none does. For example,
+ * 42 can be text or an integer of several sizes. If the sampled keys are 8-byte integers, only that form is kept.
  */
 function keepLikely(forms: readonly KeyForm[], keys: readonly Uint8Array[]): readonly KeyForm[] {
   if (forms.length === 1) return forms;
@@ -77,16 +86,19 @@ function keepLikely(forms: readonly KeyForm[], keys: readonly Uint8Array[]): rea
   return likely.length === 0 ? forms : likely;
 }
 
-/** What a write needs to know about a topic's existing keys. It holds no part of the sample that it was derived from. */
+/** What a producer has learned from a sample of a topic's existing keys. It does not refer to the sampled bytes, so they can be freed. */
 export interface TopicKeys {
   readonly partitioner: PartitionerName;
-  /** Why a key may still go to another partition than its earlier records. */
+  /** A warning that a key may go to another partition than its earlier records, although `partitioner` is the best guess. */
   readonly doubt?: WriteWarning | undefined;
-  /** The decoder of all keys, if they are binary numbers or UUIDs. */
+  /** The type of the topic's keys, such as "int64" or "uuid", if all sampled keys are binary values of that type. */
   readonly binary?: string | undefined;
 }
 
-/** `sampled` is undefined if the sample could not be read in time. */
+/**
+ * Chooses the partitioner for producing to a topic, from a sample of its keys and their partitions. `sampled` is undefined if the sample
+ * could not be read in time.
+ */
 export function judgeKeys(topic: string, sampled: readonly SampledKey[] | undefined, partitionCount: number): TopicKeys {
   const doubt = (reason: string): WriteWarning => ({
     code: "key-placement",
@@ -110,7 +122,10 @@ export function judgeKeys(topic: string, sampled: readonly SampledKey[] | undefi
   return { partitioner, binary, doubt: doubt(reason + hint) };
 }
 
-/** Lists the warnings for the keys of a write that leaves their partitions to `TopicKeys.partitioner`. */
+/**
+ * Returns the warnings for producing records with these `keys` and no explicit partition. They say that the topic's partitioner is
+ * uncertain, or that a text key is written to a topic with binary keys.
+ */
 export function listKeyWarnings(topic: string, { doubt, binary }: TopicKeys, keys: readonly Uint8Array[]): WriteWarning[] {
   const warnings = doubt === undefined ? [] : [doubt];
   if (binary === undefined || !keys.some((key) => key.length > 0 && key.length <= MAX_KEY_BYTES && guessDecoder(key) === "text"))
@@ -122,8 +137,9 @@ export function listKeyWarnings(topic: string, { doubt, binary }: TopicKeys, key
 }
 
 /**
- * Warns if the records' partitions fit a topic with fewer partitions, so that later records of the same keys would go elsewhere. Returns
- * undefined if they fit this topic, or if no default partitioner has placed them.
+ * Checks imported records that name their partitions. Returns a warning if their keys and partitions match a topic with fewer partitions
+ * than this one, so that later records of the same keys would go to other partitions. Returns undefined if they match this topic, or no
+ * known partitioner at all.
  */
 export function findSplitKeys(topic: string, named: readonly SampledKey[], partitionCount: number): WriteWarning | undefined {
   const sample = named.slice(0, NAMED_KEYS).filter(isTelling);

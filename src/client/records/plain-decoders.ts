@@ -9,7 +9,7 @@ export const DECODER_CHOICES = ["auto", ...PLAIN_DECODERS] as const;
 export type DecoderChoice = (typeof DECODER_CHOICES)[number];
 
 export interface PlainText {
-  /** The decoder that was used. It differs from the chosen one after `auto`, and if the bytes do not fit the chosen one. */
+  /** The decoder that has produced `text`. It is the guessed one if `auto` was chosen, and "hex" if the bytes do not fit the chosen one. */
   readonly decoder: PlainDecoder;
   readonly text: string;
 }
@@ -107,13 +107,16 @@ const CODECS: Readonly<Record<PlainDecoder, Codec>> = {
 
 export const isDecoderChoice = (name: unknown): name is DecoderChoice => DECODER_CHOICES.includes(name as DecoderChoice);
 
-/** Returns undefined if the bytes have another length, or are not UTF-8. */
+/**
+ * Converts bytes to text with one decoder. Returns undefined if they do not fit it, such as 3 bytes for "int32", or invalid UTF-8 for
+ * "text".
+ */
 export function tryDecodePlain(bytes: Uint8Array, decoder: PlainDecoder): string | undefined {
   const codec = CODECS[decoder];
   return (codec.bytes ?? bytes.length) === bytes.length ? codec.tryDecode(bytes) : undefined;
 }
 
-/** Bytes that do not fit the chosen decoder are given as hex. */
+/** Converts bytes to text with the chosen decoder, which "auto" guesses. If they do not fit that decoder, they are shown as hex. */
 export function decodePlain(bytes: Uint8Array, choice: DecoderChoice = "auto"): PlainText {
   const decoder = choice === "auto" ? guessDecoder(bytes) : choice;
   const text = tryDecodePlain(bytes, decoder);
@@ -126,23 +129,27 @@ export function encodePlain(text: string, decoder: PlainDecoder): Uint8Array | {
 }
 
 /**
- * Returns whether the bytes are text without control characters. A binary number is often valid UTF-8 too. But it has a control character
- * if it is below 150 million, or is a time or an offset.
+ * Returns whether the bytes are UTF-8 text without control characters. The second test is needed because a binary number is often valid
+ * UTF-8 too. A number below 150 million, a timestamp or an offset always contains a byte that is a control character.
  */
 function isReadable(bytes: Uint8Array): boolean {
   const text = tryDecodePlain(bytes, "text");
   return text !== undefined && !CONTROL.test(text);
 }
 
-/** Returns whether the bytes are a double of ordinary magnitude. As an int64, such a value would be above 4 * 10^18. */
+/**
+ * Returns whether 8 bytes, read as a double, have an ordinary magnitude between 1e-6 and 1e13. They are then unlikely to be an int64, which
+ * would be above 4 * 10^18.
+ */
 function isEverydayDouble(bytes: Uint8Array): boolean {
   const size = Math.abs(viewOf(bytes).getFloat64(0));
   return size >= 1e-6 && size < 1e13;
 }
 
 /**
- * Guesses one decoder for all samples, such as the keys on a page. They must all have the same size, that of a number or a UUID, and at
- * most half may be readable text. So among other integers, 1633837924 is not shown as "abcd".
+ * Guesses one binary decoder for a set of values, such as the keys on a page of the console. It succeeds only if all values have the same
+ * size, which is that of a number or a UUID, and at most half of them are readable text. So among other 4-byte integers, 1633837924 is
+ * shown as a number, although its bytes are the text "abcd".
  */
 export function tryGuessCommonDecoder(samples: readonly Uint8Array[]): PlainDecoder | undefined {
   const size = samples[0]?.length;

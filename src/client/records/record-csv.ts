@@ -33,7 +33,10 @@ function toCell(text: string): string {
   return /[",;\t\r\n]|^ | $/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell;
 }
 
-/** Returns the row with its line ending. The last cell says what the others cannot: "key is base64, value is null". */
+/**
+ * Formats a record as a CSV row, with its line ending. The last column has notes on how to read the others, such as "key is base64, value
+ * is null".
+ */
 export function writeCsvRow(record: ShownRecord): string {
   const notes: string[] = [];
   const fit = (name: string, text: string): string => {

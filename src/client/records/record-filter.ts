@@ -11,8 +11,8 @@ import { type DecoderChoice, guessDecoder } from "./plain-decoders.ts";
 import { makeTextFinder, toText } from "./text-filter.ts";
 
 /**
- * The maximum work of a pattern match, as instructions times bytes. A match cannot be interrupted, so this bounds how long it holds the
- * event loop.
+ * Limits the work of matching a regular expression against one key or value: the number of instructions of the compiled pattern, times the
+ * bytes searched. A match cannot be interrupted, so this bounds how long it blocks the event loop.
  */
 const MAX_PATTERN_STEPS = 1_000_000;
 const MAX_PROGRAM_SIZE = 500;
@@ -32,7 +32,7 @@ export interface RecordSearch {
   readonly name?: string | undefined;
   /** Where a text, a pattern or a field is searched. The default is everywhere. */
   readonly place?: Place | undefined;
-  /** How a key or a header's value was written. The default tries all that fit. */
+  /** How the searched key or header value is encoded in the records, such as "int64". The default tries every encoding that fits `text`. */
   readonly decoder?: DecoderChoice | undefined;
 }
 
@@ -52,7 +52,7 @@ export interface RecordFilter {
   readonly parts: readonly ("key" | "value")[];
   /** For a search by key: the encodings that the key may have. */
   readonly keyForms?: readonly KeyForm[];
-  /** Yields after each piece of a long record. */
+  /** Tests one record. It is a generator that yields after each piece of a long record, so that the caller can let the event loop run. */
   check(record: SearchedRecord, decoded?: DecodedJson): Generator<void, Verdict>;
 }
 

@@ -30,7 +30,7 @@ export interface ShownPart {
   readonly text: string;
   /** `text` is valid JSON on one line. */
   readonly isJson: boolean;
-  /** What has decoded it: a schema, or the name of a decoder without one. */
+  /** What has produced `text`: the id and type of a schema, or the name of a decoder that needs no schema, such as "int64". */
   readonly by: { readonly id: number | string; readonly type: string } | string;
 }
 
@@ -38,11 +38,11 @@ export interface ShownRecord extends ConsumedRecord {
   readonly deliveryCount?: number;
   readonly shownKey?: ShownPart | undefined;
   readonly shownValue?: ShownPart | undefined;
-  /** By the index of the header. */
+  /** The decoded values of the record's headers, in the same order. An entry is undefined if that header was not decoded. */
   readonly shownHeaders?: readonly (ShownPart | undefined)[] | undefined;
 }
 
-/** A field is undefined if the line does not have it. */
+/** A record to produce, as parsed from a line of input. An optional field is undefined if the line does not have it. */
 export interface GivenRecord {
   readonly key?: Uint8Array | null | undefined;
   readonly value: Uint8Array | null;
@@ -68,7 +68,10 @@ const MARK = Buffer.from("\uFEFF");
  */
 const FRAGILE = /[\u007f-\u009f\u2028\u2029\ufeff]/g;
 const MAX_PARTITION = 2 ** 31 - 1;
-/** Java adds the name of the zone in brackets. */
+/**
+ * Matches an ISO 8601 date or time. It also accepts a trailing zone name in brackets, such as [Europe/Paris], which Java's ZonedDateTime
+ * prints.
+ */
 const ISO_TIME = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(?::(\d\d)(?:[.,](\d+))?)? ?(?:(Z|UTC|[+-]\d\d(?::?\d\d)?)(?:\[[\w/+-]+\])?)?)?$/i;
 
 export const asBuffer = (bytes: Uint8Array): Buffer =>
@@ -105,7 +108,7 @@ export function writeHeaders({ headers, shownHeaders }: ShownRecord): string {
   return `[${items.join(",")}]`;
 }
 
-/** Returns the line with its line feed. */
+/** Formats a record as one line of JSON in the export format, including the line feed. */
 export function writeRecordLine(topic: string, record: ShownRecord): string {
   const { partition, offset, timestamp, key, value, shownKey, shownValue, deliveryCount } = record;
   const place = `"topic":${JSON.stringify(topic)},"partition":${partition},"offset":${writeInteger(offset)},"timestamp":${writeInteger(timestamp)}`;
@@ -128,7 +131,10 @@ export function describeMissingPartition(topic: string, count: number, partition
 
 const invalid = (message: string): Trouble => nonRetryable("invalid-record", escapeControls(message));
 
-/** Removes surrounding whitespace, and the byte order marks that concatenated files can have in any line. An empty result is no record. */
+/**
+ * Removes the whitespace around a line of JSON, and byte order marks at its start. Any line can have one if files were concatenated. If the
+ * result is empty, the line has no record.
+ */
 export function trimLine(line: Uint8Array): Buffer {
   let start = 0;
   while (line[start] === MARK[0] && line[start + 1] === MARK[1] && line[start + 2] === MARK[2]) start += MARK.length;
@@ -136,8 +142,9 @@ export function trimLine(line: Uint8Array): Buffer {
 }
 
 /**
- * Parses one line, as `trimLine` returns it. `encoded` lists the parts that a schema will encode. In those, a string stays JSON with its
- * quotes. Throws Trouble "invalid-record", whose message is meant to follow the line number.
+ * Parses one line of the JSON export format, which `trimLine` must have trimmed. `encoded` says whether the key or the value will be
+ * encoded with a schema. If such a key or value is a JSON string, it keeps its quotes. Throws the Trouble "invalid-record", whose message
+ * is meant to follow the line number.
  */
 export function parseRecordLine(json: Buffer, encoded: readonly RecordPart[] = []): GivenRecord {
   const isBinary = !isUtf8(json);
@@ -186,7 +193,9 @@ function parseObject(json: Buffer): JsonObject {
   throw invalid('it is not a record such as {"key": "k", "value": "v"}');
 }
 
-/** Names that begin with `_` are ignored, as everywhere in the HTTP API. */
+/**
+ * Throws if a JSON object has a field that is not in `known`. Fields whose names begin with `_` are ignored, as everywhere in the HTTP API.
+ */
 function checkNames(fields: JsonObject, known: ReadonlySet<string>, path: string): void {
   for (const given in fields) {
     if (known.has(given) || given.startsWith("_")) continue;
@@ -247,7 +256,10 @@ function readTimestamp(timestamp: unknown): bigint | undefined {
   throw invalid("timestamp must be whole milliseconds since 1970, or a time such as 2026-05-01T12:00:00Z");
 }
 
-/** Digits beyond the millisecond are dropped. A missing zone is not guessed, because a command and a broker can have different ones. */
+/**
+ * Converts a match of `ISO_TIME` to milliseconds since 1970, and drops any finer digits. A time without a zone is rejected instead of taken
+ * as local, because the CLI and a broker can be in different zones.
+ */
 function readIsoTime([text, date, clock, seconds = "00", fraction = "", zone]: RegExpExecArray): bigint {
   const shown = `timestamp ${text.slice(0, 100)}`;
   if (zone === undefined)
@@ -255,7 +267,7 @@ function readIsoTime([text, date, clock, seconds = "00", fraction = "", zone]: R
   const local = `${date}T${clock}:${seconds}.${fraction.padEnd(3, "0").slice(0, 3)}`;
   const [, hours = "+00", minutes = "00"] = /^([+-]\d\d):?(\d\d)?$/.exec(zone) ?? [];
   const timeMs = Date.parse(`${local}${hours}:${minutes}`);
-  // `Date.parse` turns February 30 into a day of March.
+  // The date is formatted again and compared with the input, because `Date.parse` would accept February 30 as a day of March.
   if (Number.isNaN(timeMs) || !new Date(`${local}Z`).toISOString().startsWith(local)) throw invalid(`${shown} is not a valid time`);
   if (timeMs < 0) throw invalid(`${shown} is before 1970, where the times of records begin`);
   return BigInt(timeMs);

@@ -1,8 +1,8 @@
 /** Case-insensitive text search in records. It ignores JSON escapes, and the spaces around JSON punctuation. */
 const PIECE_BYTES = 32 * 1024;
 /**
- * The pieces of a long record overlap, so that no match is cut. They overlap by this many bytes for each searched character, the length of
- * a JSON escape, plus OVERLAP_BYTES for indentation.
+ * A long record is searched in pieces, which overlap so that no match is cut in two. The overlap is this many bytes for each character of
+ * the search text, because a JSON escape such as `\u00e9` has 6. `OVERLAP_BYTES` is added for indentation.
  */
 const OVERLAP_BYTES_PER_CHARACTER = 6;
 const OVERLAP_BYTES = 1024;
@@ -34,7 +34,8 @@ export function makeTextFinder(text: string): (bytes: Uint8Array) => Generator<v
   const literal = text.toLowerCase();
   const resolved = resolveEscapes(text).toLowerCase();
   const compacted = LOOKS_LIKE_JSON.test(text) ? compact(resolved) : undefined;
-  // Removing the spaces from a piece of a record is only worth it if the piece contains all of these words.
+  // The parts of the search text between JSON punctuation. They are a cheap first test, because the spaces are removed from a piece of a
+  // record only if it contains all of them.
   const words = compacted?.split(PUNCTUATION) ?? [];
   const overlapBytes = OVERLAP_BYTES + OVERLAP_BYTES_PER_CHARACTER * text.length;
 

@@ -14,16 +14,25 @@ export interface WriteWarning {
   readonly message: string;
 }
 
-/** The record age below which retention is not checked, so that live records cause no request for the settings. */
+/**
+ * Produced records younger than this are not checked against the topic's retention. So producing current records causes no DescribeConfigs
+ * request.
+ */
 const RECENT_MS = 60_000;
-/** In each of these units, the timestamps of the years 2001 to 2286 lie between `from` and `to`. */
+/**
+ * The units that a producer may use for a timestamp by mistake, instead of milliseconds. In each unit, the years 2001 to 2286 lie between
+ * `from` and `to`.
+ */
 const OTHER_UNITS = [
   { unit: "seconds", from: 10n ** 9n },
   { unit: "microseconds", from: 10n ** 15n },
   { unit: "nanoseconds", from: 10n ** 18n },
 ].map((each) => ({ ...each, to: 10n * each.from }));
 
-/** `readSettings` returns undefined if this user may not describe the topic's settings. */
+/**
+ * Returns warnings about the timestamps of records to be produced: that they seem to be in another unit than milliseconds, or that
+ * retention will soon delete the records. `readSettings` returns the topic's settings, or undefined if this user may not describe them.
+ */
 export async function listTimeWarnings(
   topic: string,
   timestamps: readonly bigint[],
@@ -37,7 +46,7 @@ export async function listTimeWarnings(
     warnings.push({ code: "timestamp-unit", message: `the timestamp ${odd} looks like ${unit}, and is read as milliseconds` });
     break;
   }
-  // -1 is no timestamp.
+  // Finds the oldest timestamp. Negative ones are skipped, because -1 means that a record has none.
   const oldestMs = Number(timestamps.reduce((oldest, each) => (each >= 0n && each < oldest ? each : oldest), BigInt(Math.floor(nowMs))));
   if (nowMs - oldestMs < RECENT_MS) return warnings;
   const settings = await readSettings();

@@ -11,9 +11,9 @@ export interface Reference {
   readonly version: number;
 }
 
-/** The fields have the names of the REST API. */
+/** A schema as a registry returns it. The fields have the same names as in Confluent's REST API. */
 export interface Schema {
-  /** Another registry may know more types than Weir. */
+  /** The schema's type, such as "AVRO". It is any string, because another product's registry may have types that Weir does not know. */
   readonly schemaType: string;
   readonly schema: string;
   readonly references: readonly Reference[];
@@ -48,7 +48,7 @@ const SCHEMA_FIELDS = {
 export const SchemaShape = z.object(SCHEMA_FIELDS);
 export const VersionShape = z.object({ subject: z.string(), version: z.int(), id: z.int(), ...SCHEMA_FIELDS });
 
-/** Only Weir reports an incompatibility as structured fields. */
+/** One reason why a schema is incompatible. Only Weir's registry returns these structured fields, and others return only messages. */
 const ProblemShape = z.object({
   version: z.int(),
   direction: z.string(),
@@ -106,7 +106,10 @@ export class RegistryRefusal extends Trouble {
 
 const tryParse = (body: Uint8Array): unknown => tryParseJson(new TextDecoder().decode(body));
 
-/** Throws a RegistryRefusal, or Trouble "registry-bad-answer". */
+/**
+ * Parses the JSON body of a schema registry's response, and validates it against the zod schema `shape`. Throws a RegistryRefusal for a
+ * status other than 2xx, and the Trouble "registry-bad-answer" for an invalid body.
+ */
 export function readAnswer<Shape extends z.ZodType>(registry: string, answer: RegistryAnswer, shape: Shape): z.output<Shape> {
   if (!(answer.status >= 200 && answer.status < 300)) throw new RegistryRefusal(registry, answer);
   const value = tryParse(answer.body);

@@ -1,4 +1,7 @@
-/** Converts keys and values to and from JSON, by the schemas of a registry. The decoder is asked once for many records. */
+/**
+ * Converts the keys and values of records to and from JSON, with the schemas of a schema registry. The conversion runs in a child process
+ * (the decoder), which gets many records in one call.
+ */
 
 import type { Clock } from "../../base/clock.ts";
 import { tryParseJson } from "../../base/text/json.ts";
@@ -27,7 +30,10 @@ export interface CodedRecord {
 }
 
 export type Decoded =
-  /** `json` is valid JSON on one line. `id` is the GUID if the registry names no id for it. INTERNAL is a coordinator's record, and has no id. */
+  /**
+   * The key or value was decoded, and `json` is valid JSON on one line. `id` is the schema's id, or its GUID if the registry has no id for
+   * it. The type "INTERNAL" is for the records of internal topics such as __consumer_offsets, which have no id.
+   */
   | {
       readonly kind: "decoded";
       readonly json: string;
@@ -44,14 +50,14 @@ export type Decoded =
       readonly id: SchemaId | undefined;
       readonly outage?: Trouble;
       /**
-       * The registry lacks the schema or one of its references. It is also set if the id was not looked up, because too many others were
-       * unknown.
+       * Set if the registry lacks the record's schema or one that it references. It is also set if the id was not looked up, because too
+       * many other ids of these records were unknown.
        */
       readonly isSchemaUnknown?: true;
       readonly chosen?: ChosenSchema;
     };
 
-/** What a user chooses for keys or values that have no schema id. */
+/** The subject, version and Protobuf message with which the user wants to decode keys or values that carry no schema id. */
 export interface SubjectChoice {
   readonly subject: string;
   readonly version: VersionName;
@@ -81,13 +87,22 @@ interface Group {
 }
 
 const PLAIN: Decoded = { kind: "plain" };
-/** JSON is shown without validation. So its schema need not parse, and an imported one may not. */
+/**
+ * A JSON Schema that accepts everything. It replaces a record's own JSON Schema for decoding, because JSON is shown without validation. So
+ * the real schema is never parsed, which could fail for an imported one.
+ */
 const ANY_JSON: SchemaSource = { type: "JSON", text: "true", references: [] };
-/** The maximum number of unknown schema ids that one call looks up. Binary data can look like ids, and then each record has another one. */
+/**
+ * After this many unknown schema ids, one call of `decode` stops asking the registry. Binary data without a schema can look as if it began
+ * with an id, and then every record has a different one.
+ */
 const MAX_MISSES_OF_A_CALL = 32;
 /** How long a schema that could not be read is not requested again. */
 const FAILURE_KEPT_MS = 10_000;
-/** The limits on records and bytes for one call of the decoder. They keep it far below the decoder's own limits for time and output. */
+/**
+ * The most records and bytes that are sent to the decoder, the child process that converts records, in one call. They keep the call far
+ * below that process's limits on time and output size.
+ */
 const MAX_RECORDS_OF_A_SLICE = 2_000;
 const MAX_BYTES_OF_A_SLICE = 2 * 1024 ** 2;
 
@@ -166,13 +181,19 @@ export class RecordCodec {
     this.#clock = clock;
   }
 
-  /** A result for each record. It does not reject. The records' memory must stay untouched until it settles. */
+  /**
+   * Decodes the keys or the values of `records` to JSON, and returns one result for each record. It never rejects, and reports failures in
+   * the results. The records' bytes must not be changed or reused until the promise has resolved.
+   */
   async decode(topic: string, part: RecordPart, records: readonly CodedRecord[], chosen?: ChosenSchema): Promise<Decoded[]> {
     if (hasInternalFormat(topic)) return records.map((record) => fromInternal(decodeInternal(topic, part, record)));
     return chosen === undefined ? this.#decodeByIds(topic, part, records) : this.#decodeByChoice(topic, part, records, chosen);
   }
 
-  /** Rejects with a Trouble if the schema cannot be read, or lacks the message. */
+  /**
+   * Loads the schema that the user has chosen for decoding records without a schema id. Rejects with a Trouble if it cannot be read, or if
+   * it lacks the chosen Protobuf message.
+   */
   async choose(topic: string, choice: SubjectChoice): Promise<ChosenSchema> {
     const reject = (message: string) => mistake("invalid-subject", message);
     if (hasInternalFormat(topic)) throw reject(`the records of ${topic} have Kafka's own format, so no subject applies`);
@@ -234,7 +255,10 @@ export class RecordCodec {
     });
     const subject = `${topic}-${part}`;
     let misses = 0;
-    /** Set once this call stops sending requests to the registry. */
+    /**
+     * The reason why this call sends no more requests to the registry: it is failing, or too many ids were unknown. The remaining ids get
+     * this error.
+     */
     let refusal: Trouble | undefined;
     for (const [id, { indexes, payloads }] of [...groups].sort(([, left], [, right]) => right.indexes.length - left.indexes.length)) {
       let schema = this.#schemas.tryGet(id, subject) ?? this.#tryGetFailure(id, subject) ?? refusal;
@@ -252,7 +276,10 @@ export class RecordCodec {
     return results;
   }
 
-  /** `messageName` chooses among Protobuf's messages. Rejects with a Trouble. */
+  /**
+   * Loads a schema, and returns an encoder that converts JSON to records of that schema. For Protobuf, `messageName` selects the message
+   * type. Rejects with a Trouble.
+   */
   async openEncoder(choice: SchemaChoice, messageName?: string): Promise<RecordEncoder> {
     const { id, source } = await this.#readChosen(choice);
     const encode = async (texts: readonly string[]): Promise<Converted<Uint8Array>[]> => {
@@ -291,7 +318,8 @@ export class RecordCodec {
     const results = await convertInSlices(payloads, (slice) =>
       this.#getDecoder().decode(source.type === "JSON" ? ANY_JSON : source, slice, messageName),
     );
-    // The decoder is not trusted, and callers put its text into their own JSON.
+    // The decoder's output is checked to be valid JSON. That child process parses untrusted data, and callers embed its text in their own
+    // JSON without escaping.
     return results.map((result) =>
       "value" in result && tryParseJson(result.value) === undefined ? { problem: "the decoder gave no JSON" } : result,
     );

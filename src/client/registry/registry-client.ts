@@ -25,14 +25,14 @@ export type VersionName = number | "latest";
 
 export interface Verdict {
   readonly isCompatible: boolean;
-  /** The reasons, as sentences. */
+  /** The reasons why the schema is incompatible, as sentences. */
   readonly messages: readonly string[];
   /** The same reasons as structured fields, if the registry is Weir's. */
   readonly problems: readonly Problem[];
 }
 
 export interface ListOptions {
-  /** Undefined selects all subjects of all contexts. */
+  /** Only subjects that begin with this prefix are listed. Undefined selects all subjects of all contexts. */
   readonly prefix?: string | undefined;
   /** Whether to include soft-deleted entries. */
   readonly deleted?: boolean;
@@ -76,7 +76,10 @@ function toSegment(name: string): string {
 const toSubjectPath = (subject: string): string => `/subjects/${toSegment(subject)}`;
 const toScopePath = (kind: "config" | "mode", scope: string): string => (scope === "" ? `/${kind}` : `/${kind}/${toSegment(scope)}`);
 
-/** Older registries refuse fields that they do not know, so defaults are left out. */
+/**
+ * Returns the JSON body that sends a schema to a registry. Fields with default values are left out, because older registries reject fields
+ * that they do not know.
+ */
 function toBody({ schemaType, schema, references, metadata, ruleSet }: Schema) {
   return {
     schema,
@@ -106,7 +109,7 @@ export class RegistryClient {
     return this.#list("/contexts", {}, Names, NAMES_OF_A_PAGE, String);
   }
 
-  /** Registries other than Weir's respond with 404. */
+  /** Lists the names of the cluster's tenants. This route is Weir's own, so other registries respond with 404. */
   listTenants(): Promise<string[]> {
     return this.#request("GET", "/v1/metadata/tenants", {}, Names);
   }
@@ -131,7 +134,7 @@ export class RegistryClient {
     return this.#request("GET", `/schemas/ids/${id}`, { subject }, SchemaShape);
   }
 
-  /** The versions that have the id, also soft-deleted ones. */
+  /** Lists the subjects and versions that use the schema with this id, including soft-deleted ones. */
   listUses(id: number, subject?: string): Promise<z.output<typeof Uses>> {
     return this.#request("GET", `/schemas/ids/${id}/versions`, { subject, deleted: true }, Uses);
   }
@@ -145,18 +148,21 @@ export class RegistryClient {
     return this.#request("GET", `${toSubjectPath(subject)}/versions/${version}/referencedby`, {}, Numbers);
   }
 
-  /** Returns undefined if the subject does not have the schema. */
+  /** Finds the version under which a subject has this schema. Returns undefined if the subject does not have it. */
   async lookUp(subject: string, schema: Schema, normalize = false): Promise<SubjectVersion | undefined> {
     return unlessRefused(this.#request("POST", toSubjectPath(subject), { normalize }, VersionShape, toBody(schema)), 404);
   }
 
-  /** Returns the existing version if the subject has the schema. Older registries do not name the version. */
+  /**
+   * Registers a schema under a subject, and returns its id and version. If the subject has the schema already, those of the existing
+   * version are returned. Older registries return no version.
+   */
   async register(subject: string, schema: Schema, normalize = false): Promise<{ readonly id: number; readonly version?: number }> {
     const { id, version } = await this.#request("POST", `${toSubjectPath(subject)}/versions`, { normalize }, Registered, toBody(schema));
     return version ? { id, version } : { id };
   }
 
-  /** Needs the mode IMPORT. */
+  /** Registers a schema with a given id and version number. The subject must be in the mode IMPORT. */
   async importVersion(imported: SubjectVersion): Promise<void> {
     const { subject, version, id, guid } = imported;
     await this.#request("POST", `${toSubjectPath(subject)}/versions`, {}, Registered, { ...toBody(imported), id, version, guid });
@@ -169,15 +175,18 @@ export class RegistryClient {
     return { isCompatible: answer.is_compatible, messages: answer.messages, problems: answer.problems };
   }
 
-  /** Returns the deleted versions. A permanent deletion must follow a soft one. */
+  /**
+   * Deletes one version, or the whole subject if `version` is undefined, and returns the numbers of the deleted versions. A permanent
+   * deletion works only after a soft deletion.
+   */
   async delete(subject: string, version?: VersionName, permanent = false): Promise<number[]> {
     if (version === undefined) return this.#request("DELETE", toSubjectPath(subject), { permanent }, Numbers);
     return [await this.#request("DELETE", `${toSubjectPath(subject)}/versions/${version}`, { permanent }, z.int())];
   }
 
   /**
-   * Returns undefined if the scope has no configuration of its own. With `inherited`, it returns the effective one. The level is in
-   * `compatibilityLevel`.
+   * Reads the configuration of a scope: a subject, a context, or "" for the whole registry. Returns undefined if the scope has none of its
+   * own. With `inherited`, it returns the effective configuration instead. The compatibility level is in the field `compatibilityLevel`.
    */
   async readConfig(scope: string, inherited = false): Promise<JsonObject | undefined> {
     const asked = this.#request("GET", toScopePath("config", scope), { defaultToGlobal: inherited }, AnyObject);
@@ -195,7 +204,10 @@ export class RegistryClient {
     return (await unlessRefused(this.#request("GET", toScopePath("mode", scope), { defaultToGlobal: inherited }, ModeShape), 404))?.mode;
   }
 
-  /** With `force`, IMPORT is set even if the scope has schemas. */
+  /**
+   * Sets the mode, such as READONLY, of a subject, a context or the whole registry. With `force`, the mode IMPORT is set even if it has
+   * schemas.
+   */
   async setMode(scope: string, mode: string, force = false): Promise<void> {
     await this.#request("PUT", toScopePath("mode", scope), { force }, z.unknown(), { mode });
   }
@@ -206,7 +218,8 @@ export class RegistryClient {
   }
 
   /**
-   * A registry may give shorter pages than it was asked for, or ignore the parameters. So the list ends only at a page without new items.
+   * Reads all pages of a list, with the parameters `offset` and `limit`. A short page does not mean the end, because a registry may return
+   * fewer items than requested, or ignore the parameters. So it continues until a page has no new items, or more than were requested.
    */
   async #list<Item>(path: string, query: Query, shape: z.ZodType<Item[]>, mostItems: number, getKey: (item: Item) => string) {
     const items = new Map<string, Item>();

@@ -1,4 +1,4 @@
-/** Reads schemas with all that they refer to, and keeps the recent ones. */
+/** Reads schemas from a registry, together with all schemas that they reference, and caches the recently used ones. */
 import { LruCache } from "../../base/collections/lru-cache.ts";
 import { escapeControls, nonRetryable, type Trouble } from "../../base/trouble.ts";
 import { MAX_REFERENCED_BYTES, MAX_REFERENCES } from "../../schema/limits.ts";
@@ -9,7 +9,7 @@ import { type Schema, type SubjectVersion, unlessRefused } from "./answers.ts";
 import { qualifyReference, type RegistryClient } from "./registry-client.ts";
 
 export interface LoadedSchema {
-  /** Undefined if only the schema's GUID is known. */
+  /** The schema's id in the registry. Undefined if the schema was read by its GUID, and its id could not be found. */
   readonly id: number | undefined;
   readonly source: SchemaSource;
 }
@@ -54,7 +54,8 @@ export class SchemaCache {
     let step = walk.next();
     while (!step.done) {
       const [from, reference] = step.value;
-      // For a member of a tenant, ":.:NAME" is another subject than NAME.
+      // The explicit prefix ":.:" of the default context is kept. For a member of a tenant, a plain NAME is in the tenant's context, so it
+      // is another subject than ":.:NAME".
       const qualified = reference.subject.startsWith(":.:") ? reference.subject : qualifyReference(from, reference.subject);
       const target = await this.#readVersion(qualified, reference.version);
       step = walk.next({ subject: qualified, text: target.schema, references: target.references });

@@ -18,11 +18,17 @@ type SchemaText = Pick<Schema, "schemaType" | "schema">;
  * larger.
  */
 const MAX_PRETTY_CHARACTERS = 4 * 1024 ** 2;
-/** Beyond these limits, all lines between the first and the last change are shown as replaced. */
+/**
+ * The limits on the work of the diff algorithm: the number of added and removed lines, and the number of compared lines. Beyond them, all
+ * lines between the first and the last change are shown as replaced.
+ */
 const MAX_EDITS = 1_500;
 const MAX_STEPS = 5_000_000;
 
-/** JSON is indented, and no number is rounded. Any other text stays as it is. There is no line feed at the end. */
+/**
+ * Formats a schema for display. Avro and JSON Schema are indented, without rounding any number. Protobuf and invalid JSON keep their
+ * layout. The result does not end with a line feed.
+ */
 export function prettySchema({ schemaType, schema }: SchemaText): string {
   try {
     if (schemaType !== "PROTOBUF") return indent(parseExactJson(schema, "The schema", 3 * MAX_DEPTH));
@@ -57,7 +63,7 @@ function indent(root: ExactJson): string {
   return lines.join("\n");
 }
 
-/** The result contains all lines of both schemas. */
+/** Computes the line diff of two schemas. The result has every line of both, marked as "same", "removed" or "added". */
 export function diffLines(older: readonly string[], newer: readonly string[]): DiffLine[] {
   const shorter = Math.min(older.length, newer.length);
   let head = 0;
@@ -71,8 +77,8 @@ export function diffLines(older: readonly string[], newer: readonly string[]): D
 }
 
 /**
- * The shortest list of edits, by Myers's algorithm. `rounds[edits][added]` is how many lines of `left` can be covered with that number of
- * `edits`, of which `added` are additions.
+ * Finds the shortest diff from `left` to `right` with Myers's algorithm. Returns undefined if that exceeds `MAX_EDITS` or `MAX_STEPS`.
+ * `rounds[edits][added]` is how far into `left` one can get with that number of `edits`, of which `added` are added lines.
  */
 function tryFindEdits(left: readonly string[], right: readonly string[]): DiffLine[] | undefined {
   const rounds: Int32Array[] = [];

@@ -1,6 +1,7 @@
 /**
- * Warns of what a fork, an undeletion, a deletion or a new tenant means for schemas. Subjects belong to a topic's name, and none of these
- * commands changes them. Each function returns no warnings if the registry is off, is slow, or denies this user access.
+ * Warns about the schema registry's subjects after a topic is forked, undeleted or deleted, or a tenant is created. Subjects such as
+ * `orders-value` are tied to a topic's name, and none of these commands copies or deletes them. Each function returns no warnings if the
+ * registry is disabled, is slow, or denies this user access.
  */
 import { ignoreTrouble } from "../../base/trouble.ts";
 import { findDescribedValue } from "../../config/topic-settings.ts";
@@ -43,15 +44,18 @@ export async function findCopyWarnings(client: KafkaClient, copy: Copy): Promise
   });
 }
 
-/** Warns if the two topics belong to different tenants, or only one belongs to a tenant. A schema id has no meaning across that border. */
+/**
+ * Returns a warning if a topic was copied from one tenant to another, or into or out of a tenant. Each tenant has its own schemas, so the
+ * schema ids in the copied records are not valid in the new place.
+ */
 async function describeCrossing(client: KafkaClient, registry: RegistryClient, { source, name }: Copy, hasSubjects: boolean) {
   const prefixes = [source, name].map(tryReadTenantName);
   if (prefixes[0] === prefixes[1]) return undefined;
   const tenants = (await askTenants(client, { verb: "list" }).catch(ignoreTrouble)) ?? [];
   const [from, to] = prefixes.map((prefix) => tenants.find((tenant) => tenant.name === prefix)?.name);
   if (from === to) return undefined;
-  // Without TOPIC-key and TOPIC-value, any subject is a reason to warn, because other subject name strategies do not show which topics use
-  // a subject.
+  // Even if the source topic has no subjects TOPIC-key or TOPIC-value, the warning is given if its tenant has any subject at all. The topic
+  // may use another subject name strategy, and then the names do not show which subjects it needs.
   if (!hasSubjects && (await registry.listSubjects({ prefix: from === undefined ? "" : `:.${from}:` })).length === 0) return undefined;
   const place = (tenant: string | undefined): string => (tenant === undefined ? "outside the tenants" : `in the tenant ${tenant}`);
   const remedy = from !== undefined && to !== undefined ? `share ${source} instead, or write` : "write";
@@ -86,7 +90,10 @@ function findLostSubjects(client: KafkaClient, topic: string): Promise<string[]>
   });
 }
 
-/** The parts that the topic rejects unless the subject TOPIC-PART has their schema. */
+/**
+ * Returns "key", "value", both or neither: the parts of a record that the topic rejects unless their schema is registered under the subject
+ * TOPIC-key or TOPIC-value.
+ */
 async function listDemands(client: KafkaClient, topic: string): Promise<RecordPart[]> {
   const settings = await readConfigs(client, topicResource(topic)).catch(ignoreTrouble);
   return RECORD_PARTS.filter((part) => {

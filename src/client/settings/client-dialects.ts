@@ -10,7 +10,7 @@ import { JAAS_PROPERTY, JaasFile, readSystemProperties } from "../../config/secu
 import { KERBEROS_MODULE } from "../../config/security/kerberos-settings.ts";
 import type { ProviderWorld } from "../../config/sources/providers.ts";
 
-/** Returns a setting and marks it as used. */
+/** Returns the value of a client setting, and marks the setting as used. Settings that stay unused are named in a warning. */
 export type Take = (key: string) => string | undefined;
 
 const JAAS_KEY = "sasl.jaas.config";

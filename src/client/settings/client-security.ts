@@ -30,7 +30,10 @@ export function getSecurityProtocol({ tls, login }: { readonly [Key in keyof Cli
   return `${login === undefined ? "" : "SASL_"}${tls === undefined ? "PLAINTEXT" : "SSL"}`;
 }
 
-/** `take` gives a setting and marks it as used. Throws Trouble "usage" or "tls-bad-certificate", which never hold a password. */
+/**
+ * Parses a client's TLS and SASL settings. `take` returns a setting's value, and marks it as used. Throws the Trouble "usage" or
+ * "tls-bad-certificate", whose message never contains a password.
+ */
 export function readClientSecurity(take: (key: string) => string | undefined, context: LoginContext): ClientSecurity {
   const named = take("security.protocol") ?? "PLAINTEXT";
   const protocol = named.toUpperCase();

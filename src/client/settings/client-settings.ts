@@ -22,9 +22,9 @@ export const DEFAULT_BOOTSTRAP = "127.0.0.1:9092";
 const DEFAULT_PORT = 9092;
 
 export interface OwnProperties {
-  /** The values of the `ownKeys` that are set. */
+  /** The values of those client properties that the subcommand interprets itself (`ownKeys`), as far as the user has set them. */
   readonly values: ReadonlyMap<string, string>;
-  /** The unused keys, as messages show them. */
+  /** The names of the properties that the user has set and that have no effect, in the form for messages. */
   readonly unusedKeys: readonly string[];
 }
 
@@ -43,14 +43,17 @@ export interface ClientSettings extends ClientSecurity {
   readonly registry?: HttpRegistry;
   /** The settings that the subcommand reads itself. They are present only if the input has `ownKeys`. */
   readonly properties?: OwnProperties;
-  /** One line for all keys without effect, and for placeholders that were not resolved. */
+  /**
+   * A one-line warning for the user, or undefined. It names the properties that have no effect, and those with placeholders that were not
+   * resolved.
+   */
   readonly warning: string | undefined;
 }
 
 export interface ClientSettingsInput {
-  /** The value from the command line. If undefined, the file's value applies, or else 127.0.0.1:9092. */
+  /** The value of `--bootstrap-server`. If it is undefined, `bootstrap.servers` of the properties applies, or else 127.0.0.1:9092. */
   readonly bootstrapServer: string | undefined;
-  /** Each is "KEY=VALUE", and overrides the file. */
+  /** The values of `--command-property`, each as "KEY=VALUE". They override the properties file. */
   readonly properties: readonly string[];
   readonly file: PropertiesFile | undefined;
   /** Reads the certificate files that the settings name. */
@@ -62,11 +65,14 @@ export interface ClientSettingsInput {
    * and no Kerberos.
    */
   readonly tokenWorld?: Partial<TokenWorld>;
-  /** Other defaults for the client id and the timeouts. If they are given, `bootstrap.servers` must be set. */
+  /**
+   * Replacements for the CLI's default client id and timeouts. If they are given, there is no default address either, so
+   * `bootstrap.servers` must be set.
+   */
   readonly defaults?: Pick<ClientSettings, "clientId" | "connectTimeoutMs" | "requestTimeoutMs">;
-  /** For a subcommand that uses a schema registry. */
+  /** Where to find the schema registry's URL. It is set only for a subcommand that uses a registry. */
   readonly registry?: RegistryRequest | undefined;
-  /** The keys that the subcommand reads itself. */
+  /** The names of the client properties that the subcommand interprets itself, such as `linger.ms` for `weir bench`. */
   readonly ownKeys?: readonly string[] | undefined;
 }
 
@@ -99,14 +105,17 @@ const NUMBERS = {
 } as const;
 
 /**
- * Trims a value, except the password of a key store or a key, which may really end with a space. Such a password is later tried with and
- * without it.
+ * Removes the spaces around a setting's value. The password of a key store or a key is not trimmed, because it may really end with a space.
+ * It is later tried both with and without the spaces.
  */
 function trimValue(key: string, value: string): string {
   return /^ssl\..*\.password$/.test(key) && value.trim() !== "" ? value : value.trim();
 }
 
-/** Throws a Trouble with exit code 2 for an invalid setting, and "tls-bad-certificate". */
+/**
+ * Builds a Kafka client's settings from the properties file and the command line. Throws a Trouble with exit code 2 for an invalid setting,
+ * and the Trouble "tls-bad-certificate" for an unusable certificate.
+ */
 export function readClientSettings(input: ClientSettingsInput): ClientSettings {
   const { world = { environment: {}, files: NO_FILES } } = input;
   const given = [...readClientFile(input.file), ...readArgumentSettings("--command-property", input.properties, "usage")];
@@ -127,7 +136,8 @@ export function readClientSettings(input: ClientSettingsInput): ClientSettings {
     settings = providers.hidingValues(() => takeSettings(withDialects(take, world), input));
     for (const key of input.ownKeys ?? []) take(key);
   } finally {
-    // This runs even after an error, because a mistyped key explains the problem better than an error about the missing setting.
+    // The check for mistyped names also runs if parsing has thrown, and its error then replaces that one. "Did you mean ...?" explains the
+    // problem better than an error about a missing setting.
     refuseMistypedSecurity(unused.values(), missing);
   }
   const unusedKeys = [...unused.values()].map(({ shownKey }) => shownKey).sort();

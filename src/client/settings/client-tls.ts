@@ -22,8 +22,8 @@ type Take = (key: string) => string | undefined;
 const NEEDLESS = ["ssl.truststore.type", "ssl.keystore.type"];
 
 /**
- * For each librdkafka setting, with `.location` or `.pem`, the Java client settings that override it. A key store with a password contains
- * its key.
+ * Maps the prefix of a librdkafka setting, such as `ssl.ca` for `ssl.ca.location` and `ssl.ca.pem`, to the Java client's settings that take
+ * precedence over it. `ssl.keystore.password` overrides `ssl.key`, because a key store that has a password contains its own private key.
  */
 const REPLACED_BY: Readonly<Record<string, readonly string[]>> = {
   "ssl.ca": ["ssl.truststore.location", "ssl.truststore.certificates"],
@@ -31,7 +31,10 @@ const REPLACED_BY: Readonly<Record<string, readonly string[]>> = {
   "ssl.key": ["ssl.keystore.key.location", "ssl.keystore.key", "ssl.keystore.password"],
 };
 
-/** `take` gives a setting and marks it as used. Throws Trouble "usage" or "tls-bad-certificate", which never hold a password. */
+/**
+ * Parses a client's TLS settings, and loads its certificates. `take` returns a setting's value, and marks it as used. Throws the Trouble
+ * "usage" or "tls-bad-certificate", whose message never contains a password.
+ */
 export function readClientTls(take: Take, readFile?: ReadFile): ClientTls {
   for (const key of NEEDLESS) take(key);
   if (take("ssl.crl.location"))
@@ -65,7 +68,10 @@ function readStores(take: Take): StoresConfig {
   return { keystore: readKeystore(findFirst), truststore: readTruststore(findFirst) };
 }
 
-/** Versions before TLS 1.2 are never used. `ssl.protocol=TLSv1.2` turns TLS 1.3 off, as in Java. */
+/**
+ * Reads the TLS versions and cipher suites that the client offers. Versions before TLS 1.2 are never used. `ssl.protocol=TLSv1.2` turns TLS
+ * 1.3 off, as in Java.
+ */
 function readHandshake(take: Take): Pick<ClientTls, "version" | "ciphers"> {
   const listed = take("ssl.enabled.protocols") || "TLSv1.2,TLSv1.3";
   const versions = take("ssl.protocol") === "TLSv1.2" ? (["TLSv1.2"] as const) : (["TLSv1.2", "TLSv1.3"] as const);
@@ -94,7 +100,10 @@ function readVerification(take: Take): ClientTls["verify"] {
   return algorithm.toLowerCase() === "https" ? "host" : "chain";
 }
 
-/** librdkafka's `ssl.ca.location` may also be a directory, or "probe" for the system's certificate authorities. */
+/**
+ * Loads the certificate authorities that the client trusts, as PEM. Returns undefined if the system's authorities apply. librdkafka's
+ * `ssl.ca.location` may also be a directory, or "probe" for the system's authorities.
+ */
 function loadAuthorities(truststore: TruststoreConfig, readFile: ReadFile = readFileSync): string | undefined {
   if (truststore.names?.location === undefined) return loadTrusted({ truststore }, readFile);
   if (truststore.location === "probe") return undefined;
@@ -105,7 +114,10 @@ function isDirectory(path: string): boolean {
   return statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
 }
 
-/** OpenSSL trusts only those files of a directory that `openssl rehash` has named. */
+/**
+ * Reads the certificates in a directory of certificate authorities. As in OpenSSL, only the files with the hash names that `openssl rehash`
+ * creates are used.
+ */
 function readHashedCertificates(directory: string): Uint8Array {
   const names = readdirSync(directory).filter((name) => /^[0-9a-f]{8}\.\d+$/.test(name));
   if (names.length === 0) throw new Error("it is a directory without the links that openssl rehash makes");

@@ -25,7 +25,10 @@ const DEFAULT_SERVICE = "kafka";
  */
 const NEEDLESS = ["kinit.cmd", "min.time.before.relogin", "ticket.renew.jitter", "ticket.renew.window.factor"];
 
-/** `entry` is Java's JAAS entry. Without one, librdkafka's settings apply. Throws Trouble "usage" or "config-bad-jaas". */
+/**
+ * Builds the Kerberos (GSSAPI) login from a client's settings. `entry` is the parsed `sasl.jaas.config`. If there is none, librdkafka's
+ * `sasl.kerberos.*` settings apply. Throws the Trouble "usage" or "config-bad-jaas".
+ */
 export function readKerberosLogin(take: Take, entry: JaasEntry | undefined, gssapi: Gssapi): ClientLogin {
   const service = chooseServiceName(entry, take(SERVICE_NAME)) ?? DEFAULT_SERVICE;
   const sources = entry === undefined ? [readLibrdkafkaSource(take)] : readJavaSources(entry);
@@ -89,7 +92,8 @@ async function tryLogIn(gssapi: Gssapi, source: TicketSource, target: string, se
   } catch (error) {
     const trouble = keepTrouble(error);
     const isRefused = trouble.code === "sasl-authentication-failed";
-    // After a failed renewal the library keeps its old ticket for a while, and reports only that it has expired.
+    // If the GSSAPI library fails to renew a ticket from the keytab, it keeps the old one for a while, and reports only that it has
+    // expired. The login is then tried once more without the cached ticket.
     const isStale = !hasSent && source.kind === "keytab" && trouble.message.includes("expired");
     // Cached tickets are dropped, because a rejected one may be for a key that the broker no longer has.
     if (isRefused || isStale) await gssapi.forgetTickets(source).catch(ignoreTrouble);

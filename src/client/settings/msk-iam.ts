@@ -19,17 +19,23 @@ interface AwsCredentials {
 const REGION_KEY = "sasl.aws.region";
 const HANDLER_KEYS = ["sasl.login.callback.handler.class", "sasl.client.callback.handler.class"];
 const REGION_OF_HOST = /\.kafka(?:-serverless)?\.([a-z\d-]+)\.amazonaws\.com(?:\.cn)?\.?$/i;
-/** Options of AWS's Java module that do not change who logs in. */
+/** The JAAS options of AWS's Java login module for MSK that are accepted and ignored. They do not affect which identity logs in. */
 const NEEDLESS_OPTIONS = ["awsDebugCreds", "awsMaxRetries", "awsMaxBackOffTimeMs", "awsStsRegion"];
 const SERVICE = "kafka-cluster";
 const ALGORITHM = "AWS4-HMAC-SHA256";
 const TOKEN_SECONDS = 900;
-/** Denied logins ask the source of the credentials at most this often, because a wrong policy denies all credentials. */
+/**
+ * After MSK has denied a login, the AWS credentials are loaded again, but at most once in this interval. If an IAM policy is wrong, every
+ * login is denied, and each would otherwise load them again.
+ */
 const AFTER_DENIAL_MS = 16_000;
 /** Matches the names that the AWS SDK generates for a role session if none is configured. */
 const GENERATED_SESSION = /^aws-sdk-js-(?:session-)?\d+$/;
 
-/** Returns undefined if the settings ask for another login. `jaas` has the options of `sasl.jaas.config`. Throws Trouble "usage". */
+/**
+ * Builds the login for IAM authentication at Amazon MSK. Returns undefined if the client's settings ask for another kind of login. `jaas`
+ * has the options of `sasl.jaas.config`. Throws the Trouble "usage" for invalid settings.
+ */
 export function tryReadIamLogin(
   take: Take,
   mechanism: string | undefined,
@@ -53,7 +59,8 @@ export function tryReadIamLogin(
   let isDenied = false;
   let replacedMs = Number.NEGATIVE_INFINITY;
   const login = tokenLogin(async () => {
-    // The SDK would keep a revoked session until it expires, and a replaced key for ever. The old chain stays if the new one fails.
+    // After a denied login, a new credential provider chain is created. The AWS SDK's old chain would keep a revoked session until it
+    // expires, and a replaced access key for ever. If the new chain finds no credentials, the old one is kept.
     if (isDenied && Math.abs(clock.wallMs() - replacedMs) >= AFTER_DENIAL_MS) {
       [isDenied, replacedMs] = [false, clock.wallMs()];
       const next = makeChain();
@@ -80,7 +87,10 @@ function readRegion(take: Take, { bootstrap, environment }: LoginContext): strin
   return region;
 }
 
-/** The SDK's chain keeps credentials, and renews them before they expire. The result rejects with Trouble "no-token". */
+/**
+ * Returns a function that gets AWS credentials from the SDK's default provider chain. The chain caches them, and renews them before they
+ * expire. The function rejects with the Trouble "no-token" if there are none.
+ */
 function makeCredentialChain(profile: string | undefined, region: string): () => Promise<AwsCredentials> {
   let chain: (() => Promise<AwsCredentials>) | undefined;
   return async () => {

@@ -1,4 +1,7 @@
-/** How a subcommand reaches a registry over HTTP, in the properties of Confluent's clients. No error shows a secret. */
+/**
+ * Parses the settings with which a subcommand reaches a schema registry over HTTP. They have the names that Confluent's clients use. No
+ * error message contains a secret.
+ */
 import { hideSecrets } from "../../base/hide-secrets.ts";
 import { usage } from "../../base/trouble.ts";
 import type { ReadFile } from "../../security/certificates.ts";
@@ -13,7 +16,10 @@ export interface RegistryRequest {
   readonly url: string | undefined;
   /** Whether `schema.registry.url` of the properties is used if `url` is undefined. */
   readonly acceptsFileUrl: boolean;
-  /** The properties are for the registry only, so `ssl.*` is not about brokers. */
+  /**
+   * Whether the properties file is only for the registry, as with `--from-config`. Its `ssl.*` settings then apply to the registry instead
+   * of the brokers.
+   */
   readonly ownsFile?: boolean;
 }
 

@@ -31,7 +31,10 @@ const URL_KEY = "sasl.oauthbearer.token.endpoint.url";
 const CREDENTIALS = "sasl.oauthbearer.client.credentials.";
 const UNTRUSTED_REMEDY =
   "name the issuer's authority with the option ssl.truststore.location of sasl.jaas.config. Without that option, NODE_EXTRA_CA_CERTS counts";
-/** These settings name Java classes whose work this file does. */
+/**
+ * Settings that name the Java classes for fetching an OAuth token. They are accepted and ignored, because this file fetches the token
+ * itself.
+ */
 const NEEDLESS = ["sasl.login.callback.handler.class", "sasl.oauthbearer.jwt.retriever.class"];
 
 /**

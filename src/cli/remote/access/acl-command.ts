@@ -14,7 +14,7 @@ import { GROUPS_IGNORED, isGroup } from "../../../security/sasl/token-groups.ts"
 import { renderJson, renderLines, renderTable } from "../../output.ts";
 import type { BrokerSession } from "../broker-session.ts";
 
-/** The options as given on the command line. */
+/** The options of `weir acl add`, `list` and `remove`, as given on the command line. */
 export interface AclWords {
   readonly topic: readonly string[];
   readonly group: readonly string[];
@@ -48,7 +48,10 @@ export async function addAcls(session: BrokerSession, words: AclWords): Promise<
   warnOfUnusedWords(words, acls, session.warn);
 }
 
-/** The broker adds each ACL on its own, so those that were added are printed also if another one fails. */
+/**
+ * Creates the ACLs, and prints those that were created. It prints them even if another ACL fails, because the broker creates each one
+ * independently.
+ */
 export async function addAndReport(session: BrokerSession, acls: readonly Acl[]): Promise<void> {
   const { client, output, print } = session;
   const added = new Set<Acl>();
@@ -63,8 +66,8 @@ export async function addAndReport(session: BrokerSession, acls: readonly Acl[])
 
 async function warnOfGroups({ client, warn }: BrokerSession, acls: readonly Acl[]): Promise<void> {
   if (!acls.some(({ principal }) => isGroup(principal))) return;
-  // Group ACLs need a recent cluster format, which Apache Kafka does not report. The ACLs are already stored, so a failure of this request
-  // does not fail the command.
+  // ACLs for a `Group:NAME` principal are ignored if the cluster's format level is too old, so the level is requested in order to warn.
+  // Apache Kafka does not report one. A failure of the request is ignored, because the ACLs are already stored.
   const format = await client.retrying(async () => askBroker(await client.any(), FORMAT_CALL, null)).catch(ignoreTrouble);
   if (format && !allows({ formatLevel: format.level }, "groupAcls")) warn(GROUPS_IGNORED);
 }
@@ -123,8 +126,8 @@ function listResources(words: AclWords): readonly Resource[] {
 }
 
 /**
- * As in kafka-acls.sh, a role stands for the ACLs that such a client needs. Without a role, each resource gets the named operations, or
- * all.
+ * Expands the options to pairs of resource and operation. As in kafka-acls.sh, `--producer` and `--consumer` stand for the operations that
+ * such a client needs. Without them, each resource gets the operations of `--operation`, or ALL.
  */
 function listPermissions(words: AclWords): readonly (Resource & { readonly operation: number })[] {
   const resources = listResources(words);
@@ -145,7 +148,8 @@ function listPermissions(words: AclWords): readonly (Resource & { readonly opera
 
 function listAcls(words: AclWords): readonly Acl[] {
   if (!hasPrincipals(words)) throw usage("no user is named", "add --allow-principal User:NAME or --deny-principal User:NAME");
-  // Without this check the hosts would be dropped, and the ACL would be for every host.
+  // `--allow-host` needs `--allow-principal`, and `--deny-host` needs `--deny-principal`. Otherwise the hosts would be silently ignored,
+  // and the resulting ACLs would apply to every host.
   for (const [kind, hosts, principals] of [
     ["allow", words.allowHost, words.allowPrincipal],
     ["deny", words.denyHost, words.denyPrincipal],

@@ -21,7 +21,7 @@ function readFile(file: string): string {
   try {
     return decodeSecret(readFileSync(file));
   } catch (error) {
-    // The error omits the path, because people put the password itself there.
+    // The error does not show the path, because users sometimes pass the password itself to `--password-file`.
     throw usage(`the file of --password-file cannot be read: ${describeFileError(error)}`, "name a file that this user can read");
   }
 }

@@ -1,4 +1,7 @@
-/** `weir acl grant`, `revoke` and `roles`: permissions by the name of a role, which stands for ACLs (`security/roles.ts`). */
+/**
+ * `weir acl grant`, `revoke` and `roles` manage permissions by role, such as "consumer". A role stands for a set of ACLs
+ * (`security/roles.ts`).
+ */
 
 import { invalidValue, usage } from "../../../base/trouble.ts";
 import { deleteAcls, everythingOf, findAcls, findMissingScope, planGrant, planRevocation } from "../../../client/admin/acl-requests.ts";
@@ -13,7 +16,7 @@ import { addAndReport, renderAcls } from "./acl-command.ts";
 
 const { TOPIC, GROUP, TRANSACTIONAL_ID } = AclResource;
 
-/** The options as given on the command line. */
+/** The options of `weir acl grant`, `revoke` and `roles`, as given on the command line. */
 export interface RoleWords {
   readonly user: readonly string[];
   readonly topic: readonly string[];

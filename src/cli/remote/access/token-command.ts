@@ -65,7 +65,7 @@ export async function removeToken(session: BrokerSession, id: string): Promise<v
   await session.client.retrying(async () => {
     const request = newExpireDelegationTokenRequest({ hmac, expiryTimePeriodMs: AT_ONCE });
     const { errorCode } = await (await session.client.any()).request(expireDelegationTokenApi, request);
-    // A token that is not found was removed by an earlier attempt.
+    // DELEGATION_TOKEN_NOT_FOUND counts as success. The token existed a moment ago, so an earlier attempt of this request has removed it.
     if (errorCode !== ErrorCodes.DELEGATION_TOKEN_NOT_FOUND) expectNone(errorCode, `token ${id}`);
   });
   await session.print(session.output === "json" ? renderJson({ removed: id }) : `removed: ${id}\n`);

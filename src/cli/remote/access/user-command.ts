@@ -27,7 +27,10 @@ export interface Removal {
   readonly force: boolean;
 }
 
-/** Returns undefined if the cluster has no authorizer, or does not show its ACLs. */
+/**
+ * Reads the ACLs of a principal, or of all principals for null. Returns undefined if the cluster has no authorizer, or does not let this
+ * user read ACLs.
+ */
 const tryReadAcls = (client: KafkaClient, principal: string | null) => findAcls(client, [everythingOf(principal)]).catch(ignoreTrouble);
 
 export async function listUsers({ client, output, print }: BrokerSession): Promise<void> {

@@ -27,7 +27,10 @@ const STOP_STEPS = [
   "removing the topic and the groups; press Ctrl-C again to leave them behind",
 ];
 
-/** The exit code is 1 unless the check has passed and the report is written. A closed stdout or stderr does not end the run. */
+/**
+ * Runs `weir bench`, and returns its exit code. The code is 0 only if the verification of the acknowledged records has passed and any
+ * requested report was written. The benchmark continues if stdout or stderr is closed.
+ */
 export async function runBench(
   session: BrokerSession,
   asked: BenchLoad,
@@ -84,15 +87,16 @@ function stopOnSignals(bench: Bench, clock: Clock): void {
   };
   onStopSignal(clock, stop);
   if (isHangUpIgnored()) return;
-  // A terminal that closes can send SIGHUP several times. A repeated signal must not skip the check or the removal of the topic.
+  // SIGHUP counts only as the first request to stop, because a closing terminal can send it several times. A second or third request would
+  // skip the verification of the records or the removal of the topic.
   process.on("SIGHUP", () => {
     if (stopCount === 0) stop();
   });
 }
 
 /**
- * Builds the benchmark's dependencies. It acts as an ordinary client, so a member of a tenant sees topic names without the tenant's prefix.
- * The command line's hooks that watch each request are removed, because they cost time.
+ * Builds the benchmark's dependencies. Its Kafka client behaves like an application's, so a member of a tenant sees topic names without the
+ * tenant's prefix. The CLI's callbacks for requests, retries and silent brokers are dropped, because they would slow the benchmark down.
  */
 function makeWorld({ onRequest: _request, onRetrying: _retrying, onSilence: _silence, ...options }: KafkaClientOptions): BenchWorld {
   const processor = new SystemProcessor();

@@ -29,8 +29,8 @@ const MAX_RATE = 100_000_000;
 const LEAST_DURATION_MS = 1_000;
 const STALL_MS = 500;
 /**
- * The default latency from which a stall is reported, with transactions. A record then waits for the previous transaction's commit, for its
- * own, and for the transaction markers.
+ * The default of `--stall` with `--transactions`: the latency from which the benchmark reports a stall. It is higher than without
+ * transactions, because a record waits for the commit of the previous transaction, for that of its own, and for the transaction markers.
  */
 const TRANSACTION_STALL_MS = 1_500;
 

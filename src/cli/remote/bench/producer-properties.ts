@@ -26,8 +26,9 @@ const FIXED: Readonly<Record<string, readonly [agrees: (value: string, load: Ben
 export const PRODUCER_PROPERTIES = ["batch.size", "linger.ms", ...Object.keys(FIXED)];
 
 /**
- * Applies `batch.size` and `linger.ms` to the load, and warns of properties that have no effect. The session has already warned of
- * `unusedKeys`. Throws the Trouble "usage" for an invalid value.
+ * Returns the benchmark's `load` with the producer properties `batch.size` and `linger.ms` applied. Warns of the other producer properties
+ * that have no effect. `unusedKeys` are only listed as ignored, because reading the client settings has already warned of them. Throws the
+ * Trouble "usage" for an invalid value.
  */
 export function withProperties(load: BenchLoad, { values, unusedKeys }: OwnProperties, warn: (text: string) => void): BenchLoad {
   const parse = (key: string, unit: "bytes" | "ms", most: number): number | undefined => {

@@ -1,4 +1,7 @@
-/** The file of `weir bench --report`. It is checked before the run, and changed only when there is a result. */
+/**
+ * The HTML file of `weir bench --report`. Whether it can be written is checked before the benchmark, but it is written only when there is a
+ * result.
+ */
 import { accessSync, closeSync, constants, openSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { invalidValue, messageOf, mistake, nonRetryable, type Trouble } from "../../../base/trouble.ts";
 

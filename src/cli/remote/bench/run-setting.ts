@@ -53,7 +53,10 @@ function renderCommand(load: BenchLoad, { bootstrapServer, commandConfig, comman
   return ["weir", "bench", ...words, ...(load.transactions ? ["--transactions"] : [])].join(" ");
 }
 
-/** Describes how the benchmark was run. `load` is the load as the command line options give it. */
+/**
+ * Describes the version, machine, security and command line of a benchmark run, for its report. `load` holds the options of `weir bench`,
+ * such as the rate and the record size.
+ */
 export function describeSetting(
   load: BenchLoad,
   flags: BrokerFlags,

@@ -13,7 +13,10 @@ import { nameApplications } from "../client-text.ts";
 export interface TopicWriters {
   /** The applications that have written in the last hour. Null if the server does not report them. */
   readonly writers: readonly Pick<Application, "principal" | "clientId" | "addresses">[] | null;
-  /** The node ids of the brokers that have not reported all their writers. */
+  /**
+   * The node ids of the brokers whose list of applications is missing or incomplete. `writers` may lack applications that use those
+   * brokers.
+   */
   readonly writersMissingFrom: readonly number[];
 }
 
@@ -31,14 +34,20 @@ export async function readWriters(client: KafkaClient, names: readonly string[])
   return (topic) => ({ writers: byTopic.get(topic)?.map(({ writer }) => writer) ?? [], writersMissingFrom });
 }
 
-/** Returns one field for `renderFields`, or none if there is nothing to say. */
+/**
+ * Returns the line "writers" of `weir topic describe`, as a field for `renderFields`. Returns no field if no writers are known and no
+ * broker's list is missing.
+ */
 export function renderWriters({ writers, writersMissingFrom }: TopicWriters): (readonly [string, string])[] {
   if (writers === null) return [];
   const parts = [...(writers.length > 0 ? [nameApplications(writers)] : []), ...writersMissingFrom.map((id) => `unknown at broker ${id}`)];
   return parts.length === 0 ? [] : [["writers", parts.join(", ")]];
 }
 
-/** Returns one note if applications have problems. It does not change the cluster's health. */
+/**
+ * Returns a note for `weir cluster` that says how many client applications got errors in the last hour, or no note if none did. The note
+ * does not affect the cluster's health status.
+ */
 export async function readFailingNote(client: KafkaClient): Promise<Attention[]> {
   const found = await readApplications(client, { isFailing: true }).catch(ignoreTrouble);
   const count = found?.applications.filter((application) => !isTool(application) && listProblems(application).length > 0).length ?? 0;

@@ -24,7 +24,7 @@ export interface ClientsOptions {
   readonly all: boolean;
 }
 
-/** The exit code is 1 if a broker has given no report. */
+/** Runs `weir cluster clients`, and returns its exit code. The code is 1 if a broker has not reported its clients. */
 export async function listClients({ client, output, print, warn }: BrokerSession, options: ClientsOptions): Promise<number> {
   const { user, clientId, topic } = options;
   const principal = user === undefined || user.startsWith("User:") ? user : `User:${user}`;

@@ -28,13 +28,21 @@ const showAgo = (atMs: number, nowMs: number): string => `${showElapsed(nowMs - 
 const showAll = (texts: readonly string[]): string => texts.map((text) => showText(text, NAME_CHARACTERS)).join(", ");
 
 export interface ListLayout {
-  /** On a terminal the problems come first. Otherwise the table does, because scripts read it from the first line. */
+  /**
+   * Whether the problems are printed before the table of applications. That is done only on a terminal, because scripts expect the table on
+   * the first line.
+   */
   readonly leadsWithProblems: boolean;
-  /** The maximum number of findings that are shown. The same limit applies to the applications with errors. */
+  /**
+   * The maximum number of findings (problems that the brokers have diagnosed) to print. At most as many applications with errors are
+   * printed.
+   */
   readonly mostProblems: number;
 }
 
-/** The table, the findings, and the errors and hints of each application. */
+/**
+ * Renders the default output of `weir cluster clients`: the table of applications, the findings, and each application's errors and hints.
+ */
 export function renderList(applications: readonly Application[], findings: readonly Finding[], nowMs: number, layout: ListLayout): string {
   const { leadsWithProblems, mostProblems } = layout;
   const explain = (application: Application): string => {

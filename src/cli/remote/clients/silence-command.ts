@@ -1,4 +1,7 @@
-/** `weir cluster silence`: lists, adds and removes the silenced findings. */
+/**
+ * `weir cluster silence` lists, adds and removes silences. A silence stops the brokers from reporting one kind of finding, such as
+ * `group-stuck`, for one consumer group or application.
+ */
 import { mistake } from "../../../base/trouble.ts";
 import { addSilence, readSilences, removeSilence } from "../../../client/admin/findings/change-silences.ts";
 import type { Silence } from "../../../config/findings/silences.ts";

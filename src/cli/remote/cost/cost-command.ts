@@ -1,4 +1,7 @@
-/** `weir cluster cost`: the stats of `client/admin/costs.ts` or `client/admin/tenants/tenant-costs.ts` as tables. */
+/**
+ * `weir cluster cost`: prints the cluster's cloud costs, by topic or by tenant. `client/admin/costs.ts` and
+ * `client/admin/tenants/tenant-costs.ts` compute them.
+ */
 
 import { renderBytes } from "../../../base/text/render-bytes.ts";
 import { readCostReports, sumCosts } from "../../../client/admin/costs.ts";

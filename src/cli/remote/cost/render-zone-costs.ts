@@ -1,4 +1,4 @@
-/** The tables of `weir cluster cost` about zones. */
+/** The part of the output of `weir cluster cost` that shows the fees for traffic between availability zones, and how to lower them. */
 
 import { renderBytes } from "../../../base/text/render-bytes.ts";
 import type { WalChoice } from "../../../client/admin/zones/zone-bucket-costs.ts";
@@ -6,7 +6,10 @@ import type { Relaying, ZoneCosts } from "../../../client/admin/zones/zone-costs
 import { addPaths } from "../../../protocol/cost-report.ts";
 import { renderDollars, renderFields, renderTable } from "../../output.ts";
 
-/** The share of the WAL's cost that zone buckets must save before they are recommended. They take more work to set up and to monitor. */
+/**
+ * The command recommends zone buckets, such as S3 Express One Zone, for the WAL replicas only if they would save more than this share of
+ * the WAL's cost. A smaller saving is not worth the work of setting them up and monitoring them.
+ */
 const LEAST_SAVING = 0.05;
 
 export function renderZoneCosts(costs: ZoneCosts): string {

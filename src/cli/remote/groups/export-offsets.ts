@@ -5,7 +5,10 @@ import { readStored } from "../../../client/admin/groups/offset-plan.ts";
 import type { BrokerSession } from "../broker-session.ts";
 import { renderOffsetsFile } from "./offsets-file.ts";
 
-/** A partial export would be mistaken for a complete one, so the command writes all offsets or fails. */
+/**
+ * Prints a group's committed offsets as CSV. If some cannot be read, it fails and prints none, because a partial export would be mistaken
+ * for a complete one.
+ */
 export async function exportOffsets({ client, print, warn }: BrokerSession, groupId: string): Promise<void> {
   const stored = await client.retrying(async () => readStored(client, await readGroup(client, groupId)));
   const rows = [...stored.values()].flatMap(({ topic, partition, offset }) => (offset === null ? [] : { topic, partition, offset }));

@@ -41,13 +41,14 @@ const TRANSACTIONS_SHOWN = 3;
 const EVENTS_SHOWN = 5;
 
 /**
- * Prints all groups. By default, a table on a terminal is sorted by status and has a column of errors. Other output is for scripts, so it
- * is sorted by name, and its table lacks that column.
+ * Runs `weir group list`, and returns its exit code. On a terminal, the default is to list groups with problems first, and to add a column
+ * of error counts. For scripts, the groups are sorted by name and the table lacks that column.
  */
 export async function listGroups(session: BrokerSession, sort?: "name" | "status"): Promise<number> {
   const { client, output, print } = session;
   const isByStatus = sort === undefined ? output === "table" && process.stdout.isTTY === true : sort === "status";
-  // A broker that is down may stay so for long, so the command does not wait for its groups.
+  // `offline` collects a message for each broker that is down. Its groups are left out with a warning instead of being waited for, because
+  // it may stay down for long.
   const offline = new Set<string>();
   const known = await readKnown(session, (onMissing) => {
     offline.clear();
@@ -55,7 +56,8 @@ export async function listGroups(session: BrokerSession, sort?: "name" | "status
   });
   for (const reason of offline) session.warn(`not everything can be shown: ${reason}`);
   const [listed, exitCode] = [known.found, offline.size > 0 ? 1 : known.exitCode];
-  // The list is complete without the lag, so an offline partition neither delays it nor changes the exit code.
+  // The lag is optional in this list. If it cannot be read, for example for an offline partition, there is only a warning. The read is not
+  // retried, and the exit code does not change.
   const reasons: string[] = [];
   const onMissing = ({ message }: Trouble): void => void reasons.push(message);
   const lags = await readLags(client, listed, onMissing).catch((error: unknown) => onMissing(keepTrouble(error)));
@@ -99,7 +101,7 @@ function showTimes({ lagMs, committedAtMs }: Pick<LagCause, "lagMs" | "committed
   return [lagMs === null ? null : showElapsed(lagMs), committedAtMs === null ? null : `${showElapsed(nowMs - committedAtMs)} ago`];
 }
 
-/** Which table `weir group describe` prints. The JSON output has the data of all of them, but the trend only on request. */
+/** Which table `weir group describe` prints. The JSON output always has the data of all tables except "trend", which needs `--trend`. */
 export type GroupTable = "partitions" | "members" | "history" | "subscriptions" | "trend";
 
 export async function describeGroup(session: BrokerSession, groupId: string, wanted: GroupTable = "partitions"): Promise<number> {
@@ -139,7 +141,8 @@ export async function describeGroup(session: BrokerSession, groupId: string, wan
       transaction: transaction && toTransactionJson(transaction, getApplications),
     }));
     const notes = { applications: applications.map(toNamed), findings, idleMembers, history: history && toHistoryJson(history) };
-    // Scripts compare the output of two runs, so it has the numbers that change by themselves only on request.
+    // The last hour's trend and the connection count are left out unless `--trend` is given. They change all the time, and scripts compare
+    // the output of two runs.
     const { trend: _, connections: __, ...steady } = activity;
     await print(escapeInvisible(renderJson({ ...group, members, partitions, ...notes, activity: wanted === "trend" ? activity : steady })));
     return exitCode;
@@ -195,7 +198,10 @@ function showRows(rows: readonly (GroupRow & LagCause)[], nowMs: number): string
   return renderTable(header, cells);
 }
 
-/** Returns a paragraph for each transaction that blocks the group, and one for deleted records. */
+/**
+ * Explains a group's lag. Returns a paragraph for each open transaction that blocks the group's consumers, and one if records were deleted
+ * before the group had read them.
+ */
 function showCauses(rows: readonly LagCause[], getApplications: GetApplications): string {
   const byProducer = groupTransactions(listHolders(rows));
   const paragraphs = byProducer.slice(0, TRANSACTIONS_SHOWN).map(([open]) => {
@@ -234,7 +240,7 @@ function showMembers({ type, members }: GroupView): string {
   return renderTable(header, cells);
 }
 
-/** A task is shown as SUBTOPOLOGY:PARTITION. */
+/** Renders the members of a Kafka Streams group as a table. Each task is shown as SUBTOPOLOGY:PARTITION. */
 function showStreamsMembers(members: readonly MemberView[]): string {
   const show = (tasks: readonly Task[] = []): string =>
     showPartitions(tasks.map(({ subtopology, partition }) => ({ topic: subtopology, partition })));

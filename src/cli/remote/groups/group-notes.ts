@@ -1,4 +1,7 @@
-/** What `weir group describe` says besides offsets and members: the group's applications, findings and history. It works without them. */
+/**
+ * The extra information in `weir group describe`: the group's client applications, the problems that brokers have diagnosed (findings), and
+ * its rebalance history. The command also works if these cannot be read.
+ */
 import { keepTrouble } from "../../../base/trouble.ts";
 import type { Application } from "../../../client/admin/clients/add-applications.ts";
 import { readGroupApplications } from "../../../client/admin/findings/find-applications.ts";
@@ -16,7 +19,7 @@ const MEMBER_ID_END = 8;
 export interface GroupNotes {
   readonly applications: readonly Application[];
   readonly findings: readonly Finding[];
-  /** Null if the coordinator does not report it. */
+  /** The group's recent rebalances and other events. Null if the coordinator does not report them. */
   readonly history: GroupHistoryFields | null;
 }
 
@@ -27,7 +30,8 @@ export async function readGroupNotes({ client, warn }: BrokerSession, group: str
     readKnownFindings(client, { group }),
     readGroupHistory(client, group).catch((error: unknown) => warn(`the group's history cannot be read: ${keepTrouble(error).message}`)),
   ]);
-  // There is no warning about unchecked findings if the server reports no applications, as with Apache Kafka, because it has no findings.
+  // `unchecked` has a message for each kind of problem that could not be checked. They are not printed for a server that reports no
+  // applications, such as Apache Kafka, because it never diagnoses problems.
   if (applications !== undefined) for (const sentence of unchecked) warn(sentence);
   return { applications: applications ?? [], findings, history: history ?? null };
 }

@@ -33,7 +33,10 @@ export class GroupProgress {
     return this.#isStopping();
   }
 
-  /** Moves the starts of `ranges` to the group's offsets, and commits them. So a group that rejects commits fails before a record is printed. */
+  /**
+   * Returns `ranges`, the offsets to read in each partition, with each start moved to the group's committed offset. It commits those starts
+   * at once, so that the command fails before it prints a record if the group rejects commits. `hasFrom` says whether `--from` was given.
+   */
   async resume(ranges: Ranges, hasFrom: boolean): Promise<Ranges> {
     const { client, warn } = this.#session;
     const [groupId, topic] = [this.#group.group, this.#topic.name];
@@ -52,7 +55,8 @@ export class GroupProgress {
     const resumed = new Map<number, { start: bigint; end: bigint }>();
     const outside: { topic: string; partition: number }[] = [];
     for (const [partition, range] of ranges) {
-      // A partition that was added since the last run has only records that the group has not seen.
+      // If the group has offsets for other partitions but not for this one, the partition was added since the last run. The group has seen
+      // none of its records, so without `--from` it is read from the beginning.
       const isAdded = !hasFrom && committed.size > 0;
       const wanted = committed.get(partition) ?? (isAdded ? (starts.get(partition) ?? 0n) : range.start);
       const start = earlierOf(laterOf(wanted, starts.get(partition) ?? 0n), ends.get(partition) ?? 0n);

@@ -11,7 +11,7 @@ import { decodeTextFile } from "../../../base/text/text-file.ts";
 import { codeOf, messageOf, mistake, type Trouble, usage } from "../../../base/trouble.ts";
 
 export interface OffsetRow {
-  /** The first line of the file is line 1. */
+  /** The row's line number in the CSV file, counted from 1. */
   readonly line: number;
   readonly group: string;
   readonly topic: string;
@@ -21,9 +21,9 @@ export interface OffsetRow {
 
 export interface OffsetsFile {
   readonly path: string;
-  /** There is at least one row, and at most one for each group and partition. */
+  /** The rows to apply. There is at least one, and at most one for each group and partition. */
   readonly rows: readonly OffsetRow[];
-  /** These rows belong to other groups than the one that the command names. */
+  /** The rows that are ignored because they belong to another consumer group than the one that the command names. */
   readonly skipped: readonly OffsetRow[];
 }
 
@@ -99,7 +99,8 @@ function parseRow(
   namedGroup: string | undefined,
   reject: (problem: string, remedy: string) => Trouble,
 ): Omit<OffsetRow, "line"> {
-  // Kafka quotes a name that begins with #. Without this check, a row that was commented out would create the group "#billing".
+  // A line that begins with # is rejected. Otherwise a row that someone has commented out, such as `#billing,orders,0,5`, would be read as
+  // one of the group "#billing". A real name that begins with # is quoted in Kafka's export.
   if (content.trimStart().startsWith("#")) throw reject("the file cannot have comments", "delete the line, or put a name with # in quotes");
   const cells = trySplitCells(content, separator, columns.length);
   if (cells === undefined)

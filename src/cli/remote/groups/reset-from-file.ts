@@ -22,8 +22,8 @@ const listGroups = (names: readonly string[]): string => listSome(names, 5, { an
 
 export interface FileResetOptions {
   /**
-   * Whether the command names a group. Its JSON output then has the same form as that of any other reset. Otherwise it has a list of
-   * groups.
+   * Whether the command line names a consumer group. If so, the JSON output describes that one group, as for `weir group reset --to`.
+   * Otherwise it has a list of groups.
    */
   readonly namesGroup: boolean;
   readonly mayCreate: boolean;
@@ -64,9 +64,11 @@ export async function resetFromFile(session: BrokerSession, file: OffsetsFile, o
 }
 
 /**
- * Returns the offset that the group gets. In a log with the offsets 100 to 199, a row with 40 gives 100, because retention has deleted the
- * records between, and the group misses nothing else. A row with 200 gives 200, the end. A row with 900 is rejected, because it must come from
- * another log, and a group at the end would skip all 100 records.
+ * Returns the offset to commit for a row of the CSV file, or throws if the offset is beyond the partition's end. For example, a partition
+ * has the offsets 100 to 199:
+ * - 40 gives 100. Retention has deleted the records in between, and the group misses no others.
+ * - 200 gives 200, the end.
+ * - 900 is rejected. It must come from another log, and moving the group to the end would skip all 100 records.
  */
 export function fitIntoLog(path: string, row: OffsetRow, { topics, starts, ends }: Bounds): bigint {
   const { line, topic, partition, offset } = row;
@@ -95,7 +97,10 @@ async function planGroup(client: KafkaClient, groupId: string, rows: readonly Fi
   return { group, created: isNew, partitions, outOfRange: rows.filter(({ offset, to }) => offset !== to).length };
 }
 
-/** Kafka's protocol changes one group at a time. If a coordinator rejects a group, the error says which groups have been changed. */
+/**
+ * Commits the planned offsets, one consumer group after another, because Kafka's protocol cannot change several atomically. If one group
+ * fails, the error names those that have already been changed.
+ */
 async function applyPlans(client: KafkaClient, plans: readonly GroupPlan[]): Promise<void> {
   const done: string[] = [];
   for (const { group, partitions } of plans) {

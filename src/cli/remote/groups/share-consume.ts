@@ -17,7 +17,10 @@ export interface ShareConsumeArguments extends Rendering, ConsumeLimits {
 }
 
 const MAX_RECORDS_OF_A_ROUND = 500;
-/** The maximum wait for an assignment. `--timeout-ms` counts from the assignment, or from the end of this wait. */
+/**
+ * The maximum time to wait for the share group to assign partitions. The idle timeout `--timeout-ms` starts only when partitions are
+ * assigned, or when this time has passed.
+ */
 const ASSIGNMENT_WAIT_MS = 15_000;
 
 export async function consumeShared(session: BrokerSession, args: ShareConsumeArguments): Promise<void> {
@@ -29,7 +32,8 @@ export async function consumeShared(session: BrokerSession, args: ShareConsumeAr
   const isStopping = watchForStop(clock);
   let left = args.maxMessages ?? Number.POSITIVE_INFINITY;
   let quietFromMs = clock.monotonicMs() + ASSIGNMENT_WAIT_MS;
-  // Each delivery counts against a record's delivery limit, so the first poll takes one record to test whether stdout accepts any.
+  // The first poll acquires only one record, to test whether stdout is open. Every acquired record uses up one of its delivery attempts,
+  // even if it cannot be printed.
   let roundRecords = 1;
   try {
     while (left > 0 && !isStopping()) {

@@ -30,7 +30,9 @@ export function toTransactionJson(open: OpenTransaction, getApplications: GetApp
   return { topic, partition, firstOffset, waiting, state, transactionalId, producerId, ageMs, timesOutInMs, applications };
 }
 
-/** Returns a line for each transactional id whose application is known. */
+/**
+ * Returns a line for each transactional id that names the client applications that use it. An id without a known application gets no line.
+ */
 export function renderOwners(transactions: readonly Pick<OpenTransaction, "transactionalId">[], getApplications: GetApplications): string {
   const ids = new Set(transactions.flatMap(({ transactionalId }) => transactionalId ?? []));
   const lines = [...ids].flatMap((transactionalId) => {

@@ -5,7 +5,10 @@ import type { LinkProblem } from "../../../protocol/links/link-reports.ts";
 import { escapeHighControls, renderJson } from "../../output.ts";
 import { renderTrouble, writeLine } from "../../terminal.ts";
 
-/** The maximum number of lines that are printed for one kind of finding. The JSON output has all findings. */
+/**
+ * The maximum number of lines that are printed for one list of findings, such as the differences that `weir link verify` has found. The
+ * JSON output has all of them.
+ */
 const MAX_LINES = 50;
 
 /** Returns for example "0.4 s", "42 s", "5 min" or "2 h 10 min". */
@@ -16,7 +19,7 @@ export function renderSeconds(seconds: number): string {
   return minutes < 120 ? `${minutes} min` : `${Math.floor(minutes / 60)} h ${minutes % 60} min`;
 }
 
-/** Rounds down, so that only a complete share shows as 100 %. */
+/** Formats a share from 0 to 1 as a percentage. It rounds down, so that 0.999 does not show as 100 %. */
 export function renderShare(share: number): string {
   return `${Math.floor(share * 100)} %`;
 }

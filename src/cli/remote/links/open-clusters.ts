@@ -20,7 +20,10 @@ export interface SourceRequest {
 
 const OPTION = "--from-config";
 
-/** Returns the client options that give the source's topics the same names as the link does, with a tenant's prefix if it has one. */
+/**
+ * Returns the options for the client of the source cluster. If the link copies into a tenant, they make that client add the tenant's prefix
+ * to names. The source's `orders` is then called `shop.orders`, like its copy.
+ */
 function toSourceNames(status: LinkStatus) {
   const namePrefix = toLinkPrefix(status);
   return namePrefix === "" ? {} : { namePrefix, usesShortNames: true };

@@ -1,4 +1,7 @@
-/** `weir link return`. The work is in `client/links/return-link.ts`. */
+/**
+ * `weir link return` writes records or group offsets back to a link's source cluster, to undo a migration. The logic is in
+ * `client/links/return-link.ts`.
+ */
 import { type Return, returnGroup, returnTopics } from "../../../client/links/return-link.ts";
 import { counted, renderTable } from "../../output.ts";
 import type { BrokerSession } from "../broker-session.ts";

@@ -1,4 +1,7 @@
-/** `weir link verify`. The comparison is in `client/links/verify-link.ts`. */
+/**
+ * `weir link verify` compares the topics that a cluster link has copied with those of the source cluster. The logic is in
+ * `client/links/verify-link.ts`.
+ */
 
 import { renderBytes } from "../../../base/text/render-bytes.ts";
 import { escapeControls, nonRetryable } from "../../../base/trouble.ts";

@@ -39,9 +39,9 @@ export interface FunctionShare {
 const IDLE: CallFrame = { functionName: "(idle)", scriptId: "0", url: "", lineNumber: -1, columnNumber: -1 };
 
 /**
- * Inserts an idle sample into each gap of a profile. The runtime takes no sample while no JavaScript runs, and viewers charge such a gap to
- * the sample before it. With an interval of 1 ms, a function that was sampled once before an idle second would seem to take that second. An
- * idle sample 1 ms later corrects that.
+ * Inserts an idle sample into each gap of a CPU profile. The runtime takes no sample while no JavaScript runs, and profile viewers
+ * attribute such a gap to the sample before it. For example, a function that was sampled just before an idle second would seem to have run
+ * for that second. An idle sample one sampling interval after it corrects that.
  */
 export function markIdleTime(profile: CpuProfile, intervalMicros: number): CpuProfile {
   const [root, ...others] = profile.nodes;
@@ -74,7 +74,7 @@ export function rankFunctions({ nodes, samples }: CpuProfile): FunctionShare[] {
     const stack = [];
     for (let id: number | undefined = sample; id !== undefined; id = parents.get(id)) stack.push(shareOfNode.get(id)!);
     stack[0]!.selfSamples++;
-    // A recursive function counts once.
+    // A function that is on the stack several times, through recursion, counts only once for this sample.
     for (const share of new Set(stack)) share.totalSamples++;
   }
   return [...shares.values()].filter(({ selfSamples }) => selfSamples > 0).sort((a, b) => b.selfSamples - a.selfSamples);

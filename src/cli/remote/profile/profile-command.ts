@@ -25,7 +25,7 @@ export async function profileBroker({ client, output, print }: BrokerSession, fl
   if (seconds > MAX_PROFILE_SECONDS) throw invalidValue("--seconds", String(seconds), `use 1 to ${MAX_PROFILE_SECONDS}`);
   const time = new Date(clock.wallMs()).toISOString().replace(/[-:]|\.\d+/g, "");
   const file = flags.file ?? `weir-broker-${broker}-${time}.cpuprofile`;
-  // A wrong folder is reported before the broker does the work.
+  // The output folder is checked first, so that the broker is not profiled in vain.
   useFile(file, () => accessSync(dirname(file), constants.W_OK));
   const connection = await client.retrying(() => client.broker(broker));
   const failure = task(`broker ${broker} took no profile`, "take a CPU profile", ["ALTER", "cluster"]);

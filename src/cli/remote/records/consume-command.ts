@@ -28,7 +28,7 @@ export interface ConsumeLimits {
 }
 
 export interface ConsumeArguments extends Rendering, ConsumeLimits {
-  /** An empty list selects all partitions. */
+  /** The partitions to read (`--partition`). An empty list selects all partitions. */
   readonly partitions: readonly number[];
   readonly from: string;
   /** Whether `--from` was given. Otherwise `from` is a default. */
@@ -98,7 +98,8 @@ async function findRanges({ client, warn }: BrokerSession, args: ConsumeArgument
       place.kind === "place"
         ? readOffsets(client, topic, place.timestamp, args.isCommitted)
         : new Map(topic.partitions.map(({ partition }) => [partition, place.offset]));
-    // The log end offset is read first, so that a last stable offset below it proves an open transaction.
+    // The log end offsets are read before the last stable offsets. In this order, a last stable offset below the log end proves that a
+    // transaction is open, even while records are being produced.
     const logEnds = await readOffsets(client, topic, LATEST);
     const [starts, stops, ends] = await Promise.all([
       locate(from),
@@ -142,7 +143,10 @@ const listPlaces = (places: readonly string[]): string => listSome(places, 3, { 
 class RangeReader {
   /** Maps each partition to the offset that follows everything polled so far, including transaction markers. */
   readonly reached = new Map<number, bigint>();
-  /** Maps each partition to the offset that was next when the timeout ended the read. */
+  /**
+   * If `--timeout-ms` has ended the read, maps each unfinished partition to the next offset that would have been read. Otherwise it is
+   * empty.
+   */
   timedOutAt: ReadonlyMap<number, bigint> = new Map();
   readonly #session: BrokerSession;
   readonly #args: ConsumeArguments;
@@ -150,7 +154,7 @@ class RangeReader {
   readonly #printer: RecordPrinter;
   readonly #gaps: TopicGaps;
   readonly #showProgress: ShowProgress;
-  /** Maps each blocked partition to the last stable offset at which it waits. */
+  /** Maps each partition that an open transaction blocks to its last stable offset, and to the time at which to warn the user. */
   readonly #waits = new Map<number, { readonly offset: bigint; warnAtMs: number }>();
   #readRecords = 0;
 
@@ -163,7 +167,10 @@ class RangeReader {
     this.#showProgress = makeProgress(session.client.options.clock);
   }
 
-  /** Yields the matching records of each poll. */
+  /**
+   * Reads the offsets in `ranges`, and yields for each poll the records that pass the filters, such as `--key`. It ends early after
+   * `timeoutMs` without progress.
+   */
   async *read(ranges: Ranges, timeoutMs = Number.POSITIVE_INFINITY): AsyncGenerator<readonly ConsumedRecord[]> {
     const { client } = this.#session;
     const { clock } = client.options;

@@ -1,4 +1,7 @@
-/** `weir consume`: its options and help, and which of them go together. The implementation is loaded when it runs. */
+/**
+ * Defines the options and the help of `weir consume`, and rejects invalid combinations of options. The implementation is loaded only when
+ * the command runs.
+ */
 
 import type { Command } from "commander";
 import { findNameDoubt, spellName } from "../../../base/text/name-doubt.ts";
@@ -157,7 +160,10 @@ function checkSchemaFlags(flags: ConsumeFlags): void {
   }
 }
 
-/** A decoder or a schema has an effect only if its part of the record is printed or searched. */
+/**
+ * Rejects options such as `--key-decoder` and `--value-schema` if they would have no effect, because that part of the record is neither
+ * printed nor searched.
+ */
 function checkDecodingFlags(flags: ConsumeFlags, format: Format, searches: readonly RecordSearch[]): void {
   const isSearched = (part: Part): boolean =>
     searches.some(({ type }) => (part === "headers" ? type === "header" : type !== "header" && (part === "key" || type !== "key")));
@@ -209,7 +215,8 @@ function checkFlags(flags: ConsumeFlags, format: Format, searches: readonly Reco
   if (flags.nullMarker !== undefined && (format === "json" || format === "csv"))
     throw usage(`${format} marks null itself, so --null-marker has no effect`, "leave it out");
   if (flags.output === "json" && flags.format === "csv") throw usage("--format csv and --output json differ", "use one of them");
-  // Scripts rely on these two combinations, so they are only warnings. Kafka's console consumer ignores a separator too.
+  // The next two combinations of options are warnings instead of errors, because existing scripts use them. Kafka's console consumer also
+  // ignores a key separator if keys are not printed.
   if (flags.output === "json" && (flags.format ?? "json") !== "json") warn("--format has no effect with --output json");
   else if (flags.keySeparator !== undefined && format !== "key-value") warn("--key-separator has no effect without --format key-value");
 }
@@ -290,8 +297,8 @@ export function addConsumeSubcommand(program: Command, run: Run): void {
       checkFlags(flags, rendering.format, rendering.searches);
       const { partition: partitions, to, last, maxMessages, timeoutMs, shareGroup: group, acknowledge = "accept" } = flags;
       const isBounded = (to ?? last) !== undefined;
-      // In these cases the default start is the beginning. Starting at "latest" with --until-end, a search would find nothing, and a group
-      // would only skip records.
+      // Without --from, the command normally starts at "latest". It starts at the beginning with --to or --last, and if --until-end is
+      // combined with a filter or a group. From "latest", such a filter would find nothing, and a new group would skip all records.
       const isFromStart = isBounded || (flags.untilEnd && (rendering.searches.length > 0 || flags.group !== undefined));
       const common = { ...rendering, maxMessages, timeoutMs };
       const range = {

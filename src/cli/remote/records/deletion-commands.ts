@@ -25,7 +25,10 @@ import { openCodec } from "../schemas/open-registry.ts";
 import type { DataLossFlags } from "../subcommand-options.ts";
 
 const POLL_MS = 500;
-/** The stall timeout. The search fails if a partition with unread records returns none within it. */
+/**
+ * How long `weir topic delete-key` waits for the consumer's position to advance while it searches the topic for the key. After this time
+ * the command fails.
+ */
 const STALL_MS = 60_000;
 
 export async function emptyTopic(session: BrokerSession, name: string, { dryRun, acceptDataLoss }: DataLossFlags): Promise<number> {
@@ -101,8 +104,8 @@ export async function deleteKey(session: BrokerSession, name: string, key: strin
 }
 
 /**
- * Throws if the broker would reject the change, because the topic belongs to the schema registry or to a cluster link. It is for dry runs.
- * It does not throw if this user may not see those facts.
+ * Lets a dry run fail as the real command would. It throws if the broker would reject the change because the topic belongs to the schema
+ * registry or to a cluster link. It does not throw if this user lacks the permission to find that out.
  */
 async function rejectIfProtected(client: KafkaClient, name: string, change: "empty" | "write"): Promise<void> {
   const reject = (reason: string, remedy: string) =>

@@ -14,7 +14,10 @@ type Encoding = "bytes" | "utf-16le" | "utf-16be";
 const LINE_FEED = 0x0a;
 const CARRIAGE_RETURN = 0x0d;
 const UTF8_MARK = Buffer.from("\uFEFF");
-/** The maximum size of a line. It is what a request of Kafka's default maximum size can hold. */
+/**
+ * The maximum size of an input line of `weir produce`. It equals Kafka's default of `socket.request.max.bytes`, so a longer line would not
+ * fit into a request.
+ */
 const MAX_LINE_BYTES = 100 * 1024 * 1024;
 /** The most bytes at the start of the input that are examined to detect its encoding. */
 const HEAD_BYTES = 64 * 1024;
@@ -29,8 +32,8 @@ export async function* readInput(open: () => Chunks): AsyncGenerator<Uint8Array>
 }
 
 /**
- * Yields lines without their line endings. A last line without an ending counts, unless it is empty. With `isRaw`, a carriage return is not
- * part of the ending.
+ * Splits the input into lines, and yields them without their line endings. A last line that has no line ending is yielded too, unless it is
+ * empty. With `isRaw`, a carriage return before the line feed stays in the line.
  */
 export async function* readLines(chunks: Chunks, isRaw = false): AsyncGenerator<readonly Uint8Array[]> {
   /** The pieces of a line that continues in the next chunk. They are joined once, at the end of the line. */
@@ -99,7 +102,7 @@ export async function* toUtf8(chunks: Chunks): AsyncGenerator<Uint8Array> {
       return;
     }
     const text = fromUnits(pending, encoding).replace(/[\ud800-\udbff]$/, "");
-    // A NUL counts as invalid too. It reveals UTF-32, whose first bytes look like UTF-16.
+    // A NUL character counts as invalid, like an unpaired surrogate. It shows that the input is UTF-32, whose first bytes look like UTF-16.
     const badAt = text.search(/[\p{Cs}\0]/u);
     yield Buffer.from(badAt < 0 ? text : text.slice(0, badAt));
     pending = pending.subarray(2 * text.length);
@@ -136,7 +139,7 @@ function chooseEncoding(all: Buffer, isEnd: boolean): Encoding | undefined {
   for (const encoding of ["utf-16le", "utf-16be"] as const) {
     const text = fromUnits(head, encoding);
     const isMarked = text.startsWith("\uFEFF");
-    // Without a byte order mark, UTF-16 is certain only if the first line has only characters below U+0100.
+    // Without a byte order mark, the input is taken for UTF-16 only if its first line then decodes to printable characters below U+0100.
     if (!isMarked && !/^[\t\r -~\xa0-\xff]+(?:\n|$)/.test(text)) continue;
     if (text.includes("\n")) return encoding;
     if (!isFinal) return undefined;

@@ -15,7 +15,10 @@ const SAMPLE_BYTES = 16 * 1024;
 /** The number of records that are sampled at each end of a partition. */
 const SAMPLE_RECORDS = 50;
 const FETCH_WAIT_MS = 500;
-/** The timeout of the sampling. A slow bucket must not delay a write. */
+/**
+ * How long `weir produce` may spend on reading sample keys from the topic before it writes. Old records come from the object store, and a
+ * slow one must not hold up the write.
+ */
 const SAMPLE_WITHIN_MS = 3000;
 
 /** Returns sampled keys with their partitions, or undefined if the sampling has failed or timed out. */
@@ -40,7 +43,8 @@ async function readSample(client: KafkaClient, name: string): Promise<readonly S
   const sample: SampledKey[] = [];
   for (const places of [oldest, newest]) {
     const consumer = new Consumer(client, topic, new Map(places), loadAddon());
-    // A fetch returns only one batch above its size limit, so other partitions can need another poll.
+    // One poll may not return records of every partition, because a Fetch response exceeds its size limit for at most one batch. So the
+    // loop polls until each partition has been read once.
     while (consumer.positions.size > 0 && !client.options.signal?.aborted) {
       const before = new Map(consumer.positions);
       for (const records of Map.groupBy(await consumer.poll(FETCH_WAIT_MS, SAMPLE_BYTES), ({ partition }) => partition).values())

@@ -15,13 +15,13 @@ export type Ranges = ReadonlyMap<number, { readonly start: bigint; readonly end:
 export type RecordPlace = Pick<ConsumedRecord, "partition" | "offset" | "timestamp">;
 
 const WINDOW_GROWTH = 4n;
-/** The most records and bytes that are held in memory to be sorted. */
+/** The most records and bytes that `weir consume --last` holds in memory to sort the records of several partitions by time. */
 const MAX_SORTED = { records: 10_000, bytes: 128 * 1024 * 1024 };
 
 interface Tail {
   readonly partition: number;
   readonly start: bigint;
-  /** All records from this offset on have been read. */
+  /** The lowest offset of this partition that has been searched so far. The search goes backwards from the end. */
   readFrom: bigint;
   windowOffsets: bigint;
   /** The records that were found in this partition so far, the newest first. */
@@ -88,7 +88,10 @@ function copyRecord(record: ConsumedRecord): ConsumedRecord {
   return { ...record, key: copy(record.key), value: copy(record.value), headers };
 }
 
-/** Yields the records in the order of `places`. If they are too many or too large, they are ordered only within each partition. */
+/**
+ * Yields the records that arrive in `rounds` in the order that `places` lists. If they exceed the memory limits in `most`, they are yielded
+ * as they arrive instead, which keeps only the order within each partition.
+ */
 export async function* putInOrder(
   places: readonly RecordPlace[],
   rounds: AsyncIterable<readonly ConsumedRecord[]>,

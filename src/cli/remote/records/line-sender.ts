@@ -25,7 +25,7 @@ export interface ReadRecords {
 type Batch = readonly (RecordInput & LineRecord)[];
 
 export class LineSender {
-  /** Stored records by partition. */
+  /** Maps each partition to the number of records that were successfully written to it. */
   readonly counts = new Map<number, number>();
   readonly #producer: Pick<Producer, "send">;
   readonly #stored: string;
@@ -42,7 +42,10 @@ export class LineSender {
     return [...this.counts.values()].reduce((sum, count) => sum + count, 0);
   }
 
-  /** Each partition continues until its own first failure. Rejects with a Trouble about the earliest line that has failed. */
+  /**
+   * Sends the records of all partitions concurrently. A failed batch stops only its own partition. When all have ended, it rejects with a
+   * Trouble about the earliest input line that has failed, if any.
+   */
   async send(byPartition: ReadonlyMap<number, Batch>): Promise<void> {
     const stored: Batch[] = [];
     const failures: { readonly batch: Batch; readonly trouble: Trouble }[] = [];
@@ -70,7 +73,8 @@ export class LineSender {
     if (first === undefined) return;
     const [from, to] = [first.batch[0]!.line, first.batch.at(-1)!.line];
     const later = stored.flat().filter(({ line }) => line > from).length;
-    // A request without a response may have been written.
+    // After a retryable error, such as a timeout, the broker may have written the batch anyway. The error message counts those records
+    // separately.
     const doubtful = failures.reduce((sum, { batch, trouble }) => sum + (trouble.retryable ? batch.length : 0), 0);
     const doubt = doubtful === 0 ? "" : `, and ${doubtful} more may have been`;
     throw this.#explain(

@@ -24,7 +24,7 @@ export function parsePlace(option: string, text: string, nowMs: number): Place {
 }
 
 function parseAgo(option: string, text: string, nowMs: number): bigint {
-  // Other tools read a negative number as a number of records.
+  // A negative number without a unit, such as -10, is rejected. Other tools read it as a number of records, and here it would be a time.
   if (/^-\d+$/.test(text))
     throw invalidValue(option, text, `add a unit, as in ${text}min; \`weir consume --last ${text.slice(1)}\` prints the newest records`);
   const amount = parseAmount(text.slice(1), "ms");
@@ -34,7 +34,10 @@ function parseAgo(option: string, text: string, nowMs: number): bigint {
 
 interface TimeOptions {
   readonly remedy?: string;
-  /** If true, a time of day means its next occurrence instead of its last one, and a relative time in the past is rejected. */
+  /**
+   * Whether the time must be in the future. If so, a time of day such as 03:00 means its next occurrence instead of its last one, and a
+   * time ago such as -1h is rejected.
+   */
   readonly isFuture?: boolean;
 }
 
@@ -83,19 +86,28 @@ export function showTimeOf(place: Place): string | undefined {
   return place.kind === "place" && place.timestamp >= 0n ? showTime(place.timestamp) : undefined;
 }
 
-/** Returns a sentence that says how a time without a time zone was read, or undefined if the text does not depend on the local zone. */
+/**
+ * Returns a message that says which UTC time `text` was taken for, if `text` has a date and a time but no time zone. Otherwise it returns
+ * undefined.
+ */
 export function explainZone(text: string): string | undefined {
   const [, date, zone] = TIME.exec(text.trim()) ?? [];
   if (date === undefined || date === text.trim() || zone !== undefined) return undefined;
   return `"${text}" names no time zone, and is read as ${showTime(BigInt(Date.parse(text.trim())))}`;
 }
 
-/** Works like `explainZone`, and also for a time of day. `understood` is the time that was parsed from `text`. */
+/**
+ * Returns a message that says which UTC time `text` was taken for, if it is only a time of day, or lacks a time zone. Otherwise it returns
+ * undefined. `understood` is the time that was parsed from `text`.
+ */
 export function explainTime(text: string, understood: string | undefined): string | undefined {
   return isTimeOfDay(text) ? `"${text}" is read as ${understood}` : explainZone(text);
 }
 
-/** Refuses a number that no partition has reached and that looks like a time: 20260501, 1798300000 or 1798300000000. */
+/**
+ * Throws if an offset that the user has given is probably meant as a time. That is so if it is beyond all end offsets in `ends`, and looks
+ * like a date or a Unix time: 20260501, 1798300000 or 1798300000000.
+ */
 export function refuseTimeAsOffset(option: string, place: Place, ends: Iterable<bigint>): void {
   if (place.kind !== "offset" || [...ends].some((end) => end >= place.offset)) return;
   const text = String(place.offset);

@@ -22,7 +22,7 @@ import { fillTemplate, hasLineFeed, type RecordTemplate } from "./record-templat
 export interface Decoders {
   readonly key: DecoderChoice | undefined;
   readonly value: DecoderChoice | undefined;
-  /** The decoders by header name. The key undefined stands for all other headers. */
+  /** Maps a header name to the decoder for its value. The entry with the key `undefined` applies to all other headers. */
   readonly headers: ReadonlyMap<string | undefined, DecoderChoice>;
 }
 
@@ -30,9 +30,15 @@ export interface Rendering {
   readonly topic: string;
   readonly format: Format;
   readonly keySeparator: string;
-  /** What the plain formats print for null. Without it, key-value prints "null" for a key and nothing for a value. */
+  /**
+   * The text that is printed for a null key or value (`--null-marker`), except in JSON and CSV. If it is undefined, the format "key-value"
+   * prints "null" for a key and nothing for a value.
+   */
   readonly nullMarker: string | undefined;
-  /** Whether records of internal topics and those that name a schema are shown as JSON. With "optional", a registry that fails causes only a warning. */
+  /**
+   * Whether records with a schema id, and those of internal topics, are decoded and shown as JSON. Undefined means that they are not. If
+   * the schema registry fails, "needed" ends the command, and "optional" only warns.
+   */
   readonly decoding: "needed" | "optional" | undefined;
   readonly decoders: Decoders;
   /** Decodes records by the schemas of --key-schema and --value-schema. If it is undefined, only the schema ids in the records are used. */
@@ -53,7 +59,10 @@ const NEWLINE = Buffer.from("\n");
 const chooseBytes = (stored: Uint8Array | null, shown: ShownPart | undefined): Uint8Array | null =>
   shown === undefined ? stored : Buffer.from(shown.text);
 
-/** Tabs and line feeds stay. Other control characters, and bytes that are not UTF-8, become `\xNN`. */
+/**
+ * Escapes a record's bytes so that they cannot control a terminal. Control characters other than tab and line feed become `\xNN`. If the
+ * bytes are not valid UTF-8, so does every non-ASCII byte.
+ */
 export function escapeForTerminal(bytes: Uint8Array): string {
   const toEscape = (character: string): string => `\\x${character.charCodeAt(0).toString(16).padStart(2, "0")}`;
   if (isUtf8(bytes))
@@ -86,7 +95,7 @@ export class RecordPrinter {
     });
   }
 
-  /** The records that match. Rejects with a Trouble. */
+  /** Returns the records that match all filters of `weir consume`, such as `--key` and `--regex`. Rejects with a Trouble. */
   async select<Each extends ShownRecord>(records: readonly Each[]): Promise<readonly Each[]> {
     if (this.#filters.length === 0) return records;
     const isSeen = (part: RecordPart): boolean => this.#args.searchesDecoded && this.#filters.some(({ parts }) => parts.includes(part));
@@ -163,7 +172,10 @@ export class RecordPrinter {
     this.#warned.add(kind);
   }
 
-  /** Keys and values that are not decoded are printed byte for byte, except to a terminal. */
+  /**
+   * Formats records for output. `keys` and `values` hold the decoded texts, if any. A key or value that was not decoded is output byte for
+   * byte, except that it is escaped for a terminal.
+   */
   #render(records: readonly ShownRecord[], keys: Shown, values: Shown): Uint8Array {
     const { topic, format, keySeparator, nullMarker, isTerminal } = this.#args;
     if (typeof format !== "string") return this.#renderTemplate(format, records, keys, values);
@@ -187,7 +199,10 @@ export class RecordPrinter {
     return Buffer.concat(pieces);
   }
 
-  /** A pipe or a file gets exactly the bytes of the template, as from kcat. A terminal gets a line for each record in any case. */
+  /**
+   * Formats records with the format string of `--format`. A pipe or a file gets exactly what the string specifies, as with kcat. On a
+   * terminal, a line feed is added after each record if the string has none.
+   */
   #renderTemplate(template: RecordTemplate, records: readonly ShownRecord[], keys: Shown, values: Shown): Uint8Array {
     const { topic, nullMarker, isTerminal } = this.#args;
     const options = {

@@ -45,7 +45,10 @@ export class ProduceChecks {
     this.#keys = placement.partitioner && { partitioner: placement.partitioner };
   }
 
-  /** The partitioner for the keys that `check` has seen. It does not change within a command. */
+  /**
+   * The partitioner for records with keys. Unless `--partitioner` names it, `check` detects it from the topic's existing keys when it sees
+   * the first key. It does not change after that.
+   */
   get partitioner(): PartitionerName {
     return this.#keys?.partitioner ?? "murmur2";
   }
@@ -70,8 +73,9 @@ export class ProduceChecks {
   }
 
   /**
-   * Must be called after the last record. It warns that imported keys do not match the topic's partitioning, unless a record has named the
-   * last partition. That cannot be decided earlier, because the start of an export often has only the first partitions.
+   * Must be called after the last record. It warns if the imported records name partitions that their keys would not hash to in this topic,
+   * as after an export from a topic with fewer partitions. There is no warning if a record names this topic's last partition. That is known
+   * only at the end, because an export often begins with the first partitions.
    */
   finish(): void {
     if (this.#split !== undefined && !this.#namesLastPartition) this.#warn([this.#split]);

@@ -20,15 +20,15 @@ export interface InputArguments {
    * What one record is made of: a line, an item of a JSON array, or all of the input. It is undefined without `--split`, which means lines.
    */
   readonly split: "lines" | "array" | "none" | undefined;
-  /** These headers are added to each record, before its own. */
+  /** The headers of `--header`. They are added to each record, before the headers that its input line has. */
   readonly headers: readonly RecordHeader[];
   readonly keepsPartitions: boolean;
   readonly keepsTimestamps: boolean;
   /** Whether the input is binary (`--raw`). Its encoding is then not converted, and only a line feed ends a line. */
   readonly isRaw: boolean;
   /**
-   * The schemas that encode keys and values. "latest" uses the latest versions of the topic's subjects. With "default", `topic-schemas.ts`
-   * decides. If it is undefined, lines are written as they are.
+   * The schemas with which keys and values are encoded. "latest" uses the latest versions of the topic's subjects. "default" does so only
+   * if a person types the lines, or if the topic's settings demand a schema. With undefined, lines are written as they are.
    */
   readonly schemas: RecordSchemas | "latest" | "default" | undefined;
   /** Whether stdin is a terminal, so that a person types the lines. */
@@ -71,7 +71,10 @@ export class ProduceInput {
     if (isTyped) session.warn(`type JSON, which is encoded by the schema of ${subjects}; --no-schema writes lines as they are`);
   }
 
-  /** Yields the records of each read. The last result can end at a bad line. */
+  /**
+   * Yields the parsed records of each chunk that is read from stdin. If a line is invalid, the result has only the records before it, and
+   * names that line in `bad`.
+   */
   async *read(open: () => Chunks): AsyncGenerator<ReadRecords> {
     const { isRaw, split = "lines" } = this.#args;
     const chunks = isRaw ? readInput(open) : toUtf8(readInput(open));
@@ -129,14 +132,15 @@ export class ProduceInput {
   }
 }
 
-/** Matches `{`, `[`, `[{`, or a line such as `[{"id": 1},` whose value continues on the next line. */
+/** Returns whether a line looks like the start of multi-line JSON. Examples are `{`, `[`, `[{` and `[{"id": 1},`. */
 function beginsIndentedJson(line: Uint8Array): boolean {
   const text = asBuffer(line).toString("latin1").trim();
   return /^(?:\[\s*)?(?:[[{]$|\{\s*")/.test(text) && /[,[{]/.test(text.at(-1)!);
 }
 
 /**
- * Returns whether the input is a single line of text with carriage returns inside it. Input with other control characters counts as binary.
+ * Returns whether the input looks like text whose lines end with a carriage return alone, so that it was read as one line. Input with other
+ * control characters counts as binary, and gives false.
  */
 function hasOnlyCarriageReturns([first, ...others]: readonly Uint8Array[]): boolean {
   if (others.length > 0 || first === undefined || !first.subarray(0, -1).includes(CARRIAGE_RETURN)) return false;

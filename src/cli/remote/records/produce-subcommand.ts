@@ -1,4 +1,7 @@
-/** `weir produce`: its options and help, and which of them go together. The implementation is loaded when it runs. */
+/**
+ * Defines the options and the help of `weir produce`, and rejects invalid combinations of options. The implementation is loaded only when
+ * the command runs.
+ */
 
 import type { Command } from "commander";
 import { findNameDoubt, spellName } from "../../../base/text/name-doubt.ts";

@@ -5,7 +5,7 @@ import type { ConsumedRecord } from "../../../client/consumer.ts";
 const TOKENS = ["%k", "%s", "%h", "%t", "%p", "%o", "%T", "%K", "%S", "%R"] as const;
 type Token = (typeof TOKENS)[number];
 
-/** A template lists the tokens of a format string, and the bytes between them. */
+/** A parsed format string: a sequence of tokens such as `%k`, and of the literal bytes between them. */
 export type RecordTemplate = readonly (Token | Buffer)[];
 
 /** The key, the value and the headers of a record as they are printed. A decoder may have replaced the stored bytes. */
@@ -14,7 +14,10 @@ export type PrintedParts = Pick<ConsumedRecord, "key" | "value" | "headers">;
 export interface TemplateOptions {
   readonly topic: string;
   readonly nullMarker: Uint8Array | undefined;
-  /** This function is applied to the bytes that come from a record, and not to the text of the format string. */
+  /**
+   * Escapes the bytes that a token such as `%s` takes from a record, for example for a terminal. The literal text of the format string is
+   * not escaped.
+   */
   readonly escapeBytes: (bytes: Uint8Array) => Uint8Array;
 }
 
@@ -22,7 +25,7 @@ const ESCAPES: ReadonlyMap<string, string> = new Map(Object.entries({ "\\n": "\n
 const PIECES = /%.?|\\x[\da-fA-F]+|\\.?|[^%\\]+/gsu;
 const [NOTHING, NULL, COMMA, EQUALS] = [Buffer.alloc(0), Buffer.from("NULL"), Buffer.from(","), Buffer.from("=")];
 
-/** Throws Trouble "usage" for an unknown token or escape. */
+/** Parses a format string such as `%k %s\n`. Throws the Trouble "usage" for an unknown token or escape. */
 export function parseTemplate(text: string): RecordTemplate {
   const reject = (remedy: string) => invalidValue("--format", text, remedy);
   return (text.match(PIECES) ?? []).map((piece) => {
@@ -43,7 +46,10 @@ export function parseTemplate(text: string): RecordTemplate {
 export const hasLineFeed = (template: RecordTemplate): boolean =>
   template.some((piece) => typeof piece !== "string" && piece.includes("\n"));
 
-/** A reader can split the output into records if the template has a line feed, has a length, or ends with text. */
+/**
+ * Returns whether a program could split the output of this format string into records. It can if the string has a line feed, prints the
+ * value's length (`%R` or `%S`), or ends with literal text.
+ */
 export const separatesRecords = (template: RecordTemplate): boolean =>
   hasLineFeed(template) || template.includes("%R") || template.includes("%S") || typeof template.at(-1) !== "string";
 
@@ -87,7 +93,8 @@ function fillToken(token: Token, record: ConsumedRecord, printed: PrintedParts, 
     case "%S":
       return Buffer.from(`${record.value?.length ?? -1}`);
     case "%R": {
-      // A program splits the output of %R%s by this length, so it is the length of the printed value, also after decoding.
+      // %R is the length of the value as it is printed, which after decoding differs from the stored length. A program that reads the
+      // output of `%R%s` needs it to find the next record.
       const length = Buffer.alloc(4);
       length.writeInt32BE(printed.value?.length ?? -1);
       return length;

@@ -9,7 +9,8 @@ export class StdinFile {
   share = 0;
   readonly #size: number;
   /**
-   * The file position at which the input starts, because a shell may have read the first lines. Undefined until the first read has ended.
+   * The file position at which the input starts. It may be above 0, because an earlier command of the shell may have consumed the first
+   * lines of stdin. Undefined until the first pass over the file has ended.
    */
   #start: number | undefined;
 

@@ -14,9 +14,9 @@ export interface HeaderLayout {
 }
 
 export interface LineLayout {
-  /** Undefined if lines have no key. */
+  /** The text between the key and the value of an input line. Undefined if lines have no key. */
   readonly keySeparator?: string | undefined;
-  /** Undefined if lines have no headers. */
+  /** How the headers at the start of an input line are separated. Undefined if lines have no headers. */
   readonly headers?: HeaderLayout | undefined;
   /** The text that stands for null in a key, a value or a header's value. */
   readonly nullMarker?: string | undefined;
@@ -75,8 +75,8 @@ export function splitLines(lines: readonly Uint8Array[], firstLine: number, layo
     if (layout.isTombstone) return { line, headers, key: rest, value: null };
     if (separator === undefined) return { line, headers, key: null, value: orNull(rest) };
     const afterJson = hasJsonKey && readSchemaId(rest) === undefined ? findAfterJson(rest, separator) : -1;
-    // If the JSON key is malformed, the line is split at the first separator, so that the encoder reports the error with its better
-    // message.
+    // If the end of a JSON key cannot be found, the line is split at the first separator, like one with a plain key. A malformed key then
+    // reaches the schema encoder, which has the more helpful error message.
     const at = afterJson >= 0 ? afterJson : rest.indexOf(separator);
     if (at >= 0) return { line, headers, key: orNull(rest.subarray(0, at)), value: orNull(rest.subarray(at + separator.length)) };
     if (isBlank(whole)) return undefined;

@@ -1,11 +1,17 @@
-/** Reads the times that people type or paste: a time of day, and the output of `date`. `positions.ts` parses all times through it. */
+/**
+ * Parses two informal forms of a time: a time of day such as 03:00, and the output of the `date` command. `parseTime` in `positions.ts`
+ * tries them before the ISO form.
+ */
 import { invalidValue } from "../../../base/trouble.ts";
 
 const DAY_MS = 86_400_000;
 const MONTHS = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
 const TIME_OF_DAY = /^([01]?\d|2[0-3]):([0-5]\d)(?::([0-5]\d))? ?(Z|UTC)?$/i;
 const CLOCK = String.raw`(?<clock>\d\d:\d\d:\d\d(?: [AP]M)?) (?<zone>\S+)`;
-/** "Tue Jan 5 14:00:00 UTC 2027" of `date`, and "Tue, 05 Jan 2027 14:00:00 +0000" of `date -R`. */
+/**
+ * The patterns of two outputs of the `date` command: "Tue Jan 5 14:00:00 UTC 2027" (the default), and "Tue, 05 Jan 2027 14:00:00 +0000"
+ * (`date -R`).
+ */
 const DATE_OUTPUTS = [
   new RegExp(String.raw`^\w{3} (?<month>\w{3}) +(?<day>\d\d?) ${CLOCK} (?<year>\d{4})$`),
   new RegExp(String.raw`^\w{3},? +(?<day>\d\d?) (?<month>\w{3}) (?<year>\d{4}) ${CLOCK}$`),
@@ -22,7 +28,7 @@ export function tryParseTimeOfDay(text: string, nowMs: number, isFuture: boolean
   const todayMs = zone === undefined ? date.setHours(...clock) : date.setUTCHours(...clock);
   if (todayMs > nowMs === isFuture) return todayMs;
   const days = isFuture ? 1 : -1;
-  // A local day can have 23 or 25 hours.
+  // A local time is moved by a calendar day instead of 24 hours, because with daylight saving time a day can have 23 or 25 hours.
   return zone === undefined ? date.setDate(date.getDate() + days) : todayMs + days * DAY_MS;
 }
 
@@ -34,7 +40,8 @@ export function tryRewriteDateOutput(option: string, text: string): string | und
   const parts = DATE_OUTPUTS.map((form) => form.exec(text.trim())?.groups).find((groups) => groups !== undefined);
   const { year = "", month = "", day = "", clock = "", zone = "" } = parts ?? {};
   if (!MONTHS.includes(month)) return undefined;
-  // Other zone names are rejected, because they are ambiguous. CST, for example, is a zone in America and one in China.
+  // Only UTC, GMT and numeric offsets are accepted, because other zone names are ambiguous. CST, for example, is a zone in America and one
+  // in China.
   if (!/^(?:UTC|GMT|[+-]\d\d(?:\d\d)?)$/.test(zone))
     throw invalidValue(option, text, `names of zones such as ${zone} are not unique; use the output of \`date -R\` or \`date -u\``);
   const offset = /^[+-]/.test(zone) ? zone.padEnd(5, "0") : zone;

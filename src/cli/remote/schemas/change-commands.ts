@@ -26,7 +26,8 @@ function incompatible(subject: string): Trouble {
 async function judge(registry: RegistryClient, subject: string, schema: Schema, version: VersionName | undefined, normalize: boolean) {
   if (version !== undefined) return registry.check(subject, schema, version, normalize);
   const verdict = await unlessRefused(registry.check(subject, schema, undefined, normalize), 404, 405);
-  // Older registries compare only with one version, and answer 404 for a new subject.
+  // Older registries answer 404 or 405 to a check against all versions, so an existing subject is then checked against its latest version.
+  // A subject that does not exist yet accepts any schema.
   if (verdict !== undefined || (await registry.listSubjects()).includes(subject))
     return verdict ?? registry.check(subject, schema, "latest");
   return { isCompatible: true, messages: [], problems: [] };

@@ -1,4 +1,7 @@
-/** `weir consume --value-schema` and `--key-schema`: records without a schema id are decoded by a subject. */
+/**
+ * `weir consume --value-schema` and `--key-schema` decode records that carry no schema id, with the schema of the registry subject that the
+ * user names.
+ */
 import { nonRetryable } from "../../../base/trouble.ts";
 import type { ChosenSchema, RecordCodec } from "../../../client/registry/record-codec.ts";
 import type { RecordPart } from "../../../schema/wire-format.ts";

@@ -1,4 +1,7 @@
-/** `weir consume --decode`: keys and values that name a schema, or have a chosen one, are shown as JSON. */
+/**
+ * `weir consume --decode` shows keys and values as JSON. Each is decoded by the schema id that it carries, or by the schema that the user
+ * has chosen.
+ */
 import { escapeControls } from "../../../base/trouble.ts";
 import type { ConsumedRecord } from "../../../client/consumer.ts";
 import { type Decoded, isUndecoded, type RecordCodec } from "../../../client/registry/record-codec.ts";
@@ -8,8 +11,8 @@ import { escapeHighControls } from "../../output.ts";
 export type DecodedPart = Extract<Decoded, { kind: "decoded" }>;
 
 /**
- * Decodes the keys or the values of records. An entry of the result is undefined if that record stays raw. `use` selects the wording of the
- * warning.
+ * Decodes the keys or the values of records. An entry of the result is undefined if that key or value was not decoded. `use` says whether
+ * they are decoded to be shown or to be searched, which the warning about undecodable records mentions.
  */
 export type DecodeRecords = (
   part: RecordPart,
@@ -31,7 +34,8 @@ export function decodeWith(
   return async (part, records, use) =>
     (await codec.decode(topic, part, records)).map((result, index) => {
       if (result.kind === "decoded") return { ...result, json: escapeHighControls(result.json) };
-      // The schema id 0 counts as plain data. No schema has that id, but a small 64-bit number begins with the same bytes.
+      // Data that seems to carry the schema id 0 is treated as having no schema, without a warning. No schema has that id, but a small
+      // 64-bit integer begins with the same five zero bytes.
       if (result.kind === "plain" || result.id === 0) return undefined;
       if (isDemanded && result.outage !== undefined) throw result.outage;
       if (warned.has(part + use) || (use === "searched" && !isUndecoded(result, records[index]![part]))) return undefined;

@@ -1,4 +1,4 @@
-/** `weir produce` with a schema: keys and values in JSON become records that name their schema. */
+/** Encodes the JSON keys and values that `weir produce` reads with their schemas. The encoded bytes begin with the schema's id. */
 import { isUtf8 } from "node:buffer";
 import { escapeControls, Trouble } from "../../../base/trouble.ts";
 import { asBuffer } from "../../../client/records/record-lines.ts";
@@ -9,7 +9,7 @@ import { type Header, type RecordPart, splitSchemaId } from "../../../schema/wir
 import type { LineRecord, ReadRecords } from "../records/line-sender.ts";
 
 type Encoders = Readonly<Record<RecordPart, RecordEncoder | undefined>>;
-/** A string is text that still has to be encoded. */
+/** A record's key or value. A string is JSON text that still has to be encoded with its schema. Bytes and null are written as they are. */
 type Field = Uint8Array | string | null;
 /** Returns whether a record's key or value is encoded already, and so stays unchanged. */
 export type KeepsPart = (record: LineRecord, part: RecordPart) => boolean;
@@ -70,7 +70,10 @@ export class LineEncoder {
     return bad === undefined ? { records } : { records, bad };
   }
 
-  /** Returns undefined if the part is not UTF-8. */
+  /**
+   * Returns a record's key or value as text if it has to be encoded with a schema, and otherwise as its bytes. Blank text becomes null.
+   * Returns undefined if it has to be encoded but is not valid UTF-8.
+   */
   #toField(record: LineRecord, part: RecordPart): Field | undefined {
     const bytes = record[part];
     if (bytes === null || this.#encoders[part] === undefined || this.#isKept(record, part)) return bytes;

@@ -1,4 +1,7 @@
-/** `weir schema import`. The report goes to stdout, and the progress to stderr. */
+/**
+ * `weir schema import` copies the schemas of another schema registry, with their ids. The report goes to stdout, and the progress to
+ * stderr.
+ */
 import { escapeControls, nonRetryable, usage } from "../../../base/trouble.ts";
 import type { Progress } from "../../../client/registry/import/read-registry.ts";
 import { type PreparedImport, prepareImport, runImport } from "../../../client/registry/import/registry-import.ts";
@@ -48,7 +51,8 @@ function renderReport({ output }: BrokerSession, { source, plan }: PreparedImpor
 
 export async function importRegistry(session: BrokerSession, request: ImportRequest): Promise<number> {
   const { clock } = session.client.options;
-  // The login of --command-config is the target's, and the source must never receive it.
+  // The source registry gets its own settings, from --from-config. The credentials in --command-config belong to the target, and must never
+  // be sent to the source.
   const from = readSettingsOf({ commandConfig: request.fromConfig, commandProperty: [] }, "--from-config", {
     option: "--from",
     url: request.from,

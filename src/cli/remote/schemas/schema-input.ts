@@ -13,9 +13,9 @@ export interface SchemaFile {
   /** The path of the schema file, or "-" for stdin. */
   readonly path: string;
   readonly type: string | undefined;
-  /** The schemas that it refers to, each as "NAME=SUBJECT[:VERSION]". */
+  /** The values of `--reference`: the schemas that this file refers to, each as "NAME=SUBJECT[:VERSION]". */
   readonly references: readonly string[];
-  /** The names of the options that set `type` and `references`. */
+  /** The names of the command-line options that `type` and `references` came from, for error messages. */
   readonly options: { readonly type: string; readonly reference: string };
 }
 
@@ -54,7 +54,8 @@ export function inferType(path: string, text: string): SchemaType | undefined {
   if (/^["[]/.test(start)) return "AVRO";
   const value = tryParseJson(start);
   if (typeof value === "boolean") return "JSON";
-  // The type is guessed even for invalid JSON, because the registry reports where the syntax error is.
+  // If the text is not valid JSON, the schema type is guessed from keywords. The schema can then be sent to the registry, which reports
+  // where the syntax error is.
   if (typeof value !== "object" || value === null) {
     if (/"\$schema"/.test(start)) return "JSON";
     if (/"(?:fields|symbols)"\s*:/.test(start)) return "AVRO";

@@ -10,7 +10,10 @@ export interface FileFlags {
   readonly reference: readonly string[];
 }
 
-/** Exactly one of `name`, `id` and `file` is set. */
+/**
+ * The schema for the keys or the values of `weir produce`, given by subject name, by id, or as a file. Exactly one of `name`, `id` and
+ * `file` is set.
+ */
 export interface PartSchema {
   readonly name: string | undefined;
   readonly id: number | undefined;
@@ -68,7 +71,10 @@ function readPart(part: RecordPart, flags: RecordSchemaFlags): PartSchema | unde
   return count === 0 ? undefined : { name, id: id === undefined ? undefined : Number(id), file, message };
 }
 
-/** Returns undefined if the options name no schema. Throws Trouble "usage". */
+/**
+ * Parses options such as `--key-schema` and `--value-schema-file`. Returns undefined if they name no schema. Throws the Trouble "usage" for
+ * an invalid combination.
+ */
 export function readRecordSchemas(flags: RecordSchemaFlags, hasKeys: boolean): RecordSchemas | undefined {
   const [key, value] = [readPart("key", flags), readPart("value", flags)];
   if (key !== undefined && !hasKeys) throw usage("the key has a schema, and lines have no key", "add --key-separator");

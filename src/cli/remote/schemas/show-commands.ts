@@ -23,7 +23,7 @@ export async function listSubjects(session: BrokerSession, { prefix, deleted = f
   const registry = openRegistry(session);
   const live = new Set(await registry.listSubjects({ prefix }));
   const all = deleted ? await registry.listSubjects({ prefix, deleted }) : [...live];
-  // Older registries ignore the prefix.
+  // The subjects are filtered here too, because older schema registries ignore the prefix in the request.
   const subjects = all.filter((subject) => prefix === undefined || prefix.startsWith(":") || subject.startsWith(prefix)).sort();
   const found =
     (await unlessRefused(registry.listSchemas({ prefix, latestOnly: true }), 403, 404, 405)) ??

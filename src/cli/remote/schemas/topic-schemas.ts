@@ -1,6 +1,7 @@
 /**
- * Finds a topic's schemas for `weir produce` when no option names one. The command never changes bytes from a script that the topic would
- * accept. So it encodes only what a person types, and what the topic would reject without a schema. In other cases it warns.
+ * Finds a topic's schemas for `weir produce` when no option names one. Input is then encoded with a schema only if a person types it, or if
+ * the topic would reject it otherwise. Piped input that the topic would accept is never changed, so that scripts keep working. It only
+ * causes a warning if the topic has a schema.
  */
 import { ignoreTrouble, usage } from "../../../base/trouble.ts";
 import { withDeadline } from "../../../base/waits/deadline.ts";
@@ -13,13 +14,19 @@ import type { BrokerSession } from "../broker-session.ts";
 import { openRegistry } from "./open-registry.ts";
 import type { RecordSchemas } from "./schema-options.ts";
 
-/** The timeout of the schema lookup. A slow registry must not delay records that do not need it. */
+/**
+ * How long `weir produce` waits to learn whether the topic has schemas. After that, it writes the records without one, so that a slow
+ * registry does not hold them up.
+ */
 const LOOKUP_WITHIN_MS = 2000;
 
 export interface TopicSchemas {
   /** The record parts (key, value) for which the registry has a subject of this topic. */
   readonly registered: readonly RecordPart[];
-  /** Those of the registered parts for which the topic rejects records without a schema. */
+  /**
+   * The entries of `registered` ("key", "value") for which the topic rejects records without a schema, because of
+   * `confluent.*.schema.validation`.
+   */
   readonly demanded: readonly RecordPart[];
 }
 
@@ -35,14 +42,20 @@ async function listRegistered(session: BrokerSession, topic: string, parts: read
   return parts.filter((_, at) => found[at] !== undefined);
 }
 
-/** Finds the schemas for `--schema`. Rejects with a Trouble. */
+/**
+ * For `weir produce --schema`, selects the latest versions of the subjects TOPIC-key and TOPIC-value, where they exist. Rejects with a
+ * Trouble if none of them does.
+ */
 export async function requireSchemas(session: BrokerSession, topic: string, parts: readonly RecordPart[]): Promise<RecordSchemas> {
   const registered = await listRegistered(session, topic, parts);
   if (registered.length > 0) return toLatestSchemas(topic, registered);
   throw usage(`the registry has no subject ${topic}-${parts.at(-1)}`, "name the schema with --value-schema, or leave out --schema");
 }
 
-/** Returns undefined if the registry is off, slow, or closed to this user. */
+/**
+ * Looks up whether the registry has schemas for the topic's keys and values, and whether the topic demands them. Returns undefined if the
+ * registry is disabled, too slow, or denies this user.
+ */
 export async function tryFindSchemas(
   session: BrokerSession,
   topic: string,

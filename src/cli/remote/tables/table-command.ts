@@ -110,7 +110,7 @@ export async function removeTable({ client, output, print }: BrokerSession, topi
   const planned = await client.retrying(() => dropTable(client, topic, { isDryRun: true }));
   const isRefused = losesRows(planned) && !options.acceptDataLoss;
   const isDropped = !options.dryRun && !isRefused;
-  // The request is not retried, because a second attempt could drop the table that is being rebuilt.
+  // The drop is not retried. While `weir.table` is on, a dropped table is rebuilt, and a second attempt could drop that new table.
   const result = isDropped ? await dropTable(client, topic) : planned;
   const done = isDropped ? `${result.isOutside ? "forgot" : "dropped"} table ${result.table}\n` : "";
   const text = `${done}${describeDrop(result)}\n${options.dryRun ? "nothing was changed\n" : ""}`;

@@ -1,4 +1,7 @@
-/** The text of `weir tenant create --dry-run`. */
+/**
+ * Renders the output of `weir tenant create --dry-run`: the existing topics and other resources that the new tenant would take over, and
+ * any conflicts.
+ */
 import type { AdoptionFinding, AdoptionPlan } from "../../../protocol/tenants/adoption.ts";
 import { renderTable } from "../../output.ts";
 

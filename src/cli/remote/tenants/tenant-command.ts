@@ -1,4 +1,4 @@
-/** `weir tenant`. Each function rejects with a Trouble. */
+/** The subcommands of `weir tenant`, which create, list, change and delete tenants. Each function rejects with a Trouble if it fails. */
 import { renderBytes } from "../../../base/text/render-bytes.ts";
 import { invalidValue, mistake } from "../../../base/trouble.ts";
 import { parseAmount } from "../../../base/units.ts";
@@ -76,8 +76,8 @@ export async function requestTenants({ client, output, print, warn }: BrokerSess
 }
 
 /**
- * Returns a note for each new administrator whose name lacks the tenant's prefix. Such a user is allowed, but the prefix is easily
- * forgotten.
+ * Returns a warning for each new administrator whose user name lacks the tenant's prefix, such as `alice` instead of `shop.alice`. That is
+ * allowed, but such a user is no member of the tenant, and the prefix may just have been forgotten.
  */
 function explainAdmins(tenant: string, { addAdmins = [] }: TenantSettings): readonly string[] {
   const users = addAdmins.flatMap((admin) => tryReadUserName(admin) ?? []).filter((user) => !user.startsWith(toTenantPrefix(tenant)));

@@ -22,8 +22,7 @@ export interface Application extends ApplicationFields {
   readonly groups: readonly string[];
   readonly transactionalIds: readonly string[];
   /**
-   * The number of producers that the application has started. It is absent, like `steps`, if a broker runs an earlier release that does not
-   * count them.
+   * The number of producers that the application has started. It is absent if a broker runs an earlier release that does not count them.
    */
   readonly newProducers?: number | undefined;
   readonly createdTopics: readonly string[];
@@ -35,14 +34,18 @@ export interface Application extends ApplicationFields {
 }
 
 /**
- * The APIs whose errors make Weir's command line or console count as an application. Their other errors are typing mistakes, which the user
- * has already seen.
+ * Weir's own CLI and console are normally hidden from the list of applications, even if they got errors. Those are mostly typing mistakes
+ * that the user has already seen. They are listed if they got an error from one of these APIs. Null stands for an error outside any
+ * request.
  */
 const APIS_OF_APPLICATIONS: readonly (string | null)[] = ["Produce", "SaslHandshake", "SaslAuthenticate", null];
 
 export const listProblems = ({ errors }: Application): ApplicationError[] => errors.filter((error) => error.isProblem);
 
-/** True for Weir's own command line and console, unless they write records or cannot log in. */
+/**
+ * Returns whether the client is Weir's own CLI or console, and so is hidden from the list of applications. It returns false if that client
+ * has produced records, or has failed to produce or to log in.
+ */
 export function isTool(application: Application): boolean {
   return (
     TOOL_CLIENT_IDS.includes(application.clientId) &&
@@ -65,8 +68,8 @@ export function addApplications(reported: readonly ApplicationFields[], nowMs: n
 }
 
 /**
- * Adds the reason and remedy to transaction errors that a broker could not explain. They come from the `aborts` that the transaction
- * coordinator has seen.
+ * Adds a reason and a remedy to those transaction errors of an application that the reporting broker could not explain. They are taken from
+ * `aborts`, the transaction aborts that the coordinators have reported, by transactional id and producer epoch.
  */
 export function explainByAborts(application: ApplicationFields, aborts: readonly AbortFields[]): ApplicationFields {
   const errors = application.errors.map(({ unexplainedEpoch, ...error }) => {
@@ -76,7 +79,10 @@ export function explainByAborts(application: ApplicationFields, aborts: readonly
   return { ...application, errors };
 }
 
-/** `parts` has one entry for each broker, the latest first. */
+/**
+ * Merges the brokers' reports about one application. `parts` has one report from each broker, sorted so that the broker that has seen the
+ * application last comes first.
+ */
 function addParts(id: string, parts: readonly ApplicationFields[], nowMs: number): Application {
   const { principal, clientId, lastMs } = parts[0]!;
   const unite = (
@@ -139,7 +145,7 @@ function addTopics(same: readonly ClientTopicFields[]): ClientTopicFields {
   return { name: same[0]!.name, producedBytes: add("producedBytes"), fetchedBytes: add("fetchedBytes"), lastMs };
 }
 
-/** `same` holds errors of one kind, the latest first. */
+/** Merges the brokers' counts of one kind of error of an application. `same` must be sorted with the most recent error first. */
 function addErrors(same: readonly ClientErrorFields[], nowMs: number): ApplicationError {
   const { steps: _, ...latest } = same[0]!;
   const steps = same.every((error) => error.steps !== undefined) && { steps: combineSteps(same.map((error) => error.steps!)) };

@@ -1,9 +1,12 @@
-/** Turns the brokers' counts for each 30 s step into time series, for the HTTP API and the command line. It does no IO. */
+/**
+ * Converts the counts that brokers keep about an application for each 30 s interval into time series, for the HTTP API and the CLI. It does
+ * no IO.
+ */
 import { combineSteps, TREND_STEP_MS, TREND_STEPS } from "../../../base/rates/trend.ts";
 import { type ClientTrendFields, TREND_NAMES } from "../../../protocol/clients/clients-report.ts";
 import { type Application, type ApplicationError, listProblems } from "./add-applications.ts";
 
-/** Each series has a value for each of `timesMs`. Null: it is not known. */
+/** Named time series with common timestamps. Each series has one value for each entry of `timesMs`, which is null if it is unknown. */
 export type Trends<Name extends string> = { readonly timesMs: number[] } & Readonly<Record<Name, (number | null)[]>>;
 
 export type ApplicationTrend = Trends<keyof ClientTrendFields | "errors">;
@@ -17,18 +20,24 @@ export function listStepTimes(sinceMs: number, nowMs: number): number[] {
   return Array.from({ length }, (_, at) => Math.round(nowMs) - (length - 1 - at) * TREND_STEP_MS);
 }
 
-/** Adds up lists of counts, step by step, into a series for `timesMs`. If one list is undefined, all values are null. */
+/**
+ * Adds up several lists of counts per 30 s interval into one time series, with a value for each of `timesMs`. If one of the lists is
+ * undefined, the sum is unknown, and all values are null.
+ */
 export function toSeries(lists: readonly (readonly number[] | undefined)[], timesMs: readonly number[]): (number | null)[] {
   if (!lists.every((list) => list !== undefined)) return timesMs.map(() => null);
   return combineSteps(lists, timesMs.length).slice(-timesMs.length);
 }
 
-/** Returns null if the trends were not asked for, or a broker runs an earlier release. */
+/**
+ * Returns an application's time series of the last hour, such as its connections, throughput and errors. Returns null if the request did
+ * not ask the brokers for them, or if a broker's release is too old to keep them.
+ */
 export function toApplicationTrend(application: Application, nowMs: number): ApplicationTrend | null {
   const { steps, firstMs } = application;
   if (steps === undefined) return null;
   const timesMs = listStepTimes(firstMs, nowMs);
-  // Throttling has its own series.
+  // THROTTLED is left out of the error series, because the series `throttledShare` shows it.
   const errors = listProblems(application).filter(({ error }) => error !== "THROTTLED");
   const series = Object.fromEntries(TREND_NAMES.map((name) => [name, toSeries([steps[name]], timesMs)]));
   return {

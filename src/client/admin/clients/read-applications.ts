@@ -1,4 +1,7 @@
-/** Asks all running brokers for their applications. A broker that gives no report is named in the result. */
+/**
+ * Asks all running brokers which client applications use them, and merges the responses. The result also names the brokers that gave no
+ * report.
+ */
 import { ignoreTrouble } from "../../../base/trouble.ts";
 import { withDeadline } from "../../../base/waits/deadline.ts";
 import {
@@ -19,11 +22,14 @@ const NO_REPORT = "it runs an earlier release";
 export interface ClusterApplications {
   readonly applications: readonly Application[];
   readonly missing: MissingBroker[];
-  /** False if every broker has responded, and none knows the request. Apache Kafka is an example. */
+  /**
+   * Whether the cluster can report its client applications. It is false if all brokers have responded and none supports the request, as
+   * with Apache Kafka.
+   */
   readonly isSupported: boolean;
   /**
-   * The numbers of applications that brokers have forgotten, or left out of their responses. They are summed over the brokers, so an
-   * application can count twice.
+   * `forgottenCount` counts the applications that brokers have stopped tracking because there were too many. `omittedCount` counts those
+   * that did not fit into their responses. Both are sums over the brokers, so one application can count twice.
    */
   readonly forgottenCount: number;
   readonly omittedCount: number;

@@ -1,4 +1,7 @@
-/** Reads and changes `findings.silenced`. Each function rejects with a Trouble. */
+/**
+ * Reads and changes the broker setting `findings.silenced`. It lists the kinds of problem (findings) that are not to be reported for
+ * certain consumer groups or applications. Each function rejects with a Trouble if it fails.
+ */
 import { mistake } from "../../../base/trouble.ts";
 import { findSilenceError, SILENCED, type Silence, tryReadSilence, writeSilence } from "../../../config/findings/silences.ts";
 import { splitList } from "../../../config/values.ts";
@@ -19,7 +22,8 @@ async function readEntries(kafka: KafkaClient): Promise<readonly string[]> {
   });
   const value = configs.find(({ name }) => name === SILENCED)?.value;
   if (typeof value === "string") return splitList(value);
-  // The setting may be missing because a tenant's member sees only a few settings. This empty dry run then throws the permission error.
+  // The setting can be missing for two reasons: the broker is too old, or the user is a member of a tenant and sees only a few settings. In
+  // the second case, this dry run of an empty change throws the fitting permission error.
   await kafka.retrying(() => changeConfigs(kafka, ALL_BROKERS, [], true));
   throw unsupported("silence findings");
 }
@@ -28,7 +32,7 @@ export async function readSilences(kafka: KafkaClient): Promise<Silence[]> {
   return (await readEntries(kafka)).flatMap((entry) => tryReadSilence(entry) ?? []);
 }
 
-/** It is no error if the finding is silenced already. */
+/** Adds an entry to `findings.silenced`, so that this kind of problem is no longer reported. It does nothing if the entry exists. */
 export async function addSilence(kafka: KafkaClient, silence: Silence): Promise<void> {
   const error = findSilenceError(silence);
   if (error !== undefined) throw mistake("invalid-silence", "nothing was silenced", error);
@@ -36,7 +40,7 @@ export async function addSilence(kafka: KafkaClient, silence: Silence): Promise<
   await kafka.retrying(() => changeListConfig(kafka, ALL_BROKERS, SILENCED, "APPEND", [writeSilence(silence)]));
 }
 
-/** Returns false if the finding was not silenced. */
+/** Removes an entry from `findings.silenced`, so that this kind of problem is reported again. Returns false if there was no such entry. */
 export async function removeSilence(kafka: KafkaClient, silence: Silence): Promise<boolean> {
   const entries = await findEntries(kafka, silence);
   if (entries.length > 0) await kafka.retrying(() => changeListConfig(kafka, ALL_BROKERS, SILENCED, "SUBTRACT", entries));

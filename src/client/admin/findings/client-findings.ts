@@ -1,4 +1,7 @@
-/** Asks the brokers what they have seen of producers and connections, and judges their reports together. */
+/**
+ * Diagnoses problems of client applications from the reports of all brokers: records with old timestamps, topics with one overloaded
+ * partition, and clients that only ask for metadata.
+ */
 import {
   CLIENT_FINDINGS_CALL,
   CLIENT_FINDINGS_MAX,
@@ -17,8 +20,8 @@ import { describeMetadataOnly, describeOldTimestamps, describeUneven, isKeyless,
 import type { Finding, FindingFilter } from "./finding.ts";
 
 /**
- * Up to this many bytes in one partition do not count as an uneven load if the records have no keys. Java's producer then stays with a
- * partition for up to twice its `batch.size`, and Weir's docs recommend a size of 1 MB.
+ * If a topic's records have no keys, up to this many bytes that go to a single partition are not reported as an uneven load. Java's sticky
+ * partitioner stays with one partition for up to twice the `batch.size`, and Weir's docs recommend a `batch.size` of 1 MB.
  */
 const STICKY_BYTES = 2 * 1024 * 1024;
 
@@ -26,7 +29,10 @@ const STICKY_BYTES = 2 * 1024 * 1024;
 type Answers = readonly (ClientFindingsAnswer | undefined)[];
 export type AskBrokers = (request: ClientFindingsRequest) => Promise<Answers>;
 
-/** `brokers` are the node ids of all running brokers. */
+/**
+ * Returns the problems (findings) that concern producers and connections. Returns none if `filter` selects a consumer group. `brokers` must
+ * be the node ids of all running brokers.
+ */
 export async function readClientFindings(kafka: KafkaClient, filter: FindingFilter, brokers: readonly number[]): Promise<Finding[]> {
   if (filter.group !== undefined) return [];
   const ask = async (nodeId: number, request: ClientFindingsRequest) =>
@@ -59,15 +65,18 @@ function isComplete(answers: Answers): answers is readonly ClientFindingsAnswer[
   return !answers.includes(undefined);
 }
 
-/** Takes the first topic of each broker, then the second, and so on. */
+/**
+ * Merges the brokers' ranked lists of topics by taking the first topic of each, then the second, and so on. It returns at most
+ * `CLIENT_FINDINGS_MAX` distinct topics.
+ */
 function listInTurn(lists: readonly (readonly string[])[]): string[] {
   const ranked = lists.flatMap((list) => list.map((topic, rank) => ({ topic, rank }))).sort((left, right) => left.rank - right.rank);
   return [...new Set(ranked.map(({ topic }) => topic))].slice(0, CLIENT_FINDINGS_MAX);
 }
 
 /**
- * Returns the topic's uneven load if the same partition has received nearly all records in every measuring period, summed over all brokers.
- * Otherwise it returns undefined.
+ * Checks whether one partition has received nearly all of a topic's records in each of the recent measuring periods, with the counts of all
+ * brokers added up. Returns that partition and the counts, or undefined if not.
  */
 function judgeWrites(topic: string, answers: readonly ClientFindingsAnswer[]): UnevenTopic | undefined {
   const parts = answers.flatMap(({ writes }) => writes.find((each) => each.topic === topic) ?? []);
@@ -75,7 +84,8 @@ function judgeWrites(topic: string, answers: readonly ClientFindingsAnswer[]): U
   const busiest = parts.reduce((most, part) => (part.periods[1]!.partitionRecords > most.periods[1]!.partitionRecords ? part : most));
   const { partition } = busiest.periods[1]!;
   let [records, partitionRecords] = [0, 0];
-  // The unfinished period, at index 0, has a different length at each broker. So it is checked only together with the period before it.
+  // Period 0 is the current one, which has not ended and has a different length at each broker. So it is checked only together with period
+  // 1, the one before it. Each complete period is also checked by itself.
   for (const indexes of [[0, 1], ...Array.from({ length: WRITE_PERIODS }, (_, at) => [at + 1])]) {
     const periods = parts.flatMap((part) => indexes.map((index) => part.periods[index]!));
     const all = periods.reduce((sum, period) => sum + period.records, 0);

@@ -6,14 +6,20 @@ import type { Finding, NamedApplication } from "./finding.ts";
 import { countOf, quote, showCount } from "./finding-words.ts";
 
 const NAMED_MAX = 5;
-/** The share of sampled records that must have the same key for that key to be named as the cause of an uneven load. */
+/**
+ * If at least this share of the sampled records have the same key, that key is reported as the reason why one partition gets nearly all
+ * records.
+ */
 const MOST = 0.8;
 /** Up to this number of distinct keys, all of them can end up in one partition by chance. */
 const FEW_KEYS = 10;
 
 export interface UnevenTopic extends PartitionName {
   readonly partitionCount: number;
-  /** The record counts of the whole topic and of the partition, in the last `forMs`. */
+  /**
+   * `records` is the number of records that the whole topic has received in the last `forMs` milliseconds. `partitionRecords` is the part
+   * of them that went to this partition.
+   */
   readonly records: number;
   readonly partitionRecords: number;
   readonly forMs: number;
@@ -49,11 +55,15 @@ export function describeMetadataOnly(parts: readonly MetadataOnlyFields[]): Find
   };
 }
 
-/** `parts` has the entries of all applications and brokers for one topic. */
+/**
+ * Builds the warning that a topic receives records with timestamps older than its retention. `parts` has the reports of all brokers about
+ * all applications that write such records to that topic.
+ */
 export function describeOldTimestamps(parts: readonly OldTimestampFields[]): Finding {
   const latest = parts.reduce((best, part) => (part.agoMs < best.agoMs ? part : best));
   const { topic, timestamp, isLikeSeconds, retentionMs, agoMs } = latest;
-  // Only the reports of the same kind as the latest are used, because timestamps in seconds have another remedy than other old ones.
+  // Some reports may be about timestamps that look like seconds instead of milliseconds, and others about timestamps that are just old. The
+  // two need different advice, so only the reports of the same kind as the latest one are counted.
   const alike = parts.filter((part) => part.isLikeSeconds === isLikeSeconds);
   const records = alike.reduce((sum, part) => sum + part.records, 0);
   const toDate = (ms: number): string => new Date(ms).toISOString().replace(/\.\d+Z$/, "Z");

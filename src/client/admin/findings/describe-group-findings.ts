@@ -1,6 +1,6 @@
 /**
- * Builds the messages of the findings about a group's offsets and members. The message says what was seen, and the remedy what that usually
- * means.
+ * Builds the texts of the problems (findings) that brokers diagnose in a consumer group's offsets and members. Each has a message, which
+ * says what was seen, and a remedy, which says what that usually means and what to do.
  */
 import { showElapsed } from "../../../base/text/elapsed.ts";
 import { gradeGroupFinding } from "../../../protocol/lag/finding-grades.ts";
@@ -49,7 +49,8 @@ function toWords(finding: GroupFindingFields, group: string): Words {
 /** Returns the sentences about the group's other stuck partitions, and about how soon it used to commit offsets. */
 function describeStall({ partitions, usualMs }: OfKind<"stuck" | "rebalancing">): string {
   const others = partitions === 1 ? "" : ` Its offsets stand still in ${showCount(partitions)} partitions of that topic.`;
-  // At least a minute is stated, because the lag is only sampled, and a shorter time is not known exactly.
+  // The message never states less than a minute for the group's usual time until a commit. The lag is only sampled, so a shorter time is
+  // not known exactly.
   return usualMs === undefined ? others : `${others} It used to commit a record within ${showElapsed(Math.max(usualMs, 60_000))}.`;
 }
 

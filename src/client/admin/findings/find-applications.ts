@@ -1,6 +1,6 @@
 /**
- * Finds the applications behind a group, its members, and open transactions. If a broker does not respond, its applications are simply
- * missing.
+ * Finds the client applications that use a consumer group, a member of it, or a transactional id. Applications that only an unresponsive
+ * broker knows are left out without an error.
  */
 import { ignoreTrouble } from "../../../base/trouble.ts";
 import { toNameFilter } from "../../../protocol/clients/clients-report.ts";

@@ -1,10 +1,16 @@
-/** A finding describes, for an operator, a problem that brokers have seen in an application that gets no error. */
+/**
+ * The type of a finding. That is a problem that brokers have diagnosed in a client application although it gets no error, such as a
+ * consumer group whose offsets do not advance.
+ */
 import type { FindingsRequest } from "../../../protocol/lag/lag-report.ts";
 import type { Attention, NamedApplication } from "../attention.ts";
 
 export type { NamedApplication };
 
-/** `message` says what was seen, and `remedy` what that usually means and what to do. Clients choose some of the words in both. */
+/**
+ * A diagnosed problem, with the applications that it concerns. `message` says what was seen, and `remedy` what that usually means and what
+ * to do. Both can contain names that clients have chosen, so they must be escaped for display.
+ */
 export interface Finding extends Attention {
   readonly applications: readonly NamedApplication[];
 }

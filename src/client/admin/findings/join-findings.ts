@@ -9,7 +9,10 @@ export interface ExplainedApplication extends Application {
 export const hasProblems = (application: ExplainedApplication): boolean =>
   application.findings.length > 0 || listProblems(application).length > 0;
 
-/** Applications with errors or findings come first. Otherwise the order stays. */
+/**
+ * Adds to each application the diagnosed problems (findings) that concern it. Applications with errors or findings are moved to the front,
+ * and otherwise the order is kept.
+ */
 export function joinFindings(applications: readonly Application[], findings: readonly Finding[]): ExplainedApplication[] {
   const pairs = findings.flatMap((finding) => finding.applications.map(({ id }) => ({ id, finding })));
   const byId = Map.groupBy(pairs, ({ id }) => id);
@@ -19,14 +22,17 @@ export function joinFindings(applications: readonly Application[], findings: rea
 }
 
 export interface ListFilter {
-  /** The list is limited to some applications, for example by a user or a search. */
+  /**
+   * Whether the list of applications is filtered, for example by user or by client id. Only the findings of the listed applications are
+   * then shown.
+   */
   readonly namesApplications: boolean;
   readonly topic: string | undefined;
 }
 
 /**
- * Returns the findings to show with a list of applications: those of the listed applications, and all others that the filter does not
- * exclude.
+ * Selects the diagnosed problems (findings) to show next to a list of applications. Those of the listed applications are always shown. The
+ * others are shown only if the list is not filtered by application, and if they match any topic filter.
  */
 export function pickFindings(findings: readonly Finding[], listed: readonly ExplainedApplication[], filter: ListFilter): Finding[] {
   const ofListed = new Set(listed.flatMap((application) => application.findings));

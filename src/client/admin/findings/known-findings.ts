@@ -5,9 +5,9 @@ import type { Finding, FindingFilter } from "./finding.ts";
 import { readFindings } from "./read-findings.ts";
 
 export interface KnownFindings {
-  /** Warnings come before notes. */
+  /** The diagnosed problems. Those with the severity "info" come last. */
   readonly findings: readonly Finding[];
-  /** Sentences that say what was not checked. */
+  /** Messages for the user about what could not be checked, for example because a broker has not responded. */
   readonly unchecked: readonly string[];
 }
 

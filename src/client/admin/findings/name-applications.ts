@@ -1,4 +1,7 @@
-/** Finds the applications behind the findings about groups and transactions. Only the brokers' lists of clients know them. */
+/**
+ * Adds the responsible client applications to diagnosed problems (findings) of consumer groups and transactions. That needs another
+ * request, because only the brokers' reports about their clients say which application uses a group or a transactional id.
+ */
 import { ignoreTrouble } from "../../../base/trouble.ts";
 import type { KafkaClient } from "../../kafka-client.ts";
 import type { Attention } from "../attention.ts";
@@ -6,7 +9,10 @@ import { type Application, isTool } from "../clients/add-applications.ts";
 import { readApplications } from "../clients/read-applications.ts";
 import type { Finding } from "./finding.ts";
 
-/** The maximum number of applications that a finding names. A group with hundreds of members has as many client ids. */
+/**
+ * The maximum number of applications that one finding names. A consumer group with hundreds of members can have as many client ids, and
+ * each counts as an application.
+ */
 const NAMED_MAX = 5;
 
 export interface UnnamedFinding extends Attention {
@@ -17,7 +23,10 @@ export interface UnnamedFinding extends Attention {
   readonly clientIds?: readonly string[] | undefined;
 }
 
-/** If the clients cannot be read, the findings name no applications. */
+/**
+ * Adds to each finding the client applications that use its consumer group or transactional id. If the brokers' clients cannot be read,
+ * those lists are empty.
+ */
 export async function nameApplications(kafka: KafkaClient, findings: readonly UnnamedFinding[]): Promise<Finding[]> {
   const groups = [...new Set(findings.flatMap(({ group }) => group ?? []))];
   const transactionalIds = [...new Set(findings.flatMap(({ transactionalId }) => transactionalId ?? []))];

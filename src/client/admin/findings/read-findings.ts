@@ -7,8 +7,9 @@ import { nameApplications } from "./name-applications.ts";
 import { shortenFindings } from "./shorten-findings.ts";
 
 /**
- * Reads the findings of the brokers with the node ids `brokers`, by default of all. A broker that gives no report is named in a finding of
- * its own. `shown` is the maximum number of findings for each code. Warnings come first.
+ * Reads the problems (findings) that brokers have diagnosed. `brokers` are the node ids to ask, by default all. For a broker that gives no
+ * report, the result has an extra finding that says so. `shown` is the maximum number of findings with the same code. Those with the
+ * severity "info" come last.
  */
 export async function readFindings(
   kafka: KafkaClient,

@@ -8,7 +8,10 @@ export const OVERVIEW_FINDINGS = 3;
 const LOOK_AT_LAG = "Look at the groups with the greatest lag in time.";
 const LOOK_AT_CLIENTS = "Run: weir cluster clients --problems";
 
-/** For each code, in display order: a name for the omitted findings, and where to find them. */
+/**
+ * Maps the code of each kind of finding to two texts for the summary "And 12 more of these ...": the name of that kind, and how to see the
+ * rest. Findings are listed in this order.
+ */
 const CODES: Readonly<Record<string, readonly [what: string, remedy: string]>> = {
   "transaction-old": ["old open transactions", "Run: weir transaction list"],
   "group-stuck": ["groups whose offsets stand still", LOOK_AT_CLIENTS],
@@ -24,10 +27,13 @@ const CODES: Readonly<Record<string, readonly [what: string, remedy: string]>> =
   "client-only-metadata": ["clients that only ask for metadata", LOOK_AT_CLIENTS],
 };
 
-/** Hanging transactions count among the old ones. */
+/** Returns the key of `CODES` under which a finding is counted. Hanging transactions are counted together with old open transactions. */
 const toListedCode = ({ code }: Attention): string => (code === "transaction-hanging" ? "transaction-old" : code);
 
-/** `omitted` counts, by code, the findings that the brokers have left out. Findings with unlisted codes are all kept. */
+/**
+ * Keeps at most `shown` findings of each code, and adds a summary that counts the rest. `omitted` maps a code to the number of findings
+ * that the brokers have already left out, which the summary counts too. Findings whose code is not in `CODES` are all kept.
+ */
 export function shortenFindings<Found extends Attention>(
   findings: readonly Found[],
   shown = OVERVIEW_FINDINGS,
@@ -41,8 +47,8 @@ export function shortenFindings<Found extends Attention>(
     const more = all.length - kept.length + (omitted.get(code) ?? 0);
     if (more === 0) return kept;
     const message = `And ${showCount(more)} more of these ${what}.`;
-    // The summary gets the severity of the first finding that is not shown. If a broker has left that out, its severity is unknown, and
-    // that of the last shown one is used. Brokers send their warnings first.
+    // The summary gets the severity of the most severe finding that it replaces. If only the brokers have left findings out, their severity
+    // is unknown, and that of the last one shown is used. That is an upper bound, because brokers send the most severe first.
     const { severity = "info" } = sorted[shown] ?? kept.at(-1) ?? {};
     return [...kept, { severity, code: `${code}-more`, message, remedy, broker: null }];
   });

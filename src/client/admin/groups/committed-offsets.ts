@@ -105,8 +105,9 @@ function countLag(committed: Committed, { starts, ends }: Bounds): bigint | null
 }
 
 /**
- * Returns the lags in the order of `positions`. Gaps in a partition's offsets do not count. The coordinator is asked for them only if a lag
- * is large enough to contain one.
+ * Returns the group's lag in records for each of `positions`, in the same order. A partition can have gaps, ranges of offsets that were
+ * skipped and never had records, and these are subtracted. The coordinator is asked for the gaps only if some lag is large enough to
+ * contain one.
  */
 export async function readRecordLags(client: KafkaClient, groupId: string, positions: readonly Committed[], bounds: Bounds) {
   const lags = positions.map((each) => countLag(each, bounds));
@@ -147,7 +148,10 @@ export async function readRows(
   }));
 }
 
-/** `failure` begins the message of the Trouble. With `retentionTimeMs`, the offsets stay that long instead of `offsets.retention.minutes`. */
+/**
+ * Commits offsets for a consumer group (OffsetCommit). If that fails, the error's message begins with `failure`. With `retentionTimeMs`,
+ * the offsets are kept that long instead of `offsets.retention.minutes`.
+ */
 export async function commitOffsets(
   client: KafkaClient,
   groupId: string,
@@ -175,7 +179,9 @@ export async function commitOffsets(
   );
 }
 
-/** `failure` begins the message of the Trouble. */
+/**
+ * Deletes a consumer group's committed offsets of some partitions (OffsetDelete). If that fails, the error's message begins with `failure`.
+ */
 export async function deleteOffsets(
   client: KafkaClient,
   groupId: string,

@@ -1,7 +1,8 @@
 /**
- * Attributes the errors of applications to groups. An error that names a group belongs to that group. A read error names only a topic, and
- * belongs to each group of its application that reads this topic. If the application has only one group, all its read errors belong to it,
- * because librdkafka leaves a topic that does not exist out of its subscription.
+ * Attributes the errors that client applications got to consumer groups. An error that names a group belongs to that group. An error of a
+ * read request, such as Fetch, names only a topic. It belongs to each of the application's groups that reads this topic.
+ * If the application has only one group, all its read errors belong to that group, whatever the topic. The reason is that librdkafka leaves
+ * a topic that does not exist out of its subscription.
  */
 import { sumSteps } from "../../../base/rates/trend.ts";
 import { ignoreTrouble } from "../../../base/trouble.ts";
@@ -27,8 +28,8 @@ export interface GroupError {
 const isOfReading = ({ api, group, topic }: ApplicationError): boolean => group === null && topic !== null && READING_APIS.includes(api);
 
 /**
- * Counts an error's occurrences in the last hour from `steps`, because `count` also includes older ones. Brokers of earlier releases report
- * no `steps`.
+ * Counts how often an error has occurred in the last hour. That is the sum of `steps`, the counts per 30 s interval, because `count`
+ * includes older occurrences. `count` is used only for brokers of earlier releases, which report no `steps`.
  */
 const countRecent = ({ count, steps }: ApplicationError): number => (steps === undefined ? count : Math.max(1, sumSteps(steps)));
 
@@ -37,7 +38,10 @@ const isTool = ({ clientId }: Application): boolean => TOOL_CLIENT_IDS.includes(
 
 export class GroupErrors {
   readonly applications: readonly Application[];
-  /** False if a broker has not reported all its applications, or the user may not see all. */
+  /**
+   * Whether all errors are known. It is false if a broker has not reported all its client applications, or if the user may not see all of
+   * them.
+   */
   readonly isComplete: boolean;
   readonly #byGroup = new Map<string, GroupError[]>();
 
@@ -52,12 +56,18 @@ export class GroupErrors {
     }
   }
 
-  /** Whether `list` can return errors for the group, before its topics are known. */
+  /**
+   * Returns whether the consumer group may have errors. If it returns false, `list` returns none for any topics, so the caller need not
+   * look up the group's topics.
+   */
   mayHave(group: string): boolean {
     return this.#byGroup.has(group);
   }
 
-  /** Returns the errors of the last hour, the latest first. */
+  /**
+   * Returns the errors that the consumer group's applications got in the last hour, the latest first. `topics` are the topics that the
+   * group reads.
+   */
   list(group: string, topics: ReadonlySet<string>): GroupError[] {
     const isOwn = ({ application, error }: GroupError): boolean =>
       error.group !== null || application.groups.length === 1 || topics.has(error.topic!);
@@ -65,7 +75,10 @@ export class GroupErrors {
     return own.sort((left, right) => right.error.lastMs - left.error.lastMs);
   }
 
-  /** Counts the errors of the last hour. Returns null if there is none, and a broker may have left some out. */
+  /**
+   * Counts the errors that the consumer group's applications got in the last hour. Returns null instead of 0 if the brokers' reports were
+   * incomplete.
+   */
   count(group: string, topics: ReadonlySet<string>): number | null {
     const count = this.list(group, topics).reduce((sum, { error }) => sum + countRecent(error), 0);
     return count === 0 && !this.isComplete ? null : count;
@@ -73,11 +86,12 @@ export class GroupErrors {
 }
 
 /**
- * Reads the applications that have errors, and those with the given ids. Only the coordinator knows an application's groups, and only a
- * partition's leader knows its read errors. So an application with read errors is read again from all brokers.
+ * Reads the client applications that have errors, and those with the given `ids`, and attributes their errors to consumer groups. An
+ * application with read errors is requested a second time, from all brokers. A partition's leader knows those errors, but only the
+ * coordinator knows the application's groups.
  *
- * If the user may see only some applications, the result is marked incomplete. `mayBeRestricted` prevents that, for a caller that knows
- * that the user sees all of the group's.
+ * If the user may see only some applications, the result is marked as incomplete. A caller that knows that the user sees all applications
+ * of its group can prevent that with `mayBeRestricted`.
  */
 export async function readGroupErrors(
   kafka: KafkaClient,

@@ -1,6 +1,6 @@
 /**
- * Collects what the brokers have seen of one group in the last hour, for `weir group describe` and the HTTP API. Nothing here is a guess.
- * A part that cannot be read is null.
+ * Collects the errors, connections and unusual events of one consumer group in the last hour, for `weir group describe` and the HTTP API.
+ * All values are observed by the brokers, and none is estimated. A value that cannot be read is null.
  */
 import { sumSteps } from "../../../base/rates/trend.ts";
 import { TOOL_CLIENT_IDS } from "../../../protocol/clients/clients-report.ts";
@@ -21,14 +21,16 @@ const TRENDS_MAX = 100;
 
 export interface Recent<Event> {
   readonly count: number;
-  /** The last few, the latest first. */
+  /** The last few events, the latest first. */
   readonly latest: readonly Event[];
 }
 
 export interface GroupFacts {
-  /** The number of errors. Null: none is known, and a broker has not reported all. */
+  /**
+   * The number of errors that the group's applications got in the last hour. It is null instead of 0 if a broker's report was incomplete.
+   */
   readonly errorCount: number | null;
-  /** The latest kinds of errors. */
+  /** The most recent errors of the group's applications, with one entry for each application and kind of error. */
   readonly errors: { readonly application: NamedApplication; readonly error: Omit<ApplicationError, "steps"> }[];
   /** The open connections of the group's applications, also those that they use for other work. */
   readonly connections: number | null;
@@ -42,7 +44,7 @@ export interface GroupFacts {
 
 export interface KnownOfGroup {
   readonly group: GroupView;
-  /** The topics of its committed offsets, as far as they were read. */
+  /** The topics for which the group has committed offsets. The list may be incomplete if some offsets could not be read. */
   readonly offsetTopics: Iterable<string>;
   readonly applications: readonly Application[];
   readonly history: GroupHistoryFields | null;

@@ -11,12 +11,18 @@ import {
 import type { KafkaClient } from "../../kafka-client.ts";
 import { askBroker } from "../../own-calls.ts";
 
-/** Returns undefined if the server does not know the call. Throws the coordinator's errors, so call it within `client.retrying`. */
+/**
+ * Reads a consumer group's recent rebalances and other events from its coordinator. Returns undefined if the server does not support this
+ * Weir-specific request. It does not retry, so call it within `client.retrying`.
+ */
 export async function readGroupHistory(client: KafkaClient, groupId: string): Promise<GroupHistoryFields | undefined> {
   return askBroker(await client.coordinator(groupId), GROUP_HISTORY_CALL, { group: groupId }, `history of group ${groupId}`);
 }
 
-/** The text of each rebalance cause. Its grammatical subject is the member, if there is one. */
+/**
+ * The text that describes each cause of a rebalance. Most texts continue a sentence that begins with the member, as in: client "a" left the
+ * group.
+ */
 const CAUSES: Readonly<Record<RebalanceCause, string>> = {
   joined: "joined the group",
   rejoined: "asked for a rebalance",
@@ -55,7 +61,7 @@ export function describeRetention({ retentionMs, isSetByClient }: RetentionField
 }
 
 function describeCause({ cause, reason }: { readonly cause: RebalanceCause; readonly reason: string | null }): string {
-  // A later release may know more causes.
+  // A broker of a later release may report a cause that `CAUSES` lacks. Its raw name is then shown.
   const what = CAUSES[cause] ?? cause;
   if (cause === "poll-timeout" && reason === null) return "dropped out after max.poll.interval.ms without progress, and came back.";
   if (reason === null) return `${what}.`;

@@ -1,6 +1,6 @@
 /**
- * Reads the lag of many groups. The number of requests grows with the brokers and partitions, and not with the groups. Only a group whose
- * lag may contain a gap in the offsets needs a request of its own.
+ * Reads the lag of many consumer groups with batched requests, whose number does not grow with the number of groups. The exception is a
+ * group whose lag is so large that it may span a gap, a range of skipped offsets. Such a group needs a request of its own.
  */
 
 import { collectInSlices, forEachInSlices, groupInSlices } from "../../../base/collections/in-slices.ts";
@@ -18,7 +18,7 @@ import { readGroupLags } from "./lag-causes.ts";
 import { noteMissing, type OnMissing, readBounds } from "./partition-bounds.ts";
 import { toShareStarts } from "./share-offsets.ts";
 
-/** Counts only the topics that the client may describe. Null: not known, or there are no offsets. */
+/** A group's total lag, over the topics that this user may describe. A field is null if it is unknown, or if the group has no offsets. */
 export interface GroupLag {
   /** The topics for which the group has offsets. */
   topics: readonly string[];
@@ -39,7 +39,7 @@ export function sumLag(parts: readonly { readonly lag: bigint | null }[]): bigin
   return parts.reduce<bigint | null>((sum, { lag }) => (lag === null ? sum : (sum ?? 0n) + lag), null);
 }
 
-/** Returns the lags in the order of `listings`. */
+/** Reads the total lag of each group in `listings`, and returns the results in the same order. */
 export async function readLags(client: KafkaClient, listings: readonly Listing[], onMissing: OnMissing): Promise<readonly GroupLag[]> {
   const slices = startListing(client.options);
   const entries = await collectInSlices(
@@ -76,7 +76,10 @@ export async function readLags(client: KafkaClient, listings: readonly Listing[]
 const isShare = ({ listing }: Entry): boolean => listing.groupType.toLowerCase() === "share";
 const idsOf = (entries: readonly Entry[]): string[] => entries.map(({ listing }) => listing.groupId);
 
-/** Ignores a denial for one group, because a client with DESCRIBE on the cluster can list groups that it may not describe. */
+/**
+ * Passes an error about one group to `noteMissing`, unless it is GROUP_AUTHORIZATION_FAILED. That error is expected, because a user with
+ * DESCRIBE on the cluster can list groups that it may not describe.
+ */
 function noteUnlessRefused(error: unknown, onMissing: OnMissing): void {
   if (codeOf(error) !== "group-authorization-failed") noteMissing(error, onMissing);
 }

@@ -6,22 +6,27 @@ import { askBroker } from "../../own-calls.ts";
 import { readKnownFindings } from "../findings/known-findings.ts";
 
 /**
- * Offset commits up to this age count as equally recent. Otherwise groups that commit without members would keep changing places in the
- * list.
+ * When groups are sorted by their last offset commit, all commits up to this age count as equally recent. Otherwise groups that keep
+ * committing without members would change places in the list all the time.
  */
 const RECENT_MS = 60_000;
 
 export interface GroupStatus {
   readonly state: string;
-  /** The group has errors or a warning. */
+  /** Whether the group's applications have errors, or the brokers have diagnosed a problem with the group. */
   readonly isTroubled: boolean;
   readonly committedAtMs: number | null;
 }
 
 /**
- * Returns a group's sort key. The order is: troubled groups that are active, other troubled groups, groups with members, and then the rest
- * from the latest offset commit to the oldest. A recent commit counts as activity, because Flink and Spark commit without joining their
- * group. It counts less than a member, because thousands of groups may have just ended.
+ * Returns a group's sort key, where lower keys come first. The order is:
+ * - groups with problems that have members or a recent offset commit;
+ * - other groups with problems;
+ * - groups with members;
+ * - the rest, from the latest offset commit to the oldest.
+ *
+ * A recent commit counts as activity, because Flink and Spark commit without joining their group. It ranks below having members, because
+ * thousands of groups may have just ended.
  */
 export function rankGroup({ state, isTroubled, committedAtMs }: GroupStatus, nowMs: number): number {
   if (state !== "Empty" && state !== "Dead") return isTroubled ? 0 : 2;

@@ -36,7 +36,7 @@ export interface MemberView {
   readonly instance: string | null;
   readonly client: string;
   readonly host: string;
-  /** Null in a classic group. */
+  /** The member epoch. Null in a classic group, whose protocol has none. */
   readonly epoch: number | null;
   readonly protocol: GroupType;
   /**
@@ -44,12 +44,18 @@ export interface MemberView {
    * not use the consumer protocol.
    */
   readonly subscribed: readonly string[] | null;
-  /** The regular expression that it has subscribed to. A classic member resolves its own, so the coordinator sees only names. */
+  /**
+   * The regular expression that the member has subscribed to, or null. It is always null for a classic member, which resolves its pattern
+   * itself and sends only topic names.
+   */
   readonly pattern: string | null;
   readonly assigned: readonly AssignedPartition[];
   /** The member's target assignment. Null in a classic group and in a share group. */
   readonly target: readonly AssignedPartition[] | null;
-  /** Set only in a streams group. `assigned` and `target` are then the input partitions of its active tasks. */
+  /**
+   * The process id of a Kafka Streams member. It and the task lists are set only in a streams group. There, `assigned` and `target` are the
+   * input partitions of the member's active tasks.
+   */
   readonly process?: string;
   readonly activeTasks?: readonly Task[];
   readonly standbyTasks?: readonly Task[];
@@ -66,7 +72,7 @@ export interface GroupView {
   readonly state: string;
   readonly type: GroupType;
   readonly assignor: string;
-  /** Null in a classic group, which does not report its generation. */
+  /** The group epoch. Null for a classic group, because DescribeGroups does not report its generation. */
   readonly epoch: number | null;
   readonly targetEpoch: number | null;
   readonly members: readonly MemberView[];
@@ -74,7 +80,10 @@ export interface GroupView {
   readonly inputTopics?: readonly string[];
 }
 
-/** Returns one group of a response, or undefined if there is no group of that type. Throws the group's Trouble, or DecodeError. */
+/**
+ * A function that decodes one group of a describe response. It returns undefined if no group of the requested type has that id. It throws a
+ * Trouble for the group's error code, or a DecodeError.
+ */
 export type Described = () => GroupView | undefined;
 
 /** Each function describes many groups of one type in one request. The results are in the order of the ids. */
@@ -101,10 +110,14 @@ export const DESCRIBERS: Record<GroupType, (coordinator: ClientConnection, group
   },
 };
 
-/** Throws Trouble "group-id-not-found" and whatever else the coordinator answers. */
+/**
+ * Describes a group of any type, by trying the describe API of each type in turn. Throws the Trouble "group-id-not-found" if there is no
+ * such group, and a Trouble for any other error code of the coordinator.
+ */
 export async function readGroup(client: KafkaClient, groupId: string): Promise<GroupView> {
   const coordinator = await client.coordinator(groupId);
-  // Only a classic group can have the empty id, and the other APIs refuse it.
+  // For the empty group id, only DescribeGroups is sent. Only a classic group can have that id, and the describe APIs of the other types
+  // reject it.
   for (const describe of groupId === "" ? [DESCRIBERS.classic] : Object.values(DESCRIBERS)) {
     const group = (await describe(coordinator, [groupId]))[0]?.();
     if (group !== undefined) return group;

@@ -1,4 +1,4 @@
-/** Explains why members of a group have no partitions, if the numbers alone show it. */
+/** Explains why some members of a consumer group have no partitions, where the numbers of members and partitions are enough to tell. */
 import { type GroupView, keyOf } from "./group-view.ts";
 
 /**

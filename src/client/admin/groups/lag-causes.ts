@@ -1,6 +1,6 @@
 /**
- * Reads the lag of groups in time, and its cause for each partition. Both are unknown if the coordinator does not support Weir's
- * GROUP_LAG_CALL.
+ * Reads a consumer group's lag as a time, and the cause of the lag in each partition, such as an open transaction. Both are unknown if the
+ * coordinator does not support the Weir-specific request `GROUP_LAG_CALL`.
  */
 import { GROUP_LAG_CALL, type GroupLagFields, type PartitionLagFields } from "../../../protocol/lag/lag-report.ts";
 import { describeClusterApi } from "../../../protocol/messages/describe-cluster.ts";
@@ -20,16 +20,16 @@ export interface LagCause {
   readonly committedAtMs: number | null;
   /** The offset of the oldest unread record. */
   readonly next: number | null;
-  /** For how long the members have been stuck at that record. */
+  /** For how long the group has had members without getting past the record at `next`, in milliseconds. */
   readonly stuckMs: number;
-  /** Offsets that were deleted before the group had committed them. */
+  /** The number of offsets that were deleted from the partition before the group had committed them. */
   readonly deleted: number;
   /** The open transaction that blocks a read_committed consumer. */
   readonly transaction: OpenTransaction | null;
 }
 
 export interface LagCauses extends Pick<GroupLagFields, "lagMs" | "committedAtMs"> {
-  /** In the order of the rows. */
+  /** The cause of the lag in each partition, in the order of the `rows` that were passed to `explainLag`. */
   readonly partitions: readonly LagCause[];
 }
 
@@ -43,7 +43,9 @@ export async function readGroupLags(
   return new Map(answer?.groups.map((each) => [each.group, each]));
 }
 
-/** Both numbers are null for a partition that is assigned and has no offset yet. */
+/**
+ * A group's position and lag in one partition. `offset` and `lag` are null if the partition is assigned but has no committed offset yet.
+ */
 export interface LagRow extends AssignedPartition {
   /** The committed offset, or the start offset of a share group. */
   readonly offset: bigint | string | null;
@@ -51,8 +53,8 @@ export interface LagRow extends AssignedPartition {
 }
 
 /**
- * Adjusts the coordinator's measurement to `row`, which was read earlier. In between, the group may have committed offsets, or records may
- * have arrived.
+ * Makes the coordinator's lag measurement of a partition consistent with `row`, the committed offset and lag that were read earlier. The
+ * two can disagree, because the group may have committed offsets in between, or records may have arrived.
  */
 export function fitToRow(measured: PartitionLagFields, row: LagRow): PartitionLagFields {
   if (row.lag === 0n) return { ...measured, lagMs: 0, next: null, stuckMs: 0 };
@@ -85,8 +87,8 @@ export async function explainLag(client: KafkaClient, groupId: string, rows: rea
       deleted = 0,
     } = (found && fitToRow(found, row)) ?? {};
     const [first] = openIn.get(keyOf(row)) ?? [];
-    // Returns whether the group is waiting at the transaction's first offset. A group that has committed beyond it uses read_uncommitted,
-    // and is not blocked.
+    // Returns whether the group is waiting at the transaction's first offset. A group that has committed beyond that offset uses
+    // read_uncommitted, and so is not blocked.
     const isReached = (firstOffset: number): boolean =>
       offset === null ? row.lag === null : offset <= firstOffset && next !== null && next >= firstOffset;
     const transaction = first !== undefined && first.ageMs >= HOLDS_FROM_MS && isReached(first.firstOffset) ? first : null;

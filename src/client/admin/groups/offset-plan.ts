@@ -13,15 +13,21 @@ import { alterShareStarts, deleteShareStarts, readShareStarts } from "./share-of
 
 export interface Choice {
   readonly name: string;
-  /** Undefined selects all partitions. */
+  /** The chosen partitions of the topic `name`. Undefined selects all its partitions. */
   readonly partitions?: readonly number[] | undefined;
 }
 
-/** The timestamp is a time in ms, `EARLIEST` or `LATEST`. */
+/**
+ * The position at which a group is to start in each partition: an offset, or a timestamp as in ListOffsets. The timestamp is a time in ms,
+ * `EARLIEST` or `LATEST`.
+ */
 export type StartTarget = { readonly kind: "place"; readonly timestamp: bigint } | { readonly kind: "offset"; readonly offset: bigint };
 export type ResetTarget = StartTarget | { readonly kind: "shift"; readonly by: bigint };
 
-/** A new consumer group is a classic one. The first member with another protocol converts it. */
+/**
+ * The type of a group that is created by setting its offsets. "consumer" creates a classic group. The first member that joins with another
+ * protocol converts the group to that protocol.
+ */
 export type NewGroupType = "consumer" | "share";
 
 export type OffsetChange =
@@ -34,7 +40,7 @@ export type ChangedGroup = Pick<GroupView, "group" | "type" | "members" | "input
 
 export interface OffsetMove extends AssignedPartition {
   readonly from: bigint | null;
-  /** Null if the offset is deleted. */
+  /** The group's new offset in this partition. Null if the committed offset is to be deleted. */
   readonly to: bigint | null;
   readonly metadata?: string;
 }
@@ -50,7 +56,10 @@ export interface OffsetPlan {
   readonly ends: readonly bigint[];
 }
 
-/** The caller supplies the text of these errors, because they name its options. */
+/**
+ * Creates the errors for an invalid choice of topics or partitions. The caller of `planOffsets` supplies them, because their texts name its
+ * own options, such as `--topic`.
+ */
 export interface PlanErrors {
   noTopics(groupId: string): Error;
   noPartition(topic: string, partition: number, count: number): Error;
@@ -119,7 +128,10 @@ export async function planOffsets(
   return { change, group, partitions, outOfRange: moves.outOfRange, warnings, ends: moves.ends };
 }
 
-/** Applies a plan. After a failure, the caller should retry only this call and not the planning, or a shift could be applied twice. */
+/**
+ * Writes the offsets that `planOffsets` has computed. After a failure, retry this call with the same plan. Planning again could apply a
+ * shift (`--shift-by`) twice.
+ */
 export async function applyPlan(client: KafkaClient, { change, group, partitions }: OffsetPlan): Promise<void> {
   const failure = describeFailure(change, group.group);
   if (change.action === "copy" && !change.overwrite && partitions.some(isReplaced)) {
@@ -134,15 +146,19 @@ export async function applyPlan(client: KafkaClient, { change, group, partitions
   return writeOffsets(client, group, positions, failure);
 }
 
-/** `failure` begins the message of the Trouble. */
+/**
+ * Commits offsets for a consumer group, or sets the start offsets of a share group. If that fails, the error's message begins with
+ * `failure`.
+ */
 export function writeOffsets(client: KafkaClient, { group, type }: ChangedGroup, positions: readonly Position[], failure: string) {
   const writing = (type === "share" ? alterShareStarts : commitOffsets)(client, group, positions, failure);
   return writing.catch((error: unknown) => explainMembers(error, failure));
 }
 
 /**
- * Explains the coordinator's rejection of an offset change. Either a member has joined after the check, or a cluster link is copying the
- * group. The error code is the same for both.
+ * Rethrows a coordinator's rejection of an offset change, with a clearer message for UNKNOWN_MEMBER_ID and NON_EMPTY_GROUP. These codes
+ * have two possible causes, which the message names. A member may have joined since the group was found empty, or a cluster link may be
+ * copying the group's offsets.
  */
 function explainMembers(error: unknown, failure: string): never {
   if (!["unknown-member-id", "non-empty-group"].includes(keepTrouble(error).code)) throw error;
@@ -157,8 +173,8 @@ export function expectNoMembers({ members }: ChangedGroup, failure: string): voi
 }
 
 /**
- * Rejects if an offset is neither the one that a dry run has shown nor the planned one. Kafka's protocol has no conditional commit, so a commit
- * between this check and the write is not noticed.
+ * Rejects if the group's offsets have changed since the dry run that produced `moves`. Each must still be its `from`, or already be its
+ * `to`. Kafka has no conditional offset commit, so a commit between this check and the write goes unnoticed.
  */
 export async function expectUnchanged(client: KafkaClient, group: ChangedGroup, moves: readonly OffsetMove[], failure: string) {
   if (moves.length === 0) return;
@@ -170,8 +186,8 @@ export async function expectUnchanged(client: KafkaClient, group: ChangedGroup, 
 }
 
 /**
- * Reads a group, or describes the new one if it does not exist. A new group gets the type `type`, or else `usual`. An existing group is
- * rejected if `type` is set and does not match.
+ * Reads the group `groupId`. If it does not exist, returns the description of an empty group with `isNew`, and creates nothing. That group
+ * has the type `type`, or `usual` if `type` is undefined. Throws if the group exists and is not of the type `type`.
  */
 export async function findOrNameGroup(
   client: KafkaClient,
@@ -224,8 +240,8 @@ function listChosen(choices: readonly Choice[], topics: readonly TopicInfo[], er
 }
 
 /**
- * Computes the new offset of each partition. An offset outside the log becomes its start or its end. A time after all records becomes the
- * end. A shift skips the partitions that have no entry in `offsets`.
+ * Computes a group's new offset in each partition. An offset outside the log becomes the log's start or end offset. A time after all
+ * records becomes the end offset. A shift is relative to the group's current `offsets`, and skips the partitions that have none.
  */
 async function planMoves(
   client: KafkaClient,
@@ -255,8 +271,8 @@ async function planMoves(
 }
 
 /**
- * Throws if the offsets of these topics cannot be deleted. Except in a share group, members are allowed if they read other topics. The
- * coordinator makes the final check, by their subscriptions.
+ * Throws if the group's offsets of the `chosen` topics cannot be deleted. That is so if a member is assigned one of these topics, or if
+ * single partitions of a share group are chosen. The coordinator makes the final check, by the members' subscriptions.
  */
 function expectDeletable({ type, members }: ChangedGroup, chosen: readonly Choice[], failure: string): void {
   if (type === "share" && chosen.some(({ partitions }) => partitions !== undefined))
@@ -301,7 +317,10 @@ export async function readStored(client: KafkaClient, { group, type }: ChangedGr
   return new Map(stored.map((each) => [keyOf(each), each]));
 }
 
-/** For a streams group, it lists only the input topics. Its repartition topics are written again when the input is read again. */
+/**
+ * Lists the topics whose offsets are changed if the user names none: those for which the group has offsets. For a Kafka Streams group, only
+ * the input topics are listed. Its repartition topics are filled again when the input is reprocessed.
+ */
 function listOwnTopics({ inputTopics }: ChangedGroup, offsets: ReadonlyMap<string, Stored>): readonly Choice[] {
   return [...new Set(inputTopics ?? [...offsets.values()].map(({ topic }) => topic))].map((name) => ({ name }));
 }

@@ -9,7 +9,10 @@ import type { KafkaClient, TopicInfo } from "../../kafka-client.ts";
 import { startListing } from "../../start-listing.ts";
 import { type AssignedPartition, keyOf } from "./group-view.ts";
 
-/** The maximum number of partitions in a ListOffsets request. Such a request is built and encoded in about a millisecond. */
+/**
+ * The maximum number of partitions in one ListOffsets request. Building and encoding a request of this size blocks the event loop for about
+ * a millisecond.
+ */
 const PARTITIONS_PER_REQUEST = 1_000;
 
 /** A callback that receives the reason why part of a result is missing. Without a callback, the first such Trouble is thrown. */
@@ -22,13 +25,16 @@ export interface Bounds {
   readonly ends: ReadonlyMap<string, bigint>;
 }
 
-/** Throws `error` unless it is a Trouble that `onMissing` takes. */
+/**
+ * Passes `error` to the callback `onMissing`, so that the caller can continue with a partial result. Throws `error` instead if there is no
+ * callback, or if it is not a Trouble.
+ */
 export function noteMissing(error: unknown, onMissing: OnMissing): void {
   if (onMissing === undefined || !(error instanceof Trouble)) throw error;
   onMissing(error);
 }
 
-/** Reads all partitions of the topics that `wanted` names. A topic that was deleted is left out. */
+/** Reads the start and end offsets of all partitions of the topics that occur in `wanted`. A topic that does not exist is left out. */
 export async function readBounds(client: KafkaClient, wanted: Iterable<AssignedPartition>, onMissing: OnMissing): Promise<Bounds> {
   const named = [...(await groupInSlices(startListing(client.options), wanted, ({ topic }) => topic)).keys()];
   const found = named.length === 0 ? [] : (await client.metadata(named)).topics;

@@ -12,7 +12,10 @@ export interface PartitionResult extends AssignedPartition {
   readonly errorMessage?: string | null;
 }
 
-/** Throws the Trouble of the first rejected partition. Its message names the partitions that were changed. */
+/**
+ * Throws if the coordinator has rejected the offset change for any partition. The error is that of the first rejected partition, and its
+ * message also names the partitions whose offsets were changed.
+ */
 export function expectAllChanged(results: readonly PartitionResult[], toTask: (rejected: AssignedPartition) => Task): void {
   const rejected = results.find(({ errorCode }) => errorCode !== ErrorCodes.NONE);
   if (rejected === undefined) return;

@@ -21,9 +21,9 @@ import { expectAllChanged } from "./partition-results.ts";
 const AGE_FETCH_BYTES = 64 * 1024;
 
 export interface ShareStart extends AssignedPartition {
-  /** Null until a member has fetched from the partition. */
+  /** The share group's start offset in this partition. Null until a member has fetched from it. */
   readonly start: bigint | null;
-  /** Records from the start on that are neither acknowledged nor archived. */
+  /** The number of records from the start offset on that are neither acknowledged nor archived. Null if it is unknown. */
   readonly lag: bigint | null;
 }
 
@@ -62,7 +62,7 @@ export function toShareStarts(group: DescribeShareGroupOffsetsResponseGroup | un
   );
 }
 
-/** `failure` begins the message of the Trouble. */
+/** Sets the start offsets of a share group (AlterShareGroupOffsets). If that fails, the error's message begins with `failure`. */
 export async function alterShareStarts(
   client: KafkaClient,
   groupId: string,
@@ -139,7 +139,10 @@ export async function readShareRows(
   return (await Promise.all(work)).flat().sort(comparePartitions);
 }
 
-/** The age in seconds of the first record from each offset on. No request returns a timestamp by offset, so the records are fetched. */
+/**
+ * Returns for each partition the age in seconds of the first record at or after the given offset. The records are fetched, because Kafka
+ * has no request that returns the timestamp for an offset.
+ */
 async function readAges(
   client: KafkaClient,
   topic: TopicInfo,
@@ -161,7 +164,7 @@ async function readAges(
       }
     }
   } catch (error) {
-    // Retention may have deleted the offset meanwhile.
+    // Two errors only leave the ages unknown. The user may lack READ on the topic, or retention may have deleted the offset meanwhile.
     if (!(error instanceof Trouble) || !["topic-authorization-failed", "offset-out-of-range"].includes(error.code)) throw error;
   }
   return ages;

@@ -26,7 +26,10 @@ export function listMemberTopics({ members, inputTopics = [] }: GroupView): Set<
   ]);
 }
 
-/** Returns null if the subscriptions are not known, as in a classic group that rebalances. Topics with a problem come first. */
+/**
+ * Returns, for each topic of a group, how many members subscribe to it and how many of its partitions are assigned. Topics with a problem
+ * come first. Returns null if the members' subscriptions are unknown, as in a classic group that is rebalancing.
+ */
 export async function readSubscriptions(client: KafkaClient, group: GroupView): Promise<Subscription[] | null> {
   if (group.members.some(({ subscribed }) => subscribed === null)) return null;
   const names = [...listMemberTopics(group)];

@@ -1,6 +1,6 @@
 /**
- * Checks what a new tenant would adopt through its name prefix, for the parts that no single broker knows: groups, transactional ids, and
- * connected users.
+ * A new tenant takes over ("adopts") all existing resources whose names have its prefix. This file lists those that no single broker knows,
+ * and checks them for conflicts: consumer groups, transactional ids and connected users.
  */
 import { ErrorCodes } from "../../../protocol/error-codes.ts";
 import { consumerGroupDescribeApi, newConsumerGroupDescribeRequest } from "../../../protocol/messages/consumer-group-describe.ts";
@@ -16,7 +16,10 @@ import { readShareStarts } from "../groups/share-offsets.ts";
 
 type Part = Partial<AdoptionPlan>;
 
-/** Adds to the plan of a broker. Tries once, and rejects with a Trouble, also if a broker does not respond. */
+/**
+ * Completes the list of what a new tenant would take over. `ofBroker` is the part that one broker has reported, and this function adds
+ * consumer groups, transactional ids and connected users. It does not retry, and rejects with a Trouble, also if a broker does not respond.
+ */
 export async function completePlan(client: KafkaClient, tenant: string, ofBroker: Part): Promise<AdoptionPlan> {
   const prefix = `${tenant}.`;
   const parts = [ofBroker, await planTransactions(client, prefix), await planUsers(client, prefix)];

@@ -10,22 +10,22 @@ export interface Bill {
   readonly objectBytes: number;
   readonly fetchedBytes: number;
   readonly tableBytes: number;
-  /** Tables whose size is not known now. Their files are missing from the bill. */
+  /** The number of Iceberg tables whose size is currently unknown. Their storage is missing from the bill. */
   readonly unknownTables: number;
   readonly dollarsPerMonth: { readonly requests: number; readonly storage: number; readonly total: number };
 }
 
-/** The totals are the sums of `tenants`. */
+/** The bills of all tenants. The fields that it inherits from `Bill` are the sums over `tenants`. */
 export interface TenantCosts extends Bill {
-  /** For how long costs were measured, at the broker that started last. */
+  /** The number of seconds that the costs cover. Each broker measures from its start, and this is the shortest of those times. */
   readonly elapsedSeconds: number;
   /** The tenants' bills, the most expensive first. The entry with the name null covers all topics that belong to no tenant. */
   readonly tenants: readonly (Bill & { readonly name: string | null })[];
 }
 
 /**
- * With DESCRIBE on the cluster, it returns all tenants. Otherwise it returns those that the client is a member or an administrator of. Any
- * other client is rejected. Tries once, and rejects with a Trouble.
+ * Reads the costs of tenants from all brokers. A user with DESCRIBE on the cluster gets all tenants. Other users get the tenants that they
+ * are a member or an administrator of, and are rejected if there are none. It does not retry, and rejects with a Trouble.
  */
 export async function readTenantCosts(client: KafkaClient): Promise<TenantCosts> {
   return sumTenantCosts(await readFromAllBrokers(client, TENANT_COSTS_CALL, "costs by tenant"));

@@ -9,7 +9,11 @@ import { completePlan } from "./tenant-adoption.ts";
 
 const OLD_BROKER = "tenant-question-invalid";
 
-/** Rejects with a Trouble, whose code is the reason of a refusal. `onAdopted` receives the plan of an adoption that has succeeded. */
+/**
+ * Sends a request that lists, creates, changes or deletes tenants, and returns the tenants of the response. If the broker refuses, it
+ * rejects with a Trouble whose code is the broker's reason. If a new tenant takes over existing resources with its prefix (`--adopt`),
+ * `onAdopted` is then called with their list.
+ */
 export async function askTenants(
   client: KafkaClient,
   question: TenantRequest,
@@ -20,7 +24,10 @@ export async function askTenants(
   return send(client, question).then(toTenants);
 }
 
-/** A dry run of the creation. It rejects as the creation would, but not for conflicts. */
+/**
+ * Does a dry run of a tenant's creation, and returns the existing resources that it would take over, with any conflicts. It rejects
+ * whenever the real creation would, except for those conflicts.
+ */
 export async function planTenant(client: KafkaClient, { acceptsConflicts: _, ...creation }: TenantCreation): Promise<AdoptionPlan> {
   if (!creation.adopts) await refuseUsedGroups(client, creation.name);
   const answer = await send(client, { ...creation, isDryRun: true }).catch(keepTrouble);
@@ -61,7 +68,7 @@ function toTenants(answer: Awaited<ReturnType<typeof send>>): readonly TenantRep
   }));
 }
 
-/** The tenant whose member the client is. */
+/** Returns the tenant that the client's user is a member of, or undefined if there is none. */
 export async function findOwnTenant(client: KafkaClient): Promise<TenantReport | undefined> {
   const answer = await send(client, { verb: "list" });
   return answer.kind === "tenants" ? answer.tenants.find(({ name }) => name === answer.member) : undefined;
@@ -79,7 +86,8 @@ function dropEmptyLists(question: TenantRequest): TenantRequest {
 
 async function refuseLeftGroups(client: KafkaClient, tenant: string): Promise<void> {
   const found = (await askTenants(client, { verb: "list" })).find(({ name }) => name === tenant);
-  // If the tenant still has topics, the broker's error about those comes first. Deleting them also removes the offsets of groups.
+  // If the tenant still has topics, its groups are not checked, so that the user first gets the broker's error about the topics. Deleting
+  // those also removes the groups' offsets.
   if (found === undefined || found.topics > 0) return;
   const group = (await client.retrying(() => readListings(client, undefined))).find(({ groupId }) => groupId.startsWith(`${tenant}.`));
   if (group === undefined) return;

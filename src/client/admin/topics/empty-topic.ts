@@ -18,19 +18,20 @@ export interface EmptyingPlan {
   /** The new start offsets, by partition. */
   readonly starts: ReadonlyMap<number, bigint>;
   readonly deleted: bigint;
-  /** The number of records from the start of an open transaction on, which are kept. */
+  /** The number of records that are kept, because they are at or after the first offset of an open transaction. */
   readonly kept: bigint;
   /** A sentence about the effect on the topic's Iceberg table, if it has one. The user must accept that effect. */
   readonly tableLoss: string | undefined;
 }
 
-/** Tries once, and rejects with a Trouble. */
+/** Computes which records emptying a topic would delete, without changing anything. It does not retry, and rejects with a Trouble. */
 export async function planEmptying(client: KafkaClient, name: string): Promise<EmptyingPlan> {
   const topic = (await client.owners([name]))[0]!;
   if (topic.isInternal)
     throw mistake("invalid-topic-exception", `topic ${name} is internal, and cannot be emptied`, "delete groups or offsets instead");
   const oldStarts = await readOffsets(client, topic, EARLIEST);
-  // The ends are read first, so that a stable offset below its end proves an open transaction.
+  // The log end offsets are read before the last stable offsets. In this order, a last stable offset below the log end proves that a
+  // transaction is open.
   const ends = await readOffsets(client, topic, LATEST);
   const stable = await readOffsets(client, topic, LATEST, true);
   const starts = new Map([...oldStarts].map(([partition, old]) => [partition, laterOf(old, stable.get(partition) ?? old)]));
@@ -47,7 +48,10 @@ export async function planEmptying(client: KafkaClient, name: string): Promise<E
   return { topic: name, starts, deleted, kept, tableLoss };
 }
 
-/** Tries once, and rejects with a Trouble. It can be repeated, and deletes no record that is newer than the plan. */
+/**
+ * Deletes the records that `planEmptying` has selected. It does not retry, and rejects with a Trouble. It is safe to repeat, because it
+ * deletes no record that was produced after the plan was made.
+ */
 export function emptyTopic(client: KafkaClient, { topic, starts }: EmptyingPlan): Promise<unknown> {
   return deleteRecordsBefore(client, topic, starts, true);
 }

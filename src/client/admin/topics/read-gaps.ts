@@ -1,4 +1,7 @@
-/** Asks the leaders of a topic for the gaps in its offsets, which a count of records must leave out (`base/collections/offset-gaps.ts`). */
+/**
+ * Asks a topic's leaders for its gaps: large ranges of offsets that were skipped and never had records (`base/collections/offset-gaps.ts`).
+ * A count of records that is computed from offsets must subtract them.
+ */
 import { GAP_STEP, type Gap } from "../../../base/collections/offset-gaps.ts";
 import { ignoreTrouble } from "../../../base/trouble.ts";
 import { GAPS_CALL } from "../../../protocol/lag/gaps-call.ts";
@@ -14,8 +17,8 @@ interface LedTopic {
 }
 
 /**
- * Reads the gaps of a topic's partitions. It asks only about partitions whose end offset is high enough to have a gap, so most topics need
- * no request. A server that does not support the request, such as Apache Kafka, counts as having no gaps.
+ * Reads the gaps (skipped ranges of offsets) of a topic's partitions. It asks only about partitions whose end offset is high enough to have
+ * a gap, so most topics need no request. A server that does not support the request, such as Apache Kafka, counts as having no gaps.
  */
 export async function readGaps(
   client: Pick<KafkaClient, "broker">,

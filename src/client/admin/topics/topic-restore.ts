@@ -25,7 +25,10 @@ import { describeConfigs } from "../configs.ts";
 
 type Beginning = Omit<Extract<RestoreRequest, { readonly verb: "begin" }>, "verb" | "name">;
 
-/** Lists the topics that are being restored, as far as this user may describe their settings. It tries once. */
+/**
+ * Returns the names of those `topics` that are being restored from a backup. It finds only topics whose settings this user may describe. It
+ * does not retry.
+ */
 export async function listRestoring(client: KafkaClient, topics: readonly TopicInfo[]): Promise<readonly string[]> {
   const names = topics.map(({ name }) => name);
   const results = await describeConfigs(await client.any(), ConfigResourceType.TOPIC, names, [RESTORE_SETTING]);
@@ -55,7 +58,10 @@ export class TopicRestore {
     return retention!;
   }
 
-  /** Sends each piece to its partition's leader. Resolves with the log end offset for each piece. */
+  /**
+   * Sends records or producer state from the backup to the leaders of the restored topic. Each of `pieces` is for one partition. Resolves
+   * with that partition's new log end offset for each piece.
+   */
   send(verb: "append" | "checkpoint", pieces: readonly RestorePiece[]): Promise<readonly number[]> {
     const client = this.#client;
     return client.retrying(async () => {
@@ -78,7 +84,7 @@ export class TopicRestore {
     await this.#askController({ verb: "finish", topicId: this.#topicId, endOffsets, settings });
   }
 
-  /** The group must have no members. */
+  /** Commits a consumer group's offsets for the restored topic. It fails if the group has members. */
   commitOffsets(groupId: string, offsets: readonly { partition: number; offset: bigint; metadata: string }[]): Promise<void> {
     const partitions = offsets.map(({ partition, offset, metadata }) =>
       newOffsetCommitRequestPartition({ partitionIndex: partition, committedOffset: offset, committedMetadata: metadata }),

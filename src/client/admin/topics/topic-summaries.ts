@@ -1,17 +1,26 @@
-/** The number of records and the cleanup policy of topics, for their lists. It takes one request to each broker, and opens no partition. */
+/**
+ * Computes each topic's number of records and its cleanup policy, for lists of topics. That takes one request to each broker, and no broker
+ * has to open a partition for it.
+ */
 
 import { groupInSlices } from "../../../base/collections/in-slices.ts";
 import type { TimeSlices } from "../../../base/time-slices.ts";
 import type { StatsReport } from "../../../protocol/stats-report.ts";
 
 export interface TopicSummary {
-  /** Counted by offsets, so compacted records and the markers of transactions count. Null: a leader has not reported. */
+  /**
+   * The topic's number of records. It is computed from offsets, so it includes transaction markers and records that compaction has removed.
+   * It is null if a leader has not reported.
+   */
   readonly records: bigint | null;
   /** Null if the user lacks DESCRIBE_CONFIGS, or no broker has reported it. */
   readonly cleanupPolicy: string | null;
 }
 
-/** `reports` has one report for each broker, requested with `hasSummaries`. */
+/**
+ * Adds up the brokers' statistics by topic, and returns a function that looks up a topic's summary. `reports` must have one report for each
+ * broker, requested with `hasSummaries`.
+ */
 export async function sumTopics(
   slices: TimeSlices,
   reports: Iterable<StatsReport>,
@@ -20,7 +29,8 @@ export async function sumTopics(
   const byName = await groupInSlices(slices, all, ({ name }) => name);
   return (name, partitions) => {
     const shares = byName.get(name) ?? [];
-    // A partition that moves can be reported twice, or not at all.
+    // The record count is used only if the reports cover exactly the topic's number of partitions. A partition that is moving between
+    // brokers can be reported twice, or not at all.
     const isComplete = shares.reduce((sum, share) => sum + share.partitions, 0) === partitions;
     return {
       records: isComplete ? shares.reduce((sum, share) => sum + BigInt(share.records), 0n) : null,

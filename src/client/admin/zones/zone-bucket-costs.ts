@@ -26,14 +26,17 @@ export interface WalChoice {
   readonly dollarsPerMonth: { readonly express: number; readonly peer: number };
   /** The monthly cost if each broker uses the kind of replica that is cheaper for it, as `auto:` does with zone buckets. */
   readonly autoDollarsPerMonth: number;
-  /** Some broker has `zone.buckets`. */
+  /** Whether any broker has the setting `zone.buckets`. */
   readonly hasZoneBuckets: boolean;
   readonly cheaper: "express" | "peer";
   /** The steady produce rate to one broker from which `express:` is cheaper. Null if it is cheaper at no rate. */
   readonly expressFromBytesPerSecond: number | null;
 }
 
-/** Returns undefined if no broker has zone buckets. */
+/**
+ * Sums the costs of the requests and the traffic to the buckets of `zone.buckets` over all brokers. Returns undefined if no broker has such
+ * buckets.
+ */
 export function sumZoneBucketCosts(reports: readonly CostReportFields[]): ZoneBucketCosts | undefined {
   if (reports.every(({ zoneBuckets }) => zoneBuckets === undefined)) return undefined;
   const spend = (kind: keyof ZoneBucketCosts, price: keyof ZoneBucketPriceFields, unit: number): Spent => {
@@ -57,7 +60,10 @@ export function sumZoneBucketCosts(reports: readonly CostReportFields[]): ZoneBu
   };
 }
 
-/** Returns undefined if nothing was produced, or the brokers are of an earlier release. */
+/**
+ * Compares the monthly cost of keeping the WAL replicas in zone buckets (`express:`) with that of keeping them on other brokers (`peer:`),
+ * at the present load. Returns undefined if nothing was produced, or if the brokers' release is too old to report it.
+ */
 export function compareWals(reports: readonly CostReportFields[]): WalChoice | undefined {
   const dollarsPerMonth = { express: 0, peer: 0 };
   let autoDollarsPerMonth = 0;
@@ -80,9 +86,9 @@ export function compareWals(reports: readonly CostReportFields[]): WalChoice | u
 }
 
 /**
- * Returns the produce rate, in bytes a second, from which a WAL replica in a zone bucket is cheaper than one on a peer. From there on, its
- * PUTs cost less than the cross-zone fee that they save. `zonePrice` is the fee for sending a GB to a peer. The result is Infinity if even
- * a full object saves less than its PUT costs.
+ * Returns the produce rate, in bytes a second, from which a WAL replica in a zone bucket is cheaper than one on another broker. From that
+ * rate on, the bucket's PUT requests cost less than the cross-zone traffic that they avoid. `zonePrice` is the fee for sending one GB to a
+ * broker in another zone. The result is Infinity if even a PUT of the largest size costs more than it saves.
  */
 export function findExpressBreakEven(prices: ZoneBucketPriceFields, zonePrice: number, intervalMs: number): number {
   const savedPerByte = (zonePrice - prices.writtenGb - prices.crossedGb) / GIGABYTE;

@@ -1,10 +1,10 @@
 /**
- * The part of `weir cluster cost` about zones: the fees for cross-zone traffic, and what relaying would save for each topic.
+ * The part of `weir cluster cost` about zones: the fees for cross-zone traffic, and what relaying would save for each topic. With relaying,
+ * a client talks to a broker in its own zone, and records pass between zones through temporary objects (parcels) instead of the network.
  *
- * The saving is the cross-zone fee for the records that cross zones or are relayed, minus the cost of their parcels. A parcel is a
- * temporary object that carries relayed records. It costs one PUT, and one GET from each other zone. Topics share parcels, so relaying may
- * pay for all topics together even if it does not for one alone. With `zone.buckets`, parcels have the prices of those buckets, which also
- * bill their bytes.
+ * The saving is the cross-zone fee for the records that cross zones or are relayed, minus the cost of their parcels. A parcel costs one
+ * PUT, and one GET from each other zone. Topics share parcels, so relaying may pay for all topics together even if it does not for one
+ * alone. With `zone.buckets`, parcels have the prices of those buckets, which also bill their bytes.
  */
 import {
   addPaths,
@@ -19,7 +19,8 @@ import {
 import { compareWals, type WalChoice } from "./zone-bucket-costs.ts";
 
 /**
- * The share of a topic's produced bytes with keys from which it counts as keyed. Even rack-aware producers send such bytes across zones.
+ * A topic counts as keyed if at least this share of its produced bytes are in records with keys. The key decides a record's partition, so
+ * even rack-aware producers send such records across zones.
  */
 const KEYED_SHARE = 0.1;
 /**
@@ -37,17 +38,20 @@ interface PairCost {
   readonly to: string;
   clientBytes: number;
   brokerBytes: number;
-  /** Null if the zone at one end is unknown. */
+  /** The monthly fee for the traffic from zone `from` to zone `to`. Null if either zone is unknown. */
   dollarsPerMonth: number | null;
 }
 
 export interface Relaying {
   readonly produced: RecordPathFields;
   readonly fetched: RecordPathFields;
-  /** The part of `fetched` that went to share groups. Relaying cannot save its fees. */
+  /** The part of `fetched` that went to share groups. Relaying through the object store cannot save the cross-zone fees for these bytes. */
   readonly shareFetched: RecordPathFields;
   readonly parcelDollarsPerMonth: ByMode;
-  /** What relaying saves in each mode. It is negative if the parcels cost more than the cross-zone fees. */
+  /**
+   * The dollars per month that relaying records through the object store saves, for each mode of `weir.zone.relay` ("reads" and "all"). It
+   * is negative if the object store costs more than the cross-zone fees.
+   */
   readonly savedDollarsPerMonth: ByMode;
 }
 
@@ -56,27 +60,36 @@ export interface ProducerAdvice {
   readonly name: string;
   /** The share of produced bytes that have keys, from 0 to 1. */
   readonly keyedShare: number;
-  /** The fee for the produced bytes that cross, or would cross without a relay. */
+  /**
+   * The monthly cross-zone fee for the topic's produced bytes. Bytes that are now relayed through the object store are included, as if they
+   * crossed zones directly.
+   */
   readonly dollarsPerMonth: number;
   readonly advice: string;
 }
 
 export interface ZoneCosts {
   readonly dollarsPerMonth: number;
-  /** Brokers without `broker.rack` or of an earlier release. Their traffic is missing. */
+  /** The number of brokers whose cross-zone traffic is not counted, because they have no `broker.rack` or run an earlier release. */
   readonly uncountedBrokers: number;
   readonly pairs: readonly PairCost[];
-  /** Each topic is priced as if no other topic were relayed. */
+  /**
+   * What relaying would cost and save for each topic. Each is priced as if it were the only relayed topic, so it shares no temporary
+   * objects with others.
+   */
   readonly topics: readonly (Relaying & Pick<TopicZoneFields, "name" | "relay"> & { readonly advice: string })[];
   readonly allTopics: Relaying;
-  /** The advice omits the topics that nothing was produced to. */
+  /** Advice on how each topic's producers can avoid cross-zone traffic. Topics that nothing was produced to are left out. */
   readonly producers: readonly ProducerAdvice[];
   readonly wal?: WalChoice;
   /** The costs and savings of the topics that are relayed now, in dollars a month. Absent if nothing was relayed. */
   readonly relayed?: { readonly parcels: number; readonly savedFees: number };
 }
 
-/** Returns undefined if the cluster has one zone, or none. */
+/**
+ * Sums the fees for cross-zone traffic over the brokers' reports, and estimates what relaying would save. Returns undefined if fewer than
+ * two zones are known.
+ */
 export function sumZoneCosts(allReports: readonly CostReportFields[]): ZoneCosts | undefined {
   const reports = allReports.filter((report): report is ZoneReport => report.zones !== undefined);
   const pairs = sumPairs(reports);
@@ -142,7 +155,10 @@ function estimateRelaying(report: ZoneReport, topics: readonly TopicZoneFields[]
   return { produced, fetched: addPaths(fetched, shareFetched), shareFetched, parcelDollarsPerMonth, savedDollarsPerMonth };
 }
 
-/** Returns the monthly cost in dollars of `count` parcels with `bytes` in total, each of which is read from `readers` other zones. */
+/**
+ * Returns the monthly cost in dollars of `count` parcels, the temporary objects that carry relayed records between zones. They have `bytes`
+ * in total, and each is read from `readers` other zones.
+ */
 function priceParcels(report: ZoneReport, count: number, bytes: number, readers: number): number {
   const fast = report.zoneBuckets?.hasParcels === true ? report.zoneBuckets.prices : undefined;
   const { writes, reads } = fast ?? report.prices;
@@ -177,8 +193,8 @@ function addRelaying(left: Relaying, right: Relaying): Relaying {
 }
 
 /**
- * Returns the advice on relaying one topic. `together` is the relay mode, if there is one, that saves more for all topics together than any
- * topic saves alone.
+ * Returns the advice on whether relaying one topic's records through the object store would save money. `together` is set if a relay mode
+ * saves more for all topics together than any topic saves alone. It is then that mode.
  */
 function advise(topic: Relaying & Pick<TopicZoneFields, "relay">, together: Mode | undefined): string {
   const { relay, savedDollarsPerMonth: saved } = topic;
@@ -200,7 +216,8 @@ function listProducers(reports: readonly ZoneReport[]): readonly ProducerAdvice[
   const byName = new Map<string, Pick<TopicZoneFields, "relay" | "produced"> & { keyedBytes: number; dollarsPerMonth: number }>();
   for (const report of reports) {
     for (const { name, relay, produced, keyedBytes } of report.zones.topics) {
-      // The row that sums the topics that the user may not describe is skipped, because it mixes keyed topics with others.
+      // A row without `relay` is the sum of the topics that the user may not describe. It gets no advice, because it mixes topics with and
+      // without keys.
       if (keyedBytes === undefined || relay === null) continue;
       const before = byName.get(name);
       byName.set(name, {
@@ -223,8 +240,9 @@ function listProducers(reports: readonly ZoneReport[]): readonly ProducerAdvice[
 }
 
 /**
- * Returns the advice for a topic's producers. With the relay mode `all`, Metadata names a local relay as the leader of every partition. A
- * rack-aware producer then treats all partitions as local, which defeats it.
+ * Returns the advice on how a topic's producers can avoid cross-zone traffic. Without keys, it recommends rack-aware producers instead of
+ * the relay mode `all`. The two do not work together, because with `all`, Metadata names a broker of the client's zone as the leader of
+ * every partition. A rack-aware producer then takes all partitions for local ones.
  */
 function adviseProducers(produced: RecordPathFields, isKeyed: boolean, isRelayed: boolean): string {
   const knownBytes = produced.local + remoteBytes(produced);

@@ -23,8 +23,8 @@ export interface Conflict {
 /** The source registry's content, in the form in which the target will store it. */
 export interface ImportSource extends RegistryCopy {
   /**
-   * The scopes (the registry, contexts or subjects) that have the mode IMPORT during the import. Together they contain all imported
-   * versions.
+   * The scopes that are put into the mode IMPORT during the import. A scope is a subject, a schema context, or "" for the whole registry.
+   * Together they contain all imported versions.
    */
   readonly roots: ReadonlySet<string>;
   /** The versions that cannot be imported. They are not in `versions`. */
@@ -42,8 +42,8 @@ const toScope = (tenant: string): string => `:.${tenant}:`;
 const toName = (subject: string): string => subject.slice(getContextScope(subject).length);
 
 /**
- * Returns the tenant that owns a subject, if any. In the default context, only subjects with the characters of a topic name can belong to a
- * tenant.
+ * Returns the tenant that owns a schema registry subject, or undefined if none does. A subject of the default context can belong to a
+ * tenant only if its name has only characters that are legal in a topic name.
  */
 export function findTenant(subject: string, tenants: readonly string[]): string | undefined {
   const name = getContextScope(subject) !== "" || hasLegalCharacters(subject) ? tryReadSubjectTenant(subject) : undefined;
@@ -62,8 +62,8 @@ function getConfig({ settings }: RegistryCopy, scope: string): JsonObject {
 }
 
 /**
- * Filters the source. A version for which `findReason` returns a reason becomes a conflict. An alias is dropped if it points to a subject
- * that `isAllowed` rejects.
+ * Selects the schema versions and subject settings of the source registry that can be imported. A version for which `findReason` returns a
+ * reason is left out, and reported as a conflict. A subject's alias setting is dropped if it points to a subject that `isAllowed` rejects.
  */
 function select(source: RegistryCopy, isAllowed: (subject: string) => boolean, findReason: (version: StoredVersion) => string | undefined) {
   const [versions, conflicts, warnings]: [StoredVersion[], Conflict[], string[]] = [[], [], []];
@@ -90,15 +90,15 @@ export function keepWhole(source: RegistryCopy): ImportSource {
 }
 
 /**
- * Moves one context of the source into the tenant's context. That is the source's default context, unless the source has a context with the
- * tenant's name.
+ * Prepares an import with `--tenant`, by renaming the subjects of one schema context of the source registry into the tenant's context. If
+ * the source has a context with the tenant's name, that one is used, and otherwise its default context.
  */
 export function moveIntoTenant(source: RegistryCopy, target: readonly StoredVersion[], tenant: string): ImportSource {
   const root = toScope(tenant);
   const from = source.versions.some(({ subject }) => subject.startsWith(root)) ? root : "";
   const isAllowed = (subject: string): boolean => getContextScope(subject) === from;
-  // Topics that the tenant has adopted keep their subjects in the default context. Members see those together with the tenant's context, so
-  // their names and ids must not collide with imported ones.
+  // A tenant that took over existing topics has their subjects in the default context, such as `shop.orders-value`. Its members see those
+  // together with the subjects of the tenant's own context. So imported names and ids must not collide with them.
   const adopted = target.filter(({ subject }) => getContextScope(subject) === "" && findTenant(subject, [tenant]) !== undefined);
   const [adoptedNames, adoptedById] = [new Set(adopted.map(({ subject }) => subject)), Map.groupBy(adopted, ({ id }) => id)];
   const { versions, settings, ...rest } = select(source, isAllowed, (each) => {
@@ -109,7 +109,8 @@ export function moveIntoTenant(source: RegistryCopy, target: readonly StoredVers
     const twin = adoptedById.get(each.id)?.find(({ schema }) => schema !== each.schema);
     return twin && `its id belongs to another schema, version ${twin.version} of ${twin.subject}`;
   });
-  // References and aliases lose their context, because a name without one refers to the context of the subject that contains it.
+  // The context is removed from the subject names in references and aliases. A name without a context refers to the context of the subject
+  // that contains it, which is now the tenant's.
   const toRelative = (name: string): string => toName(qualifyReference("", name));
   const moved = [...settings].map(([subject, { config, mode }]): [string, Settings] => [
     root + toName(subject),
@@ -128,8 +129,9 @@ export function moveIntoTenant(source: RegistryCopy, target: readonly StoredVers
 }
 
 /**
- * Restricts an import without `--tenant` to the subjects that belong to no tenant. The default context has no settings of its own, so each
- * of its subjects gets the source's settings.
+ * Prepares an import without `--tenant` into a registry that has tenants, by leaving out the subjects that belong to a tenant. The target's
+ * global settings must not change, and the default context has no settings of its own. So the source's global settings are copied to each
+ * imported subject of that context.
  */
 export function keepBesideTenants(source: RegistryCopy, tenants: readonly string[]): ImportSource {
   const isAllowed = (subject: string): boolean => findTenant(subject, tenants) === undefined;

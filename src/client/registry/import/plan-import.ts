@@ -11,16 +11,19 @@ import type { RegistryCopy, StoredVersion } from "./read-registry.ts";
 
 export interface ImportPlan {
   /**
-   * The versions to add. Each comes after those that it refers to. The one with the highest id is added first, so that even after an
-   * interrupted import the target assigns only ids above the imported ones.
+   * The schema versions to add, in order. Each comes after the versions that it references. Apart from that, the one with the highest id
+   * comes first. So even after an interrupted import, the target assigns only ids above those of the source.
    */
   readonly additions: readonly StoredVersion[];
-  /** The soft deletions, which run after the additions. Each comes before those that it refers to. */
+  /** The schema versions to soft-delete after the additions, in order. Each comes before the versions that it references. */
   readonly deletions: readonly StoredVersion[];
   readonly configs: ReadonlyMap<string, JsonObject>;
-  /** The modes that must be changed at the end. Undefined: the scope inherits its mode. */
+  /**
+   * Maps a scope (a subject, a context, or "" for the whole registry) to the mode that it gets at the end of the import. Undefined resets
+   * it to the inherited mode.
+   */
   readonly modes: ReadonlyMap<string, string | undefined>;
-  /** These versions are left out. */
+  /** The schema versions that are not imported, each with the reason. */
   readonly conflicts: readonly Conflict[];
   readonly warnings: readonly string[];
 }
@@ -36,7 +39,10 @@ const describe = ({ subject, version }: StoredVersion): string => `version ${ver
 const listReferenced = ({ subject: from, references }: StoredVersion): string[] =>
   references.map(({ subject, version }) => toKey({ subject: qualifyReference(from, subject), version }));
 
-/** Weir does not store the empty parts of metadata and rules. */
+/**
+ * Returns a schema's `metadata` or `ruleSet` without its null and empty fields. Weir does not store those, so they must not count when
+ * schemas are compared.
+ */
 function withoutEmpty(contract: JsonObject = {}): JsonObject {
   const isEmpty = (value: unknown): boolean => value === null || (typeof value === "object" && Object.keys(value).length === 0);
   return Object.fromEntries(Object.entries(contract).filter(([, value]) => !isEmpty(value)));
@@ -62,7 +68,7 @@ function sortByReferences(versions: readonly StoredVersion[]): StoredVersion[] {
   return sorted;
 }
 
-/** Why no import can store the version. */
+/** Returns the reason why Weir's registry cannot store this schema version at all, such as an unknown type. Returns undefined if it can. */
 function findFault({ subject, schema, schemaType }: StoredVersion): string | undefined {
   if (findSubjectFault(subject) !== undefined) return "Weir allows no subject of this name";
   if (!SCHEMA_TYPES.some((type) => type === schemaType)) return `Weir does not know the type ${schemaType}`;
@@ -106,8 +112,9 @@ function planVersions(source: ImportSource, target: RegistryCopy) {
   );
   const conflicts = new Map<string, Conflict>();
   const known = new Set([...before.keys(), ...source.versions.map(toKey)]);
-  // A version that `narrow-import.ts` has left out is listed under its subject at the source, so its key does not match. If there is any
-  // such conflict, a reference to an unknown version therefore counts as left out.
+  // Returns whether a referenced schema version is not imported because of a conflict. The conflicts in `source.conflicts` cannot be looked
+  // up by key, because they have their subjects' names from before the move into a tenant. So if there are any, every unknown version is
+  // assumed to be one of them.
   const isLeftOut = (key: string): boolean =>
     conflicts.has(key) || (source.conflicts.length > 0 && !known.has(key) && !key.startsWith("-"));
   const accepted: StoredVersion[] = [];
@@ -124,7 +131,8 @@ function planVersions(source: ImportSource, target: RegistryCopy) {
       outcome.add(each);
     } else conflicts.set(toKey(each), { subject, version, id, reason });
   }
-  // A registry refuses to delete a version that a live one refers to.
+  // `live` collects the schema versions that are not deleted, and all that they reference, directly or indirectly. The import does not
+  // delete these, because a registry refuses to delete a version that is still referenced.
   const live = new Set([...outcome.versions.values()].filter(({ isDeleted }) => !isDeleted));
   for (const version of live) for (const key of listReferenced(version)) live.add(outcome.versions.get(key) ?? version);
   const getState = (version: StoredVersion): boolean | undefined => before.get(toKey(version))?.isDeleted;
@@ -137,7 +145,10 @@ function planVersions(source: ImportSource, target: RegistryCopy) {
   };
 }
 
-/** Plans the import. With `staysInImport`, the scopes in `source.roots` keep the mode IMPORT at the end. */
+/**
+ * Compares the source registry with the target, and returns the changes that the import must make. With `staysInImport`, the imported
+ * subjects and contexts (`source.roots`) keep the mode IMPORT at the end.
+ */
 export function planImport(source: ImportSource, target: RegistryCopy, staysInImport: boolean): ImportPlan {
   const plan = planVersions(source, target);
   const configs = new Map<string, JsonObject>();

@@ -8,7 +8,9 @@ export interface StoredVersion extends SubjectVersion {
   readonly isDeleted: boolean;
 }
 
-/** The settings that a scope has itself, without inherited ones. */
+/**
+ * The configuration and the mode that are set directly on a subject, a context or the whole registry. Inherited values are not included.
+ */
 export interface Settings {
   readonly config: JsonObject | undefined;
   readonly mode: string | undefined;
@@ -23,7 +25,10 @@ export interface RegistryCopy {
 export type Progress = (step: string, done: number, total: number) => void;
 
 const REQUESTS_AT_ONCE = 8;
-/** A subject name for which no registry has settings. */
+/**
+ * The name of a subject that exists in no registry. Reading its settings shows whether a registry returns inherited settings for any
+ * subject.
+ */
 const NO_SUBJECT = "weir-import-probe-5f0c1d7e";
 
 /**
@@ -76,15 +81,15 @@ async function readOneByOne(registry: RegistryClient, subject: string): Promise<
   const found: SubjectVersion[] = [];
   for (const version of (await unlessRefused(registry.listVersions(subject, true), 404)) ?? []) {
     const read = await registry.readVersion(subject, version, true);
-    // An alias answers with the versions of another subject.
+    // A subject that is an alias returns the versions of the subject that it points to. Those are skipped here.
     if (read.subject === subject) found.push(read);
   }
   return found;
 }
 
 /**
- * Lists the scopes whose settings are read: the registry, and the contexts and subjects of `versions`. The API cannot list subjects that
- * have only settings.
+ * Lists the scopes whose settings an import reads: the whole registry, and the contexts and subjects of `versions`. A subject that has
+ * settings but no version is missed, because the registry's API cannot list it.
  */
 export function listScopes(versions: readonly SubjectVersion[]): string[] {
   return [
@@ -97,14 +102,15 @@ export async function readSettings(
   scopes: readonly string[],
   progress: Progress,
 ): Promise<Map<string, Settings>> {
-  // A subject that does not exist is probed first, because older registries return the inherited settings for any subject. Some also reject
-  // requests about modes.
+  // Older registries return the inherited settings for a subject that has none of its own. So a subject that does not exist is read first,
+  // and settings that equal its result count as inherited. Some registries also reject all requests about modes, which `hasModes` detects.
   const inheritedConfig = await unlessRefused(registry.readConfig(NO_SUBJECT), 403);
   const hasModes = (await unlessRefused(registry.readMode(""), 405, 422)) !== undefined;
   const inheritedMode = hasModes ? await unlessRefused(registry.readMode(NO_SUBJECT), 403) : undefined;
   const read = async (scope: string): Promise<[string, Settings]> => {
     const asked = Promise.all([registry.readConfig(scope), hasModes ? registry.readMode(scope) : undefined]);
-    // Older registries may reject GLOBAL_SCOPE as a name.
+    // A rejection is ignored for `GLOBAL_SCOPE`, the special context with the defaults of all contexts, because older registries do not
+    // accept its name.
     const [config, mode] = (await (scope === GLOBAL_SCOPE ? unlessRefused(asked, 400, 403, 422) : asked)) ?? [];
     if (scope === "") return [scope, { config, mode }];
     return [

@@ -11,7 +11,7 @@ export interface ImportOptions {
   /** The source registry, or a copy of its content that was read before. */
   readonly source: RegistryClient | RegistryCopy;
   readonly target: RegistryClient;
-  /** The subjects go into the context of this tenant. */
+  /** The tenant of `--tenant`. If it is set, the subjects are imported into that tenant's schema context. */
   readonly tenant?: string | undefined;
   /** If true, the target stays in the mode IMPORT. It then assigns no schema id until a later import ends, or its mode is changed. */
   readonly staysInImport: boolean;
@@ -29,7 +29,7 @@ const AGAIN = "run the command again, which continues where this one ended";
 /** Reads both registries and plans the import. It changes nothing, and rejects with a Trouble. */
 export async function prepareImport(options: ImportOptions): Promise<PreparedImport> {
   const { progress, tenant } = options;
-  // A target that cannot be reached is noticed before the long reading of the source.
+  // This request only tests that the target registry can be reached, before the source is read, which can take long.
   await options.target.readMode("");
   const tenants = await readTenants(options);
   const whole = options.source instanceof RegistryClient ? await readCopy(options.source, progress) : options.source;
@@ -46,7 +46,8 @@ async function readCopy(registry: RegistryClient, progress: Progress): Promise<R
 }
 
 async function readTenants({ target, tenant }: ImportOptions): Promise<readonly string[]> {
-  // A denial counts as having no tenants. Such a user cannot change the whole registry either, but may still compare the two.
+  // If the user may not list the tenants, the target is assumed to have none. That is safe, because such a user cannot change the whole
+  // registry either, and it still allows a dry run.
   if (tenant === undefined) return (await unlessRefused(target.listTenants(), 401, 403, 404, 405)) ?? [];
   const tenants = await unlessRefused(target.listTenants(), 404, 405);
   if (tenants === undefined)
@@ -67,8 +68,9 @@ export async function runImport(options: ImportOptions, prepared: PreparedImport
   const setMode = (scope: string, mode: string | undefined): Promise<void> =>
     mode === undefined ? target.reset("mode", scope) : target.setMode(scope, mode, true);
   const changed = [...plan.additions, ...plan.deletions].map(({ subject }) => subject).concat([...plan.configs.keys()]);
-  // The scopes that may need the mode IMPORT. The import's `roots` get it, because they must assign no id meanwhile. So does a context or
-  // subject with a mode of its own, which would override theirs.
+  // The scopes (the registry, contexts and subjects) that may need the mode IMPORT. Those in `roots` get it, because they must not assign
+  // schema ids during the import. A context or subject that has a mode of its own gets it too, because that mode would override the
+  // inherited one.
   const scopes = new Set(changed.flatMap((scope) => ["", GLOBAL_SCOPE, getContextScope(scope), scope]));
   const opened: string[] = [];
   try {
@@ -87,7 +89,8 @@ export async function runImport(options: ImportOptions, prepared: PreparedImport
     throw error;
   }
   const modes = new Map([...opened.map((scope) => [scope, getMode(scope)] as const), ...plan.modes]);
-  // The widest scopes are changed last, so that their mode IMPORT shows an import that has not finished.
+  // The final modes are set from subjects to contexts to the whole registry, that is, longest name first. So if this step is interrupted,
+  // the widest scope is still in the mode IMPORT, which shows that the import has not finished.
   for (const [scope, mode] of [...modes].sort(([left], [right]) => right.length - left.length)) await setMode(scope, mode);
   await verify(options, prepared, [...new Set([...modes.keys(), ...plan.configs.keys()])]);
 }
@@ -115,7 +118,10 @@ async function writeChanges({ target, progress }: ImportOptions, plan: ImportPla
   for (const [scope, config] of plan.configs) await write(`configure ${scope || "the registry"}`, () => target.setConfig(scope, config));
 }
 
-/** Reads the target again and plans a second import. Throws unless that has nothing left to do. */
+/**
+ * Verifies a finished import, by reading the target registry again and planning the same import once more. Throws if that plan has anything
+ * left to do.
+ */
 async function verify(options: ImportOptions, prepared: PreparedImport, changedScopes: readonly string[]): Promise<void> {
   const { target, staysInImport } = options;
   const progress: Progress = (step, done, total) => options.progress(`verifying: ${step}`, done, total);
