@@ -139,8 +139,8 @@ export function describeRefusal({ error, message }: Refusal): ErrorFields {
 }
 
 /**
- * Returns UNSUPPORTED_VERSION, for a share group request while share groups are not enabled. The error has a message only if the cause is
- * that the cluster's format level (`weir.format`) is too low.
+ * Returns the UNSUPPORTED_VERSION error that a share group request gets while share groups are not enabled. The error has a message only if
+ * the cause is that the cluster's format level (`weir.format`) is too low.
  */
 export function describeUnserved(image: ImageView): ErrorFields {
   return withMessage(ErrorCodes.UNSUPPORTED_VERSION, findQueuesFormatError(image) ?? "");

@@ -1,8 +1,8 @@
 /**
  * The interface through which all code reads the time and waits. There are two clocks:
  * - The boot-time clock drives every wait, timeout and session.
- * - The wall clock stamps records, and drives retention, tokens and signatures. It may be wrong, so nothing is deleted by `wallMs`
- *   (`objectstore/checked-clock.ts`).
+ * - The wall clock stamps records, and drives retention, tokens and signatures. It may be wrong, so `wallMs` never decides that
+ *   something is deleted (`objectstore/checked-clock.ts`).
  *
  * `Date.now`, `setTimeout` and the like are banned outside `system-clock.ts`. A check in `scripts/` enforces that.
  */

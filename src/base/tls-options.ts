@@ -64,7 +64,7 @@ export function toFetchOptions(ca: string | undefined): { readonly tls: RuntimeT
 /** Matches the errors for an untrusted certificate, by code or by message. Libraries that wrap an error keep only its message. */
 const UNTRUSTED = /unable.to.(get.(local.)?issuer.cert|verify.(the.first|leaf))|self.signed.cert|cert(ificate)?.signature.failure/i;
 
-/** No trusted certificate authority has signed the server's certificate. */
+/** Returns whether the error says that no trusted certificate authority has signed the server's certificate. */
 export function isUntrustedCertificate(error: unknown): boolean {
   return UNTRUSTED.test(`${(error as { readonly code?: unknown } | null | undefined)?.code} ${messageOf(error)}`);
 }

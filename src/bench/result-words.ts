@@ -1,4 +1,4 @@
-/** A run and its result in sentences, for the terminal and for the report. */
+/** Formats the settings and the result of a `weir bench` run as sentences, for the terminal and for the report. */
 import { showElapsed } from "../base/text/elapsed.ts";
 import type { BenchLoad } from "./bench-options.ts";
 import type { BenchResult, RetentionSettings, Stall } from "./bench-result.ts";

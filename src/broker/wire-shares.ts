@@ -14,16 +14,19 @@ import type { PeerCalls } from "../transaction/confirmed-peers.ts";
 import { type ServingParts, toCommonOptions } from "./parts.ts";
 
 export interface WiredShares {
-  /** The share coordinator for the state partitions that this broker leads. */
+  /** The share coordinator for the partitions of __share_group_state that this broker leads. */
   readonly shareCoordinator: ShareStateCoordinator;
-  /** Accesses the share state on whichever broker has it. */
+  /** Reads and writes the state of share-partitions, on whichever broker has that state. */
   readonly shareState: ShareStatePort;
   readonly shares: Shares;
   readonly shareOwners: ShareOwnersPort;
   readonly deadLetters: Pick<DeadLetters, "forwardWith">;
 }
 
-/** `peers` must reply to other brokers only after confirming that this broker was not failed over (`confirmReplies`). */
+/**
+ * Constructs this broker's support for share groups. `peers` must reply to other brokers only after confirming that this broker was not
+ * failed over (`confirmReplies`).
+ */
 export function wireShares(parts: ServingParts, peers: PeerCalls): WiredShares {
   const common = toCommonOptions(parts);
   const { config, metadata, blockCodecs } = common;

@@ -47,7 +47,7 @@ export interface World {
   readonly transport: Transport;
   readonly askWeb: AskWeb;
   readonly sendHttp: SendHttp;
-  /** Kerberos. Its code is loaded at the first call. */
+  /** Returns the Kerberos (GSSAPI) implementation. Its code is loaded at the first call. */
   readonly getGssapi: () => Gssapi;
   /** The files and environment variables from which a running broker reads the credentials of cluster links. */
   readonly secrets: ProviderWorld;
@@ -75,7 +75,7 @@ export interface World {
   allocateRing(capacityBytes: number): Uint8Array;
   /** Asks a background thread to make this part of the WAL's ring buffer resident in memory. It is only a hint. */
   readonly populateRing?: ((part: Uint8Array) => void) | undefined;
-  /** Rejects with a Trouble that names the setting. */
+  /** Opens the cluster's object store. If that fails, the error names the setting at fault. */
   openObjectStore(): Promise<ObjectStore>;
   /**
    * Opens a bucket for WAL replicas, with its own connections and its own limit on concurrent requests. `store` is the bucket's URL, or ""
@@ -89,7 +89,7 @@ export interface World {
   /** The settings for accessing AWS. Iceberg tables use them for AWS services other than S3. */
   readonly s3Access?: S3Access;
   readonly credentialWatch?: CredentialWatch;
-  /** False when `openWalDevice` would create the WAL. */
+  /** Returns whether the broker's WAL already exists. If it does not, `openWalDevice` creates it. */
   hasWal(): boolean;
   /**
    * Opens the WAL device, locked for this process. Rejects with a Trouble. The event loop continues while the device hangs. `existing`
@@ -97,7 +97,7 @@ export interface World {
    * locked, and may be in use.
    */
   openWalDevice(existing?: WalConfig, options?: { readonly isReadOnly: boolean }): Promise<WalDevice>;
-  /** How other processes of this machine find this one and its WAL. */
+  /** Returns the details that other processes on this machine need to find this broker's process and its WAL. */
   describeProcess(config: Config): ProcessPlace;
   /**
    * `describeMachine` and `recentLog` supply the machine's details and the latest log lines for a bug report. The simulator has neither.

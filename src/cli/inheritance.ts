@@ -33,8 +33,8 @@ export function inherit(overrides: readonly string[]): { readonly config: Broker
 
 /**
  * Updates the key store settings for a broker that is started long after the configuration was read. Key stores may have been renewed
- * meanwhile, with another password or file name. If the inherited settings no longer open them, only those settings are taken from the
- * current configuration.
+ * meanwhile, with another password or file name. If the inherited settings no longer open the key stores, the key store settings are read
+ * again from the current configuration. All other settings stay as inherited.
  */
 export function followKeyStores(inheritance: Inheritance): Inheritance {
   if (opensKeyStores(inheritance.values)) return inheritance;

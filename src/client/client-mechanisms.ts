@@ -9,8 +9,8 @@ export interface ClientLogin extends Partial<ScramIdentity> {
   /** Returns an OAuth bearer token that has not expired. It is set only for OAUTHBEARER. Rejects with a Trouble. */
   readonly getToken?: () => Promise<string>;
   /**
-   * Runs one authentication. `send` returns the broker's reply, and rejects if the broker refuses. `host` is the name that was connected
-   * to.
+   * Runs one SASL authentication. `send` returns the broker's reply, and rejects if the broker refuses. `host` is the host name that the
+   * client used to connect.
    */
   exchange(send: (message: Uint8Array) => Promise<Uint8Array>, random: Random, host: string): Promise<unknown>;
 }

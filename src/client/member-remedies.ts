@@ -25,7 +25,10 @@ const FOR_OPERATORS: Readonly<Record<string, string>> = {
 
 export const dependsOnMembership = (code: string): boolean => code.endsWith("-authorization-failed") || Object.hasOwn(FOR_OPERATORS, code);
 
-/** Returns the remedy for a member of `tenant`. `code` and `remedy` are those that other users get for `error`. */
+/**
+ * Returns the advice about `error` for a user who belongs to `tenant`. `code` and `remedy` are the error code and the advice that a user
+ * without a tenant would get.
+ */
 export function findMemberRemedy(
   tenant: Pick<TenantReport, "name" | "admins">,
   { code, remedy }: { readonly code: string; readonly remedy: string | undefined },

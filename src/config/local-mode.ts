@@ -6,8 +6,8 @@ const SOURCE = "weir local";
 const USUAL_NAME = /^PLAINTEXT:/i;
 
 /**
- * Returns the default settings of `weir local --all-interfaces`. `given` holds the user's variables and overrides, the highest precedence
- * last. They override these defaults, and a properties file does not. `resolve` replaces the placeholders in a value.
+ * Returns the default settings of `weir local --all-interfaces`. `given` holds the user's environment variables and overrides, in rising
+ * order of precedence. Those override these defaults, but a properties file does not. `resolve` replaces the placeholders in a value.
  */
 export function listLocalDefaults(given: readonly GivenValue[], resolve: (set: GivenValue) => string): readonly GivenValue[] {
   const readList = (key: string): readonly string[] | undefined => {
@@ -15,8 +15,8 @@ export function listLocalDefaults(given: readonly GivenValue[], resolve: (set: G
     return set && splitList(resolve(set));
   };
   const [listeners, advertised = []] = [readList("listeners"), readList("advertised.listeners")];
-  // With one advertised PLAINTEXT listener the broker listens on 9092, because Docker may publish that as any port (`-p 19092:9092`).
-  // Otherwise each listener is opened on its advertised port.
+  // If at most one listener is advertised, and it is PLAINTEXT, the broker listens on 9092 whatever the advertised port is. Docker may
+  // publish 9092 as any port (`-p 19092:9092`). Otherwise each listener is opened on its advertised port.
   const isUsual = advertised.length <= 1 && advertised.every((entry) => USUAL_NAME.test(entry));
   const defaults = {
     listeners: isUsual ? "PLAINTEXT://:9092" : advertised.map((entry) => entry.replace(/:\/\/.*:/, "://:")).join(","),

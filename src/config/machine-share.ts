@@ -1,6 +1,6 @@
 /**
- * One broker's share of the limits that are stated for its machine. The brokers of a machine (`machine.brokers`) get equal shares. For
- * example, with `machine.capacity=800000000` and four brokers, each counts with at most 200 MB/s.
+ * One broker's share of the limits that are configured for its machine. The brokers of a machine (`machine.brokers`) get equal shares. For
+ * example, with `machine.capacity=800000000` and four brokers, each broker's capacity is at most 200 MB/s.
  *
  * Memory is divided in `broker-config.ts`, and cores in `machine/processor.ts`.
  */
@@ -12,7 +12,7 @@ import { getWalKind } from "./wal-kinds.ts";
 
 type Settings = Pick<Config, "isSet" | "getNumber">;
 
-/** The limits that can be stated for one broker, and their counterparts for the machine. */
+/** Maps each setting that limits one broker to the setting that limits its whole machine. */
 const MACHINE_SETTINGS = {
   "broker.capacity": "machine.capacity",
   "wal.volume.iops": "machine.volume.iops",
@@ -24,8 +24,8 @@ type Limit = keyof typeof MACHINE_SETTINGS;
 /** The load in bytes a second that one CPU core is assumed to handle. */
 const CORE_CAPACITY = 250_000_000;
 /**
- * The number of CPU cores that one broker can use. With more, the event loop is the bottleneck. Of all loads of equal size, reads from the
- * object store keep it busiest (docs/performance.md#throughput-and-cpu-time).
+ * The number of CPU cores that one broker can use. More do not help, because the event loop becomes the bottleneck. For a given throughput,
+ * reads from the object store load the event loop most (docs/performance.md#throughput-and-cpu-time).
  */
 const USABLE_CORES = 2;
 
@@ -59,7 +59,10 @@ export interface VolumeTotal {
   readonly source: string;
 }
 
-/** Returns the stated limit of the broker's volume for all WAL files on it together, or undefined if none is stated. */
+/**
+ * Returns the configured IOPS or throughput limit of the broker's whole volume, which covers all WAL files on it. Returns undefined if no
+ * limit is configured.
+ */
 export function readVolumeTotal(config: Settings & Pick<Config, "wal">, name: Exclude<Limit, "broker.capacity">): VolumeTotal | undefined {
   const share = readLimit(config, name, Number.POSITIVE_INFINITY);
   if (!Number.isFinite(share)) return undefined;

@@ -58,7 +58,7 @@ export interface HttpPlace {
   readonly name?: HttpListenerName;
   readonly host: string;
   readonly port: number;
-  /** Undefined for plain HTTP. */
+  /** The listener's TLS settings, or undefined for plain HTTP. */
   readonly tls?: TlsSettings | undefined;
   /**
    * The path prefix in `console.url`, such as "/weir", for use behind a reverse proxy. Every path is served both with and without this

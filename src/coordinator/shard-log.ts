@@ -1,13 +1,13 @@
 /**
- * A coordinator's access to one partition of its internal topic: ordered appends that report when they are durable, and one read at load
- * time. It is the only file of the module that knows storage.
+ * A coordinator's access to one partition of its internal topic. It reads the partition once, at load time. After that it appends batches
+ * and reports when they are durable. No other file of the coordinator module uses the storage layer.
  *
  * Invariants
- * - Batches are appended in the order given, also when some had to wait for room.
- * - `done` of an append runs when it and all before it are durable. After `close`, or after `onLost`, none runs any more.
+ * - Batches are appended in the order given, even if some had to wait for room in the WAL.
+ * - An append's `done` callback runs when its batch and all earlier ones are durable. No callback runs after `close` or `onLost`.
  *
- * The queue of batches that wait for room has no limit of its own. Each entry belongs to a request, or to one change of a group's state.
- * It stays when its request times out, so a caller with many requests must stop appending at `isOverdue`.
+ * The queue of batches that wait for room is unbounded. Each batch comes from a request, or from one change of a group's state. A batch
+ * stays queued even if its request times out. So a caller with many requests must stop appending while `isOverdue` returns true.
  */
 import { messageOf, Trouble } from "../base/trouble.ts";
 import type { CheckedBatch } from "../partition/batch/batch-validation.ts";
@@ -37,8 +37,8 @@ export interface ShardLogOptions {
 /** The default number of appended bytes between two samples of the log's size. */
 const SIZE_STEP_BYTES = 64 * 1024;
 /**
- * The number of batches that must have waited past a timeout for room in the WAL before `isOverdue` returns true. Callers then stop
- * appending, which bounds the queue of waiting batches.
+ * `isOverdue` returns true once this many batches have waited too long for room in the WAL. Callers then stop appending, which bounds the
+ * queue of waiting batches.
  */
 export const MAX_OVERDUE_BATCHES = 100;
 
@@ -112,9 +112,8 @@ export class ShardLog {
           reservation.release();
         }
       }
-      // If an earlier batch is waiting for room in the WAL, wait until it has got that room. Reserving room for this batch instead could
-      // succeed at once, if this batch is smaller. The loop would then spin and block the event loop, because the earlier batch must go
-      // first.
+      // An earlier batch may already be waiting for room in the WAL, and it must be appended first. In that case, wait for its reservation.
+      // A reservation for this batch could succeed at once if this batch is smaller, and the loop would then spin and block the event loop.
       if (this.#isReserving) await this.#reserved;
       else (await storage.reserve(sizeBytes, 1, this.#closing.signal)).release();
     }
@@ -126,7 +125,7 @@ export class ShardLog {
     this.#settleWhenDurable(done);
   }
 
-  /** `listener` runs synchronously after each append, so it must not append anything itself. */
+  /** Sets a listener that is called after each append. It runs synchronously, so it must not append anything itself. */
   watchGrowth(listener: () => void): void {
     this.#onGrown = listener;
   }

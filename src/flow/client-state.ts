@@ -43,8 +43,9 @@ export type ClientStateLimits = Readonly<Record<BudgetedKind | "total", number>>
 const REJECTED_MS = 300_000;
 const LOG_INTERVAL_MS = 60_000;
 /**
- * A report names the application that has the most of a kind of client state only if it has at least this share, or was rejected. State
- * that was loaded from a log has no known application, so a smaller share proves little.
+ * A report names the application that has the most of a kind of client state. It does so only if that application has at least this
+ * fraction of the state, or was rejected. A smaller fraction proves little, because state that was loaded from a log has no known
+ * application.
  */
 const NAMED_SHARE = 1 / 4;
 /** While a kind of state uses less than this share of its limit, and nothing was rejected, reports name no application for it. */
@@ -60,9 +61,12 @@ export interface ClientStateOptions {
 
 /** A kind of client state that another module limits, and that is only reported here. */
 export interface ObservedKind {
-  /** Returns the current usage. A limit is missing if there is none. `rejections` counts since the broker started. */
+  /**
+   * Returns the current usage. `limitItems` or `limitBytes` is undefined if there is no such limit. `rejections` is the total since the
+   * broker started.
+   */
   read(): Pick<KindUsage, "items" | "bytes" | "limitItems" | "limitBytes" | "rejections">;
-  /** Lists who has the items. An owner may appear several times. */
+  /** Lists the applications that have this kind of client state, each with its number of items. An application may appear several times. */
   listOwners?(): Iterable<readonly [owner: OwnerName, items: number]>;
 }
 
@@ -74,8 +78,8 @@ export interface KindUsage {
   readonly limitBytes?: number | undefined;
   readonly rejections?: number | undefined;
   /**
-   * The application that has the most of this state, among those that were rejected in the last 5 minutes. If none was, it is chosen among
-   * all.
+   * The application that has the most of this kind of client state. If any applications were rejected in the last 5 minutes, only those are
+   * considered.
    */
   readonly application?: (OwnerName & { readonly items: number; readonly isRejected: boolean }) | undefined;
 }
@@ -159,8 +163,8 @@ export class ClientState {
   }
 
   /**
-   * Returns whether the application was rejected within `REJECTED_MS`. Its number (`StateOwner`) must then not be reused, or reports would
-   * attribute the rejection to another application.
+   * Returns whether a limit on client state has rejected this application in the last `REJECTED_MS`. If so, its numeric id `owner` must not
+   * be reused yet, or reports would attribute the rejection to another application.
    */
   #wasRejected(owner: StateOwner): boolean {
     const sinceMs = this.#options.clock.monotonicMs() - REJECTED_MS;
@@ -198,7 +202,8 @@ export class ClientState {
 
   #findApplication(usage: KindUsage): KindUsage["application"] {
     const { kind, items, bytes = items, limitItems, limitBytes = limitItems ?? 0, rejections = 0 } = usage;
-    // The search for the largest application is skipped while usage is low. It costs milliseconds, and the console asks every few seconds.
+    // While usage is low, do not search for the application that has the most of this state. The search costs milliseconds, and the console
+    // asks every few seconds.
     if (bytes < limitBytes * SEARCHED_SHARE && rejections === 0) return undefined;
     const families = new Map<string, Holding>();
     for (const holding of this.#listHoldings(kind)) {

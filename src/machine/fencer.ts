@@ -11,7 +11,7 @@ export type FenceVerdict =
   | "alive"
   /** The broker's process is suspended, but has not been so for long enough to be killed. */
   | "undecided"
-  /** Nothing shows that the broker's process runs. */
+  /** There is no sign that the broker's process is running, so the broker may be fenced. */
   | "fenceable";
 
 export interface Fencer {
@@ -22,19 +22,19 @@ export interface Fencer {
    * it, so that the location in its registration applies.
    */
   getFoundPlace(member: MemberInfo): string | undefined;
-  /** Whether the member's process has certainly ended. */
+  /** Returns true if the process of the broker that `member` describes has certainly ended. */
   isGone(member: MemberInfo): boolean;
   /**
    * Observes the process of a broker that is late with its pings. It is called for every other broker at each health check. `member` is
    * undefined while that broker responds in time, or if it has registered no process.
    */
   watch(nodeId: number, member: MemberInfo | undefined): void;
-  /** Returns whether the member can be fenced, without changing anything. */
+  /** Returns whether the broker that `member` describes can be fenced. It changes nothing. */
   assess(nodeId: number, member: MemberInfo): FenceVerdict;
   /**
-   * Makes sure that the broker's process has ended. It is called right after `assess` has returned "fenceable". Resolves with undefined
-   * when the WAL's recovery may begin, or with the reason why this broker must never be failed over. It fences nobody after `signal` has
-   * aborted.
+   * Makes sure that the process of broker `nodeId` has ended. It is called right after `assess` has returned "fenceable". Resolves with
+   * undefined when the recovery of that broker's WAL may begin, or with the reason why that broker must never be failed over. It fences
+   * nobody after `signal` has aborted.
    */
   fence(nodeId: number, member: MemberInfo, signal: AbortSignal): Promise<Trouble | undefined>;
 }

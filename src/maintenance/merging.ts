@@ -38,7 +38,8 @@ export interface MergingOptions extends ReclaimerOptions {
 type Run = readonly CommittedRange[];
 
 /**
- * If this many small uploaded objects wait, they are merged before `merge.interval.ms` has passed. It is the number of uploads in an hour.
+ * Once this many small uploaded objects are waiting, they are merged without waiting for `merge.interval.ms`. The number equals about an
+ * hour of uploads.
  */
 const MANY_INPUTS = 360;
 /** How many times in each `merge.interval.ms` a broker checks whether there is merging work that cannot wait. */
@@ -66,9 +67,9 @@ export function findRangeLimits({ isDeleted, retentionMs, retentionBytes }: Topi
 }
 
 /**
- * Returns the largest time span and size of an offset range that is made by merging already merged ranges. The limits of `findRangeLimits`
- * apply. In addition, like a Kafka segment, such a range spans at most `segment.ms`. In a compacted topic, it spans at most an eighth of
- * `max.compaction.lag.ms`.
+ * Returns the limits on time span and size for merging offset ranges that were already merged before. The limits of `findRangeLimits`
+ * apply. In addition, the resulting range spans at most `segment.ms`, like a Kafka segment. In a compacted topic, it spans at most an
+ * eighth of `max.compaction.lag.ms`.
  */
 function findTierLimits(rules: TopicRules): RangeLimits {
   const { maxSpanMs, maxBytes } = findRangeLimits(rules);
@@ -78,7 +79,7 @@ function findTierLimits(rules: TopicRules): RangeLimits {
 
 /**
  * Returns whether a topic's uncompressed objects are worth rewriting with compression. The replaced object stays in the bucket for a while.
- * If retention deletes the records about as soon, a compressed copy only adds bytes.
+ * If retention deletes the records within about that time, a compressed copy only adds bytes.
  */
 export function isWorthCompressing({ isDeleted, retentionMs }: TopicRules, config: MergingOptions["config"]): boolean {
   return !isDeleted || retentionMs < 0 || retentionMs > 2 * getReplacedObjectRetentionMs(config);
@@ -89,8 +90,8 @@ export class Merging {
   readonly #tasks: PeriodicTasks;
   readonly #reclaimer: Reclaimer;
   /**
-   * The partitions' lists of offset ranges that were already checked for ranges to merge a second time. A list is replaced whenever it
-   * changes, so the frequent checks can skip unchanged partitions.
+   * Lets the frequent merge checks skip unchanged partitions. It holds each partition's list of offset ranges, once that list was searched
+   * for merged ranges to merge again. A list that changes is replaced by a new object, which is not in this set.
    */
   readonly #tiered = new WeakSet<object>();
   /**
@@ -142,8 +143,8 @@ export class Merging {
   }
 
   /**
-   * Returns how far merging is behind this broker's uploads. The lag also grows while a pass fails or hangs, and while other steps keep the
-   * next pass waiting. The pause between checks does not count.
+   * Returns how far merging is behind this broker's uploads, in milliseconds. The lag also grows while a merge fails or hangs, and while
+   * other maintenance steps delay the next merge. The normal pause between checks does not count.
    */
   #getLagMs(): number {
     const pauseMs = this.#getPauseMs();
@@ -235,8 +236,8 @@ export class Merging {
 
   /**
    * Copies large offset ranges out of objects that they share with other partitions, into objects of their own. It copies about `maxBytes`
-   * at most, and returns true if work is left. Which objects are shared is known from their indexes, which the earlier step that frees
-   * deleted records has just read.
+   * at most, and returns true if work is left. An object's index shows whether it is shared. Those indexes were just read by an earlier
+   * step of merging, which frees the space of deleted records.
    */
   async #separate(maxBytes: number): Promise<boolean> {
     const { metadata, logger } = this.#options;

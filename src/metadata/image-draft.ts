@@ -448,9 +448,9 @@ export class ImageDraft {
   }
 
   /**
-   * Appends one uploaded offset range to its partition. Returns by how much the reference count of the new segment object `object` must
-   * rise. If the object also has a new checkpoint of the partition's producer state, the object with the previous checkpoint loses a
-   * reference. That is counted in `released`, for the caller to apply.
+   * Appends one uploaded offset range to its partition. Returns the number of references that the new segment object `object` gains.
+   * `object` may also hold a new checkpoint of the partition's producer state. The object with the previous checkpoint then loses a
+   * reference. That loss is added to `released`, for the caller to apply.
    */
   #commitRange(object: SegmentObject, record: CommittedRangeRecord, released: Map<SegmentObject, number>): number {
     const { topicId, partition: index, leaderEpoch, baseOffset, endOffset, maxTimestampMs, sizeBytes } = record;
@@ -539,8 +539,7 @@ export class ImageDraft {
 
   /**
    * Removes a partition's stored offset ranges that end at or below `offset`, and lowers the reference counts of their segment objects. The
-   * count of the object `counted` is not changed. The method returns how many of the removed ranges were in that object, and the caller
-   * must lower its count by that number.
+   * exception is the object `counted`, whose reference count the caller must lower. The method returns by how much.
    */
   #dropRanges(topicId: string, index: number, offset: number, counted?: SegmentObject): number {
     const partition = this.#topics.requirePartition(topicId, index);

@@ -30,7 +30,10 @@ export class RetryBudget {
     return cost;
   }
 
-  /** Adds tokens after a successful call. `lastCost` is the number of tokens that its last retry took, or 0 if it needed no retry. */
+  /**
+   * Refills the retry budget's token bucket after a successful call. `lastCost` is the number of tokens that the call's last retry took, or
+   * 0 if it needed no retry.
+   */
   refund(lastCost: number): void {
     this.#tokens = Math.min(CAPACITY, this.#tokens + (lastCost === 0 ? SUCCESS_REFUND : lastCost));
   }

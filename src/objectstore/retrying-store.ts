@@ -22,7 +22,7 @@ import { type SendCall, type StoreCall, StoreDecorator } from "./store-decorator
 export interface RetryPolicy {
   /** The maximum number of attempts, including the first. */
   readonly maxAttempts: number;
-  /** The n-th pause is uniform in [0, min(maxPauseMs, firstPauseMs * 2^(n-1))]. */
+  /** The backoff between retries. The n-th pause is uniformly random in [0, min(maxPauseMs, firstPauseMs * 2^(n-1))]. */
   readonly firstPauseMs: number;
   readonly maxPauseMs: number;
   /** The deadline of the whole call, including retries, if the caller sets none. */

@@ -1,10 +1,10 @@
 /**
- * Tracks the partitions that this broker leads, but that reject clients because their log does not open, stays frozen for a move, or cannot
- * be read.
+ * Tracks the partitions that this broker leads but cannot serve, because their log does not open, stays frozen for a move, or cannot be
+ * read.
  *
- * A failed opening or read is retried in the background, in the same way as for a client's request. A partition is reported only if that
- * retry fails too. So a single failed request is not reported, any lasting cause is, and the report ends without another client request. A
- * partition that nobody has tried to use is not known to fail.
+ * When opening or reading a log fails, it is retried in the background, just as a client's request would do it. The partition is reported
+ * only if the retry fails too. So a single failure is not reported, but every lasting one is. The retries also end the report, without
+ * needing another client request. A fault is not detected until somebody tries to use the partition.
  */
 import { type PeriodicOptions, type PeriodicTask, PeriodicTasks } from "../base/periodic.ts";
 import { keepTrouble, Trouble } from "../base/trouble.ts";
@@ -13,7 +13,10 @@ import type { Metrics } from "../telemetry/telemetry.ts";
 import type { PartitionRegistry } from "./partition-registry.ts";
 
 export interface PartitionFault extends StreamId {
-  /** The offset whose read fails, or undefined if clients cannot reach the log at all. */
+  /**
+   * The offset at which reading the partition fails. It is undefined if the whole partition is unavailable, because its log does not open
+   * or stays frozen for a move.
+   */
   readonly offset: number | undefined;
   readonly trouble: Trouble;
 }
@@ -45,8 +48,8 @@ export class PartitionFaults {
     partitions.onFailure(({ topicId, partition }, offset) => {
       const key = streamKey({ topicId, partition });
       const known = this.#suspects.get(key);
-      // A partition keeps its first recorded failure, except that a failure to reach the log replaces a failed read. A read can only fail
-      // in a log that was open before, and a second failed read adds nothing.
+      // Keep the partition's first recorded failure, because a second failed read adds nothing. The exception is that a failure to reach
+      // the log at all (`offset` is undefined) replaces a failed read. The read dates from when the log was still open.
       if (known === undefined || (offset === undefined && known.offset !== undefined))
         this.#suspects.set(key, { ...known, topicId, partition, offset });
       this.#retries.wake();

@@ -94,8 +94,8 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   #isFrozen = false;
   #isHandedOver = false;
   /**
-   * If the partition came from another broker, the monotonic time until which a new producer's first batch may still be at that broker
-   * (`expectsFirstBatches`).
+   * Set only if the partition has moved here from another broker. Until this monotonic time, an unknown producer may still retry first
+   * batches that the previous leader rejected (`expectsFirstBatches`).
    */
   #guardEndMs: number | undefined;
   readonly #unreleased = new UnreleasedBatches();
@@ -164,8 +164,9 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   }
 
   /**
-   * The last stable offset, computed as if transaction markers that are only in the WAL did not exist. Log compaction stays below it. If a
-   * commit marker is lost with a WAL, its transaction can still be aborted, and the older records with the same keys are then needed again.
+   * The last stable offset, counting only transaction markers that are uploaded to the bucket. Log compaction stays below this offset.
+   * A commit marker that is only in the WAL can be lost with it. Its transaction can then still be aborted, and the older records with the
+   * same keys are needed again.
    */
   get uploadedStableOffset(): number {
     const first = this.#transactions.findFirstWithoutUploadedMarker(this.stream.committedEndOffset);
@@ -196,8 +197,8 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   }
 
   /**
-   * True if the log has skipped offsets because batches may have been lost, with a WAL or in a failover from another cluster
-   * (`offset-gap.ts`).
+   * True if the log has skipped a range of offsets because batches may have been lost (`offset-gap.ts`). That happens after the loss of a
+   * WAL, or in a failover from another cluster.
    */
   get hasGap(): boolean {
     return this.#producers.gapEndOffset > 0;
@@ -209,8 +210,8 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   }
 
   /**
-   * Returns true if the partition has just come from another broker. That broker may have rejected the first batches of an unknown
-   * producer. Those are retried here, and later batches must not overtake them. `api/produce/first-batch-guard.ts` has the rule.
+   * Returns true if the partition has just moved here from another broker. The previous leader may have rejected a new producer's first
+   * batches. The producer retries them here, and its later batches must not overtake them. See `api/produce/first-batch-guard.ts`.
    */
   expectsFirstBatches(monotonicMs: number): boolean {
     return this.#guardEndMs !== undefined && monotonicMs < this.#guardEndMs;
@@ -228,9 +229,9 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   }
 
   /**
-   * Restores the state of a checkpoint. Batches from `replayStart` on will be replayed. If that offset is above the checkpoint, the
-   * producer state of the batches in between is unknown, so all producers are forgotten, as in Kafka. The replay finds open transactions
-   * again if they have records at or above `replayStart`.
+   * Restores the log's state from a checkpoint. The caller then replays the batches from `replayStart` on.
+   * If `replayStart` is after the checkpoint's end, the batches in between are not replayed, and their effect on producer state is unknown.
+   * All producers are then forgotten, as in Kafka. The replay still finds open transactions that have records at or after `replayStart`.
    */
   restoreCheckpoint(checkpoint: CheckpointInput, replayStart: number): void {
     for (const { epoch, startOffset } of checkpoint.leaderEpochs) this.#epochs.assign(epoch, startOffset);
@@ -244,7 +245,10 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     this.#transactions.restore(open, checkpoint.aborted);
   }
 
-  /** Applies a batch above the checkpoint while the log is opened. `bytes` holds the batch. */
+  /**
+   * Replays a batch that was written after the checkpoint of producer state. It is called while the log is being opened. `bytes` holds the
+   * batch.
+   */
   replayBatch(batch: StoredBatch, bytes: Uint8Array, nowMs: number): void {
     this.#epochs.noteBatch(batch.leaderEpoch, batch.baseOffset);
     const { gapEndOffset } = this.#producers;
@@ -254,8 +258,8 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
       if ((batch.attributes & CONTROL_BIT) !== 0) this.#replayMarker(batch, bytes, nowMs);
       else {
         const lastSequence = batch.baseSequence < 0 ? NO_SEQUENCE : addToSequence(batch.baseSequence, batch.lastOffset - batch.baseOffset);
-        // A transactional batch opens its transaction even if log compaction has removed all its records. Those records can be restored,
-        // and compaction keeps the transaction's marker while it is above the checkpoint.
+        // A transactional batch opens its transaction even if log compaction has removed all its records, because those records can be
+        // restored. The transaction will still be ended: compaction keeps a marker that lies after the checkpoint of producer state.
         const isTransactional = (batch.attributes & TRANSACTIONAL_BIT) !== 0;
         this.#noteProduced({ ...batch, lastSequence, isTransactional }, batch.baseOffset, batch.lastOffset, nowMs);
       }
@@ -279,14 +283,14 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   }
 
   /**
-   * Makes the loaded log serve clients. If the partition came from another broker, then until `guardEndMs` it keeps a new producer's later
-   * batch from overtaking its first one, which may still be at that broker (`arrivals.ts`). The producer state is charged to `memory` until
-   * `close`.
+   * Makes the loaded log serve clients. The producer state is charged to `memory` until `close`.
+   * If the partition came from another broker, a new producer's first batch may still be at that broker. So until `guardEndMs`, the log
+   * does not let the producer's later batches overtake it (`arrivals.ts`).
    */
   startServing(guardEndMs: number, memory?: ProducerMemory): void {
     this.#producers.chargeTo(memory);
-    // If the log ends with offsets that were skipped after a lost WAL, it does not wait for the first batches of unknown producers. Those
-    // batches may have been acknowledged and then lost, so they would never be retried.
+    // After a move, the log normally waits for unknown producers to retry their first batches. Do not wait if the log ends with offsets
+    // that were skipped after a lost WAL. Those batches may have been acknowledged and then lost, so they would never be retried.
     const endsWithGap = this.logEndOffset > 0 && this.#producers.gapEndOffset === this.logEndOffset;
     if (this.leaderEpoch > (this.#epochs.latest ?? 0) && !endsWithGap) this.#guardEndMs = guardEndMs;
     this.#transactions.onDurable(this.highWatermark, this.stream.committedEndOffset);
@@ -387,8 +391,8 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   }
 
   /**
-   * Advances the end of a copied log to `offset`, because the source cluster has no batch before that offset. `reservation` must hold WAL
-   * space for one batch of BATCH_HEADER_BYTES.
+   * Advances the log end offset to `offset`, in a log that is copied from another cluster. It is used when the source has no batches
+   * between the two offsets. `reservation` must hold WAL space for one batch of BATCH_HEADER_BYTES.
    */
   skipCopyTo(offset: number, reservation: Reservation, isLoss = false): CopyOutcome {
     return this.#findWritableCopy()?.skipTo(offset, reservation, isLoss) ?? "not-owner";
@@ -452,7 +456,10 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     });
   }
 
-  /** Returns a wall-clock time at which the transaction was already open here, or undefined if it has ended. */
+  /**
+   * Returns the wall-clock time at which the transaction began in this partition, or a later time if that is not known. Returns undefined
+   * if the transaction has ended.
+   */
   getTransactionStartMs({ producerId, firstOffset }: OpenTransaction): number | undefined {
     const entry = this.#producers.get(producerId);
     return entry?.transactionFirstOffset === firstOffset ? (this.#transactions.getStartMs(firstOffset) ?? entry.lastUsedMs) : undefined;
@@ -488,8 +495,9 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   }
 
   /**
-   * Ends a producer's transaction here. Epochs are checked as in Kafka's ProducerAppendInfo. With transaction.version 2, the marker's epoch
-   * must be above that of the transaction's batches, unless it is the maximum epoch. With earlier versions it must not be below.
+   * Appends the commit or abort marker that ends a producer's transaction. Epochs are checked as in Kafka's ProducerAppendInfo. With
+   * transaction.version 2, the marker's epoch must be higher than the epoch of the transaction's batches, unless it is the maximum epoch.
+   * With earlier versions, the two may also be equal.
    */
   appendMarker(marker: TransactionMarker, reservation: Reservation, nowMs: number): MarkerOutcome {
     if (!this.#isServing || this.#isFrozen) return NOT_OWNER;
@@ -504,7 +512,8 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     if (onlyFirstOffset !== undefined && onlyFirstOffset !== firstOffset) return STALE_EPOCH;
     const lastEpoch = knownEpoch ?? -1;
     if (producerEpoch < lastEpoch) return STALE_EPOCH;
-    // The same epoch without an open transaction means that the marker is retried after a crash of its coordinator. It has no effect.
+    // If the marker has the producer's current epoch and no transaction is open, the coordinator is retrying it after a crash. Such a
+    // marker has no effect.
     const isRepeated = firstOffset === NO_OFFSET || producerEpoch === MAX_EPOCH;
     if (marker.transactionVersion >= 2 && producerEpoch === lastEpoch && !isRepeated) return STALE_EPOCH;
     if (knownEpoch !== undefined && this.getMarkerEpoch(producerId) > marker.coordinatorEpoch) return COORDINATOR_FENCED;
@@ -590,7 +599,10 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     this.#isFrozen = true;
   }
 
-  /** Stops serving reads too, because another broker may lead the partition by now. */
+  /**
+   * Marks the partition as handed over, because another broker may lead it by now. `freeze` only stops appends, and this stops reads as
+   * well.
+   */
   markHandedOver(): void {
     this.#isHandedOver = true;
     this.waiters.forEach((waiter) => void waiter.noteChange?.());

@@ -3,12 +3,14 @@
  * open transaction. So a retry of one of those batches gets its original response, and a sequence gap is detected. It uses no clock and no
  * IO.
  *
- * Invariants: `check` changes nothing; `record`, `touch` and `endTransaction` are called in the same synchronous section, right after the
- * append. The state after batches b1..bn is a function of these batches, so that checkpoint + later batches rebuild it.
+ * Invariants
+ * - `check` changes nothing. `record`, `touch` and `endTransaction` are called right after the append, with no await since the check.
+ * - The state depends only on the appended batches. So a checkpoint and the batches after it are enough to rebuild it.
  *
- * An unknown producer may begin with any sequence: its state may have been dropped by expiry, and UNKNOWN_PRODUCER_ID is never the response
- * (KIP-360). Expiry goes by the broker's wall clock at the append, not by the client's timestamps as in Kafka. A producer with an open
- * transaction is never forgotten. `producers/idle-producers.ts` decides when the others are, and `producers/producer-table.ts` holds them.
+ * An unknown producer may begin with any sequence number, because its state may have expired. The response is never UNKNOWN_PRODUCER_ID
+ * (KIP-360). Expiry is measured from the broker's wall clock at the append, whereas Kafka uses the client's timestamps. A producer with an
+ * open transaction is never forgotten. `producers/idle-producers.ts` decides when other producers are forgotten, and
+ * `producers/producer-table.ts` stores the entries.
  */
 import type { StateOwner } from "../flow/state/state-owners.ts";
 import { addToSequence } from "./batch/batch-layout.ts";
@@ -20,7 +22,10 @@ import { NO_GUARD, type Verification } from "./verification.ts";
  */
 export const MAX_PRODUCERS_PER_PARTITION = 50_000;
 export const NO_SEQUENCE = -1;
-/** The epoch of a batch that has a producer id and no epoch. Kafka accepts such batches in any order, while it knows no other epoch. */
+/**
+ * The producer epoch of a batch that has a producer id but no epoch. Kafka accepts such batches in any order, as long as it has seen no
+ * real epoch from that producer.
+ */
 const NO_EPOCH = -1;
 /** The value of `transactionFirstOffset` while no transaction is open. */
 export const NO_OFFSET = -1;
@@ -99,7 +104,7 @@ export class ProducerState {
     return { [Symbol.iterator]: () => iterate(this.#table) };
   }
 
-  /** Returns the entries as they are now, for a reader that takes several event-loop iterations. */
+  /** Returns a snapshot of all producer entries. Unlike the live state, it can safely be read over several event-loop iterations. */
   copyEntries(): { readonly length: number; get(index: number): ProducerSnapshot } {
     const table = this.#table.copy();
     return { length: table.size, get: (row) => toSnapshot(table, row) };
@@ -171,9 +176,10 @@ export class ProducerState {
   }
 
   /**
-   * Decides whether the batch may be appended. The checks are in Kafka's order: duplicate, verification of a transaction's first batch,
-   * epoch, sequence, transaction (UnifiedLog.analyzeAndValidateProducerState, ProducerAppendInfo). Sequences are 0..2^31-1, and
-   * `producerId` is a safe integer and not negative. `guard` is the request's verification guard. None is needed if `mustVerify` is false.
+   * Decides whether the batch may be appended. The checks follow Kafka's order (UnifiedLog.analyzeAndValidateProducerState,
+   * ProducerAppendInfo): duplicate, verification of a transaction's first batch, epoch, sequence, transaction.
+   * Sequence numbers must be in 0..2^31-1, and `producerId` must be a non-negative safe integer. `guard` is the request's verification
+   * guard (KIP-890). No guard is needed if `mustVerify` is false.
    */
   check(batch: ProducedBatch, guard: number = NO_GUARD, verification?: Verification, mustVerify = true): SequenceVerdict {
     const { producerEpoch: epoch, isTransactional } = batch;
@@ -246,7 +252,7 @@ export class ProducerState {
     return true;
   }
 
-  /** Ends the transaction of a known producer. Returns its first offset, or NO_OFFSET if none was open. */
+  /** Ends the open transaction of a known producer. Returns the transaction's first offset, or NO_OFFSET if none was open. */
   endTransaction(producerId: number, coordinatorEpoch = this.getCoordinatorEpoch(producerId)): number {
     const row = this.#table.find(producerId);
     const firstOffset = this.#table.getTransactionFirstOffset(row);

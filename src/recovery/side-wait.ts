@@ -1,11 +1,11 @@
 /**
- * Makes a failover wait for the second replica (*side*) of a WAL, if the first one may lack the newest records (`side-reading.ts`).
- * Machines that have lost power together return one after the other. The wait comes before the broker is fenced.
+ * Makes a failover wait for the second replica (*side*) of a WAL, if the first one may lack the newest records (`side-reading.ts`). Waiting
+ * helps because machines that have lost power together return one after the other. The wait comes before the broker is fenced.
  *
- * - If the available replica ends with a torn or damaged commit, the failover waits for `takeover.side.wait.ms`.
+ * - If the available replica ends with a torn or damaged write, the failover waits for `takeover.side.wait.ms`.
  * - If it ends cleanly, the wait is the same, because an old snapshot of a volume ends cleanly too.
  * - If it ends cleanly and the other replica is not expected to return, the wait is at most 10 s.
- * - If an earlier attempt has already assumed the same end, there is no wait.
+ * - If an earlier failover attempt has already assumed that the WAL ends at the same position, there is no wait.
  *
  * If the other replica returns later with more records, those are saved for the operator (`controller/gc/rescue.ts`).
  */
@@ -92,10 +92,10 @@ async function wasAssumed(read: readonly SourceSurvey[], { cluster, remoteWal }:
 }
 
 /**
- * Whether the WAL replica that a failover is waiting for is unlikely to return.
- * - The copy on another broker is unlikely to return if that broker has restarted. A starting broker uploads such copies to the bucket
- *   before it registers, so it has none left.
- * - The failed broker's own disk is unlikely to return if the failover is run by an operator's command, or by that broker itself on a new
+ * A failover may be waiting for one of the two copies of the failed broker's WAL. Returns true if that copy is unlikely to come back:
+ * - The copy is on another broker, which has restarted. A starting broker uploads such copies to the bucket before it registers, so it has
+ *   none left.
+ * - The copy is on the failed broker's own disk, and the failover is run by an operator's command, or by the failed broker itself on a new
  *   volume.
  */
 function isOtherSideGivenUp({ cluster: { image }, remoteWal, order }: SideWaitStep, hasDevice: boolean): boolean {

@@ -27,7 +27,7 @@ export function trimZeros({ sign, digits, scale }: DecimalParts): DecimalParts {
   return { sign, digits: digits.slice(0, end), scale: scale - (digits.length - end) };
 }
 
-/** Returns the value times 10 to the power of `scale`, if that is a whole number of at most `maxDigits` digits. */
+/** Returns the number in `text` times 10^`scale`. Returns undefined unless that is a whole number of at most `maxDigits` digits. */
 export function tryScale(text: string, scale: number, maxDigits: number): bigint | undefined {
   const parts = trySplitDecimal(text);
   if (parts === undefined) return undefined;

@@ -28,7 +28,7 @@ const IMPLIES_DESCRIBE: ReadonlySet<number> = new Set([
   Operation.ALTER,
 ]);
 
-/** "none": the resource has no ACL at all. */
+/** The result of checking a request against ACLs. "none" means that the resource has no ACL at all. */
 export type AclVerdict = "allowed" | "denied" | "none";
 
 interface IndexedAcl extends Acl {
@@ -192,8 +192,8 @@ export class AclIndex {
   }
 
   /**
-   * Returns what the ACLs alone say about the operation, or "silent" if none matches. With `isLiteral`, an ALLOW counts only if it has
-   * exactly this name.
+   * Returns the verdict of the matching ACLs, without applying any default. If none matches, the result is "silent". With `isLiteral`, an
+   * ALLOW counts only if it is for exactly `name`, and not for a prefix or the wildcard.
    */
   findStated(who: Who, operation: Operation, type: AclResource, name: string, isLiteral: boolean): StatedVerdict {
     let verdict = this.#judgePatterns(who, operation, type, name);
@@ -273,9 +273,7 @@ function judgeList(acls: Iterable<IndexedAcl> | undefined, who: Asker, operation
   return verdict;
 }
 
-/**
- * Combines the verdicts of two sets of ACLs that apply to the same resource. A denial wins over an allowance, and both win over no match.
- */
+/** Combines the verdicts of two sets of ACLs for the same resource. The order of precedence is "denied", "allowed", "unmatched", "none". */
 function join(left: PatternVerdict, right: PatternVerdict): PatternVerdict {
   if (left === "denied" || right === "denied") return "denied";
   if (left === "allowed" || right === "allowed") return "allowed";

@@ -7,8 +7,10 @@
  * | setting name  | `OPERATION:PERMISSION:HOST:PRINCIPAL` | `3:3:*:User:alice`          |
  * | value         | `1` or `offered`                      |                             |
  *
- * Numbers are those of the wire. HOST is percent-encoded, because IPv6 addresses have colons. NAME and PRINCIPAL stand last and are kept as they are.
- * `offered` marks a share that its reader has not accepted (`tenants/shared-topics.ts`). Releases before 0.4.0 read every value as `1`.
+ * The numbers are the codes of Kafka's protocol. HOST is percent-encoded, because IPv6 addresses have colons. NAME and PRINCIPAL come last,
+ * so they need no encoding.
+ * The value `offered` means that a tenant has offered to share a topic, and the reader has not accepted yet (`tenants/shared-topics.ts`).
+ * Releases before 0.4.0 read every value as `1`.
  */
 import { AssertionFailure } from "../base/assert.ts";
 import { MetadataMap, type ResourceSource } from "../metadata/maps/metadata-map.ts";

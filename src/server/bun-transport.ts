@@ -36,8 +36,8 @@ import { ReadLimiter } from "./limiters/read-limiter.ts";
 import { describeFailure, HANDSHAKE_MS, TlsConnection } from "./tls-sockets.ts";
 
 /**
- * The maximum number of file descriptors that client connections may not use. They stay free for the WAL, for files, and for object store
- * requests, of which the runtime makes at most 256 at once.
+ * Up to this many file descriptors are kept back from client connections. They stay free for the WAL, for files, and for object store
+ * requests. The runtime makes at most 256 such requests at once.
  */
 const RESERVED_DESCRIPTORS_MAX = 320;
 const KEEP_ALIVE_DELAY_MS = 60_000;
@@ -185,7 +185,7 @@ export class BunTransport implements Transport {
     return descriptor >= this.#highestDescriptor ? `descriptor ${descriptor} of ${this.#limit} is in use` : undefined;
   }
 
-  /** Resumes the listeners that lacked descriptors, because a connection has closed. */
+  /** Is called when a connection has closed and freed a file descriptor. Resumes the listeners that had paused for lack of descriptors. */
   tryAgain(): void {
     for (const listener of this.#listeners) listener.endShortage();
   }
@@ -391,8 +391,8 @@ class BunListener implements TransportListener {
   }
 
   /**
-   * Pauses accepting. Returns false if the descriptor cannot be duplicated. The listening socket would be lost then, so accepting
-   * continues.
+   * Pauses accepting connections. A duplicate file descriptor keeps the listening socket open meanwhile. If no duplicate can be made,
+   * accepting continues and the result is false.
    */
   #stopAccepting(): boolean {
     if (this.#active === undefined || this.#isClosed) return true;

@@ -17,7 +17,7 @@ const { symbols } = dlopen("libc.so.6", {
 
 const F_DUPFD_CLOEXEC = 1030;
 
-/** A second descriptor of the same open socket, which no child process inherits; -1 on failure. */
+/** Duplicates a socket's file descriptor. No child process inherits the duplicate. Returns -1 on failure. */
 export const duplicateDescriptor = (descriptor: number): number => symbols.fcntl(descriptor, F_DUPFD_CLOEXEC, 0);
 
 const O_CLOEXEC = 0o2000000;
@@ -84,7 +84,9 @@ export function detachFilter(descriptor: number): boolean {
   return symbols.setsockopt(descriptor, SOL_SOCKET, SO_DETACH_FILTER, ptr(unused), unused.byteLength) === 0;
 }
 
-/** Packets that the socket has dropped since it was opened, modulo 2^32; 0 where the kernel does not tell. */
+/**
+ * Returns the number of packets that the socket has dropped since it was opened, modulo 2^32. Returns 0 if the kernel does not report it.
+ */
 export function countDrops(descriptor: number): number {
   const numbers = new Uint32Array(DROPS_INDEX + 1);
   const length = new Uint32Array([numbers.byteLength]);

@@ -1,10 +1,12 @@
 /**
- * TLS on Bun's sockets: the handshake of an accepted connection, and the reasons why one fails.
+ * Handles the TLS handshake of a connection that Bun has accepted, and explains why a handshake fails.
  *
- * These sockets were measured to behave as follows. `open` runs when the connection is accepted, `handshake` when it is secured. A
- * handshake has no time limit of its own. An invalid certificate of a client is reported as an error of a successful handshake. After
- * `end()` the data of a rejected client would still arrive, after `terminate()` it does not. A paused socket does not complete its
- * handshake.
+ * Measurements show that Bun's TLS sockets behave like this:
+ * - The `open` callback runs when the connection is accepted. The `handshake` callback runs when it is secured.
+ * - A handshake has no timeout.
+ * - With an invalid client certificate, the handshake is reported as successful, but with an error attached.
+ * - Data from a rejected client still arrives after `end()`, but not after `terminate()`.
+ * - A paused socket does not complete its handshake.
  */
 
 import { SocketConnection } from "../base/socket-connection.ts";

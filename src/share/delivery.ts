@@ -21,7 +21,7 @@ export class Delivery implements ByteSource {
   #index = 0;
   #indexStart = 0;
 
-  /** Adds a batch, which the delivery releases later. */
+  /** Adds a record batch to this partition's part of the ShareFetch response. This object takes over the duty to release the batch. */
   addBatch(bytes: ByteSource): void {
     this.#batches.push(bytes);
     this.sizeBytes += bytes.sizeBytes;

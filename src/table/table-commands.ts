@@ -25,7 +25,9 @@ export interface TableCommands {
    * table, or if the table's creation has not begun yet. Rejects with a Trouble.
    */
   drop(topic: TopicView, isDryRun: boolean): Promise<StoredTable | undefined>;
-  /** Resumes a table that has stopped with one of `RESUMABLE_CODES`. Rejects with a Trouble. */
+  /**
+   * Resumes writing to the topic's Iceberg table, after it has stopped with one of the errors in `RESUMABLE_CODES`. Rejects with a Trouble.
+   */
   resume(topic: TopicView): Promise<void>;
   describeEndpoint(): CatalogEndpoint | null;
 }

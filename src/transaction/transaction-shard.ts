@@ -129,8 +129,8 @@ const MARKER_RETRY_MS = 100;
 /** The interval for polling whether a change of a transactional id is durable. */
 const PENDING_RETRY_MS = 2;
 /**
- * The most expired transactional ids that are deleted at a time. Until its tombstone is durable, each one is unpacked from the compact
- * buffer of idle ids into an object, which takes more memory.
+ * The maximum number of expired transactional ids that are deleted at a time. This bounds memory. An idle id is stored compactly in a
+ * buffer, but deleting it unpacks it into an object until its tombstone is durable.
  */
 const EXPIRED_AT_ONCE = 2_000;
 
@@ -140,13 +140,16 @@ export class TransactionShard implements LogShard {
   readonly #options: TransactionShardOptions;
   readonly #log: ShardLog;
   readonly #rewrite: LogRewrite<TransactionRecord>;
-  /** The transactional ids that were forgotten because a lost WAL left a gap in this log, by the producer id that they had. */
+  /**
+   * Maps a producer id to its transactional id, for the transactional ids that the coordinator has dropped because of a gap in this log. A
+   * lost WAL leaves such a gap.
+   */
   readonly #forgotten = new Map<number, string>();
   #state: ShardState = "loading";
   readonly #answers: PendingAnswers;
   readonly #timeouts: TransactionTimeouts;
   readonly #held: HeldRequests;
-  /** Its signal cancels the marker writes in progress when this partition of __transaction_state is unloaded. */
+  /** Is aborted when this partition of __transaction_state is unloaded. That cancels the marker writes in progress. */
   readonly #closing = new AbortController();
 
   constructor(options: TransactionShardOptions, log: ShardLog) {
@@ -270,7 +273,7 @@ export class TransactionShard implements LogShard {
       if (created === undefined) {
         if (!budgets.transactional_ids.admit(owner, measureIdleId(transactionalId))) return { kind: "refused", error: "too-many-ids" };
         // A new transactional id is also rejected if the memory budget for producer state is full. Its transaction markers would add
-        // producer entries to partitions, and at that point they could no longer be rejected.
+        // producer entries to partitions, and markers cannot be rejected.
         if (!budgets.producers.admit(owner, PRODUCER_ENTRY_BYTES)) return { kind: "refused", error: "too-many-producers" };
         if (context.freshProducerId === undefined) return { kind: "needs-producer-id" };
         created = new TransactionEntry(transactionalId, newTransactionFields(context.freshProducerId, timeoutMs, context.nowMs), owner);
@@ -304,7 +307,7 @@ export class TransactionShard implements LogShard {
     return typeof failure === "string" ? failure : "concurrent-transactions";
   }
 
-  /** Resolves with undefined when the partitions are in the transaction, durably. */
+  /** Adds partitions to the transaction. Resolves with undefined once that is durable, or with an error. */
   addPartitions(request: AddPartitionsRequest, mayBeHeld = true): Promise<TransactionError | undefined> {
     return mayBeHeld ? this.#hold(request, () => this.#tryAdd(request)) : this.#tryAdd(request);
   }
@@ -330,8 +333,8 @@ export class TransactionShard implements LogShard {
   }
 
   /**
-   * Handles EndTxn. Resolves when the decision is durable, with the producer id and epoch for the next transaction. Both are -1 before
-   * version 2.
+   * Handles EndTxn. Resolves when the decision to commit or abort is durable. The result is the producer id and epoch for the next
+   * transaction. Both are -1 before transaction version 2.
    */
   end(request: EndRequest): Promise<ProducerAnswer> {
     // Before transaction version 2, an EndTxn does not say which transaction it means. This request may wait while the transactional id is
@@ -472,8 +475,8 @@ export class TransactionShard implements LogShard {
   // --- after a lost WAL ---
 
   /**
-   * Reports how a producer's transactions in one partition ended, after a lost WAL. Returns undefined if the producer is not known here.
-   * Rejects with a Trouble if the request must be retried.
+   * Is used after a WAL was lost. Reports how a producer's transactions in one partition ended. Returns undefined if this coordinator does
+   * not know the producer. Rejects with a Trouble if the request must be retried.
    */
   async review(request: ReviewRequest): Promise<ProducerReview | undefined> {
     const { producerId, isAtGap, abortsOngoing } = request;
@@ -616,7 +619,10 @@ export class TransactionShard implements LogShard {
 
   // --- appends ---
 
-  /** Resolves with undefined when `next` is durable and applied, or otherwise with the error. */
+  /**
+   * Writes `next` to the log as the transactional id's new state. Resolves with undefined once it is durable and applied to `entry`, or
+   * with an error.
+   */
   #store(entry: TransactionEntry, next: TransactionFields): Promise<TransactionError | undefined> {
     const { promise, resolve } = this.#answers.create<TransactionError | undefined>();
     const failure = this.#append(entry, next, () => resolve(undefined));
@@ -624,7 +630,7 @@ export class TransactionShard implements LogShard {
     return promise;
   }
 
-  /** `done` runs when `next` is durable and has been applied to the entry. */
+  /** Appends `next` to the log as the transactional id's new state. `done` runs when it is durable and has been applied to `entry`. */
   #append(entry: TransactionEntry, next: TransactionFields, done: () => void): TransactionError | undefined {
     const record = encodeTransaction(entry.transactionalId, next, this.#options.serverVersion());
     const failure = this.#appendRecords([record], () => {

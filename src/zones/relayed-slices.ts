@@ -1,6 +1,7 @@
 /**
- * Holds fetched records at a zone proxy until they are sent to the consumer. A consumer that does not read its socket must not take the
- * memory from the others. So when memory is short, its records are dropped, and are read from the object store again when it resumes.
+ * Holds fetched records at a zone proxy until they are sent to the consumer. A consumer that does not read its socket must not take memory
+ * away from other consumers. So when memory is short, that consumer's records are dropped. They are read from the object store again when
+ * it resumes.
  */
 import { assert } from "../base/assert.ts";
 import type { Clock } from "../base/clock.ts";

@@ -26,7 +26,7 @@ export interface Circumstances extends MemberRequest {
   readonly principal: string;
   /** The topic's name, even if the request has only the topic's id. */
   readonly topicName: string | undefined;
-  /** Undefined if the topic does not exist, or if the error is not about a topic. */
+  /** The topic that the error is about. It is undefined if that topic does not exist, or if the error is not about a topic. */
   readonly topic: (TopicView & Pick<BatchRules, "maxMessageBytes" | "brokerLimit">) | undefined;
   /** The connection's most recent ACL denial. */
   readonly denial: Denial | undefined;

@@ -71,9 +71,10 @@ export class FetchPositions implements FetcherSource {
   count = 0;
 
   /**
-   * Each entry of `partitions` names a partition, and the client id and host of its consumer. Returns for each entry that client's
-   * connections which fetch the partition. A result is null if it may be incomplete, because a position of that client was dropped at the
-   * limit `MAX_POSITIONS`.
+   * Finds the connections on which given consumers fetch given partitions. Each entry of `partitions` names a partition, a client id and a
+   * host, and gets one list of connections.
+   * The list is null if it may be incomplete. That happens if the broker has dropped one of the client's fetch offsets, because it tracks
+   * at most `MAX_POSITIONS`.
    */
   findFetchers(partitions: readonly ConsumedPartition[], nowMs: number): (readonly Fetcher[] | null)[] {
     const wanted = new Map(partitions.map(([, , , clientId]) => [clientId, [] as ConnectionPositions[]]));
@@ -136,8 +137,8 @@ export class ConnectionPositions {
   }
 
   /**
-   * Records a Fetch request. A repeated request is recognized by identity, because equal requests are often decoded to the same object
-   * (`api/fetch/repeated-requests.ts`).
+   * Records a Fetch request. Comparing object references is enough to recognize a repeated request, because equal requests are often
+   * decoded to the same object (`api/fetch/repeated-requests.ts`).
    */
   noteFetch(request: FetchRequest, requestBytes: number, { sessionId }: FetchResponse, nowMs: number): void {
     const isKept = sessionId === 0 && requestBytes <= MAX_KEPT_BYTES;

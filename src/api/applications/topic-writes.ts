@@ -92,8 +92,8 @@ export class TopicWrites {
 
   /**
    * Returns whether one partition has received nearly all of the topic's records at this broker, in each recent counting period. It returns
-   * false after a leader change in the topic, because the records of the other partitions may have been counted by a broker that has since
-   * stopped.
+   * false after any of the topic's partitions has changed its leader. The previous leader may have stopped, and then its counts for the
+   * other partitions are lost.
    */
   looksUneven(image: Partitions, nowMs: number): boolean {
     if (this.#unevenPeriods < WRITE_PERIODS || this.#topic.partitionCount < 2 || this.hasGrown(nowMs)) return false;

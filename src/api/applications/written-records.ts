@@ -59,14 +59,17 @@ export class WrittenRecords {
   /** The topic's counts of records by partition. It is undefined if the topic is internal, or if too many topics are counted already. */
   writes: TopicWrites | undefined;
   expiredBeforeMs = 0;
-  /** The partition and the time of the application's last write to a partition that was then receiving most of the topic's records. */
+  /**
+   * The application's latest write to a hot partition, which is one that was receiving most of the topic's records. These two fields hold
+   * that partition and the time of the write.
+   */
   busiestPartition = -1;
   busiestMs = 0;
   #old: OldRecords | undefined;
 
   /**
-   * Describes the records that were already expired on arrival. It is undefined unless they are the majority of the application's records
-   * since the first such record.
+   * Describes the records that were already past the topic's retention when they arrived. It is undefined unless most of the application's
+   * records since the first such record were like that.
    */
   get old(): Readonly<OldRecords> | undefined {
     const old = this.#old;

@@ -1,8 +1,10 @@
 /**
- * Lets a zone proxy (relay), a broker that forwards fetches to a leader in another zone, read uploaded records from the object store
- * itself. In place of the records, the leader returns their locations: ranges of segment objects. It lists the aborted transactions at the
- * same moment. Objects never change, so the proxy reads what the leader would have read. A returned range always refers to an object with
- * records, and never to a page, which is an object that lists old ranges.
+ * Lets a zone proxy (relay) read uploaded records from the object store itself. A zone proxy is a broker that forwards fetches to a leader
+ * in another zone.
+ *
+ * In place of the records, the leader returns their locations, as ranges of segment objects. It lists the aborted transactions at the same
+ * moment. Objects never change, so the proxy reads what the leader would have read. A returned range always refers to an object with
+ * records. It never refers to a page, which is an object that lists old ranges.
  */
 import type { PartitionLog } from "../../partition/partition-log.ts";
 import type { AbortedTransaction } from "../../partition/transaction-state.ts";
@@ -17,15 +19,16 @@ export interface NamedRanges extends Omit<ReadLimits, "emptyBatchBytes"> {
 
 const RANGES_MAX = 4;
 /**
- * The maximum number of aborted transactions that may begin within the object ranges that a leader returns to a zone proxy. A range may
- * have thousands, although only its first records fit into one response.
+ * A leader answers a zone proxy with the locations of records in the object store. At most this many aborted transactions may begin within
+ * those records, and the rest is cut off. Otherwise it might list thousands, although only the first records fit into one response.
  */
 const ABORTED_MAX = 64;
 
 /**
- * Lists the ranges of segment objects from which a broker that forwards a fetch can read the records at `fromOffset` itself. `sizeBytes` is
- * an estimate. Returns undefined if no uploaded record lies between `fromOffset` and `limits.endOffset`. It also does so if the locations
- * are in a page, an object that lists old ranges, which has not been loaded.
+ * Lists where the records from `fromOffset` on are stored, as ranges of segment objects. A broker that has forwarded the fetch can then
+ * read them itself. `sizeBytes` is an estimate. Returns undefined in two cases:
+ * - No uploaded record lies between `fromOffset` and `limits.endOffset`.
+ * - The locations are not in memory, but in an index object in the bucket (a page) that has not been loaded.
  */
 export function nameRanges(
   committed: CommittedRangesPort,
@@ -47,8 +50,8 @@ export function nameRanges(
   if (ranges.length === 0) return undefined;
   if (endOffset < limits.endOffset) prefetchPages(committed, log, endOffset);
   const aborted = isReadCommitted ? log.listAborted(fromOffset, endOffset) : [];
-  // If more than ABORTED_MAX aborted transactions begin in the range, it is cut at the first offset of the next one. That offset is always
-  // a batch boundary.
+  // If more than ABORTED_MAX aborted transactions begin in these records, end the result where the first excess transaction begins. That
+  // offset is always a batch boundary.
   const borders = aborted.map(({ firstOffset }) => firstOffset).filter((offset) => offset > fromOffset);
   endOffset = borders.sort((left, right) => left - right)[ABORTED_MAX] ?? endOffset;
   return {

@@ -8,7 +8,7 @@
  * first gets the partitions whose records are cached (`cold-rotation.ts`).
  *
  * Batches without records, which log compaction or an abandoned WAL leaves behind, are left out, because several client libraries fail on
- * them. If no record follows them, the read records where the gap ends, and `fetch-gaps.ts` moves the consumer there.
+ * them. If no record follows them, the read notes where the gap ends, and `fetch-gaps.ts` moves the consumer there.
  */
 
 import { forEachAtOnce } from "../../base/collections/lists.ts";
@@ -34,9 +34,9 @@ type Services = Pick<ApiServices, "authorizer" | "clock" | "config" | "logger" |
 const NONE_ABORTED: readonly AbortedStart[] = [];
 const MAX_COLD_READS = 16;
 /**
- * A fetch reads partitions whose records are not in memory in groups of up to 16. It starts another group only if it has so far taken at
- * most `withinMs`, and read less than `belowBytes`. The time is less than an object store request takes. The bytes are a small part of the
- * memory for such reads.
+ * Partitions whose records are not in memory are read in groups of up to 16. A fetch starts another group only if it has taken at most
+ * `withinMs` so far, and has read less than `belowBytes`. `withinMs` is shorter than one request to the object store. `belowBytes` is a
+ * small part of the memory for such reads.
  */
 const MORE_COLD_READS = { withinMs: 10, belowBytes: 2 * 1024 * 1024 };
 
@@ -110,7 +110,10 @@ export interface FetchReadOptions {
   readonly minBytes?: number;
   /** Returns the node id of the zone proxy (relay) from which the client should read this topic, if there is one. */
   readonly findReplica?: ((topic: TopicView) => number | undefined) | undefined;
-  /** Returns whether the partition's uploaded records are returned as object ranges instead of bytes (`fetch-ranges.ts`). */
+  /**
+   * Returns true if the response should give the locations of this partition's uploaded records in the object store, instead of the records
+   * themselves (`fetch-ranges.ts`).
+   */
   readonly namesRanges?: (target: FetchTarget) => boolean;
 }
 
@@ -125,7 +128,10 @@ export function releaseRead(read: FetchRead): void {
   }
 }
 
-/** Returns whether the fetch offset is below the end of the log, but no record lies between them, for example after log compaction. */
+/**
+ * Returns true if the fetch offset is below the end of the log, but there are no records from that offset on. Log compaction can cause
+ * that.
+ */
 export function isInLastGap({ errorCode, slice, replica, target, fromOffset, seenEnd }: TargetRead): boolean {
   return errorCode === ErrorCodes.NONE && (slice ?? replica) === undefined && fromOffset > target.fetchOffset && fromOffset >= seenEnd;
 }
@@ -202,7 +208,10 @@ export function tryReadAgain(services: Services, read: FetchRead, options: Fetch
   return readLogs(services, read, options);
 }
 
-/** Reads records from the logs that `read` has found. It returns a promise only if some records are not in memory. */
+/**
+ * Reads the records of a Fetch whose partition logs were already looked up in `read`. It returns a promise only if some records are not in
+ * memory.
+ */
 function readLogs(services: Services, read: FetchRead, options: FetchReadOptions): FetchRead | Promise<FetchRead> {
   const cold: TargetRead[] = [];
   /** The first partition of the request that has records to return, but only if those records are not in memory. */
@@ -536,9 +545,9 @@ async function readGroups(
     const begin = (one: TargetRead, index: number) => readColdOne(services, read, one, share, hasNothing && index === 0, options);
     await (options.streamsInRotation === undefined ? Promise.all(now.map(begin)) : beginInRotation(now, begin, clock));
     if (read.bytes === 0 && isInLastGap(now[0]!)) {
-      // By KIP-74, the first partition with records gets at least one batch, even above the size limits. The first partition here turned
-      // out to have no record up to the end of its log, so the others are read again and the next one gets that right. Otherwise it could
-      // starve, because some clients stay at an offset without records until a record is appended.
+      // By KIP-74, the first partition with records gets at least one batch, even above the size limits. But the partition that had this
+      // right turned out to have no records left. So read the others again, and give the right to the next one.
+      // Otherwise that next partition could starve, because some clients stay at an offset without records until a record is appended.
       cold.unshift(...now.filter((one) => isReadable(one) && !isInLastGap(one)));
     } else if (clock.monotonicMs() > endMs || read.bytes >= endBytes) return;
   }
@@ -586,9 +595,11 @@ async function readColdOne(
       const { fromOffset } = one;
       const { purgedEndOffset } = log;
       const slice = await log.read(fromOffset, limits, signal);
-      // The log forgets aborted transactions below its start offset, and where log compaction has removed their records. If that
-      // has happened at `fromOffset` during the read, a read_committed consumer could see aborted records, so the slice is dropped. The
-      // slice of such a consumer is also dropped if the log was closed meanwhile, because a closed log no longer tracks either change.
+      // Drop the records if the list of aborted transactions may no longer cover them. A read_committed consumer could otherwise see
+      // aborted records. That is the case if one of these happened during the read:
+      // - The log start offset passed `fromOffset`. The log forgets aborted transactions below it.
+      // - Log compaction removed aborted records at `fromOffset`. The log forgets those transactions too.
+      // - The log was closed, so it no longer tracks either change. This is checked only for read_committed.
       const isPurged = log.purgedEndOffset !== purgedEndOffset && fromOffset < log.purgedEndOffset;
       const isStale = !checkLogStart(one, log) || one.fromOffset > fromOffset || (isReadCommitted && (isPurged || !log.isServing));
       const isGap = slice.sizeBytes === 0 && slice.nextOffset > fromOffset;

@@ -17,7 +17,7 @@
  *   (`produce/rejected-pipelines.ts`, `produce/other-routes.ts`).
  * - Transactions: the transaction coordinator is asked before a transaction's first batch in a partition
  *   (`produce/produce-verification.ts`). A transactional batch without a transactional id gets TRANSACTIONAL_ID_AUTHORIZATION_FAILED, as in
- *   Kafka. Bytes that are not a batch are rejected before the coordinator is asked, a batch with invalid content after it.
+ *   Kafka. Bytes that are not a batch are rejected before the coordinator is asked. A batch with invalid content is rejected afterwards.
  * - Bytes that are not a batch: the whole request is rejected, as in Kafka.
  * - Internal topics accept records only from the admin client (INVALID_TOPIC_EXCEPTION).
  * - Schemas: the registry's `_schemas` accepts no records (POLICY_VIOLATION). A topic may demand registered schema ids, or values that
@@ -138,8 +138,8 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
   }
 
   /**
-   * Catches up with the metadata log before it starts a request for an unknown topic. Another broker may have created the topic a moment
-   * ago.
+   * Starts a Produce request that names an unknown topic. It first catches up with the metadata log, because another broker may have
+   * created the topic a moment ago.
    */
   #beginAfterReading(request: ProduceRequest, context: RequestContext): Begun {
     const reading = this.#services.metadata.readOn();

@@ -156,7 +156,10 @@ export class UpdateFeaturesHandler extends BaseHandler<Services, UpdateFeaturesR
   }
 }
 
-/** Returns an error if a broker of another release does not support the level. A broker that does not respond is ignored. */
+/**
+ * Returns an error message if some broker runs a release that does not support the requested feature level. A broker that does not respond
+ * is ignored.
+ */
 function findOldBroker({ feature, maxVersionLevel: level }: FeatureUpdateKey, brokers: readonly BrokerReport[]): string | undefined {
   if (needsQueuesFormat(feature) || !SUPPORTED_FEATURES.some(({ name }) => name === feature)) return undefined;
   for (const { nodeId, features } of brokers) {

@@ -20,15 +20,15 @@ type Outcome<Answer> = Answer | ApiError | undefined;
 export interface OwnService<Services, Request, Answer extends object & { readonly code?: never }> {
   readonly call: OwnCall<Request, Answer>;
   /**
-   * The permission on the cluster that the call needs. It is "per-resource" if `answer` itself checks the ACLs of each resource that it
-   * shows or changes.
+   * The cluster-level ACL permission that this admin request needs. It is "per-resource" if the handler `answer` checks ACLs itself, for
+   * each resource that it shows or changes.
    */
   readonly permission: Right | "per-resource";
   /** If true, the DescribeCluster response that carries the result omits the list of brokers and the controller. */
   readonly isBare?: boolean;
   /**
-   * Serves the call. It is a property and not a method, because for a method the compiler would accept a function that needs more than
-   * `Services`.
+   * Handles the admin request. It is a property and not a method, because TypeScript checks a method's parameters less strictly. It would
+   * then accept a handler that needs more than `Services`.
    */
   readonly answer: (services: Services, request: Request, context: RequestContext) => Outcome<Answer> | Promise<Outcome<Answer>>;
 }

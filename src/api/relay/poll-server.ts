@@ -35,9 +35,10 @@ export class PollServer {
   readonly #shipper: TailShipper;
   readonly #streams = new Map<number, StreamId>();
   /**
-   * The zone proxy's fetch positions by partition handle, in the order in which they are served. Only the first partition may exceed its
-   * size limit (KIP-74). For fairness, a partition moves to the end when its fetch offset changes. It does not move merely because the
-   * locations of its records were returned, because their first batch may not have fitted into the proxy's response to its client.
+   * The zone proxy's fetch positions by partition handle, in the order in which they are served. The order matters, because only the first
+   * partition may exceed its size limit (KIP-74).
+   * For fairness, a partition moves to the end once its fetch offset changes. It keeps its place until then, even if the proxy was told
+   * where its records are. The proxy may not have had room for their first batch in its response to the client.
    */
   readonly #targets = new Map<number, PolledTarget>();
   #stopWaiting = new AbortController();
@@ -103,7 +104,7 @@ export class PollServer {
   }
 
   async #describe(read: FetchRead, isDirect: boolean, context: RequestContext): Promise<readonly PollNews[]> {
-    // The log offsets must come from the same read as the records, so they are taken before any wait.
+    // Capture the log's start and end offsets before any wait, so that they match the records that were read.
     const news = read.reads.flatMap((one) => this.#takeNews(one, context) ?? []);
     const bytes = read.reads.reduce((sum, { slice }) => sum + (slice?.sizeBytes ?? 0), 0);
     const lease = bytes === 0 ? undefined : await this.#relay.budgets.shipping.acquire(bytes, context.connection.closed);

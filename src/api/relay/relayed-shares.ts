@@ -83,8 +83,9 @@ export class RelayedShares {
   }
 
   /**
-   * Starts this broker's own part of a share request by calling `begin`, and prepares a share session at each remote leader in `owners`.
-   * Those sessions are returned as `legs`. It is undefined if the local handler has rejected the request, and nothing is forwarded then.
+   * Starts this broker's own part of a share request by calling `begin`. It also prepares a share session at each remote leader in
+   * `owners`, and returns those sessions as `legs`. If the local handler has rejected the request, `legs` is undefined and nothing is
+   * forwarded.
    */
   #beginOwn<Answer>(request: Request, context: RequestContext, owners: Iterable<number>, begin: () => Answer) {
     const before = this.#findSession(request);
@@ -190,8 +191,8 @@ export class RelayedShares {
 }
 
 /**
- * Divides a ShareFetch's limits among the leaders that serve it. In `record_limit` mode, the parts together must not exceed the client's
- * record limit. A client above its quota gets no records.
+ * Divides a ShareFetch's limits among the leaders that serve it. In `record_limit` mode, the leaders' record limits must not add up to more
+ * than the client's. A client above its quota gets no records.
  */
 function divideLimits(request: fetching.ShareFetchRequest, room: FetchRoom, parts: ReadonlyMap<number, SharePart>) {
   const active = [...parts].flatMap(([owner, { wanted }]) => (wanted.size > 0 ? owner : []));
@@ -200,7 +201,7 @@ function divideLimits(request: fetching.ShareFetchRequest, room: FetchRoom, part
     const index = active.indexOf(owner);
     const isLimited = request.shareAcquireMode === RECORD_LIMIT_MODE;
     const maxRecords = isLimited ? divide(request.maxRecords, active.length, index, turn) : request.maxRecords;
-    // A request that renews locks is forwarded with the client's own limits, which must be 0.
+    // A ShareFetch that renews acquisition locks must have limits of 0. So it is forwarded with the client's limits unchanged.
     if (request.isRenewAck) return {};
     if (index < 0 || maxRecords <= 0 || room.throttleMs > 0) return { maxRecords: 0, maxWaitMs: 0 };
     return { maxRecords, maxBytes: Math.ceil(Math.min(request.maxBytes, room.maxBytes) / active.length) };

@@ -182,8 +182,8 @@ const RENAMINGS = new Map([
 ]);
 
 /**
- * Wraps the handlers in the renaming for tenants. Without an authorizer they are returned unchanged, because a tenant's users cannot log in
- * then.
+ * Wraps the handlers so that a tenant's prefix is added to the names in requests, and removed from those in responses. Without an
+ * authorizer the handlers are returned unchanged, because a tenant's users cannot log in then.
  */
 export function addShortNames(services: Services, handlers: readonly ApiHandler[]): readonly ApiHandler[] {
   if (!services.authorizer.isEnabled) return handlers;

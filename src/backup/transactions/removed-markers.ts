@@ -26,11 +26,11 @@ export interface RemovedMarkersOptions {
   readonly cluster: AuditedCluster;
   readonly image: ClusterImage;
   readonly tracker: CommitTracker;
-  /** Objects are searched for the markers from this time on. */
+  /** Segment objects are searched only for commit markers that were written at or after this time. */
   readonly sinceMs: number;
   /**
-   * Scans the objects for commit markers, newest first, and passes them to the tracker. `listRanges` says which offsets to read in each. It
-   * stops when `isNeeded` returns false.
+   * Scans the segment objects, newest first, and passes the commit markers that it finds to `tracker`. `listRanges` returns the offsets to
+   * read in each object. The scan stops when `isNeeded` returns false.
    */
   readonly scanNewest: (
     objects: readonly SegmentObject[],
@@ -70,8 +70,8 @@ export class RemovedMarkers {
   }
 
   /**
-   * Looks for removed commit markers in the partitions where the tracker misses one. Each partition is searched only once. Rejects with a
-   * Trouble.
+   * Searches the partitions in which the backup has not yet found a transaction's commit marker, in case the marker was removed. Each
+   * partition is searched only once. Rejects with a Trouble.
    */
   async search(): Promise<void> {
     const { image, tracker, sinceMs, scanNewest } = this.#options;
@@ -114,28 +114,28 @@ export class RemovedMarkers {
   }
 
   /**
-   * Reads the partition's checkpoint (its saved producer state), which has the time of the last marker of each producer without an open
-   * transaction. Batches are removed only below the checkpoint, so it covers all removed markers.
+   * Reads the partition's checkpoint, which is its saved producer state. For each producer without an open transaction, it has the time of
+   * the last marker. Batches are only ever removed below the checkpoint's offset, so the checkpoint reflects all removed markers.
    */
   async #readCheckpoint(place: Place): Promise<void> {
     const { cluster, tracker } = this.#options;
     const { crc32c } = this.#world;
     const { topicState, state, partition } = place;
     const object = state.checkpoint?.object;
-    // A forked topic may still share the saved producer state (checkpoint) of its original. That is ignored, because it may reflect commit
-    // markers that the fork lacks.
+    // A forked topic may still share the saved producer state (checkpoint) of the topic that it was forked from. Ignore such a checkpoint,
+    // because it may reflect commit markers that the fork lacks.
     if (object === undefined || findSourceId(topicState, object) !== undefined) return;
     const index = await readIndexIfWhole(cluster.store, crc32c, object.key, object.sizeBytes);
     const stored = index?.findStream({ topicId: topicState.topicId, partition })?.checkpoint;
     const bytes = stored && (await cluster.store.get(object.key, { start: stored.position, end: stored.position + stored.sizeBytes }));
-    // If the saved producer state (checkpoint) is missing or damaged, it proves no commit marker. The backup then reports the transaction
+    // A missing or damaged checkpoint of producer state cannot prove that a commit marker existed. The backup then reports the transaction
     // as partial, unless the marker is found elsewhere.
     if (bytes === undefined || crc32c(bytes, 0, bytes.length) !== stored?.crc) return;
     for (const { producerId, transactionFirstOffset, lastTimestampMs } of decodeCheckpoint(bytes, crc32c).producers)
       if (transactionFirstOffset === NO_OFFSET) tracker.noteLastMarker(place, producerId, lastTimestampMs);
   }
 
-  /** Returns the recent segment objects that the pages (index objects) among `ranges` list. */
+  /** Reads the index objects (pages) among `ranges`, and returns the recent segment objects that they list. */
   async #listPaged(ranges: readonly RangeEntry[]): Promise<readonly SegmentObject[]> {
     const { cluster, image, sinceMs } = this.#options;
     const found: SegmentObject[] = [];

@@ -34,7 +34,7 @@ export class Trend {
     this.#level = level;
   }
 
-  /** Returns the steps up to that of `atMs`, oldest first. */
+  /** Returns the metric's value for each 30 s interval, oldest first. The last interval is the one that contains `atMs`. */
   list(atMs: number): number[] {
     const values = this.#values === undefined ? [] : [...this.#advance(atMs)];
     const first = values.findIndex((value) => value !== 0);

@@ -18,7 +18,10 @@ const MAX_POOLS = 256;
 interface Pool {
   readonly session: Bun.FetchSession;
   waiting: number;
-  /** Since when requests have been waiting without any response from this server. It is meaningful only while `waiting` is above 0. */
+  /**
+   * The time since which requests have been waiting without any response from this server. It is meaningful only while `waiting` is above
+   * 0.
+   */
   silentSinceMs: number;
 }
 
@@ -69,5 +72,5 @@ export class FetchPools {
   }
 }
 
-/** The pools of this thread. */
+/** This thread's pools of HTTP connections for `fetch`. */
 export const FETCH_POOLS = new FetchPools(new SystemClock());

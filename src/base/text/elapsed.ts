@@ -1,4 +1,4 @@
-/** Elapsed times for people to read. */
+/** Formats elapsed times for people to read. */
 
 const UNITS = [
   ["d", 86_400_000],

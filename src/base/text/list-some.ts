@@ -1,7 +1,7 @@
 /** Names the first items of a list in a message, and counts the others. */
 
 export interface ListStyle<Item> {
-  /** It is called only for the items that are named. */
+  /** Formats an item. It is called only for the items that the message names, and not for those that it only counts. */
   readonly show?: (item: Item) => string;
   /** The words between the last named item and the number of the others, as in "a, b and 3 more". */
   readonly and?: " and" | ", and";

@@ -10,8 +10,8 @@ export interface LastingConditionOptions {
   readonly clock: Clock;
   readonly isPresent: () => boolean;
   /**
-   * How long a change must last before it is reported. `onBegun` is called when all checks for this long have found the condition.
-   * `onEnded` is called when no check for this long has found it.
+   * How long a change must last before it is reported. `onBegun` is called once the condition has been true at every check for this long.
+   * `onEnded` is called once it has been false for this long.
    */
   readonly afterMs: number;
   readonly onBegun: () => void;
@@ -21,7 +21,7 @@ export interface LastingConditionOptions {
 export class LastingCondition {
   readonly #options: LastingConditionOptions;
   #isLasting = false;
-  /** How long the checks have contradicted `#isLasting` without a break. */
+  /** For how long every check of the condition has given the opposite of `#isLasting`. */
   #contraryMs = 0;
   #timer: TimerHandle | undefined;
 

@@ -45,7 +45,7 @@ export class Violations {
 
   /**
    * Adds a violation. Violations of the same kind at consecutive offsets are merged into one. `group` is the consumer group that found it,
-   * or "" for a reader that reads the records a second time. Such a reader does not add a violation that is already known.
+   * or "" if it was found when the records were read a second time. In that case it is not added if it is already known.
    */
   add(kind: RecordViolationKind, group: string, partition: number, offset: number, records = 1): void {
     const covers = (known: Found): boolean =>

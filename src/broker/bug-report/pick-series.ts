@@ -10,8 +10,8 @@ const MAX_CHARACTERS = 512 * 1024;
 const PUSHED = 'client_instance_id="';
 
 /**
- * Selects the series of /metrics for a bug report. All metrics have the same limit on their series, so a large metric cannot push out later
- * ones.
+ * Selects the time series from /metrics that go into a bug report. The limit on the number of series applies to each metric separately, so
+ * a metric with many series cannot crowd out the metrics after it.
  */
 export function pickSeries(text: string): ReportParts["metrics"] {
   const metrics = text.split("\n\n").flatMap((metric) => {

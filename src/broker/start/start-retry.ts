@@ -34,7 +34,8 @@ const OUTAGES: ReadonlySet<string> = new Set<StoreTroubleCode>([
   "store-credentials-timeout",
 ]);
 /**
- * These errors are mistakes in a new configuration. In a configuration that worked before, they mean that something else is not ready yet.
+ * In a new configuration, these errors mean that it is wrong. In a configuration that has worked before, they mean that something outside
+ * the broker is not ready yet.
  */
 const NOT_READY: ReadonlySet<string> = new Set<StoreTroubleCode>([
   "store-no-credentials",

@@ -58,8 +58,8 @@ export function runCreate(where: BackupPlace, start: StartOptions, { keepMs, eve
       const source = { cluster, bucket: await readSourceBucket(bucket, listNames(objectStore)), movedAfter };
       const create = () => createPoint({ ...source, backup, uploadIntervalMs, keepMs, repairs }, world);
       const created = await create().catch(async (error: unknown) => {
-        // A full store may show in the error itself, or only in the store's `outage`. After several failed requests the client stops
-        // sending them, and its errors then have another code than "store-full".
+        // To detect that the backup's store is full, check both the error and the store's `outage`. After several failed requests, the
+        // store's client stops sending any, and its errors no longer have the code "store-full".
         const full = error instanceof Trouble ? [error, backup.store.outage].find((each) => each?.code === "store-full") : undefined;
         if (full !== undefined && keepMs !== undefined && (await makeRoom(backup, keepMs, world))) return create();
         throw full ?? error;
@@ -73,8 +73,8 @@ export function runCreate(where: BackupPlace, start: StartOptions, { keepMs, eve
       const { point, hasMoved: _, ...copied } = created;
       const done = pruned instanceof Trouble ? undefined : pruned;
       await printAll(where.output === "json" ? renderJson({ ...toJson(point), ...copied, pruned: done ?? null }) : describePruned(done));
-      // The error is created again to give it exit code 1 instead of 2. With exit code 2, it would end the loop of `--every` in the first
-      // round.
+      // Throw a new error, so that it has exit code 1 instead of 2. An error with exit code 2 would end the `--every` loop after the first
+      // backup point.
       if (pruned instanceof Trouble && pruned.code === "data-loss-not-accepted")
         throw nonRetryable(pruned.code, `the point was added, but ${pruned.message}`, pruned.remedy);
       const reason = pruned instanceof Trouble ? blame(pruned).message : describeRefused(pruned);
@@ -91,8 +91,8 @@ export function runCreate(where: BackupPlace, start: StartOptions, { keepMs, eve
     for (let isFirst = true; ; isFirst = false) {
       const dueMs = world.clock.monotonicMs() + everyMs;
       const trouble = await addPoint().catch(keepTrouble);
-      // Exit code 2 means a mistake in the command line or the configuration. Retrying would not fix it, so in the first round it ends the
-      // command.
+      // Exit code 2 means a mistake in the command line or the configuration, which retrying would not fix. So if the first backup point
+      // fails that way, the command ends.
       if (trouble?.exitCode === 2 && isFirst) throw trouble;
       if (trouble !== undefined) writeLine(2, renderTrouble(blame(trouble)));
       await world.clock.sleep(Math.max(0, dueMs - world.clock.monotonicMs()));

@@ -86,7 +86,7 @@ function parseWithUnit(name: string): (text: string) => number {
 
 function parseKeep(text: string): number {
   const keepMs = parseWithUnit("--keep")(text);
-  // Other backup tools read "m" as months.
+  // Warn about the unit "m". It means minutes here, but other backup tools read it as months.
   if (/^\s*\d+\s*m\s*$/.test(text)) warn(`--keep ${text} means minutes; write min for minutes, and a number of days for months`);
   return keepMs;
 }

@@ -170,10 +170,10 @@ function renderRules(devices: readonly string[], user: string): string {
 }
 
 /**
- * Returns the text of the systemd drop-in file for the WAL volumes. With one volume, the service stops if that volume is detached, and may
- * open no other disk.
- * With several volumes, the service does not stop, because the brokers on the other volumes must keep running. A detached volume may return
- * under another device number. So the unit's general `DeviceAllow=` entries for disk types are not cleared.
+ * Returns the text of the systemd drop-in file for the WAL volumes.
+ * - With one volume, the service stops if that volume is detached. The service may open no other disk.
+ * - With several volumes, it keeps running for the brokers on the other volumes. It also keeps the unit's `DeviceAllow=` entries that allow
+ *   whole types of disk, because a detached volume may return under another device number.
  */
 function renderDropIn(devices: readonly string[], units: readonly string[]): string {
   const allowed = devices.map((device) => `DeviceAllow=${device} rw\n`).join("");

@@ -24,7 +24,7 @@ export interface Fork {
   /** The offset at which each partition was forked. It is undefined if this user may not describe the fork's settings. */
   readonly forkedAt: Offsets | undefined;
   readonly completeFrom: Offsets | undefined;
-  /** The fork has none of the source's settings, because this user may not describe them. */
+  /** True if the fork has got none of the source topic's settings, because this user may not describe them. */
   readonly lacksSettings: boolean;
   /** A warning if the source has an Iceberg table, because the fork does not inherit it. */
   readonly tableWarning: string | undefined;

@@ -1,4 +1,4 @@
-/** Plans the drain of a broker, and asks for moves of partitions. */
+/** Plans the drain of a broker, and submits partition moves to the cluster. */
 
 import { nonRetryable } from "../../base/trouble.ts";
 import { findDescribedValue } from "../../config/topic-settings.ts";
@@ -43,8 +43,9 @@ export const ZONE_SETTING = "weir.zone";
 const TIMEOUT_MS = 30_000;
 
 /**
- * Plans the moves that drain a broker. They cover only the topics that this user may describe, which are returned too. The brokers in
- * `alsoDrained` are drained with it, and receive nothing. Returns undefined if the broker is not running.
+ * Plans the partition moves that drain a broker. The plan covers only the topics that this user may describe, and the result lists those
+ * topics too. The brokers in `alsoDrained` are drained by the same plan, and receive no partitions. Returns undefined if the broker is not
+ * running.
  */
 export async function prepareDrain(
   client: KafkaClient,
@@ -53,7 +54,7 @@ export async function prepareDrain(
 ): Promise<{ readonly topics: readonly LedTopic[]; readonly moves: readonly Move[] } | undefined> {
   const { brokers } = await client.retrying(() => client.metadata([]));
   if (!brokers.some((broker) => broker.nodeId === nodeId)) return undefined;
-  // The partitions of the brokers in `alsoDrained` are counted as those of `nodeId`, so that one plan moves them all.
+  // The plan treats partitions on the brokers in `alsoDrained` as if broker `nodeId` led them, so that one plan drains all these brokers.
   const topics = (await client.retrying(() => client.owners(null))).map(({ name, partitions }) => ({
     name,
     partitions: partitions.map(({ partition, leaderId }) => ({ partition, leaderId: alsoDrained.includes(leaderId) ? nodeId : leaderId })),

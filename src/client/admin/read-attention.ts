@@ -1,6 +1,6 @@
 /**
- * Collects from the brokers the facts from which `attention.ts` derives the cluster's health. The console and `weir cluster` both use it,
- * so they show the same result.
+ * Collects facts from the brokers, from which `attention.ts` derives the cluster's health. The console and `weir cluster` both use this
+ * file, so they show the same result.
  */
 import type { EventsReport } from "../../protocol/broker-report.ts";
 import type { KafkaClient } from "../kafka-client.ts";
@@ -18,8 +18,8 @@ export interface ClusterState {
   /** The entries of `judgement.attention` that are about applications and tables. */
   readonly findings: readonly Attention[];
   /**
-   * The brokers that the cluster should have. They include failed brokers that are neither back nor replaced, and departed ones whose WAL
-   * is still awaited.
+   * The brokers that the cluster should have. That includes failed brokers that have neither come back nor been replaced. It also includes
+   * brokers that have left, if the cluster is still waiting for their WAL.
    */
   readonly members: readonly ListedBroker[] | undefined;
   readonly history: EventsReport | undefined;

@@ -68,8 +68,8 @@ export async function compareGroups(
     if (rest !== undefined) rests.set(group, rest);
   });
   const judgeAll = (by: LinkStatus) => Array.from(rests, ([group, rest]) => judge(by, topics, group, rest));
-  // After a difference, the link's status is read again. A group may have moved to this cluster meanwhile, and then commits its own
-  // offsets.
+  // If any offsets differ, read the link's status again. A group may have moved to this cluster meanwhile, and such a group commits its own
+  // offsets here.
   const mayHaveMoved = judgeAll(status).some(({ differences }) => differences.length > 0);
   for (const { differences, notes } of judgeAll((mayHaveMoved && (await findings.reading({}, clusters.readStatus))) || status)) {
     for (const each of differences) findings.differences.push(each);
@@ -121,9 +121,10 @@ function judge(status: LinkStatus, topics: ReadonlyMap<string, LinkedTopicStatus
     if (!hasMoved && !isSwitched(linked)) {
       differences.push({ code: "group-offset-differs", message: values, group, topic, partition, offset });
     } else if ((here ?? -1) < Math.min(lowest, linked.endOffsets?.[partition] ?? lowest)) {
-      // The group's offset here is behind that at the source. In two cases that is expected, and only a note. After a failover, the
-      // operator has accepted such a loss. After a promotion, a group that has moved to this cluster may have been reset to earlier
-      // offsets.
+      // The group's offset in this cluster is behind its offset at the source. In two cases that is expected, so it is reported only as a
+      // note:
+      // - After a failover, because the operator has accepted such a loss.
+      // - After a promotion, if the group has moved to this cluster, because it may have been reset to earlier offsets.
       const isExpected = linked.state === "failed-over" || (linked.state === "promoted" && hasMoved);
       const finding = { code: "group-behind-source", message: `${values}, where it is no longer copied`, group, topic, partition, offset };
       (isExpected ? notes : differences).push(finding);
@@ -134,9 +135,9 @@ function judge(status: LinkStatus, topics: ReadonlyMap<string, LinkedTopicStatus
     if (state === "moved" || isSwitched(topics.get(topic)!)) continue;
     const { partition, offset } = offsets[0]!;
     const finding = { code: "group-offset-only-here", group, topic, partition, offset };
-    // An offset that only this cluster has fails the verification only if the link is copying the group, and the source still has that
-    // group. Otherwise it is expected, because the link keeps the copy of a group that the source has deleted, and leaves this cluster's
-    // own groups alone.
+    // This offset exists in this cluster but not at the source. That fails the verification only if the link is copying the group, and the
+    // source still has the group. Otherwise it is expected. The link keeps its copy of a group that the source has deleted, and it does not
+    // touch this cluster's own groups.
     const list = state === "copying" && rest.isAtSource ? differences : notes;
     list.push({ ...finding, message: `the group's offset is ${offset} here, and missing at the source` });
   }

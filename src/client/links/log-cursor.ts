@@ -34,8 +34,8 @@ export interface LogBatch {
   readonly baseOffset: number;
   readonly nextOffset: number;
   /**
-   * What the batch is. Batches outside transactions count as "committed", and "marker" is a control batch. "open" is a transactional batch
-   * beyond the last stable offset that was read before the fetch.
+   * The batch's transaction status. Batches outside transactions count as "committed", and "marker" is a control batch. "open" is a
+   * transactional batch beyond the last stable offset, as that offset was before the fetch.
    */
   readonly kind: "committed" | "aborted" | "open" | "marker";
   readonly producerId: bigint;
@@ -53,7 +53,7 @@ export interface LogRange {
   readonly end: number;
 }
 
-/** The Trouble code that a cursor throws if the log no longer has the offset that it must read next. */
+/** The error code that a `LogCursor` throws if the log no longer has the next offset to read. */
 export const OUT_OF_LOG = "offset-out-of-range";
 
 const MAX_EMPTY_ANSWERS = 10;

@@ -1,5 +1,6 @@
 /**
- * Writes the committed records that a partition has received since its promotion back to the link's source cluster, one batch at a time.
+ * Writes records back to a cluster link's source cluster, one batch at a time. They are the committed records that a partition has received
+ * in this cluster since its promotion.
  *
  * Each run continues the producer sequence of the last batch at the source. So if a request of an interrupted run arrives late, the source
  * rejects it as a duplicate or as out of order.
@@ -29,8 +30,9 @@ const MAX_BATCH_BYTES = 512 * 1024;
 const HEADER_BYTES = 10;
 
 /**
- * Produces a promoted partition's records from `soFar.nextOffset` on to the link's source. `maxMessageBytes` is the source topic's
- * `max.message.bytes`. If it rejects with a Trouble, some records may have been written.
+ * Produces records back to a cluster link's source cluster, from a partition that was promoted in this cluster. It starts at
+ * `soFar.nextOffset`. `maxMessageBytes` is the source topic's `max.message.bytes`. Some records may have been written even if the call
+ * fails.
  */
 export async function returnRecords(
   clusters: LinkClusters,
@@ -51,7 +53,7 @@ export async function returnRecords(
     );
   };
   let [end, isShifted] = [bounds.source.end, false];
-  // Batches fill only 90 % of the limit, because compression can make data a little larger.
+  // A batch is filled to only 90 % of `maxMessageBytes`, because compression can make data a little larger.
   const maxBytes = Math.min(MAX_BATCH_BYTES, 0.9 * maxMessageBytes - BATCH_HEADER_BYTES);
   for await (const bundle of readBundles(clusters, promoted, soFar.nextOffset, maxBytes)) {
     const offset = await append(bundle).catch((error: unknown) => {
@@ -70,7 +72,10 @@ export async function returnRecords(
   return { count: end - bounds.source.end, isShifted };
 }
 
-/** Groups the committed records into batches to send. They keep their compression codec, without which a large record may not fit. */
+/**
+ * Groups the committed records into batches to send. Each record keeps its original compression codec, because a large record may exceed
+ * the size limit if it is uncompressed.
+ */
 async function* readBundles(clusters: LinkClusters, promoted: PromotedPartition, start: number, maxBytes: number): AsyncGenerator<Bundle> {
   let [bundle, bytes]: [Bundle, number] = [{ codec: 0, records: [] }, 0];
   for await (const batch of readBatches(clusters, promoted, "copy", start)) {

@@ -1,4 +1,7 @@
-/** Tracks how long partitions have been outside their topic's `weir.zone`: when the balancer moves them back, and when it warns. */
+/**
+ * Tracks how long partitions have been outside the zone that their topic's `weir.zone` names. That time decides when the balancer moves
+ * them back, and when it logs a warning.
+ */
 import type { Exile } from "./home-zones.ts";
 
 /**

@@ -3,8 +3,8 @@
  * topic belongs to the zone and not to the partition. If a partition left the zone, its producers would switch to the zone's other
  * partitions.
  *
- * One broker alone cannot detect this. If keyed producers are all in its zone, they look local too. Only the brokers of other zones see
- * that they also write across zones.
+ * One broker alone cannot detect this. Suppose that a topic's producers choose partitions by key, and all run in zone A. To a broker in
+ * zone A, the topic looks local. Only the brokers in other zones see that those producers write across zones.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { AnyBroker } from "../load/any-broker.ts";
@@ -26,8 +26,8 @@ const LEAST_ZONE_SHARE = 0.05;
  */
 const LEAST_INFLOW = 1_000;
 /**
- * The time for which the result of a poll of the brokers (`ids`) is reused. It is shorter than the shortest time for which the balancer
- * waits before it acts on an imbalance (`move-delay.ts`).
+ * How long the list of topics with zone-local producers (`ids`) is cached before the brokers are polled again. The balancer always waits
+ * longer than this before it acts on an imbalance (`move-delay.ts`).
  */
 const FRESH_MS = 8_000;
 const ASK_WITHIN_MS = 1_000;

@@ -23,7 +23,7 @@ export interface LoadPlanInputs {
   readonly mean: Averages;
   readonly holdings: Holdings;
   readonly spread: ZoneSpread;
-  /** The partitions that have traffic, with their load, by the node id of the broker that may give partitions away. */
+  /** For each broker that may give partitions away, by node id: its partitions that have traffic, and their load. */
   readonly busy: ReadonlyMap<number, readonly PartitionWork[]>;
   readonly isDue: (giver: Usage, taker: Usage) => boolean;
 }
@@ -58,8 +58,8 @@ const OVERSHOOT = FINE_TOLERANCE / 2;
 /** Partitions move only if together they carry at least this fraction of the source broker's load, because a move pauses them. */
 const LEAST_SHARE = 0.005;
 /**
- * A new broker's code and caches are cold, so it receives load in steps. In one round its utilization rises by a third of the cluster's
- * mean, or by this value if that is more.
+ * A new broker receives load in steps, because its JIT-compiled code and caches are cold. In one round of the balancer, its utilization
+ * rises by a third of the cluster's mean utilization, or by this value if that is more.
  */
 const LEAST_STEP_USE = 0.05;
 
@@ -110,7 +110,9 @@ function isHot({ hottest, capacity }: Usage, mean: Averages): boolean {
   return hottest.short > mean.short * capacity;
 }
 
-/** Returns the utilization that a broker may gain in one round while its code and caches are cold. */
+/**
+ * Returns by how much a new broker's utilization may rise in one round of the balancer, while its JIT-compiled code and caches are cold.
+ */
 export function getStep(mean: Averages): number {
   return Math.max(mean.short / 3, LEAST_STEP_USE);
 }
@@ -166,8 +168,8 @@ function mayGo({ holdings, spread }: LoadPlanInputs, topicId: string, fromZone: 
 }
 
 /**
- * Returns whether the target broker is below the utilization that it may reach in this round. A new broker that has almost reached it
- * counts as having no room, so that it is not topped up with tiny partitions.
+ * Returns whether the receiving broker is still below its target utilization for this round of the balancer. A new broker that is almost at
+ * its target counts as having no room, so that it is not topped up with tiny partitions.
  */
 function hasRoom(taker: Party, mean: Averages): boolean {
   return useOf(taker) < taker.goal - (taker.goal < mean.short ? OVERSHOOT * mean.short : 0);
@@ -184,8 +186,8 @@ function findTaker(giver: Party, takers: readonly Party[], mean: Averages): Part
 }
 
 /**
- * Orders the movable partitions so that each topic ends up spread over both brokers. A partition comes earlier the more partitions of its
- * topic the source has compared with the target, assuming that the partitions before it have moved.
+ * Orders the movable partitions so that each topic ends up spread over both brokers. The topic in which `giver` has the largest surplus of
+ * partitions over `taker` comes first. Each partition that is placed in the order counts as moved, and so lowers its topic's surplus.
  */
 function order(holdings: Holdings, giver: Party, taker: Party, bySize: readonly Candidate[]): readonly Candidate[] {
   const ratio = giver.capacity / taker.capacity;
@@ -228,8 +230,9 @@ function choose({ giver, taker, spread, floor, slack, room }: Pair, ordered: rea
   const chosen: Candidate[] = [];
   const chosenCounts = new Map<string, number>();
   const { zone } = giver.usage;
-  // Tells whether the source's zone needs this partition, so that its topic stays in every zone. A source above `FULL_USE` may still
-  // move it to another zone, unless the partition is idle, which would not relieve the source.
+  // Returns true if the partition must stay in the giving broker's zone, so that its topic keeps partitions in every zone. The rule is
+  // waived if that broker's utilization is above `FULL_USE`. It is never waived for an idle partition, because moving that would not
+  // relieve the broker.
   const isNeeded = ({ topicId, short }: Candidate, giverUse: number, chosenCount: number): boolean =>
     zone !== taker.usage.zone && spread.countSpare(topicId, zone) <= chosenCount && (giverUse <= FULL_USE || short < 2 * IDLE_WORK);
   for (const candidate of ordered) {
@@ -244,8 +247,9 @@ function choose({ giver, taker, spread, floor, slack, room }: Pair, ordered: rea
   }
   const leastWork = LEAST_SHARE * giver.work.short;
   if (chosen.length === room || to.work.short - taker.work.short >= leastWork) return chosen;
-  // The chosen partitions carry too little load to be worth a move. Every larger one would take one of the two brokers past its target
-  // utilization. Move the smallest of those anyway, because that still reduces the difference between the brokers.
+  // The partitions chosen so far carry too little load to be worth moving. Any partition with enough load would take the giving or the
+  // receiving broker past its target utilization. Move the smallest such partition anyway, because that still narrows the load gap between
+  // the two brokers.
   const large = ordered.filter(
     (candidate) => candidate.short >= leastWork && fits(candidate, giver, taker) && !isNeeded(candidate, useOf(giver), 0),
   );

@@ -6,7 +6,9 @@ import { isServing } from "../../metadata/broker-status.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 
 export class Stability {
-  /** The last time at which the serving brokers, their cordons, or the number of partitions that a failover still has to move changed. */
+  /**
+   * The time of the last change in the serving brokers, in their cordons, or in the number of partitions that a failover still has to move.
+   */
   changedMs: number;
 
   constructor(metadata: Pick<BrokerMetadata, "image" | "onChange">, clock: Pick<Clock, "monotonicMs">, onChange: () => void) {

@@ -32,8 +32,8 @@ export async function findResumed(options: OtherOwnersOptions, partitions: reado
 }
 
 /**
- * Returns those of this broker's partitions (`own`) whose topic is busy elsewhere. Up to `COMPARED_BROKERS` other brokers are asked. A
- * topic is busy if at least half of its partitions on those brokers have regular clients.
+ * Returns the partitions in `own`, which this broker leads, whose topic is busy on other brokers. Up to `COMPARED_BROKERS` brokers are
+ * asked. A topic is busy if at least half of its partitions on those brokers have regular client traffic.
  */
 export async function findBusyElsewhere(options: OtherOwnersOptions, own: readonly StreamId[]): Promise<readonly StreamId[]> {
   const byTopic = Map.groupBy(own, ({ topicId }) => topicId);

@@ -1,11 +1,12 @@
 /**
  * Detects that clients cannot reach this broker, and then moves its partitions back to other brokers. A listener that receives client
- * requests is reachable. A silent listener is not necessarily unreachable, so the proof takes three steps:
+ * requests is reachable. But a listener without requests may just be idle, so the proof takes three steps:
  *
- * 1. Busy partitions have moved here, and the listener of their clients stays silent. Or all listeners are silent, while the same topics
- * are busy at other brokers. This broker then hands those partitions over, and accepts no others. It is not cordoned yet.
- * 2. If a producer then sends the new leader records that it had held back, it was waiting for this broker. This broker is then cordoned as
- * `unreachable`, until `../moves/arrival.ts` ends the cordon.
+ * 1. This broker becomes suspect in one of two ways. Either busy partitions have moved here, and their clients' listener gets no requests.
+ * Or none of its listeners gets requests, while its topics are busy at other brokers. It then hands the affected partitions over, and
+ * accepts no others. It is not cordoned yet.
+ * 2. If a producer then sends held-back records to the new leader, the producer must have been waiting for this broker. This broker is then
+ * cordoned as `unreachable`, until `../moves/arrival.ts` ends the cordon.
  * 3. Otherwise this broker accepts partitions again, after a backoff that doubles each time.
  */
 import { longestPauseMs } from "../../base/backoff.ts";
@@ -47,10 +48,7 @@ export interface ReachabilityOptions extends OtherOwnersOptions {
 /** Partitions whose clients have not connected to this broker. */
 interface Missed {
   readonly partitions: readonly StreamId[];
-  /**
-   * The listeners that the clients of these partitions use, and on which no client has reached this broker. An empty list stands for any
-   * listener.
-   */
+  /** The listeners on which this broker expects the partitions' clients, but has seen none. An empty list means any listener. */
   listeners: readonly string[];
 }
 
@@ -91,8 +89,9 @@ const RESUME_WITHIN_MS = 35_000;
  */
 const AFTER_ARRIVAL_MS = 90_000;
 /**
- * The backoff before a broker that clients could not reach is given partitions again. Each failed attempt stalls the clients of the
- * partitions that were moved to it. So the caller uses only every second step of this backoff: 10 s, 40 s, 160 s and so on.
+ * The backoff before a broker that clients could not reach is given partitions again. Each failed attempt stalls the clients of those
+ * partitions, so the pause grows fourfold each time: 10 s, 40 s, 160 s and so on. The caller achieves that by skipping every other
+ * doubling.
  */
 const HOLD = { firstPauseMs: 10_000, maxPauseMs: 1_800_000 };
 const WITHOUT_PROOF = { firstPauseMs: RESUME_WITHIN_MS, maxPauseMs: HOLD.maxPauseMs };
@@ -134,7 +133,8 @@ export class Reachability {
     meter.onTold((arrived, listeners) => this.#await(arrived, listeners));
     meter.onSampled(() => this.#noteSample());
     ownership.onChange(({ gained }) => {
-      // A partition with leader epoch 0 was just created and has not moved, so it has no clients that wait for a former leader.
+      // After partitions have moved here, their clients may still wait for the former leader. So postpone comparing this broker's traffic
+      // with that of other brokers. A partition with leader epoch 0 does not count, because it is new and had no former leader.
       if (gained.some((id) => metadata.image.getPartition(id.topicId, id.partition)?.leaderEpoch !== 0))
         this.#compareFromMs = Math.max(this.#compareFromMs, clock.monotonicMs() + AFTER_ARRIVAL_MS);
     });
@@ -160,8 +160,8 @@ export class Reachability {
    */
   async step(): Promise<void> {
     const { shedding, ownership } = this.#options;
-    // Hand over partitions that have arrived although this broker is cordoned as unreachable. That happens while no other broker can take
-    // them, or if the controller runs an earlier release.
+    // Partitions can be assigned to this broker even while it is cordoned as unreachable. That happens if no other broker can take them, or
+    // if the controller runs an earlier release. Hand them over to other brokers.
     if (this.#isMarked)
       await shedding.shed(
         [...ownership.list()].filter((id) => !this.#isReached([]) || this.#isInternal(id)),
@@ -201,8 +201,8 @@ export class Reachability {
       awaited.samples += Number(!isHindered());
       const { listeners, arrivedMs, partitions } = awaited;
       awaited.listeners = listeners.filter((name) => !this.#isReached([name], arrivedMs));
-      // Traffic on a moved partition also proves that clients reach this broker. Clients that are forwarded by a broker in their own zone
-      // (a relay) use none of this broker's client listeners.
+      // Reads or writes on a partition that has moved here also prove that clients reach this broker. Watching the listeners is not enough.
+      // A client may go through a broker in its own zone (a relay), and then uses none of this broker's client listeners.
       if (!this.#isReached(listeners, arrivedMs) && !partitions.some(isUsed)) return true;
       this.#count("proven");
       this.#counts = { returns: 0, verdicts: 0, desertions: 0 };
@@ -225,8 +225,8 @@ export class Reachability {
 
   /**
    * Finds this broker's partitions that get no clients although their topics are busy on other brokers. This detects an unreachable broker
-   * even if no busy partition was moved to it, as with new topics, a failover, or a listener that breaks later. A pinned partition counts
-   * only if it has had clients.
+   * even if no busy partition was moved to it. That happens with new topics, after a failover, or if a listener breaks later. A partition
+   * that the balancer must not move (a pinned one) counts only if it has had clients.
    */
   async #findDeserted(): Promise<Missed | undefined> {
     const { metadata, meter, ownership, isBalanced, clock, nodeId } = this.#options;
@@ -268,7 +268,7 @@ export class Reachability {
     const resumed = await findResumed(this.#options, returned.partitions);
     if (resumed.length === 0 || this.#isReached(returned.listeners)) return;
     // If no client reaches this broker, also hand over the partitions of internal topics, because consumer groups may be waiting for their
-    // coordinator here. There is no evidence to wait for first, because only producers reveal that they were blocked.
+    // coordinator here. Do not wait for proof that they are. Only producers reveal that they were blocked.
     if (!this.#isReached([]))
       await shedding.shed(
         [...ownership.list()].filter((id) => this.#isInternal(id)),

@@ -1,6 +1,7 @@
 /**
- * Watches whether this broker's requests to buckets succeed. Each kind is judged by itself, because a policy, a proxy or a limit may hit
- * only some methods and keys. `objectstore/store-watch.ts` only asks whether the store answers at all.
+ * Watches whether this broker's requests to buckets succeed. Each kind of request is tracked separately, because a bucket policy, a proxy
+ * or a limit may affect only some HTTP methods and keys. In contrast, `objectstore/store-watch.ts` only checks whether the store responds
+ * at all.
  */
 import type { Clock } from "../../base/clock.ts";
 import { Trouble } from "../../base/trouble.ts";
@@ -32,7 +33,10 @@ export interface Stall extends StoreRequest {
   readonly trouble: Trouble | undefined;
 }
 
-/** The time after which a failure without a retry no longer counts as a stall. It is longer than any pause between two attempts. */
+/**
+ * If a failed request to the bucket is not retried within this time, requests of its kind no longer count as stalled. The time is longer
+ * than any retry backoff.
+ */
 const GIVEN_UP_MS = 10_000;
 const SLOW_FROM_MS = 1_500;
 const WRITTEN: readonly (readonly [prefix: string, work: Work])[] = [
@@ -61,7 +65,10 @@ export class StoreWork {
     this.#clock = clock;
   }
 
-  /** Wraps `store`, so that the outcomes of its requests are recorded. The first segment of every key must be a cluster's prefix. */
+  /**
+   * Wraps `store`, so that the outcomes of its requests are recorded. Every object key must begin with a cluster's folder, as its first
+   * path component.
+   */
   watch(store: ObjectStore): ObjectStore {
     return new WorkingStore(store, this);
   }
@@ -70,7 +77,7 @@ export class StoreWork {
     const nowMs = this.#clock.monotonicMs();
     const { open, succeededMs } = this.#outcomes[work];
     const failure = this.#findFailure(work, nowMs);
-    // A retry that is slow but still sending bytes is not a stall. On a slow network it takes as long as the attempt that broke.
+    // A retry that is slow but still sending bytes is not a stall. On a slow network, the retry takes as long as the failed attempt did.
     const isRetrying = failure?.trouble.retryable === true && open.values().some(({ progress }) => isSendingSlowly(progress));
     if (failure !== undefined && !isRetrying) return { ...failure, forMs: nowMs - failure.sinceMs };
     // Find the oldest request that has been sent. One that still waits in the queue has an `ageMs` of 0. It is not stalled, and must not

@@ -1,9 +1,9 @@
 /**
- * What a broker does between the cloud's notice that its machine will be terminated and its shutdown. It serves all the while, and each
- * step ends if the notice is withdrawn.
+ * Prepares a broker's shutdown after the cloud has given notice that its machine will be terminated. The broker serves all the while, and
+ * each step ends if the notice is withdrawn.
  *
- * 1. It cordons itself as `leaving`, and its pings say that it is draining. It receives no partitions and no WAL replicas. Another broker
- * on its machine that has not read the notice soon after is cordoned as `notice`, so that nothing moves there.
+ * 1. It cordons itself as `leaving`, and its pings say that it is draining. It then receives no partitions and no WAL replicas. If another
+ * broker on its machine has not seen the notice soon after, that broker is cordoned as `notice`, so that nothing moves there.
  * 2. It waits while no broker can receive its partitions. It also waits while the others would be overloaded, until a minute is left.
  * 3. It hands its partitions over, and tries again after a failure.
  * 4. Its shutdown (the drain) is due when it has led no partition for 6 s, or when 15 s are left.
@@ -43,8 +43,8 @@ const MAX_USE = 0.9;
 const REPLACEMENT_UNTIL_LEFT_MS = 60_000;
 const SERVE_UNTIL_LEFT_MS = 15_000;
 /**
- * The delay before the first hand-over. Brokers with the same termination notice read it up to a second apart. They should all be cordoned
- * before one of them chooses new leaders for its partitions.
+ * The delay between the cloud's termination notice and the first hand-over of partitions. Brokers that get the same notice read it up to a
+ * second apart. They should all be cordoned before one of them chooses new leaders for its partitions.
  */
 const SETTLE_MS = 1_500;
 /**
@@ -53,8 +53,8 @@ const SETTLE_MS = 1_500;
  */
 const LINGER_MS = 6_000;
 /**
- * The other brokers on this machine stay cordoned for this long after its announced termination, which may come a little late. If the
- * machine keeps running, their cordons then expire.
+ * When the cloud announces a time for this machine's termination, the other brokers on the machine are cordoned until this long after that
+ * time. The margin allows for a late termination. If the machine keeps running, the cordons then expire.
  */
 const MARKED_AFTER_END_MS = 60_000;
 const CHECK_EVERY_MS = 200;
@@ -74,8 +74,10 @@ export class Leaving {
   #settledMs = 0;
   #lastMoment: TimerHandle | undefined;
   /**
-   * Whether this broker has written its cordon `leaving` to the metadata log. With "none", it has not. With "unknown", a write has begun,
-   * and may take effect even after a timeout. With "asked", the write has completed, or was not needed because the cluster has no cordons.
+   * Whether this broker has cordoned itself as `leaving` in the metadata log:
+   * - "none": it has not.
+   * - "unknown": the write has begun. It may still take effect after a timeout.
+   * - "asked": the write has completed, or was not needed because the cluster has no cordons.
    */
   #mark: "none" | "unknown" | "asked" = "none";
   /**
@@ -83,13 +85,16 @@ export class Leaving {
    * is undefined if there is no such cordon to write to the metadata log.
    */
   #avoidUntilMs: number | undefined;
-  /** The other brokers on this machine that this broker has cordoned because of the termination notice, by node id. */
+  /**
+   * The other brokers on this machine that this broker has cordoned, by node id. It cordons them when the cloud announces that the machine
+   * will be terminated, so that no partitions move to them.
+   */
   readonly #marked = new Map<number, BrokerState>();
   #retryMs = 0;
   #lingersUntilMs = 0;
   /**
-   * The last known utilization that the other brokers would have without the leaving ones. It is kept because the cluster's load stats are
-   * sometimes missing, for example while another broker takes over the balancer.
+   * The last known estimate of how utilized the remaining brokers will be once the leaving brokers are gone. It is cached because the
+   * cluster's load stats are sometimes missing, for example while another broker takes over the balancer.
    */
   #useOfStaying: number | undefined;
   #loggedCause: string | undefined;
@@ -107,8 +112,9 @@ export class Leaving {
   }
 
   /**
-   * The status for /readyz while the cloud's termination notice applies, and otherwise undefined. The broker stays ready if its clients
-   * have no other broker to go to: it is the only one, or its machine is only paused and no broker can take its partitions.
+   * Returns the status for /readyz while the cloud has announced that it will terminate or pause this machine. Otherwise returns undefined.
+   * The broker stays ready only if its clients have nowhere else to go. Either it is the only broker, or the machine will only be paused
+   * and no other broker can take the partitions.
    */
   get status(): { readonly text: string; readonly isReady: boolean } | undefined {
     if (this.#order === undefined) return undefined;
@@ -140,7 +146,10 @@ export class Leaving {
     this.#steps.wake();
   }
 
-  /** Cordons this broker as `notice` for the next `forMs`, because the cloud may soon take its machine back. */
+  /**
+   * Cordons this broker for the next `forMs`, so that it receives no partitions. The cordon has the reason `notice`, which means that the
+   * cloud may soon take the machine back.
+   */
   avoidFor(forMs: number): void {
     if (!this.#options.isShared) return;
     this.#avoidUntilMs = this.#options.clock.wallMs() + forMs;
@@ -208,8 +217,8 @@ export class Leaving {
   }
 
   /**
-   * Cordons the other brokers on this machine, which may be unable to read the cloud's notices, as in a container. It does nothing unless a
-   * broker on another machine can receive partitions.
+   * Cordons the other brokers on this machine, because they may not see the cloud's termination notice themselves, for example in a
+   * container. It does nothing unless a broker on another machine can receive partitions.
    */
   async #markNeighbours({ endsMs }: LeaveOrder): Promise<void> {
     const { metadata, nodeId, clock } = this.#options;
@@ -222,9 +231,10 @@ export class Leaving {
   }
 
   /**
-   * Returns the utilization that the other brokers would have without this one, if it is above `MAX_USE`. This broker then delays handing
-   * over its partitions until a replacement has joined. Returns undefined if the machine ends within a minute. It also does so until this
-   * broker is cordoned as `leaving`, because the figure includes its own capacity until then.
+   * Checks whether the other brokers would be overloaded without this one. If their utilization would exceed `MAX_USE`, it returns that
+   * utilization. This broker then delays handing over its partitions until a replacement has joined.
+   * It always returns undefined if the machine ends within a minute. The same goes until this broker is cordoned as `leaving`, because the
+   * estimate includes this broker's capacity until then.
    */
   #findOverload({ endsMs }: LeaveOrder): number | undefined {
     const { metadata, clock, getUseOfStaying } = this.#options;

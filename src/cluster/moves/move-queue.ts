@@ -56,7 +56,10 @@ interface Plan {
 }
 
 interface QueuedMove extends PartitionMove {
-  /** Who has requested the move. Only moves with the same origin are handed over together. */
+  /**
+   * Who has requested the partition move: an operator, a drain of the broker, or a plan of the balancer. Partitions are handed over
+   * together only if their moves have the same origin.
+   */
   readonly origin: "operator" | "drain" | Plan;
   /** The partition's leader epoch when the balancer planned the move. The move is dropped if the epoch has changed. */
   readonly leaderEpoch?: number;
@@ -90,7 +93,7 @@ export class MoveQueue {
     return this.#isClosed || this.#waiting.size > 0;
   }
 
-  /** Called when a client asks to move a partition away from this broker. */
+  /** Sets the listener that is called when a client asks to move a partition away from this broker. */
   onRequested(listener: () => void): void {
     this.#onRequested = listener;
   }
@@ -155,7 +158,7 @@ export class MoveQueue {
     return toNodeId === this.#options.nodeId ? Promise.resolve([]) : this.#plan(partitions, toNodeId, why, hasCoordinators);
   }
 
-  /** Hands partitions over to this broker itself, which raises their leader epochs. It is tried once, like a move of the balancer. */
+  /** Raises the partitions' leader epochs by moving them from this broker to itself. Like a move by the balancer, it is not retried. */
   async renew(partitions: readonly Held[]): Promise<void> {
     for (let at = 0; at < partitions.length; at += BATCH_PARTITIONS) {
       await this.#plan(partitions.slice(at, at + BATCH_PARTITIONS), this.#options.nodeId);
@@ -179,7 +182,10 @@ export class MoveQueue {
     return promise;
   }
 
-  /** Cancels a requested move, and returns whether there was one. */
+  /**
+   * Cancels an operator's request to move this partition, and returns whether there was one. A move that the balancer has planned is not
+   * cancelled.
+   */
   async cancel(id: StreamId): Promise<boolean> {
     await this.#settled(id);
     return !isPlanned(this.#waiting.get(streamKey(id))) && this.#waiting.delete(streamKey(id));
@@ -190,7 +196,9 @@ export class MoveQueue {
     this.#waiting.clear();
   }
 
-  /** Tells the balancer that nothing has moved, for each of its plans whose moves have all been dropped from the queue. */
+  /**
+   * Ends each balancer plan that has no moves left in the queue because they were all dropped. The balancer is told that nothing has moved.
+   */
   #endDroppedPlans(): void {
     const waiting = new Set(Array.from(this.#waiting.values(), ({ origin }) => origin));
     for (const plan of this.#plans) if (!waiting.has(plan) && this.#plans.delete(plan)) plan.end([]);
@@ -226,7 +234,7 @@ export class MoveQueue {
     this.#isRunning = false;
   }
 
-  /** Moves the next batch. Returns false if it must be retried. */
+  /** Carries out the next batch of queued partition moves. Returns false if some of them must be retried. */
   async #moveNextBatch(): Promise<boolean> {
     assert(this.#batch.length === 0, "a batch of moves begins before the last one has ended");
     const batch = this.#takeBatch();

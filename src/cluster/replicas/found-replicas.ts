@@ -17,9 +17,10 @@ import { judgeReplica, type ReplicaImage } from "./replica-status.ts";
 export type UploadImage = ReplicaImage & Pick<ClusterImage, "getWal">;
 
 /**
- * Saves the replicas of other brokers' WALs that are on this device. A replica that the metadata log still lists is uploaded to the bucket.
- * If a replica's WAL is no longer in use, only the records that its failover has missed are saved, which is called a rescue. `header` is
- * the header of the device's own WAL. Returns true if any records were rescued. Rejects with a Trouble.
+ * Saves the replicas of other brokers' WALs that this device holds:
+ * - A replica that the metadata log still lists is uploaded to the bucket.
+ * - If a replica's WAL is no longer in use, only the records that were missed in its failover are saved ("rescued").
+ * `header` is the header of the device's own WAL. Returns true if any records were rescued. Rejects with a Trouble.
  */
 export async function saveReplicas(
   device: WalDevice,
@@ -55,7 +56,7 @@ export async function rescueUntilDone({ region, header }: HeldReplica, step: Hol
   const { rescue, metadata, signal, clock, random, logger, crc32c } = step;
   const attempt = async (): Promise<void> => {
     if (!mayHaveMore(header, metadata.image)) return;
-    // Read the replica's header from the device again, because only that copy records where the replica ends.
+    // Read the replica's header from the device again, because only the header on the device records where the replica ends.
     const stored = await readReplicaHeader(region, crc32c);
     await rescue.run({ device: region, header: typeof stored === "string" ? header : stored }, metadata.image);
   };

@@ -59,8 +59,8 @@ export interface TakeoverOptions extends Omit<SuspicionsOptions, "observer"> {
   readonly peers: Pick<PeerNetwork, "tell" | "handle" | "getState" | "onLost" | "reportCutOff">;
   readonly fencer: Fencer;
   /**
-   * Whether this broker must run no failover, because its writes to a bucket fail and it cannot store records itself
-   * (`../fitness/store-fitness.ts`).
+   * Returns true if this broker must not run a failover of another broker. That is the case while its own writes to a bucket fail, because
+   * it cannot store records then (`../fitness/store-fitness.ts`).
    */
   readonly cannotEvacuate: () => boolean;
   /** Whether this broker's requests to the cluster's bucket fail. It is used only to report why a failover waits. */
@@ -73,9 +73,9 @@ export interface TakeoverOptions extends Omit<SuspicionsOptions, "observer"> {
    */
   readonly sealReplica: (walId: string) => Promise<SealedReplica | undefined>;
   readonly uploads: Pick<UploadWatch, "isUploaded">;
-  /** When this broker's start began, by the monotonic clock. */
+  /** The monotonic time at which this broker began to start up. */
   readonly startedMs: number;
-  /** Whether this broker may keep a process ready for failovers, from `takeover.standby.enable`. */
+  /** Whether this broker may start the child process for failovers in advance and keep it ready (`takeover.standby.enable`). */
   readonly hasStandby: boolean;
   readonly clock: Clock;
 }
@@ -102,8 +102,8 @@ interface Case {
   nextTryMs: number;
   running: TakeoverTask["kind"] | undefined;
   /**
-   * The deadline for the child process that recovers a WAL from its remote replica, and the means to kill it. Each report of progress
-   * extends the deadline. Its clock stops while this broker is paused or cannot read the metadata log.
+   * The deadline for the child process that recovers a WAL from its remote replica. `abort` kills that process. Each report of progress
+   * extends the deadline. Time does not count while this broker is paused or cannot read the metadata log.
    */
   watchdog: { dueMs: number; readonly abort: AbortController } | undefined;
   failureCount: number;
@@ -218,9 +218,9 @@ export class Takeover {
       const { nodeId, walId } = report.broker;
       const isLate = report.contact === "none" ? image.hasPartitionsOf(walId) : report.silentMs >= LATE_MS;
       if (isLate && image.getRemoteWal(walId) !== undefined) this.#isAlert = true;
-      // A broker process that the operating system has suspended is killed only after it has been observed for a while. The observation
-      // begins as soon as the broker is late in responding to a ping. That way it runs during the wait that precedes a failover, and not
-      // after it.
+      // Before a failover, a broker process that the operating system has suspended is killed, but only after it has been watched for a
+      // while. Start watching as soon as the broker's ping response is late. The watch then overlaps the wait before the failover, instead
+      // of adding to it.
       fencer.watch(nodeId, isLate ? image.getMember(nodeId) : undefined);
       this.#pursue(report);
     }
@@ -230,9 +230,11 @@ export class Takeover {
   }
 
   /**
-   * A child process recovers a failed broker's WAL. Returns true if that process should be started now, so that it is ready in time. This
-   * is the case just before a failover. It is also the case during a failover's first step, in which this broker blocks writes to its
-   * replica of the failed broker's WAL. That step is recognized by `watchdog` being undefined.
+   * Returns true if the child process that recovers a failed broker's WAL should be started now, so that it is ready in time. That is the
+   * case:
+   * - Just before a failover.
+   * - During a failover's first step, in which this broker blocks writes to its replica of the failed broker's WAL. `watchdog` is still
+   *   undefined in that step.
    */
   #needsEvacuator(report: PeerReport): boolean {
     const { running, watchdog } = this.#getCase(report);
@@ -354,9 +356,10 @@ export class Takeover {
     const remoteWal = metadata.image.getRemoteWal(walId);
     const copy = tryHolderId(remoteWal?.side.place) === ownId ? await sealReplica(walId) : undefined;
     if (this.#tasks.isClosed) return;
-    // Before a failover relies on the WAL replica on this broker alone, it waits a limited time for the failed broker's own disk to come
-    // back. `sinceMs` is when that wait began. If the replica is older than this broker's last start, the wait counts from that start. The
-    // failed broker must have been down ever since, because a live broker would have switched to a new replica.
+    // A failover waits a limited time for the failed broker's own disk to come back. Only then does it rely solely on the WAL replica that
+    // this broker stores. `sinceMs` is when that wait began.
+    // If the replica dates from before this broker's last restart, the wait counts from that restart. The failed broker must have been down
+    // ever since, because a live broker would have switched to a new replica.
     const sinceMs = (remoteWal?.listedSlot ?? Infinity) < metadata.brokerEpoch ? this.#options.startedMs : open.openedMs;
     const held = copy && { copy, waitedMs: Math.round(clock.monotonicMs() - sinceMs) };
     const outcome = await this.#evacuate(open, { nodeId, verdict: { ...verdict, ...held } });
@@ -405,8 +408,9 @@ export class Takeover {
   }
 
   /**
-   * Sets a timeout after which a WAL recovery process that makes no progress is killed, and returns a function that restarts the timeout.
-   * Other brokers replace a stalled failover after the same time, but there may be none that can read this WAL.
+   * Sets a timeout that kills a WAL recovery process if it makes no progress. Returns a function that restarts the timeout.
+   * Another broker would take over a stalled failover after the same time. This timeout is still needed, because no other broker may be
+   * able to read this WAL.
    */
   #setWatchdog(open: Case): () => void {
     const attemptCount = this.#options.metadata.image.getRemoteWal(open.broker.walId)?.attempt?.count ?? 0;

@@ -1,6 +1,6 @@
 /**
- * Validates the settings that a client sends for a broker or a group, with the messages of Kafka's DynamicBrokerConfig.validateConfigs and
- * GroupConfig.validate of 4.4. Topics have their own in `topic-settings.ts`.
+ * Validates the settings that a client sends for a broker or a group. The error messages are those of DynamicBrokerConfig.validateConfigs
+ * and GroupConfig.validate in Kafka 4.4. Topic settings are validated in `topic-settings.ts`.
  */
 
 import { LISTENER_LIMITS, listenerKeyOf } from "../accept-limits.ts";
@@ -62,7 +62,10 @@ export function isFixedAtStart(name: string): boolean {
   return BOUND_AT_START.test(name) || setting?.updateMode === "read-only";
 }
 
-/** Returns whether the setting is a password or a key, also of one listener (`listener.name.NAME.`) or one of its mechanisms. */
+/**
+ * Returns whether the setting is a password or a key. That includes its forms for one listener (`listener.name.NAME.`), and for one SASL
+ * mechanism of a listener.
+ */
 function isSecret(name: string): boolean {
   const key = listenerKeyOf(name) ?? name;
   return SECRETS.some((secret) => key === secret || key.endsWith(`.${secret}`));

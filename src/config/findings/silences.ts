@@ -54,7 +54,8 @@ export function findSilenceError({ code, scope }: Pick<Silence, "code" | "scope"
 
 /**
  * Validates a new value of `findings.silenced`, and returns an error message or undefined. Entries that are already in the current value
- * (`stored`) are not checked. Another release may have accepted one, and it must not block every change of the cluster's settings.
+ * (`stored`) are not checked. Another release may have accepted an entry that is invalid here, and that entry must not block every change
+ * of the cluster's settings.
  */
 export function findSilencesError(entries: readonly string[], stored: readonly string[] = []): string | undefined {
   if (Buffer.byteLength(entries.join()) > BYTES_MAX) return `the list is longer than ${BYTES_MAX} bytes`;

@@ -40,7 +40,7 @@ export function readConsoleAccess(config: Config, name: HttpListenerName = "http
 /** Returns null if the text is neither HOST nor HOST:PORT. */
 export const parseHost = (text: string): URL | null => (/^[\w.:[\]-]+$/.test(text) ? URL.parse(`http://${text}`) : null);
 
-/** Throws Trouble "config-bad-value". */
+/** Validates `console.hosts`. Throws the error "config-bad-value" if an entry is neither HOST nor HOST:PORT. */
 export function checkConsoleHosts(hosts: readonly string[], source: string): void {
   const wrong = hosts.find((host) => parseHost(host) === null);
   if (wrong !== undefined) throw badValue("console.hosts", wrong, "HOST or HOST:PORT, such as weir.example.com", source);
@@ -63,8 +63,8 @@ export function takesCertificates(config: Config, name: HttpListenerName = "http
 }
 
 /**
- * Lists the settings of the HTTP listeners that accept passwords, if Kafka's listeners accept only certificates, OAuth or Kerberos. The
- * list is empty if the operator has set `http.passwords.enable`.
+ * Finds the HTTP listeners that still accept passwords although Kafka's listeners accept only certificates, OAuth or Kerberos. Returns the
+ * names of their settings. The list is empty if the operator has set `http.passwords.enable`.
  */
 export function listLastPasswordListeners(config: Config): readonly string[] {
   const mechanisms = config.listeners.flatMap(({ security }) => security?.sasl?.mechanisms ?? []);

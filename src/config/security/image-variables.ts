@@ -1,7 +1,7 @@
 /**
- * The security variables of Kafka's container images that are not the names of settings. The start scripts of Confluent's, Apache's and
- * Bitnami's images turn them into settings, and so does this file. A setting that is given by its own name wins, as in Bitnami's image.
- * Variables for TLS apply only where a listener has TLS, and those for users only where one has SASL.
+ * Some security variables of Kafka's container images are not the names of settings. The start scripts of Confluent's, Apache's and
+ * Bitnami's images turn them into settings, and so does this file. A setting that is given by its own name wins, as in Bitnami's image. The
+ * TLS variables apply only if a listener has TLS, and the user variables only if one has SASL.
  */
 
 import { basename, join } from "node:path";
@@ -173,8 +173,8 @@ export class ImageVariables {
       const name = this.#environment[variable];
       if (!name || this.#isOfPemFile(key)) continue;
       const path = join(SECRETS_DIRECTORY, name);
-      // Require the password file only if the store also comes from the image's `_FILENAME` variable. A store that is configured by
-      // `ssl.*.location` may need no password, and the image's secrets directory need not exist then.
+      // Require the password file only if the key store or trust store is also set by the container image's `KAFKA_SSL_*_FILENAME`
+      // variable. A store that is set by `ssl.*.location` may need no password, and the image's secrets directory may not exist then.
       const store = key.includes("trust") ? "KAFKA_SSL_TRUSTSTORE_FILENAME" : "KAFKA_SSL_KEYSTORE_FILENAME";
       if (this.used.has(store) || exists(this.#files, path)) this.#fill(key, () => this.#readFile(variable, path, SECRETS_DIRECTORY));
     }

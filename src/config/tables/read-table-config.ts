@@ -16,12 +16,12 @@ type Auth = OutsideCatalogConfig["auth"];
  */
 const WORKERS_MEMORY_SHARE = 1 / 4;
 
-/** The default of `table.workers`. */
+/** Computes the default of `table.workers`, the number of worker processes for Iceberg tables. */
 export function deriveWorkerCount(cores: number, memoryLimitBytes: number, workerMemoryBytes: number): number {
   return Math.max(1, Math.floor(Math.min(cores / 2, (memoryLimitBytes * WORKERS_MEMORY_SHARE) / workerMemoryBytes)));
 }
 
-/** Throws Trouble "config-bad-value". */
+/** Reads the settings for Iceberg tables. Throws the error "config-bad-value" if one is invalid. */
 export function readTableConfig(config: Settings): TableConfig {
   const fail = (key: SettingName, expected: string) => badValue(key, config.get(key), expected, config.sourceOf(key));
   const namespace = config.get("table.namespace").toLowerCase();

@@ -9,7 +9,7 @@
  */
 
 export interface WindowShape {
-  /** How long bytes may wait in a queue. */
+  /** How long bytes in flight may be delayed by queueing, on top of the usual duration of a transfer. */
   readonly queueMs: number;
   readonly firstBytes: number;
 }
@@ -30,8 +30,8 @@ export const SMALL_BYTES = 64 * 1024;
  */
 const MAX_GROWTH = 8;
 /**
- * For this long after a queue was detected, quick transfers raise the limit on bytes in flight only slowly. They may have had the network
- * to themselves.
+ * For this long after a queue was detected, quick transfers raise the limit on bytes in flight only slowly. A transfer may have been quick
+ * only because nothing else was using the network.
  */
 const SETTLING_MS = 4_000;
 /**
@@ -42,9 +42,9 @@ const USUAL_TIMES = 1.5;
 /** A transfer that takes more than this multiple of its target time is far too late. That may indicate a slow server instead of a queue. */
 const FAR_TOO_LATE = 1.25;
 /**
- * The thresholds that tell a slow server from a full network. On a full network, fewer bytes would arrive sooner. So if one transfer is far
- * too late, and a later one with only `bytesShare` of its bytes still takes `timeShare` of its time, the server is slow. Its latency, up to
- * `longestMs`, is then remembered for `forMs`.
+ * The thresholds for telling a slow server from a congested network. On a congested network, a smaller transfer would finish sooner.
+ * Suppose that one transfer far exceeds its target time. A later one has only the fraction `bytesShare` of its bytes, but still takes the
+ * fraction `timeShare` of its time. Then the server is slow. Its latency, capped at `longestMs`, is remembered for `forMs`.
  */
 const SLOW_SERVER = { bytesShare: 1 / 3, timeShare: 0.8, forMs: 15_000, longestMs: 4_000 };
 /** A transfer counts as slow if it takes longer than `times` the latency of a small request, plus `ms`. */
@@ -56,14 +56,20 @@ export class DeliveryWindow {
   readonly #queueMs: number;
   #bytes: number;
   #usualMs: number | undefined;
-  /** The first of the consecutive deliveries that were far too late. */
+  /**
+   * The first of the current series of transfers that far exceeded their target time. Later ones are compared with it to detect a slow
+   * server.
+   */
   #farLate: { readonly bytes: number; readonly tookMs: number; readonly atMs: number } | undefined;
   /**
-   * The latency of a server that was found to be slow. It is set until a transfer is quick again. Before `untilMs`, a late transfer is not
-   * taken as a sign of a queue.
+   * Set once the server was found to be slow, and cleared when a transfer is quick again. `tookMs` is the server's latency. Until
+   * `untilMs`, a transfer that takes too long is not taken as a sign of a queue.
    */
   #slowServer: { readonly tookMs: number; readonly untilMs: number } | undefined;
-  /** When the first and the last of the consecutive late deliveries ended. */
+  /**
+   * The latest unbroken series of transfers that took too long. `sinceMs` is when the first of them ended, and `atMs` is when the last
+   * ended.
+   */
   #late = { sinceMs: 0, atMs: Number.NEGATIVE_INFINITY };
   #notedMs = Number.NEGATIVE_INFINITY;
   #queuedMs = Number.NEGATIVE_INFINITY;
@@ -96,7 +102,7 @@ export class DeliveryWindow {
     const { targetMs } = this;
     const fitting = Math.min((bytes * targetMs) / tookMs, MAX_GROWTH * bytes);
     const weight = nowMs - this.#queuedMs < SETTLING_MS ? (nowMs - this.#notedMs) / SETTLING_MS : 1;
-    // A small delivery that is late is an outlier, and no sign of a bandwidth limit.
+    // A small transfer never counts as late. If it takes long, that is an outlier and not a sign of a bandwidth limit.
     const isLate = bytes > SMALL_BYTES && tookMs > targetMs - this.#queueMs / 2;
     if (fitting > this.#bytes) this.#bytes += (fitting - this.#bytes) * weight;
     else if (isLate && tookMs > targetMs) this.#bytes = Math.max(LEAST_WINDOW_BYTES, fitting);
@@ -117,7 +123,7 @@ export class DeliveryWindow {
     return this.#bytes > LEAST_WINDOW_BYTES && tookMs <= FAR_TOO_LATE * this.targetMs;
   }
 
-  /** Returns whether the delivery took clearly longer than a small request does. */
+  /** Returns whether a transfer of more than `SMALL_BYTES` took clearly longer than the usual latency of a small request. */
   isSlow(bytes: number, tookMs: number): boolean {
     return bytes > SMALL_BYTES && tookMs > SLOW.ms + SLOW.times * (this.heldMs + (this.#usualMs ?? 0));
   }
@@ -128,7 +134,10 @@ export class DeliveryWindow {
     this.#usualMs = usualMs + (Math.min(tookMs, 2 * usualMs + 50) - usualMs) / 16;
   }
 
-  /** Shrinks the window to a rate limit that another sender on the same network has found. */
+  /**
+   * Lowers the limit on bytes in flight to match the rate `bytesPerMs`. Another sender on the same network has measured that rate as the
+   * network's limit.
+   */
   limitTo(bytesPerMs: number): void {
     this.#bytes = Math.max(LEAST_WINDOW_BYTES, Math.min(this.#bytes, bytesPerMs * this.targetMs));
   }

@@ -4,7 +4,7 @@
 import type { Clock } from "../../base/clock.ts";
 import { payUntilMs } from "../../base/rates/paid-until.ts";
 
-/** The largest burst, in milliseconds' worth of the rate. Unused rate is saved up to this amount. */
+/** The limiter saves up unused rate for at most this long. So the largest burst is this many milliseconds' worth of the rate. */
 const SAVED_MS = 500;
 
 export class OptionalRateLimiter {
@@ -15,7 +15,8 @@ export class OptionalRateLimiter {
   #paidMs = Number.NEGATIVE_INFINITY;
 
   /**
-   * `getBytesPerMs` returns Infinity while there is no limit. Earlier excess is then forgotten. No pause is longer than `longestPauseMs`.
+   * `getBytesPerMs` returns the current rate limit, or Infinity while there is none. When it is Infinity, bytes that exceeded an earlier
+   * limit no longer cause a pause. No pause is longer than `longestPauseMs`.
    */
   constructor(clock: Pick<Clock, "monotonicMs">, longestPauseMs: number, getBytesPerMs: () => number) {
     this.#clock = clock;

@@ -14,7 +14,7 @@ import type { Throttling } from "./throttle-detector.ts";
  * WAL's header, and for operations that the disk counts differently than the broker does.
  */
 const STATED_SHARE = 0.95;
-/** The share of a measured or assumed limit that the WAL uses. */
+/** The fraction of the disk's IOPS or throughput limit that the WAL uses, if that limit was measured or assumed rather than configured. */
 const MEASURED_SHARE = 0.85;
 /**
  * The broker caps its own IOPS and throughput on the WAL's disk. A load that reaches this share of a cap counts as needing a higher cap.
@@ -37,9 +37,9 @@ const FIRST_PAUSE_MS = 8_000;
  */
 const LAST_PAUSE_MS = 600_000;
 /**
- * While the disk's real IOPS or throughput limit is unknown, the broker keeps below that of an AWS gp3 volume. It allows itself more only
- * after the load has reached that cap in this many measurements (about 10 s). So a short burst of reads by lagging consumers does not make
- * the disk throttle.
+ * While the disk's real IOPS or throughput limit is unknown, the broker caps itself below the limit of an AWS gp3 volume. It raises that
+ * cap only after the load has reached it in this many measurements (about 10 s). So a short burst of reads by lagging consumers does not
+ * make the disk throttle.
  */
 const PATIENT_REVIEWS = 40;
 /** The time for which measurements are kept, to find the rate that the volume has sustained. */

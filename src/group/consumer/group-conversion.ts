@@ -135,7 +135,10 @@ export interface DowngradeContext {
   readonly classicMaxSize: number;
 }
 
-/** Returns whether the group can become classic when `leaving` have left. All remaining members must use the classic protocol. */
+/**
+ * Returns whether the consumer group can become a classic group once the members in `leaving` are gone. All remaining members must use the
+ * classic protocol.
+ */
 export function canDowngrade(group: ConsumerGroup, leaving: ReadonlySet<string>, context: DowngradeContext): boolean {
   const remaining = group.size - leaving.size;
   let leavingClassic = 0;
@@ -155,9 +158,9 @@ export function downgradesByJoin(group: ConsumerGroup, instanceId: string | unde
 }
 
 /**
- * Builds the classic group that replaces a consumer group once `leaving` have left. Its generation is the group epoch. Each member's
- * assignment includes the partitions that it has yet to revoke. Otherwise those would count as free if the group were upgraded again before
- * the member rejoins.
+ * Builds the classic group that replaces a consumer group, without the members in `leaving`. Its generation is the group epoch.
+ * Each member's assignment includes the partitions that it has yet to revoke. Otherwise those partitions would count as free if the group
+ * were upgraded again before the member rejoins.
  */
 export function describeDowngraded(
   group: ConsumerGroup,

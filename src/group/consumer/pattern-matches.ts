@@ -84,8 +84,8 @@ export class PatternMatches {
   }
 
   /**
-   * Returns the patterns that must be matched in the background, because their cached matches are out of date. The result is empty if all
-   * of them together have at most MOST_AT_ONCE topic names left to match, because `find` can do that synchronously.
+   * Returns the regex patterns whose cached matches are out of date and must be updated in the background. If at most MOST_AT_ONCE topic
+   * names are left to match in total, it returns none, because `find` can match so few synchronously.
    */
   #listUnready(patterns: Iterable<string>, prefix: string): string[] {
     const unready: string[] = [];

@@ -22,9 +22,9 @@ export class AssignmentChecks {
   #unassignedSinceMs: number | undefined;
 
   /**
-   * Updates `findings`, the problems to report, with subscribed partitions that no member has been assigned for UNASSIGNED_MS. Call it only
-   * for a stable group. The check applies only if the group's leader computes the assignment (`isAssignedByClient`), and not the
-   * coordinator.
+   * Updates `findings`, the list of problems to report. It reports subscribed partitions that have had no assigned member for
+   * UNASSIGNED_MS. Call it only for a stable group. The check applies only if the group's leader computes the assignment
+   * (`isAssignedByClient`), rather than the coordinator.
    */
   judge(
     group: string,

@@ -16,9 +16,10 @@ import { getSession, listMemberTimers } from "./member-timers.ts";
 import type { GroupTimes, Leave, MemberName, MemberTimes, ShardTimes, TimeLeft } from "./move-call.ts";
 
 /**
- * The time that is added to a member's timers when its coordinator moves, so that it can find the new coordinator. Clients do that after a
- * backoff of 0.1 to 1 s. This need not be long, because a live member has lost at most one heartbeat interval of its session timeout. A
- * heartbeat that it sends to the previous coordinator also restarts its session.
+ * The extra time that a group member gets when its coordinator moves, so that it can find the new one. Clients look for it after a backoff
+ * of 0.1 to 1 s.
+ * A short time is enough. A live member has used up at most one heartbeat interval of its session timeout. Also, a heartbeat to the
+ * previous coordinator still restarts its session.
  */
 export const MOVE_GRACE_MS = 3_000;
 
@@ -52,9 +53,9 @@ function findEndedGeneration(group: AnyGroup): number | undefined {
 
 /**
  * Sets the members' timers at the new coordinator to the remaining times that the previous coordinator has reported. It writes no records.
- * Returns the members that were loaded from the log although the previous coordinator had removed them. The caller must remove them. Such
- * members exist because a classic group stores a removal only when its rebalance ends, and no group can write while its partition is being
- * moved.
+ * Returns the members that the previous coordinator had removed, but that the log still has. The caller must remove them. A removal can be
+ * missing from the log for two reasons. A classic group stores it only when its rebalance ends, and no group can write while its partition
+ * is being moved.
  */
 export function resumeTimes(shard: CoordinatorShard, times: ShardTimes, nowMs: number): Leave[] {
   const { loaded } = shard;
@@ -109,8 +110,9 @@ function resumeRebalance(
 }
 
 /**
- * Restarts a member's session because a broker that was not the active coordinator has received a request from it. That works only once for
- * each member after the group was loaded. Otherwise a client that keeps talking to the wrong broker would keep its partitions.
+ * Restarts a member's session timeout, because the member has sent a request to a broker that was not the active coordinator. This works
+ * only once for each member after the group was loaded. Otherwise a client that keeps talking to the wrong broker would keep its
+ * partitions.
  */
 export function keepAlive(shard: CoordinatorShard, { groupId, memberId }: MemberName): void {
   const group = shard.getGroup(groupId);
@@ -129,7 +131,8 @@ export async function applyLeave(shard: CoordinatorShard, leave: Leave): Promise
   const { type, groupId, memberId, instanceId, isTemporary, asksForShutdown = false } = leave;
   if (shard.state !== "active") return false;
   if (type === "classic") return (await shard.leave(groupId, [{ memberId, groupInstanceId: instanceId }])) !== "not-coordinator";
-  // The leave is outdated if the member has joined here since. Outside classic groups, a member may join again with the same id.
+  // Ignore the forwarded request to leave if the member has since joined at this coordinator. Except in classic groups, a member may rejoin
+  // with the same member id.
   if (shard.kinds[type].getGroup(groupId)?.timers.get(memberId)?.hasJoinedHere) return true;
   const memberEpoch = isTemporary ? LEFT_STATIC_EPOCH : LEAVE_EPOCH;
   const answer = await shard.kinds[type].leave({ groupId, memberId, memberEpoch, instanceId, asksForShutdown });

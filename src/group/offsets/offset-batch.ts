@@ -44,8 +44,8 @@ const view = viewOf(memory);
 const buffer = Buffer.from(memory.buffer);
 
 /**
- * Builds one batch of offsets that are committed at `nowMs`, without an expiry time. `offsets` must not be empty. Returns undefined if the
- * general encoders must take over, because the commit is very large or invalid.
+ * The fast path for encoding an offset commit as one record batch. The offsets get the commit time `nowMs` and no expiry time. `offsets`
+ * must not be empty. Returns undefined if the commit is very large or invalid, and the caller must then use the general encoders.
  */
 export function tryBuildOffsetBatch(
   groupId: string,

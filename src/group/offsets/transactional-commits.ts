@@ -49,8 +49,8 @@ export class TransactionalCommits {
   }
 
   /**
-   * Resolves `answer` when the offsets are durable, with undefined for each, or with the reason for a rejection. `onApplied` is called
-   * after the append.
+   * Commits offsets as part of a transaction. Once they are durable, `answer` is resolved with a result for each offset, which is undefined
+   * on success. If the whole request is rejected, `answer` is resolved with the reason. `onApplied` is called after the append.
    */
   async commit(
     request: TransactionalCommitRequest,
@@ -87,7 +87,10 @@ export class TransactionalCommits {
     if (failure !== undefined) done(failure);
   }
 
-  /** Returns the verification guard for the append, or the reason why the transaction is rejected. */
+  /**
+   * Verifies the producer's transaction with its coordinator. Returns the verification guard (KIP-890) that the append needs, or the reason
+   * why the transaction is rejected.
+   */
   async #verify(request: TransactionalCommitRequest, round = 1): Promise<number | GroupError | TransactionRefusal> {
     const { log, gate, clock, topicName, topicId, partition } = this.#options;
     const { transactionalId, producerId, producerEpoch, addsPartition, isVerified } = request;
@@ -101,8 +104,8 @@ export class TransactionalCommits {
     const partitions = [{ topicName, topicId, partition }];
     const [code = 0] = await gate.verify({ transactionalId, producerId, producerEpoch, partitions, mode });
     if (code !== 0) return { gateCode: code };
-    // The marker of the producer's previous transaction may have arrived while the transaction coordinator held the request. That
-    // invalidates the guard, so the verification is repeated.
+    // The marker of the producer's previous transaction may have arrived while the transaction coordinator was handling `gate.verify`. A
+    // marker invalidates the verification guard (KIP-890), so the verification is then repeated.
     const isVoided = addsPartition && log.log.startVerification(start, clock.latestWallMs()) !== guard;
     return isVoided && round < MAX_VERIFICATIONS ? this.#verify(request, round + 1) : guard;
   }

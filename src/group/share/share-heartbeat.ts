@@ -88,7 +88,10 @@ export function planShareHeartbeat(
   };
 }
 
-/** The previous epoch is accepted too, because the response with the new one may have been lost. */
+/**
+ * Checks the member epoch of a heartbeat. The member's previous epoch is accepted too, because the response with the new one may have been
+ * lost.
+ */
 function findEpochError(
   group: ShareGroup,
   member: ShareMember | undefined,
@@ -124,8 +127,8 @@ function findTopics(names: Iterable<string>, context: ShareContext): HashedTopic
 }
 
 /**
- * Returns whether the group has initialized partitions that its target assignment gives to no member, because they were initialized later.
- * It is false if a new target is due anyway, because that will include them.
+ * Returns true if some partitions are missing from the share group's target assignment, because their share state was initialized after it
+ * was computed. Returns false if a new target assignment is due anyway, because that one will include them.
  */
 function hasUnassigned(group: ShareGroup, topics: readonly HashedTopic[]): boolean {
   if (group.epoch > group.targetEpoch) return false;
@@ -175,8 +178,8 @@ export function assignShares(
 }
 
 /**
- * Gives a member its target assignment, without the topics that it no longer subscribes to. The target may be older than the subscription.
- * Returns the same object if nothing changes.
+ * Gives a share group member its target assignment. Topics that the member no longer subscribes to are left out, because the target may be
+ * older than the subscription. Returns `known` itself if nothing changes.
  */
 function reconcile(known: ShareProgress, target: Target, subscribed: readonly HashedTopic[]): ShareProgress {
   const topicIds = new Set(subscribed.map(({ topicId }) => topicId));

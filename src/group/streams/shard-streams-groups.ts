@@ -33,7 +33,7 @@ export interface DescribedStreamsGroup {
   readonly state: string;
   readonly groupEpoch: number;
   readonly assignmentEpoch: number;
-  /** If the topology is ready, it has the partition counts of its internal topics. */
+  /** The group's Kafka Streams topology. Once the topology is ready, it includes the partition counts of its internal topics. */
   readonly topology: Topology | undefined;
   readonly description: TopologyDescription | undefined;
   readonly members: readonly DescribedStreamsMember[];
@@ -66,8 +66,8 @@ export class StreamsGroups extends ShardGroups<StreamsWords, StreamsGroup> {
     super.startSessions(group);
     for (const member of group.members()) {
       this.#awaitRevocation(group, member);
-      // The epoch of the list of endpoints is not stored, so a new one is derived from the clock. If it began at 0 again, it could equal
-      // the epoch of a member's outdated list.
+      // The group's list of interactive query endpoints has an epoch, which is not stored. So derive a new epoch from the clock. If it
+      // restarted at 0, it could equal the epoch of an outdated list that a member still has.
       if (member.subscription.endpoint !== undefined) group.endpointsEpoch = Math.floor(this.options.wallMs()) % LOADED_ENDPOINTS_EPOCHS;
     }
   }

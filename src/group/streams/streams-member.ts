@@ -1,5 +1,6 @@
 /**
- * Reconciles a Kafka Streams member with its target assignment. It first revokes tasks, then receives free ones, and waits for the rest.
+ * Reconciles a Kafka Streams member with its target assignment. The member first revokes the tasks that it must give up. It then receives
+ * those target tasks that no other member holds, and waits for the rest.
  *
  * Invariants: an active task has one owner until that owner reports it gone. No two members of a process hold the same task in any role,
  * because they would open the same state store.
@@ -23,8 +24,8 @@ export function isReconciled({ state, epoch }: StreamsProgress, targetEpoch: num
 }
 
 /**
- * Takes one step towards the target. `owned` is undefined if the member has not reported its tasks. Returns `progress` itself if nothing
- * changes.
+ * Moves a Kafka Streams member one step towards its target assignment. `owned` has the tasks that the member says it runs, or is undefined
+ * if it has not reported them. Returns `progress` itself if nothing changes.
  */
 export function reconcile(progress: StreamsProgress, goal: Goal, owned: Tasks | undefined, others: OtherMembers): StreamsProgress {
   if (isReconciled(progress, goal.epoch)) return progress;
@@ -80,8 +81,8 @@ function mayRunAny(owned: Tasks | undefined, { active, standby }: HeldTasks): bo
 }
 
 /**
- * Removes from a joining member's stored assignment the tasks that other members of its process hold. That can happen if the member rejoins
- * from another process than before. A joining member runs no task yet, so nothing needs to be revoked.
+ * A member may rejoin from a different Kafka Streams process. Other members in that process may already hold tasks that are in its stored
+ * assignment. This removes those tasks from the assignment. A joining member runs no task yet, so nothing needs to be revoked.
  */
 export function withoutNeighboursTasks(progress: StreamsProgress, others: OtherMembers): StreamsProgress {
   const { active, standby } = progress.assigned;

@@ -18,8 +18,8 @@ export interface Subscriber {
 type Assignments = Map<string, Assignment>;
 
 /**
- * Improves the zone locality of a `uniform` assignment. Members with the same subscription exchange any partitions. Other members exchange
- * only partitions of one topic, one for one.
+ * Adjusts the result of the `uniform` assignor, so that more members get partitions that are led in their own zone. Members with the same
+ * subscription may swap any partitions. Members with different subscriptions swap only partitions of the same topic, one for one.
  */
 export function localizeUniform(members: readonly Subscriber[], assignments: Assignments, zones: Zones | undefined): Assignments {
   if (zones === undefined) return assignments;
@@ -33,8 +33,8 @@ export function localizeUniform(members: readonly Subscriber[], assignments: Ass
 }
 
 /**
- * Improves the zone locality of a `range` assignment. Topics with the same subscribers and the same partition count move together, so equal
- * partition numbers stay with one member.
+ * Adjusts the result of the `range` assignor, so that more members get partitions that are led in their own zone. Topics with the same
+ * subscribers and the same partition count move together, so partition N of all of them stays with one member.
  */
 export function localizeRange(
   members: readonly Subscriber[],
@@ -98,10 +98,11 @@ class Pools {
   }
 
   /**
-   * Swaps partitions between the members, so that more partitions are in their member's availability zone. `bundle` lists topics whose
-   * partitions with the same number must move together. If it is undefined, all partitions of the members are swapped individually.
-   * If `counts` is "fixed", each member keeps its number of partitions. If it is "even", a different member may end up with one partition
-   * more than the others.
+   * Swaps partitions between the members, so that more partitions are in their member's availability zone.
+   * - `bundle` lists co-partitioned topics: partition N of all of them moves as one unit. If it is undefined, each partition moves by
+   *   itself.
+   * - If `counts` is "fixed", each member keeps its number of partitions. If it is "even", the assignment stays balanced, but an extra
+   *   partition may go to a different member.
    */
   place(subscribers: readonly Subscriber[], bundle: readonly string[] | undefined, counts: "even" | "fixed"): void {
     if (subscribers.length < 2) return;

@@ -43,7 +43,7 @@ export function toSourceSetting({ name, value, configSource }: DescribeConfigsRe
   return { name, value, isOwn: configSource === SET_FOR_TOPIC };
 }
 
-/** Reads the settings of topics at the source cluster. The result has an entry for each name, which is a Trouble if they cannot be read. */
+/** Reads the settings of topics in the source cluster, by topic name. If a topic's settings cannot be read, its entry is the error. */
 export async function readSourceSettings(
   source: KafkaClient,
   names: readonly string[],

@@ -1,6 +1,6 @@
 /**
- * Logs the state changes of the topics of cluster links. It also aborts a promotion that the broker which began it has not finished in
- * time.
+ * Logs the state changes of topics that a cluster link copies. It also aborts a topic's promotion if the broker that began it does not
+ * finish in time.
  */
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import { ignoreTrouble } from "../../base/trouble.ts";

@@ -34,24 +34,26 @@ export interface GapHooks {
 export type GapOutcome = "done" | "not-owner" | LinkStop;
 
 /**
- * Returns the offset up to which, before this batch, the source has no records, so that abort markers can be placed there. That is normally
- * the batch's base offset. An empty batch with a single offset counts as free too, because it can stand for a removed transaction marker.
+ * Returns the end of the gap before this batch. A gap is a range of offsets for which the source cluster has no records, so abort markers
+ * can be placed in it. It normally ends at the batch's base offset. An empty batch with a single offset counts as part of the gap, because
+ * it can stand for a removed transaction marker.
  */
 export function getGapEnd({ baseOffset, lastOffset, recordCount }: CopiedBatch): number {
   return recordCount === 0 && baseOffset === lastOffset ? baseOffset + 1 : baseOffset;
 }
 
 /**
- * Writes abort markers for transactions that the source has removed, into the offsets that are missing between the batches of one Fetch
- * response. Its methods reject with a Trouble, or with `signal.reason` after an abort.
+ * Writes abort markers for transactions that the source cluster has removed. The markers go into the unused offsets between the batches of
+ * one Fetch response. The methods reject with a Trouble, or with `signal.reason` if the signal aborts.
  */
 export class LostMarkers {
   readonly #options: CopyOptions;
   readonly #copy: CopiedPartition;
   readonly #hooks: GapHooks;
   /**
-   * The copy's log end offset before this Fetch response. Only transactions that began below it can have lost their markers. One that
-   * begins inside the response still had its marker when the source read the response.
+   * The log end offset of the local copy, before this Fetch response from the source cluster is applied. Only transactions that began below
+   * it can have lost their markers. If a transaction begins inside the response, the source still had its marker when it built the
+   * response.
    */
   readonly #answerOffset: number;
   /** The open transactions whose records the source has removed. This is undefined until the source has been asked. */
@@ -73,8 +75,9 @@ export class LostMarkers {
   }
 
   /**
-   * Aborts all open transactions before the copy skips to `offset`, because the source has no records below that any more. Each abort
-   * marker takes one of the skipped offsets. If there are too few, it returns the error that stops the topic.
+   * Aborts all open transactions in the linked partition before copying skips ahead to `offset`. Copying skips because the source cluster
+   * no longer has the records below `offset`. Each abort marker takes one of the skipped offsets. If there are too few of them, the result
+   * is an error that stops the copying of the topic.
    */
   async skipTo(offset: number): Promise<GapOutcome> {
     const log = this.#copy.log!;
@@ -95,8 +98,8 @@ export class LostMarkers {
   }
 
   /**
-   * Returns the transactions that are open in the copy, and whose copied records the source has all removed since. It finds out by fetching
-   * those offsets from the source again.
+   * Returns the transactions that are open in the local copy, but whose copied records have all been removed at the source cluster since.
+   * It finds them by fetching their offsets from the source again.
    */
   async #findRemoved(): Promise<OpenTransaction[]> {
     const log = this.#copy.log!;
@@ -116,9 +119,11 @@ export class LostMarkers {
   }
 
   /**
-   * Decides which transactions to abort first when a range of free offsets is too short for all abort markers. Each transaction must be
-   * aborted before its producer's next batch, so they are sorted by that batch's offset at the source. A transaction whose next batch is an
-   * abort marker is left out. Returns undefined if there are too few free offsets before some producer's next batch.
+   * Decides which transactions to abort first, when there are too few free offsets for all abort markers. A free offset is one for which
+   * the source cluster has no record.
+   * Each transaction must be aborted before its producer's next batch. So they are sorted by that batch's offset at the source. A
+   * transaction is left out if that batch is its abort marker. Returns undefined if there are too few free offsets before some producer's
+   * next batch.
    */
   async #orderByUrgency(removed: readonly OpenTransaction[]): Promise<OpenTransaction[] | undefined> {
     const unseen = new Map(removed.map((open) => [open.producerId, open]));

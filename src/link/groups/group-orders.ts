@@ -23,8 +23,8 @@ const HOLDS_MS = 1_000;
 const BYTES_PER_CALL = 512 * 1024;
 const FIELD_BYTES = 128;
 /**
- * The coordinator errors that are transient, and are retried. A partition of the offsets topic that nobody has used yet is loaded by the
- * first request. Also, a coordinator's metadata can lag behind the link controller's.
+ * The coordinator errors that are transient, and are retried. They occur when the request itself triggers the loading of an unused
+ * partition of `__consumer_offsets`. They also occur when a coordinator's metadata lags behind the link controller's.
  */
 const PASSING = new Set(["loading", "not-coordinator", "not-available", "moved"]);
 const RETRY_PAUSES_MS = [100, 400];
@@ -43,7 +43,8 @@ export class OrderSender {
   }
 
   /**
-   * Sends requests to the coordinators of their consumer groups, at most one request for each group. Returns a result for every group id.
+   * Sends each of `orders` to the coordinator of the consumer group that it is about. There must be at most one order for each group.
+   * Returns a result for every group id.
    */
   async send(link: string, orders: readonly GroupOrder[]): Promise<ReadonlyMap<string, OrderResult>> {
     const results = new Map<string, OrderResult>();
@@ -57,7 +58,10 @@ export class OrderSender {
     return results;
   }
 
-  /** Asks all group coordinators which of the link's groups they make wait. A coordinator that does not respond is left out. */
+  /**
+   * Asks all group coordinators for the cluster link's consumer groups whose clients are kept waiting, because the group could not move
+   * here from the source cluster. A coordinator that does not respond is left out.
+   */
   async listHolds(link: string): Promise<LinkProblem[]> {
     const { image } = this.#options.metadata;
     const { topicId = "", partitionCount = 0 } = image.getTopic(GROUPS_TOPIC) ?? {};

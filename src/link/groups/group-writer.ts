@@ -35,8 +35,8 @@ export interface GroupWriterOptions {
 
 export interface Move {
   /**
-   * The revision number that the consumer group's link state had before its offsets were read from the source. If the revision has changed
-   * since, those offsets may be outdated, and the group is not moved.
+   * Guards against stale offsets. The metadata entry that tracks this consumer group for the cluster link has a revision number. This is
+   * its value from before `offsets` were read from the source cluster. If it has changed since, the group is not moved to this cluster.
    */
   readonly revision: number;
   readonly topics: readonly NamedTopic[];
@@ -47,7 +47,10 @@ export interface Move {
 
 type Order<Op extends GroupOrder["op"]> = Extract<GroupOrder, { readonly op: Op }>;
 
-/** What one update of a consumer group's link state works with: the metadata and the local group as they are when the update starts. */
+/**
+ * The context for one update of a consumer group whose offsets a cluster link copies. It holds the metadata and this cluster's group as
+ * they are when the update starts.
+ */
 interface Turn {
   readonly image: ImageView;
   readonly entry: LinkedGroup | undefined;
@@ -55,8 +58,8 @@ interface Turn {
   /** The consumer group's state for each topic id, such as "copying" or "moved". An update edits this map, and `store` then saves it. */
   readonly states: Map<string, GroupTopicState>;
   /**
-   * Writes the group's link state to the metadata log, with these fields changed. Undefined removes the state. Returns false if another
-   * broker has changed it meanwhile.
+   * Writes the cluster link's entry for this consumer group to the metadata log, with `fields` changed. If `fields` is undefined, it
+   * removes the entry. Returns false if another broker has changed the entry meanwhile.
    */
   store(fields: Partial<LinkedGroup> | undefined): Promise<boolean>;
 }
@@ -64,7 +67,8 @@ interface Turn {
 export class GroupWriter {
   readonly #options: GroupWriterOptions;
   /**
-   * For each group id, the promise of the latest update of its link state. The next update waits for it, so that they run one at a time.
+   * Makes the updates of a consumer group's metadata entry run one at a time. It maps a group id to the promise of its latest update, and
+   * the next update waits for that.
    */
   readonly #changes = new Map<string, Promise<unknown>>();
 
@@ -72,7 +76,10 @@ export class GroupWriter {
     this.#options = options;
   }
 
-  /** Returns a promise for the end of the pending updates of the consumer group's link state, or undefined if there are none. */
+  /**
+   * Returns a promise that resolves when the cluster link's pending metadata updates for this consumer group are done. Returns undefined if
+   * none are pending.
+   */
   tryAwaitChanges(groupId: string): Promise<unknown> | undefined {
     return this.#changes.get(groupId);
   }
@@ -101,9 +108,10 @@ export class GroupWriter {
   }
 
   /**
-   * Records in the metadata that the link copies a consumer group's offsets for the topics `names`. Topics that are already recorded, or
-   * that the link does not copy, are ignored. Returns false if a topic is skipped because a group with the same id already consumes it in
-   * this cluster, independently of the link. With `isNeeded`, the group is recorded even without any topic. Rejects with a Trouble.
+   * Records in the metadata that the cluster link copies a consumer group's offsets for the topics `names`. It ignores topics that are
+   * already recorded, and topics that the link does not copy. With `isNeeded`, the group is recorded even if it has no topics.
+   * A local group with the same id may already consume one of the topics, independently of the link. That topic is then skipped, and the
+   * result is false. Rejects with a Trouble.
    */
   note(link: Link, groupId: string, names: readonly string[], isShare: boolean, isNeeded = false): Promise<boolean> {
     return this.#change(link, groupId, async ({ image, entry, local, states, store }) => {
@@ -127,8 +135,9 @@ export class GroupWriter {
   }
 
   /**
-   * Moves a consumer group to this cluster: commits its last offsets from the source, and then records it as "moved" for these topics. Does
-   * nothing if the group's revision has changed, as after a resync or `weir link return`. Rejects with a Trouble.
+   * Moves a consumer group to this cluster for the given topics. It commits the group's last offsets from the source cluster, and then
+   * records the group as "moved". Does nothing if the group's metadata entry no longer has the given `revision`, as after `weir link
+   * resync` or `weir link return`. Rejects with a Trouble.
    */
   move(link: Link, groupId: string, { revision, topics: wanted, isShare, offsets, cause }: Move): Promise<void> {
     return this.#change(link, groupId, async ({ image, entry, local, states, store }) => {
@@ -145,7 +154,7 @@ export class GroupWriter {
         // source's offsets are not committed until those consumers have left.
         if (last.length > 0 && states.get(topic.topicId) === "resynced" && local.reads(topic)) throw offsetsRefused("non-empty-group");
         if (isShare) return local.reads(topic) ? [] : last;
-        // The offsets that are already here are committed again too, so that their retention begins now.
+        // The group's existing offsets in this cluster are committed again too, so that their retention period restarts now.
         return [...new Map([...local.listOffsets(topic), ...last].map((each) => [each.partition, each])).values()];
       });
       const refusal = await this.#write(local, entry, isShare, commits);
@@ -188,9 +197,9 @@ export class GroupWriter {
   }
 
   /**
-   * Deletes the offsets that the link has copied for a consumer group, and then removes those topics from the group's link state. The order
-   * matters after a crash. Offsets of a topic that the link state lacks would count as committed by local consumers. Rejects with a
-   * Trouble.
+   * Deletes the offsets that the cluster link has copied for a consumer group. Only then does it remove their topics from the group's
+   * metadata entry, which lists what the link copies. With the opposite order, a crash could leave offsets behind that look as if local
+   * consumers had committed them. Rejects with a Trouble.
    */
   forget(link: Link, { groupId, topics: names }: Order<"forget">): Promise<void> {
     return this.#change(link, groupId, async ({ image, entry, local, states, store }) => {
@@ -250,9 +259,10 @@ export class GroupWriter {
 }
 
 /**
- * Returns the source's offsets that must be committed, because they differ from those `stored` here. An offset that is lower than the
- * stored one is skipped, with two exceptions: it has the flag `mayLower`, or the topic was resynced, so that the stored offset refers to
- * the replaced log.
+ * Returns those offsets from the source cluster that differ from the ones `stored` here, and so must be committed. An offset that is lower
+ * than the stored one is skipped, with two exceptions:
+ * - It has the flag `mayLower`.
+ * - `weir link resync` has replaced the topic's log (`isResynced`), so the stored offset refers to the old log.
  */
 function listNews(offsets: readonly CopiedOffset[], stored: readonly OffsetToCommit[], isResynced: boolean): CopiedOffset[] {
   const byPartition = new Map(stored.map((each) => [each.partition, each]));

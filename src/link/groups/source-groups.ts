@@ -1,4 +1,7 @@
-/** Reads the consumer groups of a link's source cluster: their members and their stable offsets. */
+/**
+ * Reads the consumer groups of a cluster link's source: their members, and their committed offsets that no open transaction can still
+ * change.
+ */
 import { forEachAtOnce, groupBySize } from "../../base/collections/lists.ts";
 import { keepTrouble, type Trouble, unlessTrouble } from "../../base/trouble.ts";
 import { fetchOffsets } from "../../client/admin/groups/committed-offsets.ts";

@@ -1,4 +1,7 @@
-/** Replays the `_schemas` of a link's source, and imports the result into a tenant as `weir schema import --tenant` does. */
+/**
+ * Replays the `_schemas` topic of a cluster link's source cluster. It then imports the schemas into a tenant, as `weir schema import
+ * --tenant` does.
+ */
 import type { Clock } from "../../base/clock.ts";
 import { TimeSlices } from "../../base/time-slices.ts";
 import { nonRetryable } from "../../base/trouble.ts";
@@ -30,7 +33,7 @@ const FETCH_BYTES = 1024 ** 2;
 export class SourceSchemas {
   readonly #options: SourceSchemasOptions;
   readonly #state = new RegistryState();
-  /** The offset below which the records have been replayed. */
+  /** The next offset to replay in the source cluster's `_schemas` topic. */
   #offset = 0n;
   /**
    * The result of the last schema import, if it had no conflict, and the `_schemas` offset that it covered. It is reused until new records

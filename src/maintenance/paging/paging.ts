@@ -98,8 +98,8 @@ export class Paging {
   }
 
   /**
-   * Loads the metadata of old offset ranges from index objects in the bucket (pages) back into memory, wherever this broker's partitions
-   * need it. A page that fails is retried by the next call.
+   * Loads the metadata of old offset ranges back into memory, for those of this broker's partitions that need it. The metadata comes from
+   * index objects in the bucket (pages). A page that cannot be loaded is retried by the next call.
    */
   async pageIn(): Promise<void> {
     const { metadata, ownership, clock, logger } = this.#options;
@@ -225,8 +225,10 @@ export class Paging {
   }
 
   /**
-   * Returns the partition's topic if this broker may now move the partition's metadata to the bucket, and otherwise undefined. It may if it
-   * leads the partition, or if the topic is a hidden copy and this broker is the controller. It may not during log compaction.
+   * Checks whether this broker may now move the partition's metadata to the bucket. Returns the partition's topic if so, and otherwise
+   * undefined.
+   * The partition's leader may do that. For a hidden topic, such as one that is kept for undeletion, the controller may. No broker may
+   * while the partition is being compacted.
    */
   #findKept(stream: StreamId): TopicState | undefined {
     const { metadata, ownership, isCompacting } = this.#options;
@@ -245,8 +247,9 @@ export class Paging {
     };
     if (topic.hidden !== undefined) return rules;
     const { isCompacted, compaction } = topicRules.get(topic);
-    // CPU time counts as spare if it was spare at any moment in the last two merge intervals. It changes faster than merging checks for it,
-    // and merging needs the metadata of uncompressed objects to stay in memory until it can compress them.
+    // Merging compresses objects only if there is spare CPU time, and it needs their metadata to stay in memory until then. CPU load
+    // changes faster than merging checks it. So CPU time counts as spare here if it was spare at any moment in the last two merge
+    // intervals.
     const wasSpare = clock.monotonicMs() - this.#lastSpareMs <= 2 * Math.max(config.getNumber("merge.interval.ms"), MAX_PAUSE_MS);
     const holdsDirty = isCompacted && compaction.maxLagMs < Number.MAX_SAFE_INTEGER;
     return { ...rules, holdsYielded: this.#isCompressed(topic) && (wasSpare || merger.hasSpareProcessors()), holdsDirty };

@@ -23,8 +23,9 @@ interface Extent extends StreamId {
 }
 
 /**
- * For this many segment objects that it has written, a broker remembers which offsets they hold. That saves reading their indexes before
- * their metadata moves to the bucket. It is enough for 1,000 partitions that each wait to fill a list (page) of 32 objects.
+ * A broker remembers the offsets in this many of the segment objects that it has written. It then need not read their indexes when it moves
+ * their metadata to the bucket. That metadata moves in groups (pages) of 32 objects of one partition, so the number is enough for 1,000
+ * partitions.
  */
 const WRITTEN_OBJECTS = 32_000;
 

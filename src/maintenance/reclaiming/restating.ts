@@ -1,11 +1,12 @@
 /**
  * Writes a new checkpoint of producer state for idle partitions, at the end of their uploaded records. Normally a checkpoint is written
- * only together with new records. So an idle partition would keep two things in the bucket for ever. One is the deleted batches above its
- * last checkpoint, which are needed to rebuild the state. The other, in a cloned topic, is the object with its source's checkpoint.
+ * only together with new records. So without this, an idle partition would keep two things in the bucket for ever:
+ * - The deleted batches after its last checkpoint, because they are needed to rebuild the state.
+ * - In a cloned topic, the object that holds the source topic's checkpoint.
  *
- * The metadata log records the new checkpoint as if the old one had only been copied by a merge, so it keeps the old checkpoint's offset.
- * That is safe, because every release opens a partition by the offset that is stored inside the checkpoint. The partition's next upload
- * writes an ordinary checkpoint.
+ * The metadata log records the new checkpoint as if a merge had only copied the old one. So the metadata still shows the old checkpoint's
+ * offset. That is safe, because every release opens a partition by the offset that is stored inside the checkpoint. The partition's next
+ * upload writes an ordinary checkpoint.
  */
 import { ignoreTrouble } from "../../base/trouble.ts";
 import { PartitionLog } from "../../partition/partition-log.ts";

@@ -98,9 +98,9 @@ export class Floor {
       const writer = beginChecked(MAGIC, VERSION);
       writer.i64(step);
       writer.i64(value);
-      // This conditional PUT declares the metadata log entries below `value` obsolete. Another broker may create the same key first, so the
-      // result is ignored and the loop reads the key back. If the limit stored there is below `value`, the loop tries again with the next
-      // key.
+      // This conditional PUT declares the metadata log entries below `value` obsolete. Another broker may create the same object first, so
+      // the PUT's result is ignored and the loop reads the object back. If that object holds a number below `value`, the loop tries again
+      // with the next object key.
       await this.#store.createOnce(floorKey(step), sealChecked(writer, this.#crc32c), options);
     }
   }

@@ -29,8 +29,9 @@ const SWEPT_AT = "swept:";
 export type EndedEpoch = number | undefined;
 
 /**
- * The epochs of stopped broker processes that may have left objects in the bucket which they uploaded but never committed. The controller
- * searches the bucket twice for such objects and deletes them. `firstAtMs` is the wall time of the first search, if it was stored.
+ * The epochs of stopped broker processes that still need garbage collection. Such a process may have uploaded objects that it never
+ * committed. The controller searches the bucket twice for those objects, and deletes them. `firstAtMs` is the wall time of the first
+ * search, if it was stored.
  */
 export const ENDED_EPOCHS = new MetadataMap<EndedEpoch, { readonly firstAtMs?: number }>({
   ...PLACE,
@@ -48,9 +49,10 @@ export function endedEpochNote(epoch: EndedEpoch): MetadataRecord {
 }
 
 /**
- * Returns the metadata records that store a newly elected controller's epoch. Controllers of older releases neither store their epoch nor
- * note which broker processes have ended. So if the previous controller's epoch (`epochBefore`) is not the stored one, such notes may be
- * missing. An extra record then makes garbage collection search for the uncommitted objects of all ended broker processes.
+ * Returns the metadata records that store a newly elected controller's epoch.
+ * If the stored epoch is not the previous controller's (`epochBefore`), that controller ran an older release. Older releases also do not
+ * record which broker processes have ended. So an extra record then makes garbage collection search for the uncommitted objects of all
+ * ended broker processes.
  */
 export function electionNotes(source: ConfigSource, epochBefore: number, epoch: number): readonly MetadataRecord[] {
   const election = ELECTED_EPOCH.record(CONTROLLER, epoch);
@@ -72,9 +74,10 @@ export function isAwaitingSweep(epoch: number, source: ConfigSource): boolean {
 
 /**
  * Returns the metadata change that records the progress of garbage collection. When a broker epoch ends, the bucket is searched twice for
- * objects that the broker uploaded but never committed. For the epochs in `swept`, the change stores `nowMs` as the time of the first
- * search. The epochs in `forgotten` need no more searches, so it removes them from the list of pending epochs. Epochs that are not on that
- * list are ignored.
+ * objects that the broker uploaded but never committed. The metadata lists the epochs that still need a search.
+ * - The epochs in `swept` have had their first search. The change stores `nowMs` as its time.
+ * - The epochs in `forgotten` need no more searches. The change removes them from the list.
+ * Epochs that are not on the list are ignored.
  */
 export function noteEpochSweeps(source: ConfigSource, forgotten: readonly EndedEpoch[], swept: readonly EndedEpoch[], nowMs: number) {
   const edits = [...forgotten.map((epoch) => [epoch, undefined] as const), ...swept.map((epoch) => [epoch, { firstAtMs: nowMs }] as const)];

@@ -85,8 +85,8 @@ export interface Failure {
   readonly status: "lost" | "replaced" | "back";
   readonly replacedBy?: number | undefined;
   /**
-   * This flag is set if a running broker noticed the failure when it happened. Without the flag, `atMs` is only the time at which the
-   * failure was discovered, for example after the whole cluster was down.
+   * Set if a running broker noticed this broker failure when it happened. Otherwise `atMs` is only the time at which the failure was
+   * discovered, for example after the whole cluster was down.
    */
   readonly isWitnessed?: true | undefined;
   /**
@@ -155,9 +155,10 @@ export function listFailures(source: ResourceSource): (readonly [nodeId: number,
 }
 
 /**
- * Returns the stored description of a broker's last failure, and corrects it if it is outdated. It is outdated if the broker has registered
- * again with a controller of an earlier release, which does not update it. If such a broker is running, the result has the status "back".
- * Otherwise the result is undefined, because it is unknown how the failure ended.
+ * Returns the record of a broker's last failure, corrected if it is outdated. The record is outdated if a controller of an earlier release
+ * has registered the broker again, because such a controller does not update it.
+ * For an outdated record, the result has the status "back" if the broker is running. If it is not running, the result is undefined, because
+ * it is unknown how the failure ended.
  */
 export function checkFailure(failure: Failure | undefined, broker: BrokerView | undefined): Failure | undefined {
   if (failure === undefined || failure.status === "back" || broker === undefined || broker.brokerEpoch === failure.brokerEpoch)

@@ -22,8 +22,8 @@ export interface SweepNote {
 }
 
 /**
- * A WAL's remote replicas are numbered 1, 2, 3 and so on, and cleanup deletes those below a given limit. This limit makes it delete all
- * replicas. It is used for a WAL that is no longer in use.
+ * A WAL's remote replicas are numbered 1, 2, 3 and so on. Cleanup deletes those whose number is below a given bound. This is the bound that
+ * deletes them all, for a WAL that is no longer in use.
  */
 export const ALL_SIDES = Number.MAX_SAFE_INTEGER;
 

@@ -54,7 +54,10 @@ export function isCloudflareR2(endpoint: string | undefined): boolean {
   return URL.parse(endpoint ?? "")?.hostname.endsWith(".r2.cloudflarestorage.com") === true;
 }
 
-/** AWS reserves these endings for directory buckets (S3 Express One Zone) and for their access points. */
+/**
+ * Recognizes a directory bucket (S3 Express One Zone) or its access point by the name. AWS reserves the endings `--x-s3` and `--xa-s3` for
+ * them.
+ */
 export function isDirectoryBucket(bucket: string): boolean {
   return /--xa?-s3$/.test(bucket);
 }

@@ -10,7 +10,7 @@ import type { Credentials } from "./s3-credentials.ts";
 
 export interface Session {
   readonly credentials: Credentials;
-  /** The session's lifetime by the server's clock, counted from its response. */
+  /** The session's lifetime by the server's clock, counted from the CreateSession response. */
   readonly lifetimeMs: number;
 }
 

@@ -1,6 +1,7 @@
 /**
- * Rebuilds the state of one partition log. That takes the storage stream with what recovery has found of it, the newest checkpoint, and
- * the headers of the batches above that checkpoint. `partition-registry.ts` decides whether the log then serves.
+ * Rebuilds the state of one partition log. It opens the partition's storage stream, including the records that WAL recovery has found. It
+ * then reads the newest checkpoint of producer state, and replays the batch headers after it. `partition-registry.ts` decides whether the
+ * log then serves clients.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
@@ -55,12 +56,15 @@ const OPENED_AT_ONCE = 32;
 export const OPENING = "opening partitions";
 /** The maximum number of bytes of batches that are read at once while a partition's producer state is rebuilt. */
 const REBUILD_READ_BYTES = 4 * 1024 * 1024;
-/** The most uploaded ranges whose sizes are added up to choose the size of one read. With more, REBUILD_READ_BYTES is used. */
+/**
+ * A read that rebuilds producer state gets a size limit equal to the total size of the uploaded offset ranges that it covers. If it covers
+ * more than this many ranges, the limit is simply REBUILD_READ_BYTES.
+ */
 const SIZED_RANGES = 64;
 
 export class LogLoader {
   readonly #options: LogLoaderOptions;
-  /** The openings that wait to continue in a later event-loop iteration. Each log has at most one entry. */
+  /** The logs that will continue to be opened in a later event-loop iteration. Each has at most one callback in this queue. */
   readonly #waiting: TaskQueue<() => void>;
   #loadingCount = 0;
   #stepCount = 0;
@@ -139,7 +143,10 @@ export class LogLoader {
     return isOfSource ? cutCheckpoint(decodeCheckpoint(bytes, crc32c), this.#findSharedEnd(id)) : viewCheckpoint(bytes, crc32c);
   }
 
-  /** Returns the offset up to which the checkpoint of a fork's source is valid for the fork. */
+  /**
+   * A forked partition starts with the producer state checkpoint of the partition that it was forked from. Returns the offset up to which
+   * that checkpoint is valid for the fork.
+   */
   #findSharedEnd(id: StreamId): number {
     const { ranges } = this.#options;
     return ranges.getCheckpoint(id)?.sharedEnd ?? ranges.getStateEnd(id);
@@ -156,8 +163,8 @@ export class LogLoader {
   }
 
   /**
-   * Reads the partition's newest checkpoint. `forkedEnd` is set if the partition is a fork that has no checkpoint of its own yet. The
-   * checkpoint is then that of its source, and `forkedEnd` is the offset at which it was forked.
+   * Reads the newest checkpoint of the partition's producer state. A partition of a forked (cloned) topic uses its source's checkpoint
+   * until it has stored one of its own. Only in that case is `forkedEnd` set, to the offset at which the partition was forked.
    */
   async #readState(id: StreamId): Promise<{ readonly bytes: Uint8Array | undefined; readonly forkedEnd: number | undefined }> {
     const { storage, ranges } = this.#options;
@@ -168,15 +175,15 @@ export class LogLoader {
     for (;;) {
       const forkedEnd = findForkedEnd();
       const bytes = await storage.readCheckpoint(id);
-      // Read again if the checkpoint has changed its owner meanwhile. An upload that was still running from before the log was last closed
-      // may have stored the fork's first own checkpoint.
+      // A forked partition uses its source's checkpoint until it stores its own. If that switch happened during the read, read again. An
+      // upload that began before the log was last closed can still cause the switch.
       if (findForkedEnd() === forkedEnd) return { bytes, forkedEnd };
     }
   }
 
   /**
-   * Returns an upper bound for the offsets that log compaction has touched. It is the end of all uploaded records, because compaction may
-   * rewrite a range beyond the end offset that it records.
+   * Returns an upper bound for the offsets that log compaction has touched. The bound is the end of all uploaded records. Compaction's own
+   * recorded end offset would not do, because compaction may rewrite a range that extends beyond it.
    */
   #findCompactedEnd(id: StreamId): number {
     return this.#isCompacted(id.topicId) ? this.#options.ranges.getCommittedEnd(id) : 0;
@@ -209,9 +216,9 @@ export class LogLoader {
   }
 
   /**
-   * Returns the size limit for the next read of batches whose headers are replayed. It is as small as the stored ranges allow. While a read
-   * waits for the bucket, it reserves its whole limit from the memory for such reads. With 4 MiB each, only 16 logs could be loaded at a
-   * time, although most partitions with little traffic have only a few hundred bytes to read.
+   * Returns the size limit for the next read while producer state is rebuilt. It is the stored size of the offsets to read, up to 4 MiB.
+   * A tight limit matters, because a read reserves memory for its whole limit while it waits for the bucket. With 4 MiB for every read,
+   * only 16 logs could be loaded at a time. Yet most partitions with little traffic have only a few hundred bytes to read.
    */
   #findReadBytes(id: StreamId, fromOffset: number, endOffset: number): number {
     let bytes = 0;
@@ -225,8 +232,9 @@ export class LogLoader {
   }
 
   /**
-   * Reads batches, and retries while the memory for reads from the bucket is full ("catch-up-busy"). After a start, thousands of logs may
-   * wait for that memory. That counts as a failure only if none of them has made progress meanwhile.
+   * Reads batches, and retries on the error "catch-up-busy", which means that the memory for reads from the bucket is full. After a broker
+   * starts, thousands of logs may be waiting for that memory. So the error is thrown only if none of those logs has made progress during
+   * the attempt.
    */
   async #read(stream: Stream, fromOffset: number, limits: ReadLimits): Promise<RecordsSlice> {
     for (;;) {
@@ -240,8 +248,8 @@ export class LogLoader {
   }
 
   /**
-   * Returns whether an empty read is explained by log compaction, which may remove the last batches below the point of a fork. It is if the
-   * next stored batch begins at or after `endOffset`.
+   * A read from `fromOffset` to `endOffset` has returned nothing. Returns true if log compaction explains that, because the next stored
+   * batch begins at or after `endOffset`. Compaction may remove the last batches before the offset at which a partition was forked.
    */
   async #isCompactedAway(stream: Stream, fromOffset: number, endOffset: number): Promise<boolean> {
     if (endOffset >= this.#findCompactedEnd(stream.id)) return false;

@@ -27,7 +27,7 @@ export interface MetadataOnlyFields {
   /** The "host:port" of the first few brokers in the last Metadata response that the application received. */
   readonly givenAddresses: readonly string[];
   readonly requests: number;
-  /** The time since the first of the application's Metadata requests. */
+  /** How long ago the application sent its first Metadata request. */
   readonly forMs: number;
 }
 
@@ -49,7 +49,7 @@ export interface WritePeriodFields {
   readonly records: number;
   /** The partition with the majority of the records, if there is one. Otherwise it is any partition, or -1. */
   readonly partition: number;
-  /** A lower bound of the number of records that this partition has received. */
+  /** A lower bound on the number of records that `partition` has received in this period. */
   readonly partitionRecords: number;
 }
 
@@ -62,7 +62,7 @@ export interface TopicWritesFields {
   readonly unevenBytes: number;
 }
 
-/** Key counts of a partition's latest records. They reveal nothing of the records' content. */
+/** Statistics about the keys of a partition's latest records. They are only counts, and reveal nothing of the records' content. */
 export interface KeySample {
   readonly records: number;
   readonly withoutKey: number;
@@ -81,7 +81,7 @@ export interface PartitionWritersFields extends PartitionName {
   readonly keys: KeySample | null;
 }
 
-/** A request for a broker's observations of clients. Each field that is set asks for other fields of `ClientFindingsAnswer`. */
+/** A request for a broker's observations of clients. Each field is optional, and asks for a different part of `ClientFindingsAnswer`. */
 export interface ClientFindingsRequest {
   /**
    * Asks for the clients and topics that look suspect to this broker: `metadataOnly`, `oldTimestamps` and `uneven` in the response. `topic`
@@ -101,7 +101,10 @@ export interface ClientFindingsAnswer {
   readonly oldTimestamps: readonly OldTimestampFields[];
   /** The topics in which, by this broker's counts, one partition gets nearly all records. */
   readonly uneven: readonly string[];
-  /** For each application of the request, whether it does more here than ask for metadata. */
+  /**
+   * Has one entry for each application that the request names. It is true if that application sends this broker more than just requests for
+   * metadata.
+   */
   readonly isWorking: readonly boolean[];
   /**
    * The recent record counts of the requested topics. A topic is left out if this broker's counts for it are incomplete, or cannot be used

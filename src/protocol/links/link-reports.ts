@@ -38,8 +38,8 @@ export interface LinkedTopicStatus extends CopyProgress {
   readonly topic: string;
   readonly partitions: number;
   /**
-   * The state of the topic's copy. "following" is "copying" with a lag below 5 s. "conflict" means that an ordinary topic of this cluster
-   * has the name. "waiting" means that the topic is not linked yet.
+   * The state of the topic's copy. "following" means that it is being copied with a lag below 5 s. "conflict" means that an ordinary topic
+   * in this cluster already has the same name. "waiting" means that the topic is not linked yet.
    */
   readonly state: "waiting" | "copying" | "following" | "promoting" | "stopped" | "conflict" | "promoted" | "failed-over";
   readonly problem: LinkProblem | null;

@@ -18,7 +18,7 @@ export interface AdoptionFinding {
 
 export interface AdoptionPlan {
   readonly adopted: readonly AdoptedName[];
-  /** The things that work now and would stop working. The creation is rejected unless the request accepts them. */
+  /** The things that work now and would stop working. The tenant is not created unless the request accepts these conflicts. */
   readonly conflicts: readonly AdoptionFinding[];
   /** Effects that do not harm running applications, but concern the tenant's members or later changes. */
   readonly warnings: readonly AdoptionFinding[];

@@ -57,9 +57,8 @@ type Queue = keyof typeof QUEUE_BYTES;
 export const MAX_TENANT_CALLS = 4;
 const PARSING_READ = /[?&](?:format|findTags|maps)=[^&]/;
 /**
- * How long a cached schema is served without asking the leader of `_schemas` again. Weir's own permanent deletions clear the cache through
- * the metadata log. The cache must still expire, because another registry that writes `_schemas` deletes schemas without recording that
- * there.
+ * How long a cached schema is served without asking the leader of `_schemas` again. When Weir permanently deletes a schema, a note in the
+ * metadata log clears the cache. But a third-party registry that writes `_schemas` leaves no such note, so the cache must also expire.
  */
 const TRUSTED_MS = 60_000;
 const MAX_TARGET_LENGTH = 16 * 1024;
@@ -67,12 +66,12 @@ const MAX_CACHED_BYTES = 16 * 1024 ** 2;
 const ENTRY_BYTES = 300;
 
 /**
- * A response to a schema look-up by id or GUID, which this broker has cached from the leader of `_schemas`. "Not found" is never cached.
- * The cache keeps consumers working while that leader changes.
+ * A cached response to a schema look-up by id or GUID. It came from the leader of the `_schemas` topic. The cache keeps consumers working
+ * during a leader change. "Not found" is never cached.
  */
 interface LastingAnswer {
   readonly answer: RegistryAnswer;
-  /** The cached response may be given to any caller who may read this subject. */
+  /** The subject that controls access to the cached response. Any caller who may read this subject may get the response. */
   readonly subject: string;
   /** When the response was cached, by the monotonic clock. */
   readonly keptAtMs: number;
@@ -83,7 +82,7 @@ export class Forwarding {
   readonly #owner: Owner;
   readonly #lasting = new LruCache<LastingAnswer>(MAX_CACHED_BYTES);
   readonly #takenBytes = { GET: 0, other: 0, large: 0 };
-  /** The number of each tenant's calls in flight that may parse or change something. */
+  /** For each tenant, the number of its requests in flight that may parse a schema or change the registry. */
   readonly #tenantCalls = new Map<string, number>();
   #lastingVersion = "";
   #isClosed = false;
@@ -153,9 +152,11 @@ export class Forwarding {
   }
 
   /**
-   * Returns the cache key for a schema look-up. The same URL has a different response for each tenant, so the key has the caller's tenant,
-   * and the tenants whose shared topics it has accepted. Tenants that have only offered to share count too if the request names subjects by
-   * their stored, tenant-prefixed names (`hasStoredNames`).
+   * Returns the cache key for a schema look-up. The response to a URL depends on whose subjects the caller can see. So the key includes:
+   * - the caller's own tenant;
+   * - the tenants whose offer to share topics it has accepted;
+   * - with `hasStoredNames`, also the tenants whose offer it has not accepted. That flag means that the request's subject names have their
+   *   tenant prefixes.
    */
   #toKey({ target, caller, hasStoredNames = false }: Pick<RegistryCall, "target" | "caller" | "hasStoredNames">): string {
     const { home, owners, acceptedOwners } = new TenantSubjects(this.#options.metadata.image, caller);

@@ -66,9 +66,9 @@ export class Owner {
       if (typeof shard === "string") throw notNow(`${SCHEMAS_TOPIC} is not open on broker ${this.#options.config.nodeId}`);
       return { purges: shard.purges, ...(await this.#route(call, () => shard.open(deadlineMs))) };
     };
-    // Before responding, confirm that this broker has not been failed over, because its registry state could then be outdated. A successful
-    // look-up by id, whose result has a `subject`, skips that check. An id always means the same schema, so even a replaced leader answers
-    // it correctly.
+    // Before responding, confirm that this broker has not been failed over. If it has, its registry state could be outdated.
+    // A successful look-up by id skips that check, and is recognized by the `subject` in its result. An id always means the same schema, so
+    // even a former leader answers such a look-up correctly.
     const routed = confirmations === undefined ? route() : answerConfirmed(confirmations, route, ({ subject }) => subject !== undefined);
     const { subject, purges, ...answer } = await routed;
     return subject === undefined || purges === undefined ? answer : { ...answer, lasting: { subject, purges } };

@@ -5,7 +5,10 @@ import { type ColumnType, type Field, type ListType, MAX_COLUMNS, type MapType, 
 
 /** The highest field id that a table may use. Iceberg reserves the higher ones. */
 const MAX_FIELD_ID = 2 ** 31 - 201;
-/** The maximum total length of a schema's names, because each metadata file repeats all schemas of its table. */
+/**
+ * The maximum total length of the column names in an Iceberg schema. It is limited because each metadata file repeats all schemas of its
+ * table.
+ */
 const MAX_NAME_CHARACTERS = 128 * MAX_COLUMNS;
 
 type Unchecked = Readonly<Record<string, unknown>>;
@@ -13,8 +16,9 @@ type Unchecked = Readonly<Record<string, unknown>>;
 class Flaw extends Error {}
 
 /**
- * Returns undefined if `after` is a valid `TableSchema` that differs from `before`, and only by new optional fields at the end of structs
- * and by wider types. Otherwise it returns the problem as one sentence. That sentence quotes only column names that have passed validation.
+ * Checks that `after` is a valid evolution of the schema `before`. It must be a valid `TableSchema` and must differ from `before`. The only
+ * allowed changes are new optional fields at the end of structs, and wider types.
+ * Returns undefined if it passes, or else the problem as one sentence. That sentence quotes only column names that have passed validation.
  */
 export function findEvolutionError(before: TableSchema, after: unknown): string | undefined {
   try {

@@ -38,14 +38,14 @@ const CHECK_EVERY_MS = 50;
 export const IDLE_MS = 60_000;
 export const RESTART_PAUSE_MS = 1_000;
 /**
- * The wall-clock timeout for starting the process, for waiting in the queue, and for one step of a job. It is a multiple of the CPU time
- * limit, and at least `MIN_DEADLINE_MS`.
+ * Starting the decoder process, waiting in the queue, and each step of a job all have a wall-clock timeout. It is this many times the CPU
+ * time limit, but at least `MIN_DEADLINE_MS`.
  */
 const DEADLINE_LIMITS = 30;
 const MIN_DEADLINE_MS = 60_000;
 /**
- * The CPU time limit for all records of one job together, as a multiple of the limit for one record. It is also the number of records that
- * may exceed a limit before the rest of the job is skipped.
+ * A decoder job may use this many times the CPU time limit of a single record. Also, once this many of its records have exceeded a limit,
+ * the rest of the job is skipped.
  */
 const BATCH_LIMITS = 3;
 const MAX_BATCH_OUTPUT_BYTES = 64 * 1024 ** 2;
@@ -243,8 +243,8 @@ export class Dispatcher {
   }
 
   /**
-   * Kills the process after a failure. Returns the running job if it must be the cause, because the process has done nothing else.
-   * Otherwise the job is retried in a new process.
+   * Kills the decoder process after a failure. If the process has done nothing but the running job, that job must be the cause, and is
+   * returned. Otherwise the job is retried in a new process.
    */
   #stopAndTryBlame(): Job | undefined {
     const isAlone = this.#child?.requestCount === 1;
@@ -277,8 +277,8 @@ export class Dispatcher {
       this.#giveUp(message, this.#nowMs() + RESTART_PAUSE_MS);
       return;
     }
-    // If the process failed before its first request, the next waiting job fails with it. Otherwise such a process would be restarted
-    // without end.
+    // If the process died before its first request, fail the next waiting job. Otherwise a process that always dies that early would be
+    // restarted without end.
     const job = this.#child.requestCount === 0 ? (this.#stop() ?? this.#takeNext()) : this.#stopAndTryBlame();
     if (job !== undefined) this.#turnAway(job, message);
   }

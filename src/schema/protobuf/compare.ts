@@ -34,7 +34,7 @@ interface Pair {
   readonly reader: MessageType;
   readonly writer: MessageType;
   readonly path: string;
-  /** If `reader` and `writer` are map entries, the map field in the old schema. */
+  /** Set if `reader` and `writer` are the entry types of a Protobuf map. It is that map's field in the old schema. */
   readonly oldMap?: Field;
 }
 

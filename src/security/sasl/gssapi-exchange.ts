@@ -7,7 +7,7 @@
  *   client   signed: the layer that it chooses, its largest message, and perhaps an authorization id
  *
  * No security layer is offered: TLS protects the connection. As in Kafka, the authorization id gives no permissions and is not compared,
- * because clients put different things there, and the session does not end with the ticket.
+ * because clients put different things there. Also as in Kafka, the session does not end when the ticket expires.
  */
 import type { Gssapi, GssContext, GssStep, ServiceKey } from "../../base/gssapi.ts";
 import { tryDecodeUtf8 } from "../../base/text/text-file.ts";

@@ -45,7 +45,7 @@ export class SigningKeys {
   readonly #refresh: PeriodicTask;
   #keys: LocalJWKSet | undefined;
   #loading: Promise<void> | undefined;
-  /** The pause until the next attempt. It is undefined until the first attempt has ended. */
+  /** The pause until the issuer's keys are loaded again. It is undefined until the first load has ended. */
   #pauseMs: number | undefined;
   #askedMs = Number.NEGATIVE_INFINITY;
   #failures = 0;
@@ -63,7 +63,7 @@ export class SigningKeys {
     return this.#options.listener;
   }
 
-  /** The last attempt to read the keys has failed. */
+  /** True if the last attempt to read the issuer's keys has failed. */
   get hasFailed(): boolean {
     return this.#failures > 0;
   }

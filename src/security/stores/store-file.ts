@@ -23,9 +23,9 @@ export type StoreContent =
   | { readonly name: string; readonly format: "JKS" | "PKCS12"; readonly bytes: Buffer };
 
 export interface SettingNames {
-  /** The setting that takes a path. */
+  /** The name of the setting that gives the key store or trust store as a file path. */
   readonly ofFile: string;
-  /** The setting that takes PEM text. */
+  /** The name of the setting that gives the key store or trust store as PEM text. */
   readonly ofText: string;
 }
 
@@ -68,7 +68,7 @@ export function readStoreFile(path: string, { ofFile, ofText }: SettingNames, re
     return { name, format: "PKCS12", bytes };
   }
   if (text.trim() === "") throw badCertificate(`${name} is empty`, "name a PEM, PKCS12 or JKS file");
-  // These are the first bytes of PEM, JKS and DER in base64.
+  // The pattern matches the beginning of a PEM, JKS or DER file that was encoded in base64.
   if (/^\s*(LS0tLS1CRUdJT|\/u3\+7Q|MI[A-I])/.test(text))
     throw badCertificate(`${name} is encoded in base64`, `decode it: base64 -d ${path} > NEW`);
   throw badCertificate(`${name} is neither PEM nor PKCS12 nor JKS`, "name a file of one of these kinds");

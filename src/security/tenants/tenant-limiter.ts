@@ -100,8 +100,9 @@ export class TenantLimiter {
   }
 
   /**
-   * Returns how long the first request in the queue for this kind of limit must still wait. Every request waits for the limit on request
-   * time. A fetch does not wait for the byte limit if that would take longer than LONGEST_FETCH_WAIT_MS.
+   * Each kind of tenant quota has a queue of requests. Returns how long the first request in the queue of `quota` must still wait. Every
+   * request also waits for the quota on request time. A fetch skips the wait for its byte quota if that wait would exceed
+   * LONGEST_FETCH_WAIT_MS.
    */
   #getWaitMs(quota: TenantQuota): number {
     const ownMs = quota === "request" ? 0 : this.#getExcessMs(quota);

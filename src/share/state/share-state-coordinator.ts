@@ -1,7 +1,7 @@
 /**
- * The share coordinator of this broker. It has a shard, which is the in-memory state of one partition of __share_group_state, for each such
- * partition that it leads and that is in use. It serves only the share-partitions that are stored there. `cluster-share-state.ts` routes
- * each call to the right broker.
+ * The share coordinator of this broker. It serves the share-partitions whose state is in a partition of __share_group_state that this
+ * broker leads. For each such partition that is in use, it keeps the state in memory, in a shard. `cluster-share-state.ts` routes each call
+ * to the right broker.
  */
 import type { Config } from "../../config/config.ts";
 import { SHARE_STATE_TOPIC } from "../../config/topics/topic-names.ts";

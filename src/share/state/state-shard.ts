@@ -57,8 +57,8 @@ export class StateShard implements LogShard {
   readonly #rewrite: LogRewrite<StateRecord>;
   #state: ShardState = "loading";
   /**
-   * The creation time of the newest share-partition state here. The next state gets a later time, even within the same millisecond. So a
-   * state that is deleted and created again always has another version, of which the creation time is a part.
+   * The creation time of the newest share-partition state in this shard. Each new state gets a strictly later time, even within the same
+   * millisecond. The creation time is part of a state's version, so a state that is deleted and recreated never has the same version.
    */
   #lastCreatedMs = 0;
 
@@ -140,8 +140,8 @@ export class StateShard implements LogShard {
       state.holder = old.holder;
       state.snapshotEpoch = (old.snapshotEpoch + 1) | 0;
     }
-    // The snapshot record is encoded before the state is added to the map, so that nothing is kept if encoding throws. It throws if the
-    // group id was invalid UTF-8, and decoding it has made it too long for the record's key.
+    // Encode the snapshot record before adding the state to the map, so that nothing is kept if encoding throws. That can happen with a
+    // group id that was invalid UTF-8. Decoding such an id can make it too long for the record's key.
     this.#writer.addSnapshot(state);
     this.#states.set(name, state);
     return this.#writer.commit();

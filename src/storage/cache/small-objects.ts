@@ -17,9 +17,7 @@ const OBJECT_MAX_BYTES = 8 * 1024 * 1024;
  * requests anyway.
  */
 const MIN_STREAMS = 8;
-/**
- * The cache of whole objects must have space for at least this many of them. So an object larger than half of the cache is not read whole.
- */
+/** A segment object is read whole only if this many objects of its size fit into the cache. */
 const MIN_OBJECTS = 2;
 const REMEMBERED_OBJECTS = 256;
 

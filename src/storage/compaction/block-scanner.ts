@@ -20,8 +20,8 @@ export interface BlockScannerOptions extends IndexSource {
 
 export interface RangeBlock extends StoredBlock {
   /**
-   * The block is read as part of one offset range of a partition, and this is the offset at which that range ends. The block may also
-   * contain batches beyond this offset, which must be ignored.
+   * The end of the partition's offset range for which this block is read. The block may also contain batches beyond this offset, which must
+   * be ignored.
    */
   readonly endOffset: number;
 }

@@ -19,7 +19,7 @@ export interface Part {
    */
   readonly cutLsn: Lsn;
   readonly durable: Promise<WalPosition>;
-  /** True if the WAL is completely uploaded up to `cutLsn` once this object is recorded in the metadata log. */
+  /** True if recording this object in the metadata log completes the upload of the WAL up to the position `cutLsn`. */
   readonly advances: boolean;
   readonly isLastOfCut: boolean;
   /** The objects of an upload are submitted to the metadata log in groups. This is true for the last object of its group. */
@@ -55,7 +55,10 @@ export function toCommit({ part, object }: UploadedPart, walId: string, walCommi
   return { objectKey: object.key, objectSizeBytes: object.sizeBytes, walId, walCommitted, ranges };
 }
 
-/** Takes all batches of a partition that are not part of an upload yet, together with its producer state checkpoint, for a new upload. */
+/**
+ * Starts a partition's part of a new upload. It takes all batches that belong to no upload yet, and the partition's checkpoint of producer
+ * state.
+ */
 export function takeRun(log: StreamLog, isForced: boolean): CutRun {
   const run: CutRun = {
     log,

@@ -32,7 +32,7 @@
  *   64   8   data start, blocks
  *   72   4   node id (claimed)
  *   76   4   reserved
- *   80   8   most bytes that were ever allowed in flight beyond the durable LSN: how far a scan looks behind a break
+ *   80   8   most bytes that were ever allowed in flight beyond the durable LSN: how far a scan looks past a break
  *   88   8   most blocks that a commit was ever allowed to have
  *   96   8   highest metadata slot seen
  *   104  2   length of the cluster id, then up to 62 bytes of it (ASCII)
@@ -47,7 +47,7 @@
  *   288  4   CRC32C of the commit before it
  *   292  1   1: this side is a replica that its holder has closed, and the next field counts
  *   293  3   reserved
- *   296  8   LSN up to which that copy is complete; nothing behind it was acknowledged as durable
+ *   296  8   LSN up to which that copy is complete; nothing after it was acknowledged as durable
  *
  * Commit (whole blocks; begins at LSN n; never crosses the end of the data area):
  *
@@ -134,8 +134,8 @@ export interface WalHeader {
    */
   readonly regionBlocks?: number;
   /**
-   * Only the header of a WAL's remote replica has this field. A WAL's replica can be replaced, and `number` says which one in that series
-   * this is. `first` is the position of the replica's first commit. `endLsn` is where the replica ends, once it is closed or fenced.
+   * Set only in the header of a WAL's remote replica. A WAL can get a new replica, and `number` is this replica's sequence number. `first`
+   * is the position of its first WAL write (commit). `endLsn` is where it ends, once it is closed or fenced.
    */
   readonly side?: { readonly number: number; readonly first: WalPosition; readonly endLsn?: Lsn };
 }
@@ -198,7 +198,7 @@ export function deviceOffsetOf(lsn: number, layout: { readonly capacityBlocks: n
   return assertSafe((layout.dataStartBlock + place) * WAL_BLOCK_BYTES, "device offset");
 }
 
-/** Returns how many bytes of a device, or of a region, a WAL with this header takes. */
+/** Returns the space in bytes that a WAL with this header takes on its device. */
 export function deviceBytesOf({ dataStartBlock, capacityBlocks }: WalHeader): number {
   return (dataStartBlock + capacityBlocks) * WAL_BLOCK_BYTES;
 }
@@ -407,7 +407,8 @@ export function usedBytesOf(bytes: Uint8Array): number {
 }
 
 /**
- * Whether a commit that begins at block `place` of the device's data area ends inside that area, and takes at most a quarter of the area.
+ * Returns whether a WAL write (commit) fits into the device's data area if it begins at block number `place`. It must end inside the area,
+ * and may take at most a quarter of it.
  */
 export function fitsAt(commit: Pick<CommitHeader, "blockCount">, place: number, wal: WalHeader): boolean {
   return commit.blockCount <= wal.capacityBlocks / MAX_COMMIT_FRACTION && place + commit.blockCount <= wal.capacityBlocks;

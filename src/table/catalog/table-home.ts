@@ -10,7 +10,10 @@ import { mistake, type Trouble } from "../../base/trouble.ts";
 import type { StorePlace } from "../../objectstore/kinds/store-kind.ts";
 import { toFolderName } from "./catalog.ts";
 
-/** The folder of an existing or dropped table. `home` is the location of the cluster that created the table, if that was recorded. */
+/**
+ * The folder of an existing or dropped Iceberg table. `home` identifies the cluster that created the table, by the URI of its
+ * `object.store`. It is undefined if that was not recorded.
+ */
 export interface HomedFolder {
   readonly location: string;
   readonly home?: string | undefined;
@@ -27,8 +30,8 @@ export class TableHome {
   constructor(objectStore: StorePlace, tableStore: StorePlace) {
     this.#start = `${tableStore.uri}/`;
     this.#isDirectory = tableStore.keptIn === "directory";
-    // The endpoint of the object store is recorded only if `object.store` and `table.store` use different endpoints. An endpoint may
-    // change, and may differ between brokers.
+    // `home` includes the endpoint of `object.store` only if `table.store` uses a different endpoint. Otherwise it is left out, because an
+    // endpoint may change, and may differ between brokers.
     if (objectStore.server !== tableStore.server) this.home = `${objectStore.uri} at ${objectStore.server ?? "its default endpoint"}`;
     else this.home = this.#start.startsWith(`${objectStore.uri}/`) ? undefined : objectStore.uri;
   }

@@ -2,8 +2,8 @@
  * The lag of an Iceberg table: how many uploaded offsets it lacks, and since when. The table's committer notes when it first sees an
  * offset, so the clocks of producers do not matter.
  *
- * A new committer has not seen the existing offsets arrive. Their lag counts from their record timestamps, or from the time up to which the
- * table is known to be complete if that is later. A time in the future is wrong, and is ignored.
+ * A newly started committer has not seen the existing offsets arrive. For those, the lag counts from the later of two times: their record
+ * timestamps, and the time up to which the table is known to be complete. A time in the future is wrong, and is ignored.
  */
 import { countRecords } from "../../base/collections/offset-gaps.ts";
 import type { PartitionView } from "../../metadata/cluster-metadata.ts";
@@ -13,9 +13,9 @@ import { type CommitPorts, NEVER, readPartitions } from "./commit-ports.ts";
 const MAX_ARRIVALS = 32;
 
 interface Arrival {
-  /** When the offsets were first seen, by the monotonic clock. */
+  /** The monotonic time at which the Iceberg table's committer first saw the offsets in `ends`. */
   readonly atMs: number;
-  /** The new end offset of each partition that had grown at that time. */
+  /** The new end offset of each partition that had grown at `atMs`. */
   readonly ends: Map<number, number>;
   readonly isInherited: boolean;
 }
@@ -26,7 +26,7 @@ export class TableLag {
   readonly #ports: Pick<CommitPorts, "metadata" | "clock">;
   readonly #topicId: string;
   #views: readonly PartitionView[] | undefined;
-  /** The times at which new offsets were seen that the table still lacks, oldest first. */
+  /** When each group of new offsets was first seen, oldest first. It has only offsets that the Iceberg table still lacks. */
   #arrivals: Arrival[] = [];
 
   constructor(ports: Pick<CommitPorts, "metadata" | "clock">, topicId: string) {

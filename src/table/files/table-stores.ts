@@ -67,7 +67,7 @@ export class TableStores {
     return location.startsWith(start) && isKey(folder) && folder.length <= MAX_FOLDER_LENGTH ? folder : undefined;
   }
 
-  /** Makes one request of `table.store`. */
+  /** Makes one request to the object store that `table.store` names. */
   useOwn<Result>(request: (store: ObjectStore) => Promise<Result>, signal: AbortSignal): Promise<Result> {
     return this.#use({ place: this.#options.store, folder: "", login: "" }, request, { signal });
   }

@@ -29,19 +29,22 @@ export interface TableHoldOptions extends TableOffsetsOptions {
 interface Held {
   readonly marks: readonly HoldMark[];
   /**
-   * The metadata log's entry for this delayed deletion, as text, when it was last read. If the entry differs later, another leader of the
+   * The stored text of this delayed deletion, as it was last read from the metadata log. If that text changes, another leader of the
    * partition may have written it.
    */
   readonly storedText: string | undefined;
-  /** The offset below which records have been held for all of `table.hold.ms`, and may be removed although the table lacks them. */
+  /**
+   * Records below this offset have waited for the Iceberg table for all of `table.hold.ms`. They may be deleted even though the table lacks
+   * them.
+   */
   readonly lapsedEnd: number;
 }
 
 const LONG_WAIT_MS = 600_000;
 const NOTE_WITHIN_MS = 30_000;
 /**
- * The maximum number of entries in the cache of delayed deletions. An evicted entry is read from the metadata log again. If it is not
- * stored there, its delay had begun only recently.
+ * The maximum number of cached entries about deletions that wait for an Iceberg table. An evicted entry is reloaded from the metadata log.
+ * Only a wait that began recently is not stored there, so little is lost.
  */
 const MAX_HELD = 100_000;
 
@@ -97,9 +100,9 @@ export class TableHold implements Pick<RecordHold, "findLimit"> {
   }
 
   /**
-   * Returns the times since which a partition's records have been due for deletion (its hold marks), from memory or from the metadata log.
-   * Times before the creation of the Iceberg table are left out. So a table that was dropped and created again gets the full
-   * `table.hold.ms` to catch up.
+   * Returns since when a partition's records have been due for deletion, but kept because an Iceberg table lacks them. The times come from
+   * memory or from the metadata log. Times before the table's creation are left out, so a table that was dropped and created again gets the
+   * full `table.hold.ms` to catch up.
    */
   #recall(key: HoldKey): Held {
     const { image } = this.#options.metadata;
@@ -108,8 +111,9 @@ export class TableHold implements Pick<RecordHold, "findLimit"> {
     const isCurrent = held !== undefined && (held.storedText === storedText || storedText === undefined);
     const marks = isCurrent ? held.marks : (TABLE_HOLDS.get(image, key) ?? []);
     const boundAtMs = TABLE_BINDINGS.get(image, key[0])?.boundAtMs ?? 0;
-    // If the table's creation time lies in the future, it is ignored. Otherwise every new mark would count as older than the table and be
-    // discarded, and the deletion would be delayed for longer than `table.hold.ms`.
+    // Each mark is the time since which some records have been due for deletion, and marks from before the table's creation are discarded.
+    // So ignore a creation time that lies in the future. It would discard every new mark, and delay the deletion for longer than
+    // `table.hold.ms`.
     const beganMs = boundAtMs > this.#options.clock.latestWallMs() ? 0 : boundAtMs;
     return { marks: marks.filter(([, sinceMs]) => sinceMs >= beganMs), storedText, lapsedEnd: held?.lapsedEnd ?? 0 };
   }

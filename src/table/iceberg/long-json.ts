@@ -15,7 +15,7 @@ const json = JSON as unknown as {
 const MAY_HAVE_LONG = /(?:^|[\s:,[-])\d{16}/;
 const LONG = /^-?\d{16,19}$/;
 
-/** Returns undefined if the text is not JSON. */
+/** Parses JSON, with integers beyond 2^53 as bigints. Returns undefined if the text is not JSON. */
 export function parseLongJson(text: string): unknown {
   try {
     if (!MAY_HAVE_LONG.test(text)) return JSON.parse(text);

@@ -22,8 +22,8 @@ import { aheadOfLog, lostChanges, TableStop } from "./table-stops.ts";
 const READ_BYTES = 512 * 1024;
 const TURN_BYTES = 16 * 1024 ** 2;
 /**
- * Storage divides a consumer's read-ahead budget by the number of partitions that it reads. An Iceberg job reports this number, whatever it
- * really reads, so it gets only an eighth of that budget. That leaves most of the block cache to consumers.
+ * Storage divides a reader's read-ahead budget by the number of partitions that the reader reads. An Iceberg job always claims to read this
+ * many, so it gets only an eighth of the budget. That leaves most of the block cache to consumers.
  */
 const STREAMS_IN_ROTATION = 8;
 /**
@@ -33,8 +33,9 @@ const STREAMS_IN_ROTATION = 8;
  */
 const TOLERATED_WAIT = { firstMs: 25, msPerByte: 8 / 1024 ** 2 };
 /**
- * The assumed maximum duration of one run of log compaction. A tombstone's `delete.retention.ms` counts from the start of the run that
- * first reaches it. That start is estimated as this long before the run's results were recorded.
+ * The assumed maximum duration of one run of log compaction. It is subtracted from the time at which a run's results were recorded, to
+ * estimate when the run started. That start matters because a tombstone's `delete.retention.ms` counts from the start of the first run that
+ * reaches it.
  */
 const RUN_MS = 3_600_000;
 
@@ -68,11 +69,14 @@ export class PartitionReader {
   #log: PartitionLog | undefined;
   #mark: CompactionMark | undefined;
   #deleted: OffsetGap | undefined;
-  /** The offsets that log compaction has processed before the table could read them. Some of their records may still exist. */
+  /**
+   * The range of offsets that log compaction processed before they could be read into the Iceberg table. Some records in that range may
+   * still exist.
+   */
   #compacted: OffsetGap | undefined;
   /**
-   * The offsets that the source of a cluster link had deleted before they were copied. They include ranges that the reader has read and
-   * that the job may not get to convert.
+   * The offset ranges that are missing because a cluster link's source deleted them before they were copied. The list covers everything
+   * read so far, which may be more than the job will convert into table rows.
    */
   readonly #uncopied: OffsetGap[] = [];
   #isOwned = true;
@@ -152,9 +156,9 @@ export class PartitionReader {
   }
 
   /**
-   * Reads this partition until it is the next partition's turn in the job's round robin. That is after about 16 MiB, or at the end if
-   * `isAlone` says that no other partition is left. Storage is told the offset at which this will stop, so that it does not prefetch blocks
-   * that would only sit in the cache. Rejects only for a bug.
+   * Reads this partition for one turn of the job's round robin over partitions. A turn ends after about 16 MiB. If `isAlone` says that no
+   * other partition is left, it reads to the end. Storage is told the offset at which the turn will end, so that it does not prefetch
+   * blocks that would only sit in the cache. Rejects only for a bug.
    */
   async *readTurn(isAlone: boolean, signal: AbortSignal): AsyncGenerator<Chunk> {
     let turnEnd = Number.POSITIVE_INFINITY;
@@ -258,8 +262,10 @@ export class PartitionReader {
     const memory = buffers.take(sizeBytes);
     const aborted = log.listAborted(from, to);
     try {
-      // `aborted` may be incomplete in three cases, and the read is then discarded. The log forgets aborted transactions below its start
-      // offset. It also forgets those that log compaction has purged. And a closed log no longer updates either of those offsets.
+      // Discard the read if `aborted` may be incomplete. There are three cases:
+      // - Log compaction has purged aborted transactions during the read, and the log has forgotten them.
+      // - The log start offset has passed `from`. The log forgets aborted transactions below it.
+      // - The log is closed. It then no longer updates the offsets that reveal the first two cases.
       const isPurged = log.purgedEndOffset !== purgedEndOffset && from < log.purgedEndOffset;
       if (isPurged || from < log.logStartOffset || !log.isServing) return undefined;
       this.#checkCompaction();
@@ -295,12 +301,12 @@ export class PartitionReader {
   /**
    * Stops an upsert table if log compaction may have removed a tombstone that the table needs.
    *
-   * A tombstone that the table has not read matters only if the table has read an older value of its key. Compaction removes that value
-   * when it first passes the tombstone, and removes the tombstone `delete.retention.ms` later.
+   * The table needs an unread tombstone only if it has read an older value of the same key. Compaction removes that value when it first
+   * passes the tombstone. It removes the tombstone itself `delete.retention.ms` later.
    *
-   * `#mark` holds an offset that compaction had reached, and the time of that. No needed tombstone can be lost below that offset. None can
-   * be lost above it either, until half of `delete.retention.ms` after that time. The other half allows for a compaction run that was under
-   * way then.
+   * `#mark` is a pair: an offset, and a time at which compaction had got that far. Below that offset, no needed tombstone can be lost.
+   * Above it, tombstones count as safe until that time plus half of `delete.retention.ms`. The other half is a margin for a compaction run
+   * that was already under way.
    */
   #checkTombstones(): void {
     const compactedEnd = this.#getCompactedEnd();
@@ -323,9 +329,9 @@ export class PartitionReader {
   }
 
   /**
-   * `#mark` says that at a certain time, log compaction had not passed a certain offset. This moves that time forward, to the estimated
-   * start of the compaction run that first passed the offset. The stored time can be much older than that, because a table without new
-   * records makes no commits.
+   * `#mark` is a pair of an offset and a time. It says that log compaction had not passed that offset at that time. The time can be far too
+   * old, because an Iceberg table without new records makes no commits. This method advances it to the estimated start of the compaction
+   * run that first passed the offset.
    */
   #postdateMark(): void {
     if (this.#mark === undefined) return;

@@ -80,8 +80,8 @@ export class TableSchemas {
     let isThere: Promise<boolean> | undefined;
     return async (question) => {
       isThere ??= this.#isRegistryThere();
-      // `isThere` is determined only once for each job. So `#hasRegistry` is checked as well, in case the topic `_schemas` has been created
-      // since.
+      // `isThere` says whether the topic `_schemas` exists, but is determined only once for each job. So `#hasRegistry` is checked as well,
+      // in case the topic has been created since.
       const hasRegistry = (await isThere) || this.#hasRegistry;
       if (!hasRegistry && question.id !== undefined) this.#checkCopy(topic);
       const chosen = question.id === undefined ? await this.#findChosen(topic, question.part, hasRegistry) : undefined;
@@ -115,9 +115,9 @@ export class TableSchemas {
   }
 
   /**
-   * Handles an unknown schema id in a topic that a cluster link copies. It throws a retryable error if the link should copy `_schemas` too,
-   * and that copy has not begun or has stopped. The table then waits for the schema. While the copy runs, the registry itself does the
-   * waiting.
+   * Handles an unknown schema id in a topic that a cluster link copies. The schema may still arrive if the link is meant to copy `_schemas`
+   * too. If copying `_schemas` has not begun or has stopped, this throws a retryable error, so that the Iceberg table waits for the schema.
+   * While `_schemas` is being copied, the registry itself does the waiting.
    */
   #checkCopy(topic: TopicView): void {
     const { clock, config, metadata } = this.#parts;
@@ -172,8 +172,8 @@ export class TableSchemas {
   }
 
   /**
-   * Looks up a schema in the subjects of the topic name `name`. If none of them has it, the result is the registry's error message as a
-   * string.
+   * Looks up a schema in the registry subjects that belong to a topic called `name`. If none of them has the schema, the result is the
+   * registry's error message as a string.
    */
   async #findUnder(name: string, topic: TopicView, { part, id }: SchemaQuestion): Promise<Uint8Array | string> {
     const { clock, config, metadata, registry } = this.#parts;

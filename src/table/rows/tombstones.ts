@@ -15,8 +15,8 @@ export class Tombstones {
 
   has({ bytes, valueStart, valueEnd }: RecordView): boolean {
     if (valueStart < 0) return true;
-    // A tombstone of JsonConverter ends with `null` or `null}`, so its last byte but one is "l". This check avoids parsing other values
-    // twice.
+    // Kafka Connect's JsonConverter writes a tombstone that ends with `null` or `null}`. Either way, the second-to-last byte is "l".
+    // Checking that byte first avoids parsing other values twice.
     if (bytes[valueEnd - 2] !== LETTER_L) return false;
     const cursor = this.#cursor;
     cursor.reset(bytes, valueStart, valueEnd);

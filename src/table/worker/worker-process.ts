@@ -41,7 +41,7 @@ export interface WorkerParts {
   startTableWorker(listener: ProcessListener): StreamingProcess;
 }
 
-/** The handlers for the messages that the worker sends before its response. They reject with a Trouble or BrokenProtocol. */
+/** The handlers for the messages that the table worker sends while it works on a request. They reject with a Trouble or BrokenProtocol. */
 export interface Replies {
   findSchema?(question: SchemaQuestion): Promise<Uint8Array>;
   readRanges?(ranges: readonly FileRange[]): Promise<readonly Uint8Array[]>;
@@ -63,8 +63,8 @@ export class WorkerExhausted extends Trouble {
   /** The limit that was exceeded, as the end of a sentence. An example is "needs more than 5000 ms of processor time". */
   readonly excess: string;
   /**
-   * Whether the current record is certainly the cause. That is so if it exceeded the CPU time limit. Memory may have been used up by
-   * earlier records.
+   * True if the current record is certainly the cause, because it exceeded the CPU time limit. For the memory limit that is not certain,
+   * because earlier records may have used up the memory.
    */
   readonly isOwnFault: boolean;
   readonly bugStack: string | undefined;
@@ -100,7 +100,10 @@ export class WorkerProcess {
   #stepLimitMs = 0;
   /** When the worker last showed progress. It is undefined while the worker waits for its parent. */
   #aliveMs: number | undefined;
-  /** The current measurement of the worker's CPU share. It is undefined unless the worker is confined to idle cores. */
+  /**
+   * Detects a worker that gets too little CPU time while it is confined to idle cores. Otherwise it is undefined. `waitedMs` is the length
+   * of the current measurement so far, and `startMs` is the worker's CPU time when it began.
+   */
   #share: { waitedMs: number; readonly startMs: number } | undefined;
   #isStarved = false;
 

@@ -98,7 +98,7 @@ function combine(type: ClientMetric["type"], left: number, right: number): numbe
   return Number.isNaN(left) || right > left ? right : left;
 }
 
-/** `read` returns false for a field that it has not consumed, which is then skipped. */
+/** Calls `read` for each field of a protobuf message. If `read` returns false, it has not consumed the field, which is then skipped. */
 function readFields(bytes: Uint8Array, read: ReadField): void {
   const reader = new BinaryReader(bytes);
   while (reader.pos < reader.len) {

@@ -297,8 +297,10 @@ export function addConsumeSubcommand(program: Command, run: Run): void {
       checkFlags(flags, rendering.format, rendering.searches);
       const { partition: partitions, to, last, maxMessages, timeoutMs, shareGroup: group, acknowledge = "accept" } = flags;
       const isBounded = (to ?? last) !== undefined;
-      // Without --from, the command normally starts at "latest". It starts at the beginning with --to or --last, and if --until-end is
-      // combined with a filter or a group. From "latest", such a filter would find nothing, and a new group would skip all records.
+      // Without --from, the command normally starts at "latest". It starts at the beginning in two cases:
+      // - With --to or --last.
+      // - With --until-end, if there is also a filter or a group. From "latest", the filter would find nothing, and a new group would skip
+      //   all records.
       const isFromStart = isBounded || (flags.untilEnd && (rendering.searches.length > 0 || flags.group !== undefined));
       const common = { ...rendering, maxMessages, timeoutMs };
       const range = {

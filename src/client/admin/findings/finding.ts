@@ -1,5 +1,5 @@
 /**
- * The type of a finding. That is a problem that brokers have diagnosed in a client application although it gets no error, such as a
+ * Defines a finding. A finding is a problem that brokers have diagnosed in a client application that itself gets no error. An example is a
  * consumer group whose offsets do not advance.
  */
 import type { FindingsRequest } from "../../../protocol/lag/lag-report.ts";

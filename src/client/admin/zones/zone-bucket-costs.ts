@@ -16,20 +16,26 @@ export interface Spent {
 }
 
 /**
- * The costs of zone buckets by kind. `walWrites` is included in `writes`. For `sentBytes`, `receivedBytes` and `crossedBytes`, `count` is
- * in bytes.
+ * The costs of the buckets in `zone.buckets`, by kind of request or traffic. The entry `writes` includes `walWrites`. In the entries
+ * `sentBytes`, `receivedBytes` and `crossedBytes`, `count` is a number of bytes.
  */
 export type ZoneBucketCosts = Readonly<Record<keyof Omit<ZoneBucketFields, "prices" | "hasParcels">, Spent>>;
 
 export interface WalChoice {
   /** What the present load of all brokers would cost with `express:` and with `peer:` WAL replicas, whichever they use now. */
   readonly dollarsPerMonth: { readonly express: number; readonly peer: number };
-  /** The monthly cost if each broker uses the kind of replica that is cheaper for it, as `auto:` does with zone buckets. */
+  /**
+   * The monthly cost if each broker keeps its WAL replica wherever that is cheaper for it, in a zone bucket or on another broker. The WAL
+   * kind `auto:` does that if there are zone buckets.
+   */
   readonly autoDollarsPerMonth: number;
   /** Whether any broker has the setting `zone.buckets`. */
   readonly hasZoneBuckets: boolean;
   readonly cheaper: "express" | "peer";
-  /** The steady produce rate to one broker from which `express:` is cheaper. Null if it is cheaper at no rate. */
+  /**
+   * The break-even produce rate of one broker. From this steady rate up, a WAL replica in a zone bucket (`express:`) is cheaper than one on
+   * another broker. It is null if `express:` is never cheaper.
+   */
   readonly expressFromBytesPerSecond: number | null;
 }
 

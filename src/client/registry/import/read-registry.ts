@@ -63,13 +63,13 @@ export async function readVersions(registry: RegistryClient, progress: Progress)
   progress(step, 0, subjects.length);
   const listSchemas = async (deleted: boolean) =>
     Map.groupBy((await unlessRefused(registry.listSchemas({ prefix, deleted }), 403, 404, 405)) ?? [], ({ subject }) => subject);
-  // The versions are listed with and without the deleted ones, because not every registry flags those in its responses.
+  // List the versions twice, with and without the deleted ones, because not every registry flags deleted versions in its responses.
   const [listedLive, listed] = [await listSchemas(false), await listSchemas(true)];
   const readSubject = async (subject: string): Promise<StoredVersion[]> => {
     const all = listed.get(subject) ?? (await readOneByOne(registry, subject));
     let live = listedLive.get(subject)?.map(({ version }) => version) ?? [];
-    // A version that is missing from the list of live ones may not be deleted. A concurrent change can shift the pages of that list, so the
-    // subject is asked directly.
+    // A version can be missing from the list of live versions although it is not deleted, because a concurrent change can shift the list's
+    // pages. So ask the registry for this subject's live versions directly.
     if (liveSubjects.has(subject) && live.length !== all.length) live = (await unlessRefused(registry.listVersions(subject), 404)) ?? [];
     const isLive = new Set(live);
     return all.map((each) => ({ ...each, isDeleted: !isLive.has(each.version) }));
@@ -102,8 +102,9 @@ export async function readSettings(
   scopes: readonly string[],
   progress: Progress,
 ): Promise<Map<string, Settings>> {
-  // Older registries return the inherited settings for a subject that has none of its own. So a subject that does not exist is read first,
-  // and settings that equal its result count as inherited. Some registries also reject all requests about modes, which `hasModes` detects.
+  // For a subject without settings of its own, older registries return the inherited settings. To recognize those, first read the settings
+  // of a subject that does not exist. A real subject with the same settings is taken to inherit them.
+  // Some registries reject all requests about modes. `hasModes` is false for them.
   const inheritedConfig = await unlessRefused(registry.readConfig(NO_SUBJECT), 403);
   const hasModes = (await unlessRefused(registry.readMode(""), 405, 422)) !== undefined;
   const inheritedMode = hasModes ? await unlessRefused(registry.readMode(NO_SUBJECT), 403) : undefined;

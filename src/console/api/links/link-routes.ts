@@ -1,6 +1,6 @@
 /**
- * The HTTP routes that show cluster links. Each response with a list also describes the link, so that the console needs only one status
- * request for a whole view.
+ * The HTTP routes that show cluster links. A response that lists a link's items also includes the link's own status. So the console needs
+ * only one status request to show a page.
  */
 
 import { createRoute } from "@hono/zod-openapi";

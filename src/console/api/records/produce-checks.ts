@@ -84,9 +84,9 @@ export class ProduceChecks {
   }
 
   /**
-   * Returns the partitioner and the warnings for an HTTP write. If the request says to ignore the records' own partitions or timestamps,
-   * the caller must have removed those from `records`. `chosen` is the partition or the partitioner that the request names for records
-   * without a partition.
+   * Returns the partitioner and the warnings for an HTTP request that produces records. `chosen` is the request's default partition or
+   * partitioner, for records that name no partition.
+   * The request may ask to ignore the partitions or timestamps of its records. The caller must then remove them from `records` first.
    */
   async check(
     scope: Scope,

@@ -1,6 +1,6 @@
 /**
- * Server-sent events that repeat the current stats at an interval. Each repetition is a round. A slow client misses rounds, and receives an
- * event with their number. `access/admission.ts` adds the heartbeats, and limits the number of streams.
+ * Server-sent events that repeat the current stats at an interval. Each repetition is called a round. A slow client misses rounds, and
+ * receives an event that says how many it has missed. `access/admission.ts` adds the heartbeats, and limits the number of streams.
  */
 import type { Clock } from "../../../base/clock.ts";
 
@@ -23,8 +23,8 @@ export interface EventStreamOptions {
   /** Aborts when the reader has disconnected. */
   readonly signal: AbortSignal;
   /**
-   * Is called when the HTTP client first reads from the stream. `ended` aborts when the stream ends. It returns the function that builds
-   * the events of one round, which is one periodic update of the stats.
+   * Is called when the HTTP client first reads from the stream. It must return a function that builds the events for each periodic update
+   * of the stats. The signal `ended` aborts when the stream ends.
    */
   readonly begin: (ended: AbortSignal) => () => Promise<readonly ServerEvent[]>;
   /**

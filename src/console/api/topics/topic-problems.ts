@@ -7,7 +7,7 @@ import type { ApiEnv } from "../api-router.ts";
 import { ApiProblem, remedyOf } from "../problems.ts";
 
 export interface Inputs {
-  /** Maps the code of a Trouble to the input field that causes it. */
+  /** Maps an error code to the input field that causes the error. */
   readonly fields?: Readonly<Record<string, string>>;
   /** The names of the settings in the request. */
   readonly settings?: readonly string[];

@@ -1,4 +1,7 @@
-/** The page "Clients": the findings and the latest errors of all applications, and then their table. */
+/**
+ * The console's "Clients" page. It shows the detected problems and the latest errors of all client applications, followed by a table of the
+ * applications.
+ */
 import { useState } from "preact/hooks";
 import type { ClientApplication, ClientList } from "../../api/clients/client-schemas.ts";
 import {

@@ -113,8 +113,8 @@ export function PreviewDialog({ group, applyLabel, notice, children, onPlan, onA
     setPlan(await onPlan());
     return false;
   };
-  // The form and the preview have different keys, so the preview opens as a new dialog with the focus on "Close". Pressing Enter twice in
-  // the form therefore does not confirm the change.
+  // The form and the preview have different `key` props, so the preview opens as a new dialog with the focus on "Close". Pressing Enter
+  // twice in the form therefore does not confirm the change.
   if (plan !== undefined) {
     const back = <Button onClick={() => setPlan(undefined)}>Back</Button>;
     const danger = plan.partitions.some(({ from }) => from !== null);

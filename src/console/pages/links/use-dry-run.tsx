@@ -1,4 +1,4 @@
-/** The dry run that a dialog shows before its change. */
+/** Previews a dialog's change with a dry run, before the user applies it. */
 import { useState } from "preact/hooks";
 import { api, Button, useAction } from "../kit/kit.ts";
 

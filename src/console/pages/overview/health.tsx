@@ -1,4 +1,4 @@
-/** The cluster's health with its reasons, and what needs attention. */
+/** The console's view of the cluster's health. It shows the reasons for the status, and the problems that need an operator's attention. */
 
 import type { ClusterOverview } from "../../api/cluster/cluster-schemas.ts";
 import { Card, formatCount, Icon, isMember, streamState, UserText } from "../kit/kit.ts";

@@ -92,8 +92,8 @@ class Comparison implements Checker {
     if (reader.types === ALL_TYPES && countKeywords(reader) === 0) return [];
     if (writer.nodes.some((node) => this.isSame(node, reader)) || this.isEmpty(writer)) return [];
     if (writer.nodes.length === 0 && writer.path !== "") {
-      // The writer has no schema here, so it allows any value. All such places share one cached result. Otherwise a recursive reader's
-      // schema would lead to ever longer paths without end.
+      // The writer's schema does not constrain this path, so it allows any value. All such paths are checked as the empty path, and share
+      // one cached result. Otherwise, if the reader's schema is recursive, the paths would grow without end.
       return this.check(this.createWriter([], ""), reader).map((finding) => prefixWriterPath(finding, writer.path));
     }
     const key = `${shared.context.getId(reader)}:${writer.key}`;
@@ -108,8 +108,8 @@ class Comparison implements Checker {
     const passedBefore = shared.passed.length;
     answer.findings = this.#checkValues(writer, reader) ?? takeDistinct(this.#checkKeywords(writer, reader));
     if (answer.findings.length === 0) shared.passed.push(answer);
-    // This check was assumed to pass, but has failed. The checks that passed meanwhile may rest on that assumption, so they must be
-    // repeated.
+    // While this check was running, a recursive reference to it was assumed to pass. But the check has failed. The checks that passed in
+    // the meantime may rely on that assumption, so they must be repeated.
     else if (answer.state === "assumed") for (const other of shared.passed.splice(passedBefore)) other.state = "revoked";
     answer.state = "done";
     shared.openChecks--;

@@ -9,8 +9,8 @@ import { findLabel } from "./manifest-names.ts";
 import { getFill } from "./manifest-writer.ts";
 
 /**
- * The number of less than half full manifests at which an Iceberg commit merges some of them. They are counted separately for each
- * `ManifestKind`, and for data and delete files.
+ * An Iceberg commit merges some small manifests once there are this many. A manifest is small if it is less than half full. They are
+ * counted separately for each `ManifestKind`, and for data and delete files.
  */
 const MAX_SMALL_MANIFESTS = 8;
 const SETTLED_FILL = 0.5;

@@ -1,6 +1,7 @@
 /**
- * The name suffixes of the Iceberg manifest lists and manifests that Weir writes (see `files/file-names.ts`). A manifest's name tells who
- * needs to read it, and it survives the commits of other engines. This is a stored format.
+ * The name suffixes of the Iceberg manifest lists and manifests that Weir writes (see `files/file-names.ts`). A manifest's name summarizes
+ * its content, so Weir can tell from the name whether it needs to read it. The name survives the commits of other engines. This is a stored
+ * format.
  *
  * | File | Ending |
  * |---|---|
@@ -35,7 +36,10 @@ export const LIST_ENDING = "-list.avro";
  */
 export const getBaseName = (path: string): string => path.slice(path.lastIndexOf("/") + 1);
 
-/** The sequence number in the name of one of Weir's files, however its folder is spelled. */
+/**
+ * Returns the sequence number in the name of an Iceberg file that Weir has written. The folder in `path` is ignored, because engines spell
+ * it in several ways.
+ */
 export const findNamedSequence = (path: string): number | undefined => parseFileName("", `/data/${getBaseName(path)}`)?.sequenceNumber;
 
 export function getManifestEnding({ kind, first, last, oldestMs, contentBytes }: ManifestLabel): string {
@@ -46,7 +50,7 @@ export function isOwnList({ location, uuid }: TableFolderId, path: string): bool
   return path.endsWith(LIST_ENDING) && parseFileName(location, path)?.tag === getTableTag(uuid);
 }
 
-/** Returns undefined if another program has written the manifest. */
+/** Parses the summary of a manifest from its file name. Returns undefined if another program has written the manifest. */
 export function findLabel({ location }: TableFolderId, path: string): ManifestLabel | undefined {
   const match = parseFileName(location, path) === undefined ? null : LABEL.exec(path);
   if (match === null) return undefined;

@@ -30,8 +30,8 @@ export interface ManifestDigest {
   readonly openFiles: readonly SequencedFile[];
   readonly lastSequenceNumber: number;
   /**
-   * The time of the newest row in the manifest's oldest data file. The table's retention removes none of the manifest's files before it has
-   * passed this time.
+   * The time of the newest row in the manifest's oldest data file. Retention removes none of the manifest's files until its cutoff is later
+   * than this time.
    */
   readonly oldestMs: number;
 }
@@ -131,7 +131,7 @@ export class ManifestReader {
     this.#caches.digests.set(path, digest, measure([path, ...digest.openFiles.map((file) => file.path)]));
   }
 
-  /** Evicts a manifest list or manifest that the table no longer has. */
+  /** Evicts a manifest list or manifest from the caches, once the Iceberg table no longer has it. */
   forget(path: string): void {
     this.#caches.lists.delete(path);
     this.#caches.digests.delete(path);

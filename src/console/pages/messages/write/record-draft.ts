@@ -31,8 +31,8 @@ export interface Draft {
   readonly text: string;
   readonly encoding?: Encoding | undefined;
   /**
-   * If an existing record is resent, its original key or value. `text` is the original as it is displayed in the draft's current format, or
-   * undefined if it cannot be displayed in that format.
+   * The original key or value, if the user is resending an existing record. `text` is the original rendered in the selected `format`, or
+   * undefined if that format cannot show it.
    */
   readonly original?: { readonly part: Part | undefined; readonly text: string | undefined };
 }
@@ -105,7 +105,7 @@ export function changeEncoding(draft: Draft, encoding: Encoding): Draft {
   return { ...draft, encoding, ...(draft.original && { original: { ...draft.original, text: undefined } }) };
 }
 
-/** Gives an edited text the carriage returns that the text field has removed. */
+/** Restores the original's line endings in an edited text, because the browser's text field removes carriage returns. */
 function restoreLineEnds(text: string, original: Bytes | undefined): string {
   const ends = (original?.encoding === "text" && original.data.match(/\r\n?|\n/g)) || [];
   const hasSameLines = text.split("\n").length === ends.length + 1;
