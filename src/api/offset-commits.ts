@@ -15,7 +15,7 @@ export interface PlannedCommit {
   /** The topics of the response. Unknown and unauthorized partitions already have their error codes. */
   readonly topics: OffsetCommitResponseTopic[];
   readonly offsets: readonly OffsetToCommit[];
-  /** The response entries within `topics` whose error code the coordinator has yet to supply, in the order of `offsets`. */
+  /** The partition entries in `topics` that still need their error code from the coordinator. They are in the order of `offsets`. */
   readonly answers: readonly OffsetCommitResponsePartition[];
 }
 

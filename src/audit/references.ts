@@ -1,4 +1,4 @@
-/** What the metadata says of a segment object: which records and producer states of which partitions lie in it. */
+/** Looks up in the cluster metadata what a segment object contains: the records and the producer state of each partition in it. */
 
 import { findSourceId } from "../metadata/edits/topic-fork.ts";
 import type { ClusterImage } from "../metadata/image.ts";
@@ -12,13 +12,16 @@ export interface Reference {
   readonly topic: string;
   readonly topicId: string;
   readonly partition: number;
-  /** Whether the topic is deleted, so that only `weir topic undelete` reads this data. */
+  /** True if the topic has been deleted. Its data is then needed only for `weir topic undelete`. */
   readonly isDeleted?: boolean;
-  /** The topic id under which the object stores the data. A fork shares the objects of the topic that it was made from. */
+  /**
+   * The topic id under which the object stores the data. It can differ from `topicId`, because a forked (cloned) topic shares the objects
+   * of its original.
+   */
   readonly storedTopicId: string;
   /**
-   * What the object holds. "producer-state" is the partition's newest checkpoint, without which it cannot be opened. "uncleaned-records"
-   * are records as they were before log compaction, which only a restore reads.
+   * What the object holds. "producer-state" is the partition's newest checkpoint, which is needed to open the partition.
+   * "uncleaned-records" are the records from before a log compaction. Only a restore reads those.
    */
   readonly what: "records" | "uncleaned-records" | "producer-state";
   /** The first offset of the records. It is 0 for producer state, which reflects all records up to `endOffset`. */

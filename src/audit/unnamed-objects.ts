@@ -1,6 +1,6 @@
 /**
- * Finds the segment objects that a lost metadata page may have listed. Those are the objects that neither the metadata nor a readable page
- * refers to, and that the cleanup of abandoned uploads would not delete.
+ * A metadata page is an index object that lists segment objects. If one is lost, this file finds the objects that it may have listed. An
+ * object is a candidate if neither the metadata nor a readable page refers to it, unless the cleanup of abandoned uploads would delete it.
  */
 import { forEachAtOnce } from "../base/collections/lists.ts";
 import type { Crc32c } from "../base/crc32c.ts";
@@ -20,7 +20,8 @@ import { WalkedObjects } from "./walked-objects.ts";
 /** An offset range in an object that nothing refers to. The object's number and writer are unknown. */
 export interface UnnamedRange extends RangeEntry {
   /**
-   * The topic id and partition under which the object stores the records. For a page, it is that of the first object that the page lists.
+   * The topic id and partition under which the object stores the records. An index object (page) has those of the first object that it
+   * lists.
    */
   readonly storedAs: StreamId;
 }
@@ -30,7 +31,7 @@ export interface UnnamedSearch {
   readonly crc32c: Crc32c;
   /** The objects that the cluster metadata and all its readable pages (index objects) refer to. */
   readonly named: WalkedObjects;
-  /** Is called for each entry of a page (index object) that nothing refers to, and that a lost page may therefore have listed. */
+  /** Called for each entry of an unreferenced index object (page). A lost page may have listed that page. */
   readonly onMember: (member: PageMember) => void;
   readonly onProgress: (text: string) => void;
 }
@@ -39,9 +40,9 @@ const PARALLEL_REQUESTS = 32;
 const UNKNOWN = { number: 0, nodeId: 0, walId: "" };
 
 /**
- * Returns the offset ranges of the objects that nothing refers to, in offset order. Such an object can itself be a page (index object),
- * because a lost page may have listed other pages. That page is then returned, and the objects that it lists are not. Rejects with a
- * Trouble if the object store fails.
+ * Finds the unreferenced objects in the bucket, and returns their offset ranges in offset order. Index objects (pages) can be nested, so an
+ * unreferenced object may itself be a page. The result then has that page, but not the objects that it lists. Rejects if the object store
+ * fails.
  */
 export async function findUnnamedRanges(search: UnnamedSearch): Promise<readonly UnnamedRange[]> {
   const listed = new WalkedObjects();
@@ -75,8 +76,8 @@ async function forEachUnnamed({ cluster, named, onProgress }: UnnamedSearch, vis
 }
 
 /**
- * Returns the entries of an unreferenced page, or undefined if it is missing or damaged. It also returns undefined if the listed objects
- * are referenced elsewhere. Such a page is obsolete, and has come back from a backup.
+ * Reads an index object (page) that nothing refers to, and returns its entries. Returns undefined if the page is missing or damaged, or if
+ * any object that it lists is referenced elsewhere. In that last case the page is obsolete, and has come back from a backup.
  */
 async function readUnnamedPage(key: string, { cluster, crc32c, named }: UnnamedSearch): Promise<readonly PageMember[] | undefined> {
   const bytes = await cluster.store.get(key);
@@ -91,8 +92,8 @@ async function readUnnamedPage(key: string, { cluster, crc32c, named }: UnnamedS
 }
 
 /**
- * Returns the offset range that an unreferenced object holds. Returns undefined if the object is unreadable or has records of several
- * partitions, because a page lists only objects with one partition.
+ * Returns the offset range that an unreferenced object holds, or undefined if the object is unreadable. It also returns undefined for an
+ * object with records of several partitions, because no index object (page) can have listed that.
  */
 async function describeObject(
   { key, sizeBytes }: Pick<ObjectInfo, "key" | "sizeBytes">,

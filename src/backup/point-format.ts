@@ -32,16 +32,19 @@ export interface PartialTransactions {
   /** The producer's transactional id. It is null if no uploaded record of `__transaction_state` names the producer id. */
   readonly transactionalId: string | null;
   readonly producerId: number;
-  /** The commit times of the first and the last of these transactions. */
+  /** The commit times of the first and the last transaction that the restore point may contain only in part. */
   readonly fromMs: number;
   readonly toMs: number;
-  /** The partitions in which their records may be missing, as `TOPIC-PARTITION`. The list is empty if they are unknown. */
+  /**
+   * The partitions that may lack records of the producer's transactions, as `TOPIC-PARTITION`. The list is empty if the partitions are
+   * unknown.
+   */
   readonly partitions: readonly string[];
 }
 
 /**
- * A broker whose acknowledged records may be missing from a backup point, although the point has consumer offsets that were committed after
- * those records were written.
+ * A broker whose latest acknowledged records may be missing from a restore point. The restore point can still contain consumer offsets that
+ * were committed after those records were written.
  */
 export interface UnconfirmedBroker {
   readonly nodeId: number;
@@ -51,8 +54,8 @@ export interface UnconfirmedBroker {
 }
 
 /**
- * Identifies the bucket from which a backup is made. A copy of that bucket has the same cluster id, so the id cannot tell them apart
- * (`source-bucket.ts`).
+ * Identifies the bucket from which a backup is made (`source-bucket.ts`). The cluster id is not enough for that, because a copy of the
+ * bucket has the same one.
  */
 export interface SourceBucket {
   /**
@@ -79,20 +82,23 @@ export interface PointFacts {
    * points that release 0.2.0 has written.
    */
   readonly previousMs?: number | undefined;
-  /** The `--keep` of the command that created the point, or null if it had none. Release 0.2.0 does not write it. */
+  /**
+   * The value of the option `--keep` with which this restore point was created, or null if the option was not given. Release 0.2.0 does not
+   * write this field.
+   */
   readonly keepMs?: number | null;
-  /** The time at which the metadata log was last read for this point. The point has no newer records. */
+  /** The time at which the backup last read the metadata log for this restore point. The restore point has no records newer than that. */
   readonly timeMs: number;
   readonly topics: number;
   /** The number of objects that the restore point needs, including the many that it shares with other points. */
   readonly objects: number;
   readonly bytes: number;
-  /** Identifies the cluster's metadata image from which the point was made, before the backup added anything to it. */
+  /** Identifies the version of the cluster metadata that this restore point is based on, without the backup's own additions. */
   readonly source: {
     readonly slot: number;
     readonly hash: string;
     readonly nextObjectNumber: number;
-    /** The incarnation id of each broker in that image, which changes whenever a broker restarts. */
+    /** The incarnation id of each broker in that version of the metadata. A broker gets a new one at each restart. */
     readonly incarnations: readonly string[];
     /** The bucket from which the point was made. Releases up to 0.3.0 do not write it. */
     readonly bucket?: SourceBucket;
@@ -123,8 +129,8 @@ export function imageKey(number: number, hash: bigint): string {
 }
 
 /**
- * Returns the writer name, such as "p7", for the keys of segment objects that the backup itself writes for a restore point. In the keys of
- * a broker's objects, that part is the id of its WAL.
+ * The key of a segment object names its writer, which is normally the id of a broker's WAL. This returns the writer name for the objects
+ * that the backup itself writes, such as "p7" for restore point 7.
  */
 export function pointWriter(number: number): string {
   return `p${number}`;
@@ -147,7 +153,7 @@ export function encodePoint({ snapshot, ...facts }: Point, crc32c: Crc32c): Uint
   return sealChecked(writer, crc32c);
 }
 
-/** Decodes the manifest of a restore point. Throws the Trouble "metadata-damaged" or "metadata-format-unknown". */
+/** Decodes the manifest of a restore point. Throws the error "metadata-damaged" or "metadata-format-unknown". */
 export function decodePoint(bytes: Uint8Array, key: string, crc32c: Crc32c): Point {
   try {
     const reader = openChecked(bytes, MAGIC, VERSION, crc32c);

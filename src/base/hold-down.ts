@@ -20,7 +20,10 @@ export class HoldDown {
   #count: number;
   #endedMs: number;
 
-  /** `count` and `endedMs` restore the state after a restart: the number of consecutive penalties so far, and when the last one ended. */
+  /**
+   * `count` and `endedMs` restore the timer after a restart. `count` is the number of consecutive penalties so far, and `endedMs` is when
+   * the last one ended.
+   */
   constructor(rule: HoldDownRule, count = 0, endedMs = Number.NEGATIVE_INFINITY) {
     this.#rule = rule;
     this.#count = count;

@@ -26,7 +26,9 @@ export interface PeriodicTask {
    * running is not affected.
    */
   wake(): void;
-  /** Computes the task's pause again, and starts it from now. Unlike `wake`, this also cancels a pause that is in progress. */
+  /**
+   * Restarts the pause before the task's next run, with a newly computed length. Unlike `wake`, this also works while the task is pausing.
+   */
   reschedule(): void;
 }
 
@@ -45,7 +47,7 @@ export class PeriodicTasks {
     this.#options = options;
   }
 
-  /** Aborts at `close`. */
+  /** A signal that aborts when `close` is called. */
   get signal(): AbortSignal {
     return this.#closing.signal;
   }
@@ -54,7 +56,7 @@ export class PeriodicTasks {
     return this.#closing.signal.aborted;
   }
 
-  /** Pauses, runs, and repeats. The first pause begins within this call. */
+  /** Starts a task that calls `run` repeatedly, with a pause before each run. The first pause begins during this call. */
   every(pauseMs: PauseMs, run: PeriodicRun): PeriodicTask {
     const task = new Task(this.#options, this.#work, this.signal, pauseMs, run);
     task.wake();

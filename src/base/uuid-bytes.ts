@@ -1,4 +1,4 @@
-/** Ids as Kafka prints them: 16 bytes as 22 characters of base64url. */
+/** Decodes UUIDs from the form in which Kafka prints them: 22 characters of base64url for 16 bytes. */
 
 export const BASE64URL_DIGITS = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 /** Maps a character code to its base64url digit, or to -1 if it is not in the alphabet. */

@@ -28,7 +28,7 @@ export class WaiterQueue<Waiter extends Waiting> {
     return true;
   }
 
-  /** Returns the waiter to serve next. `fitsShare` says whether a large waiter fits into the share for large ones. */
+  /** Returns the waiter to serve next. `fitsShare` says whether a large waiter fits within the memory limit for large requests. */
   next(fitsShare: (waiter: Waiter) => boolean): Waiter | undefined {
     const first = this.#waiters[0];
     if (first === undefined || this.#largeCount === 0) return first;
@@ -37,8 +37,8 @@ export class WaiterQueue<Waiter extends Waiting> {
   }
 
   /**
-   * Returns whether a new request may be served at once instead of being queued. That is so if the queue is empty. A small request may also
-   * pass if all waiters are large ones that wait for room in their share of the memory.
+   * Returns whether a new request may skip the queue. Any request may if the queue is empty. A small request also may if all waiters are
+   * large, and are blocked by the memory limit for large requests.
    */
   letsPass(isLarge: boolean, fitsShare: (waiter: Waiter) => boolean): boolean {
     return this.#waiters.length === 0 || (!isLarge && this.next(fitsShare) === undefined);

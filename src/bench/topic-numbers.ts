@@ -5,8 +5,8 @@ import type { BenchLoad } from "./bench-options.ts";
 import type { RetentionSettings } from "./bench-result.ts";
 
 /**
- * Returns the numeric value of a setting of the bench's topic. Returns undefined if it is not set, or is so invalid that the broker will
- * reject it. Throws the Trouble "invalid-config" for a wrong unit.
+ * Returns the numeric value of a setting of the benchmark's topic. Returns undefined if the setting is not given, or has a value that the
+ * broker will reject. Throws the error "invalid-config" for a wrong unit.
  */
 export function findTopicNumber(
   { topicConfigs }: Pick<BenchLoad, "topicConfigs">,

@@ -1,4 +1,4 @@
-/** How long each step of a start or a takeover took, for one log line at its end. */
+/** Measures how long each step of a broker's startup or of a failover takes, so that one log line at the end can report them all. */
 import type { Clock } from "../base/clock.ts";
 
 export class StepTimes {

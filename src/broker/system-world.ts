@@ -1,4 +1,7 @@
-/** The real outside dependencies of a broker: system clock, kernel sockets, native devices, the configured object store. */
+/**
+ * Creates a broker's outside dependencies for production, as opposed to simulated ones: the system clock, kernel sockets, native WAL
+ * devices and the configured object store.
+ */
 
 import { existsSync } from "node:fs";
 import { readProcessEnvironment } from "../base/system/process-environment.ts";
@@ -66,11 +69,11 @@ import type { World } from "./world.ts";
  */
 export const WAL_WRITE_DEPTH = 4;
 
-/** The values that a process passes on to its child processes (`cli/inheritance.ts`), as far as `makeSystemWorld` needs them. */
+/** The values that `makeSystemWorld` needs and that a child process inherits from its parent (`cli/inheritance.ts`). */
 export interface WorldInheritance {
   /**
-   * The `weir restore` command line for this configuration. Error messages quote it, so that an operator can continue after the machines
-   * that had the cluster's WALs are lost.
+   * The `weir restore` command line for this configuration. Error messages quote it, to tell an operator how to recover when the machines
+   * with the cluster's WALs are lost.
    */
   readonly restoreCommand: string;
   readonly s3Access: S3Access;
@@ -193,7 +196,10 @@ function loadSchemaDecoder(config: Config, parts: Pick<World, "clock" | "logger"
   return decoder.openSchemaDecoder({ ...parts, limits: { timeoutMs, memoryBytes, areSettings: true } });
 }
 
-/** Implements `World.openWalDevice`. It opens the configured WAL, or `existing`, which is another broker's WAL and is never created. */
+/**
+ * Opens the device of this broker's configured WAL. If `existing` is given, it opens that WAL of another broker instead, and never creates
+ * it. This implements `World.openWalDevice`.
+ */
 function openWalDevice(config: Config, existing: WalConfig | undefined, isReadOnly: boolean): Promise<WalDevice> {
   return getWalKind(existing ?? config.wal).open<Promise<WalDevice>>({
     openMemory: async () =>
@@ -203,8 +209,8 @@ function openWalDevice(config: Config, existing: WalConfig | undefined, isReadOn
     openPath: async (kind, path, createSizeBytes) => {
       const addon = loadAddon();
       await awaitWalDevice(addon, path);
-      // Allows more writes in flight for the WAL replicas of other brokers. Otherwise this broker's own WAL writes would wait behind
-      // theirs.
+      // The device also stores other brokers' WAL replicas, so it gets extra capacity for writes in flight. Otherwise this broker's own WAL
+      // writes would wait behind those of the replicas.
       const replicasDepth = usesPeers(config) ? (REGION_COUNT - 1) * REPLICA_WRITE_DEPTH : 0;
       const options = { path, kind, writeDepth: WAL_WRITE_DEPTH + replicasDepth, writeMethod: config.walWriteMethod };
       const isNew = !existsSync(path);

@@ -38,7 +38,7 @@ const MAX_PARTITION_BYTES = 1024 * 1024;
 /** The maximum decompressed size of a batch. Kafka's default limit for a record is far lower. */
 const MAX_BATCH_CONTENT_BYTES = 256 * 1024 * 1024;
 
-/** Groups the `wanted` partitions of a topic by the node id of their leader. Throws a retryable Trouble if one of them has no leader. */
+/** Groups the `wanted` partitions of a topic by the node id of their leader. Throws a retryable error if one of them has no leader. */
 export function byLeader(topic: TopicInfo, wanted: (partition: number) => boolean = () => true): ReadonlyMap<number, readonly number[]> {
   const leaders = new Map<number, number[]>();
   for (const { partition, leaderId } of topic.partitions) {
@@ -70,7 +70,10 @@ export async function listOffsets(
   return { rows, throttleTimeMs: response.throttleTimeMs };
 }
 
-/** Returns, for each partition, the first offset whose record is not older than `timestamp`, or -1. Rejects with a Trouble. */
+/**
+ * Returns, for each partition, the first offset whose record is not older than `timestamp`, or -1. On failure it rejects with an
+ * operational error (`Trouble`).
+ */
 export async function readOffsets(
   client: KafkaClient,
   topic: TopicInfo,
@@ -190,8 +193,8 @@ export class Consumer {
   }
 
   /**
-   * Fetches once and advances the positions. The result is empty if nothing arrived within `maxWaitMs`. Rejects with a Trouble when the
-   * retries are exhausted.
+   * Fetches once and advances the positions. The result is empty if nothing arrived within `maxWaitMs`. Rejects with an operational error
+   * (`Trouble`) when the retries are exhausted.
    */
   async poll(maxWaitMs: number, partitionMaxBytes = MAX_PARTITION_BYTES): Promise<readonly ConsumedRecord[]> {
     let isFirst = true;

@@ -8,8 +8,9 @@ import type { Task } from "./plain-errors.ts";
 import { startListing } from "./start-listing.ts";
 
 /**
- * Sends the request, and returns the answer, or undefined if the server does not know the call. After an error code, it rejects with a
- * Trouble whose message begins with `failure`. If `failure` is not given, it returns undefined instead.
+ * Sends one of Weir's own requests to a broker, and returns the answer. Returns undefined if the server does not support the request. If
+ * the response has an error code, it rejects with a message that begins with `failure`. Without `failure`, it returns undefined in that
+ * case too.
  */
 export async function askBroker<Question, Answer>(
   connection: ClientConnection,

@@ -1,4 +1,4 @@
-/** The interface for requests to the cloud's instance metadata service. `system-metadata-service.ts` is the real one. */
+/** The interface for requests to the cloud's instance metadata service. `system-metadata-service.ts` is the production implementation. */
 import type { Clock } from "../base/clock.ts";
 import { isObject, type JsonObject, tryParseJson } from "../base/text/json.ts";
 import { Trouble } from "../base/trouble.ts";
@@ -19,7 +19,7 @@ export interface MetadataAnswer {
   readonly date?: string | undefined;
 }
 
-/** Sends one request to the metadata service. Rejects with the Trouble "cloud-timeout", "cloud-unreachable" or "cloud-bad-answer". */
+/** Sends one request to the metadata service. Rejects with the error "cloud-timeout", "cloud-unreachable" or "cloud-bad-answer". */
 export type AskMetadata = (request: MetadataRequest) => Promise<MetadataAnswer>;
 
 const CLOCKS_AGREE_MS = 3_000;
@@ -56,7 +56,10 @@ export function getZone({ path }: MetadataAnswer, text: string): string {
   throw badAnswer(path, "something that is not the name of a zone");
 }
 
-/** Wall time of an ISO 8601 or HTTP date in UTC. Throws for anything else, although `Date.parse` accepts almost any text with a number. */
+/**
+ * Parses an ISO 8601 or HTTP date in UTC, and returns it in ms since the epoch. Throws for any other text. `Date.parse` alone would accept
+ * almost any text with a number.
+ */
 export function parseTime({ path }: MetadataAnswer, value: unknown): number {
   const wallMs = typeof value === "string" && /\d\d:\d\d:\d\d(\.\d+)?(Z| GMT)$/.test(value) ? Date.parse(value) : Number.NaN;
   if (Number.isNaN(wallMs)) throw badAnswer(path, "a notice without a valid time");

@@ -16,7 +16,10 @@ export interface MembershipOptions {
   readonly logger: Logger;
 }
 
-/** Announces a new slot of the metadata log. Without `bytes` the receiver reads the slot from the object store. */
+/**
+ * Tells another broker about a new entry of the metadata log. `slot` is the entry's number. Without `bytes`, the receiver reads the entry
+ * from the object store.
+ */
 export const NUDGE = peerCall<{ readonly slot: number; readonly bytes?: Uint8Array }, void>("nudge");
 
 export function followMembers({ metadata, peers, nodeId, logger }: MembershipOptions): void {
@@ -29,8 +32,8 @@ export function followMembers({ metadata, peers, nodeId, logger }: MembershipOpt
       if (id !== nodeId && !endedBefore.has(id))
         logger.info("broker.ended", `broker ${id} has left the cluster; other brokers lead its partitions`, { peer: id });
     }
-    // Once this broker has left the cluster, the others disconnect from it. So it clears its list of peers, after it has announced the
-    // newest metadata log entry if it is the controller.
+    // Once this broker has left the cluster, the others disconnect from it, so it clears its list of peers. If it is the controller, it
+    // first announces the newest metadata log entry to them.
     const isCutOff = ended.has(nodeId);
     if (!isCutOff) peers.setPeers(listPeers(image, nodeId));
     if (image.controllerNodeId === nodeId) tellNewSlot({ metadata, peers, nodeId });
@@ -70,8 +73,8 @@ function listEnded(image: ClusterImage): ReadonlySet<number> {
 }
 
 /**
- * Returns whether the WAL of some broker may be lost. That is so if another running broker is not connected. It is also so if partitions
- * are assigned to a WAL that their broker is no longer registered with.
+ * Returns whether some broker's WAL may be lost. That is the case if another broker is listed as running but is not connected. It is also
+ * the case if a broker has registered with a new WAL while partitions are still assigned to its old one.
  */
 export function isWalMissing(image: ClusterImage, peers: Pick<PeerNetwork, "getState">, nodeId: number): boolean {
   if (listPeers(image, nodeId).some((peer) => peers.getState(peer.nodeId)?.isConnected !== true)) return true;

@@ -16,7 +16,7 @@ export interface AdvertisedHostInput {
 }
 
 /**
- * Parses `advertised.host`. The default is `route` if the WAL has a remote replica, and otherwise `hostname`. Throws Trouble
+ * Parses `advertised.host`. The default is `route` if the WAL has a remote replica, and otherwise `hostname`. Throws the error
  * "config-bad-value".
  */
 export function parseAdvertisedHost({ text, source, hostName, hasRemoteSide }: AdvertisedHostInput): AdvertisedHost {

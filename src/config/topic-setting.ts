@@ -1,10 +1,13 @@
-/** The type that declares one topic setting. `README.md` has the recipe for a new one. */
+/** The type that declares one topic setting. See "Add a topic setting" in this folder's `README.md`. */
 import type { SettingCheck, TopicSettingType } from "./checks/setting-checks.ts";
 import type { SettingName } from "./settings.ts";
 
 export type TopicSynonym = SettingName | { readonly name: SettingName; readonly unit: "hours" | "minutes" | "ms" };
 
-/** What Weir does with a topic setting. `acts` is true if it has an effect. A test compares that with the settings that the code reads. */
+/**
+ * Documents what Weir does with a topic setting. `acts` is true if the setting has an effect. A test checks `acts` against the settings
+ * that the code actually reads.
+ */
 export interface TopicMeaning {
   readonly acts: boolean;
   readonly note: string;
@@ -21,14 +24,14 @@ export interface TopicSetting {
    * that there is no default, and the value is read as undefined.
    */
   readonly defaultValue: string;
-  /** Broker settings that give the default, the strongest first. */
+  /** The broker settings that supply this setting's default, from highest to lowest precedence. */
   readonly synonyms: readonly TopicSynonym[];
   /**
-   * The oldest version of the cluster's metadata format with which a topic may have this setting. It is a key of `FORMAT_LEVELS` in
-   * `metadata/cluster-format.ts`, where the compiler checks it. "any" is only for the settings that the first release knew.
+   * The lowest version of the cluster's metadata format that allows this setting on a topic. The value must be a key of `FORMAT_LEVELS`,
+   * which the compiler checks in `metadata/cluster-format.ts`. Only the settings of Weir's first release may use "any".
    */
   readonly format: string;
-  /** Whether a client may set it on `__consumer_offsets`, `__transaction_state` and `__share_group_state`. */
+  /** Whether a client may apply this setting to `__consumer_offsets`, `__transaction_state` and `__share_group_state`. */
   readonly isForInternalTopics: boolean;
   /** docs/configuration.md and the console show this text. */
   readonly meaning: TopicMeaning;
@@ -37,11 +40,11 @@ export interface TopicSetting {
 
   /** The only valid values of a string, or of each element of a list. They are also the type that the getters return. */
   readonly values?: readonly string[];
-  /** Turns the other spellings of a string into the one that is validated and read, such as "UPSERT" into "upsert". */
+  /** Converts a value to its canonical spelling before it is validated or read, such as "UPSERT" to "upsert". */
   readonly normalise?: (text: string) => string;
-  /** Replaces Kafka's message for a string that is not in `values`. */
+  /** A custom error message for a value that is not in `values`. It is used instead of Kafka's message. */
   readonly complaint?: string;
-  /** Any other limit of the value. */
+  /** An additional check of the value, beyond its type and `values`. */
   readonly check?: SettingCheck;
 
   /**
@@ -49,7 +52,7 @@ export interface TopicSetting {
    * internal topics.
    */
   readonly isInternal?: true;
-  /** The value is a name and cannot be a secret, so a bug report shows it. Other free text is hidden there. */
+  /** True if the setting's value is a name and cannot be a secret. Bug reports then show the value, whereas they hide other free text. */
   readonly isName?: true;
   /** True if the setting affects which brokers serve the topic. Changing it on a tenant's topic needs an ACL on the cluster resource. */
   readonly isPlacement?: true;

@@ -16,7 +16,10 @@ const INTEGER_RANGES: Readonly<Record<string, readonly [bigint, bigint]>> = {
 export interface SetValue {
   readonly value: string;
   readonly source: string;
-  /** Whether the value was read from a provider or from a file of secrets, so it may be a secret whatever its setting is. */
+  /**
+   * Whether the value came from a config provider or from a file of secrets. Such a value may be a secret, even for a setting that normally
+   * holds none.
+   */
   readonly isIndirect?: boolean;
 }
 
@@ -24,7 +27,7 @@ export function badValue(key: string, value: string, expected: string, source: s
   return mistake("config-bad-value", `invalid setting ${key}=${hideSecrets(value)} (${source})`, `${key} must be ${expected}`);
 }
 
-/** Bytes of "4GiB", "64 MB" or "1048576"; undefined when it is none of these. */
+/** Parses a size such as "4GiB", "64 MB" or "1048576", and returns it in bytes. Returns undefined if the text is not a valid size. */
 export function parseSize(text: string): number | undefined {
   const amount = parseAmount(text, "bytes");
   return "value" in amount && amount.value <= Number.MAX_SAFE_INTEGER ? Number(amount.value) : undefined;
@@ -40,7 +43,7 @@ export function splitList(value: string): readonly string[] {
 
 /**
  * Converts a value with a unit, such as "3d", to the plain number that the setting takes. It is used only for configuration that a person
- * has written, because values in Kafka's protocol have no units. Throws Trouble "config-bad-value".
+ * has written, because values in Kafka's protocol have no units. Throws the error "config-bad-value".
  */
 export function resolveUnit(setting: Setting, raw: string, source: string): string {
   if (setting.type !== "int" && setting.type !== "long") return raw;
@@ -51,7 +54,8 @@ export function resolveUnit(setting: Setting, raw: string, source: string): stri
 }
 
 /**
- * Returns the value as DescribeConfigs reports it (trimmed; a size in bytes; booleans in lower case). Throws Trouble "config-bad-value".
+ * Returns the value as DescribeConfigs reports it: trimmed, with sizes in bytes and booleans in lower case. Throws the error
+ * "config-bad-value" if it is invalid.
  */
 export function normaliseValue(setting: Setting, raw: string, source: string): string {
   const value = setting.type === "password" ? raw : raw.trim();
@@ -124,12 +128,12 @@ export function describeExpected(setting: Setting): string {
   return `${noun}${range}${except === undefined ? "" : `, or ${except.join(", ")}`}`;
 }
 
-/** A host name or address, as in a listener or a URL, that only this machine reaches. */
+/** Returns whether a host name or address, as written in a listener or a URL, can be reached only from this machine. */
 export function isLoopbackHost(host: string): boolean {
   return /^(localhost|127\.\d+\.\d+\.\d+|\[?::1\]?)$/i.test(host);
 }
 
-/** Throws Trouble "config-bad-value". */
+/** Parses the setting `brokers`. Throws the error "config-bad-value" if it is invalid. */
 export function parseBrokerCount(text: string, source: string): number | "auto" {
   if (text === "auto") return text;
   const count = Number(text);

@@ -382,7 +382,8 @@ export class Evaluation implements DraftEditor {
 
   #noteCompacted({ topicId, partition }: ReplacementRecord, { endOffset, forkLimit }: RangeCompaction): void {
     const { compactedEndOffset = 0 } = this.draft.getTopic(topicId)!.partitions[partition]!;
-    // The offset up to which the partition is compacted is never lowered. A compaction by a former leader may have got further meanwhile.
+    // The offset up to which the partition is compacted must never go down. The metadata may already have a higher one, from a compaction
+    // that a former leader has finished meanwhile.
     if (endOffset !== undefined && endOffset > compactedEndOffset) this.add({ type: "partition-cleaned", topicId, partition, endOffset });
     const known = findForkLimit(this.draft.getTopic(topicId)!.partitions[partition]!);
     if (forkLimit > known) this.add({ type: "fork-limit", topicId, partition, offset: forkLimit });
@@ -397,9 +398,9 @@ export class Evaluation implements DraftEditor {
   }
 
   /**
-   * Merging or log compaction has rewritten an offset range of a partition into a new object. Returns the metadata record that points the
-   * range at that object, or undefined if the range has changed since the rewrite read it. The object may also hold a copy of the
-   * partition's producer state. That copy is ignored if the partition has newer producer state by now.
+   * Validates the result of merging or log compaction for one offset range of a partition. Returns the metadata record that points the
+   * range at the new object, or undefined if the range has changed since it was read. The new object may also hold a copy of the
+   * partition's producer state. That copy is ignored if the partition has newer state by now.
    */
   #judgeReplacement(replacement: Replacement): ReplacementRecord | undefined {
     const { stream, baseOffset, endOffset, maxTimestampMs, sizeBytes, objectKeys, checkpointKey } = replacement;
@@ -440,8 +441,8 @@ export class Evaluation implements DraftEditor {
     if (isTopic && topic === undefined) return "unknown-topic";
     const configs = isTopic ? topic?.configs : this.draft.getConfigs(resource.type, resource.name);
     if (sets.some(({ name, expected }) => configs?.get(name) !== expected)) return "conflict";
-    // The built-in schema registry can take over an existing `_schemas` topic only if it has one partition. Partitions may have been added
-    // since the requesting broker checked that.
+    // The built-in schema registry can take over an existing `_schemas` topic only if the topic has exactly one partition. The requesting
+    // broker has checked that, but partitions may have been added since.
     if (topic?.name === SCHEMAS_TOPIC && topic.partitionCount > 1) {
       if (isRegistryTopic({ name: topic.name, configs: new Map(sets.map(({ name, value }) => [name, value ?? ""])) })) return "conflict";
     }
@@ -611,8 +612,8 @@ function topicOutcome(outcome: TopicOutcomeKind, message = ""): ChangeOutcome {
 }
 
 /**
- * Rejects a change of the topic `_schemas` because the built-in schema registry has just begun to store its schemas there. The broker that
- * received the request checks this too (`api/topics/registry-topic.ts`), but the registry may have taken the topic over since.
+ * Rejects a change to the topic `_schemas`, because the built-in schema registry has just begun to use that topic. The broker that received
+ * the request has checked this too (`api/topics/registry-topic.ts`), but the registry may have taken the topic over after that check.
  */
 function adoptedMeanwhile(): ChangeOutcome {
   return topicOutcome("limit-exceeded", `Weir's schema registry has just adopted ${SCHEMAS_TOPIC}, which protects it from this change.`);

@@ -25,7 +25,7 @@ export class PendingAnswers {
   readonly #timeoutMs: number;
   /** The timer that expires responses. It runs while `#queue` is not empty, and is never due later than the first response in the queue. */
   readonly #timer: Timer;
-  /** The oldest open response, and all that were created after it. */
+  /** The responses in the order of their creation, from the oldest that is still pending. Later ones may already be resolved. */
   readonly #queue: QueuedAnswer[] = [];
   #isClosed = false;
 

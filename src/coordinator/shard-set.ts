@@ -53,7 +53,7 @@ export interface ShardSetOptions<Shard extends LogShard> {
   readonly ownership: Ownership;
   readonly partitions: PartitionRegistry;
   readonly storage: Storage;
-  /** Describes the internal topic, which is created on first use. */
+  /** Returns the definition of the coordinator's internal topic, so that the topic can be created on first use. */
   describeTopic(): NewTopic;
   createShard(log: ShardLog, topicId: string): Shard;
   onLoaded(shard: Shard): void;
@@ -68,11 +68,11 @@ export interface ShardSetOptions<Shard extends LogShard> {
   readonly rewriteAboveBytes?: number | undefined;
 }
 
-/** The most partitions that are loaded at the same time. Each of them holds a load buffer. */
+/** The maximum number of partitions of the internal topic that the coordinator loads at the same time. Each load needs its own buffer. */
 const MAX_PARALLEL_LOADS = 4;
 /**
- * The number of size samples that are kept for a log that is just large enough to be compacted (`rewriteAboveBytes`). More samples give a
- * better estimate of how many bytes lie below an offset.
+ * A log's size is sampled as it grows, to estimate how many bytes lie below an offset. It has this many samples when it reaches the size at
+ * which it may be compacted (`rewriteAboveBytes`). More samples give a better estimate.
  */
 const SIZE_STEPS = 16;
 

@@ -5,8 +5,8 @@
 import type { GroupError } from "./group-types.ts";
 
 /**
- * The longest time that a JoinGroup or another request of a member is delayed while a cluster link still mirrors the group from its source
- * cluster. If the group has not moved here by then, the request is rejected. The delay keeps the client from retrying more often.
+ * While a cluster link still mirrors a group from its source cluster, a member's request such as JoinGroup is held for up to this long. If
+ * the group has not moved here by then, the request is rejected. Holding it limits how often the client retries.
  */
 export const HELD_JOIN_MS = 1_000;
 
@@ -22,14 +22,15 @@ export const HELD_JOIN_MS = 1_000;
 export type GroupUse = "join" | "heartbeat" | "member" | "commit" | "administration";
 
 /**
- * The topics that a request names. It is "any" if the request has a pattern, concerns the whole group, or does not come from a consumer.
+ * The topics that a request names. It is "any" if the request subscribes by pattern, concerns the whole group, or does not come from a
+ * consumer.
  */
 export type UsedTopics = readonly string[] | "any";
 
 export interface GroupGate {
   /**
-   * Returns undefined if the request may continue at once. Otherwise the request waits for the promise, and is rejected if that has an
-   * error.
+   * Returns undefined if the request may continue at once. Otherwise it returns a promise that the request must wait for. If the promise
+   * resolves with an error, the request fails with that error.
    */
   tryHold(groupId: string, use: GroupUse, listTopics: () => UsedTopics): Promise<GroupError | undefined> | undefined;
 }

@@ -1,6 +1,6 @@
 /**
- * Lets the supervisor of `brokers=N` use the real node ids in its log, if the brokers choose their ids at startup. Each broker reports its
- * id with a line on stderr. Until then it is named by its position, such as "#2".
+ * With `brokers=N`, a supervisor process runs several brokers, which may choose their node ids at startup. This file lets the supervisor
+ * use those ids in its log. Each broker reports its id with a line on stderr. Until then it is named by its position, such as "#2".
  */
 const ID_LINE = /^weir-node-id (\d+)$/;
 
@@ -9,7 +9,10 @@ export const renderIdLine = (nodeId: number): string => `weir-node-id ${nodeId}`
 export class ChosenIds {
   readonly #names: Map<number, number | string>;
 
-  /** `placeholders` are the temporary node ids under which the supervisor tracks the brokers that choose their own. */
+  /**
+   * `placeholders` has a temporary node id for each broker that chooses its own id at startup. The supervisor tracks the brokers under
+   * these temporary ids.
+   */
   constructor(placeholders: readonly number[]) {
     this.#names = new Map(placeholders.map((placeholder, index) => [placeholder, `#${index + 1}`]));
   }

@@ -1,11 +1,14 @@
-/** The parameters for recovering the WAL of a failed broker. They come from the parent broker as JSON, or from `weir wal evacuate`. */
+/**
+ * The parameters for recovering the WAL of a failed broker. They come from the command line of `weir wal evacuate`, or as JSON from the
+ * broker that has started the recovery as a child process.
+ */
 import type { RecoveringBroker } from "../metadata/takeovers/takeover-state.ts";
 
 export interface EvacuationOrder {
   readonly nodeId: number;
   /**
-   * The decision of a running broker that the broker `nodeId` has failed. If it is absent, the recovery process must find that out itself,
-   * from the WAL's lock or by asking for a sign of life.
+   * Set if a running broker has already decided that the broker `nodeId` has failed. Otherwise the recovery process must establish the
+   * failure itself, by checking the WAL's lock or by asking the broker to prove that it is alive.
    */
   readonly verdict?: RecoveringBrokerVerdict;
   /**
@@ -16,8 +19,8 @@ export interface EvacuationOrder {
   /** True if the device at `devicePlace` may be a snapshot of a volume that is still in use, so that its free lock proves nothing. */
   readonly doubtsDevice?: boolean;
   /**
-   * Whether the failed broker's partitions may be left without a leader if no other broker is serving. For a WAL with a remote replica they
-   * always may.
+   * Whether the failed broker's partitions may be left without a leader if no other broker is serving. That is always allowed if its WAL
+   * has a remote replica.
    */
   readonly mayLeaveUnassigned?: boolean;
   /**
@@ -27,22 +30,24 @@ export interface EvacuationOrder {
   readonly witness?: { readonly nodeId: number; readonly heardAtMs?: number; readonly heardSlot?: number | null };
 }
 
-/** A running broker's decision to take over a WAL with a remote replica. */
+/**
+ * A running broker's decision that another broker has failed, and that its WAL must be recovered. It applies to WALs with a remote replica.
+ */
 export interface RecoveringBrokerVerdict {
   readonly recoveringBroker: RecoveringBroker;
   /**
-   * The broker epoch that the failed broker had when it was found to have failed. The failover is cancelled if it has registered again
+   * The failed broker's epoch at the time when its failure was detected. The failover is cancelled if that broker has registered again
    * since.
    */
   readonly brokerEpoch: number;
   /**
-   * The number of the metadata log entry that asked the broker for a sign of life. Nothing happens if the broker has responded since. The
-   * field is absent if the broker is known to have ended.
+   * The number of the metadata log entry that asked the suspected broker to prove that it is alive. The failover is cancelled if that
+   * broker has responded since. The field is absent if its process is known to have ended.
    */
   readonly suspicionSlot?: number;
   /**
-   * True if the broker that orders the failover only guesses that the other broker's process has ended. The failover then goes ahead only
-   * if the lock on that broker's WAL device is free.
+   * True if the broker that orders the failover is not sure that the failed broker's process has ended. The failover then goes ahead only
+   * if the lock on the failed broker's WAL device is free.
    */
   readonly needsFreeLock?: boolean;
   /** The location of the failed broker's WAL replica, if the recovering broker stores it and has closed it to writes. */
@@ -60,8 +65,8 @@ export interface SealedReplica {
   readonly devicePlace: string;
   readonly offsetBytes: number;
   /**
-   * The sequence number of the replica that was closed to writes. It identifies the replica, because its region of the device may since
-   * have been given to a later replica of the same WAL, which is still being written.
+   * The sequence number of the WAL replica that was closed to writes. The location alone does not identify the replica. Its region of the
+   * device may since have been reused for a newer replica of the same WAL, which is still being written.
    */
   readonly sideNumber: number;
 }

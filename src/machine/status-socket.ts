@@ -1,8 +1,10 @@
 /**
- * The Unix socket on which `weir start` tells the commands of its own container whether it serves, and where. It needs no port, no
- * certificate and no login, so `weir health` works with any listeners. Only the broker's user and root can connect.
+ * The Unix socket through which commands in the same container ask `weir start` whether the broker is serving, and at which addresses. It
+ * needs no port, no certificate and no login, so `weir health` works however the listeners are configured. Only the broker's user and root
+ * can connect.
  *
- * It exists only if WEIR_STATUS_DIRECTORY is set, as in the container image. A connection receives one JSON document, and is closed.
+ * The socket exists only if WEIR_STATUS_DIRECTORY is set, as in the container image. A connection receives one JSON document, and is
+ * closed.
  */
 import { chmodSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
@@ -34,11 +36,11 @@ export interface LocalStatus {
 
 const ANSWER_WITHIN_MS = 10_000;
 
-/** Returns undefined if no status socket is configured. */
+/** Returns the path of the status socket, or undefined if none is configured. */
 export function findStatusPath({ WEIR_STATUS_DIRECTORY: directory }: Environment): string | undefined {
   if (directory === undefined || directory === "") return undefined;
-  // The name includes the id of the PID namespace, which differs between containers. The directory may be in /dev/shm, which the
-  // containers of a pod share, and so do those with `--ipc host`.
+  // The socket's name includes the id of the PID namespace, so that each container has its own. The directory may be in /dev/shm, which is
+  // shared by the containers of a pod, and by containers that run with `--ipc host`.
   return join(directory, `weir-${statSync("/proc/self/ns/pid", { throwIfNoEntry: false })?.ino ?? 0}`);
 }
 
@@ -67,7 +69,10 @@ export async function serveStatus(path: string, getStatus: () => LocalStatus): P
   process.once("exit", () => rmSync(path, { force: true }));
 }
 
-/** Returns the status of each broker behind `path`. A broker that does not respond gets a status with a problem. */
+/**
+ * Reads the status from the socket at `path`. If a supervisor answers there, the status of each of its brokers is read too. A broker that
+ * does not respond gets a status that lists this as a problem.
+ */
 export async function readStatuses(path: string, clock: Clock): Promise<readonly LocalStatus[]> {
   const first = await readStatus(path, clock);
   const others = (first.brokers ?? []).map(async ({ nodeId, processId }) => {

@@ -8,8 +8,8 @@
 import type { ClusterImage } from "./image.ts";
 
 /**
- * A cluster with more partitions and more stored offset ranges than this takes steps to keep its metadata small. Many ranges alone are no
- * problem. With few partitions they only mean a long history, and the metadata of old ranges is moved from memory to the bucket anyway.
+ * A cluster that exceeds both of these limits takes steps to keep its metadata small. A high number of offset ranges is not enough by
+ * itself. With few partitions it only means a long history, and the metadata of old ranges moves from memory to the bucket anyway.
  */
 const CROWDED_ABOVE = { partitions: 10_000, ranges: 1_000_000 };
 
@@ -25,8 +25,8 @@ export const CROWDED = {
   /** In a cluster with very many partitions, the job that merges uploaded objects runs this many times in each `merge.interval.ms`. */
   mergesPerInterval: 12,
   /**
-   * The most objects that one index object (a page) lists in a cluster with very many partitions. Brokers write index objects to the bucket
-   * so that the metadata of a partition's older data need not stay in memory.
+   * In a cluster with very many partitions, one index object (a page) lists at most this many objects. Brokers write index objects to the
+   * bucket so that they need not keep the metadata of older data in memory.
    */
   pageWidth: 8,
   /**
@@ -42,8 +42,8 @@ export function isCrowded(image: ClusterImage): boolean {
 }
 
 /**
- * In a very large cluster, a broker delays the uploads that are triggered by the size of its buffered records. Returns the delay in
- * milliseconds per partition that has new records. For example, with 10 brokers the result is 1, so a broker with 5,000 such partitions
+ * In a very large cluster, a broker delays the uploads that the size of its buffered records would trigger. This returns the delay in
+ * milliseconds for each partition with new records. For example, with 10 brokers the result is 1, so a broker with 5,000 such partitions
  * waits 5 s. The result is 0 unless the cluster has over 10,000 partitions and over a million stored offset ranges.
  */
 export function getCutMsPerRange(image: ClusterImage): number {

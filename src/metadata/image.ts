@@ -73,8 +73,8 @@ export interface ImageParts {
    */
   readonly objects: ObjectMap;
   /**
-   * The objects in the bucket that no partition refers to any more. The map is computed from `objects`, so the metadata's checksum leaves
-   * it out.
+   * The objects in the bucket that no partition refers to any more. This map is derived from `objects`, so it is not part of the metadata's
+   * checksum.
    */
   readonly garbage: CowMap<ObjectState>;
   /**

@@ -44,8 +44,8 @@ export const OwnResourceType = {
    */
   SETTLED_COUNT: 216,
   /**
-   * Stores for each broker epoch which zonal bucket holds the temporary objects through which that broker sends records to other zones
-   * (`maps/parcel-buckets.ts`).
+   * Brokers send records to other zones through temporary objects. This stores, for each broker epoch, which zonal bucket holds that
+   * broker's objects (`maps/parcel-buckets.ts`).
    */
   PARCEL_BUCKET: 217,
   /** Stores the links to other clusters, by name (`links/link-maps.ts`). */
@@ -67,8 +67,8 @@ export const OwnResourceType = {
   /** Stores for each topic which topics it was cloned from, and when it last gained partitions (`maps/topic-history.ts`). */
   TOPIC_HISTORY: 237,
   /**
-   * Records past their retention are kept until they are copied to the topic's Iceberg table. This stores, for each partition, when the
-   * waiting records expired (`maps/table-holds.ts`).
+   * Expired records are kept until they have been copied to the topic's Iceberg table. This stores, for each partition, when the records
+   * that are kept for this reason expired (`maps/table-holds.ts`).
    */
   TABLE_HOLD: 239,
   /** Stores the tenants, by name (`maps/tenants.ts`). */

@@ -2,8 +2,8 @@
 import { FLAG, I64, type Layout, optional, readList, STRING, struct, U32, UUID, VARINT, type ValueOf } from "./layout.ts";
 
 /**
- * The command `weir topic undelete` brings deleted records back from a hidden copy of their topic. HIDDEN encodes why and when such a copy
- * was made. RETENTION encodes a topic's retention settings for the same feature.
+ * `weir topic undelete` restores deleted records from a hidden copy of their topic. HIDDEN encodes why and when such a copy was made.
+ * RETENTION encodes a topic's retention settings, which are also stored for that command.
  */
 export const HIDDEN = struct({ cause: STRING, hiddenAtMs: I64, slot: VARINT, sizeBytes: VARINT, oldestMs: optional(I64) });
 export const RETENTION = struct({ policy: STRING, ms: STRING, bytes: STRING });

@@ -1,4 +1,6 @@
-/** A file imported as an asset: the path at which its bytes can be read (inside the executable: under /$bunfs). */
+/**
+ * Importing a `.bin` file as an asset yields the path at which its bytes can be read. Inside the executable, that path is under /$bunfs.
+ */
 declare module "*.bin" {
   const path: string;
   export default path;

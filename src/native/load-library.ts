@@ -16,16 +16,17 @@ const MFD_CLOEXEC = 0x1;
 const MFD_NOEXEC_SEAL = 0x8;
 
 /**
- * The folder through which each addon's memfd is loaded. Both paths name the same folder, but are spelled differently on purpose. The two
- * addons can get the same descriptor number, and for a path that it has already seen, dlopen would return the earlier library.
+ * The folder through which each addon's memfd is loaded. Both paths name the same folder, but are spelled differently on purpose. dlopen
+ * caches libraries by path, and the two addons can get the same descriptor number. With equal paths, loading the second addon would return
+ * the first.
  */
 const DESCRIPTOR_FOLDERS = { "weir.bin": "/proc/self/fd", "parquet.bin": "/proc/self/fd/." } as const;
 
 const loadedNames = new Map<string, string>();
 
 /**
- * Loads a Rust addon, and returns its exports. `findPath` returns the addon's path, and throws if it was not built. Failures are thrown as
- * a Trouble with the code "addon-missing" or "addon-unloadable".
+ * Loads a Rust addon, and returns its exports. `findPath` returns the addon's path, and throws if it was not built. On failure this throws
+ * the error "addon-missing" or "addon-unloadable".
  */
 export function loadLibrary(name: keyof typeof DESCRIPTOR_FOLDERS, findPath: () => string): unknown {
   let path: string;
@@ -61,8 +62,8 @@ export function getLibraryName(name: keyof typeof DESCRIPTOR_FOLDERS): string {
 }
 
 /**
- * Opens a native library by the path under which the process loads it, and returns its exports. Each thread must call this to get its own
- * exports.
+ * Opens a native library and returns its exports. `loadedName` is the path under which this process loads the library. Each thread must
+ * call this to get its own exports.
  */
 export function joinLibrary(loadedName: string): unknown {
   const library: { exports: unknown } = { exports: {} };

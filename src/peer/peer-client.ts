@@ -37,8 +37,8 @@ const FAILURES_BEFORE_WARNING = 5;
  */
 const STABLE_MS = 1000;
 /**
- * A request of `fromBytes` or more is rejected if the send queue would exceed `queuedBytesMax`. That leaves a quarter of the queue to small
- * requests, because a full queue ends the connection with all of its requests.
+ * A large request (`fromBytes` or more) is rejected if the send queue would grow beyond `queuedBytesMax`. That reserves a quarter of the
+ * queue for small requests. If the queue filled up, the connection would close and all its requests would fail.
  */
 const LARGE = { fromBytes: 16 * 1024, queuedBytesMax: (3 / 4) * QUEUED_BYTES_MAX } as const;
 
@@ -141,8 +141,8 @@ export class PeerClient {
   }
 
   /**
-   * Sends a ping, unless one is outstanding. `ownDelayMs` is this process's event-loop delay. A response may have been unread for that
-   * time, so it does not count as the peer's silence.
+   * Sends a ping, unless one is outstanding. `ownDelayMs` is this process's event-loop delay. The peer's response may have waited unread
+   * for that long, so the delay is not counted towards the ping's timeout.
    */
   ping(ownDelayMs: number, isAlert: boolean): void {
     if (this.state !== "connected") return;
@@ -213,7 +213,7 @@ export class PeerClient {
       return;
     }
     const request = this.open.get(message.id);
-    // The request has already timed out.
+    // A response without an open request is late: its request has already timed out.
     if (request === undefined) return;
     this.open.delete(message.id);
     this.calls.close(request.kind);

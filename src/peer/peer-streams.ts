@@ -19,7 +19,7 @@ interface Stream {
 }
 
 export class PeerStreams {
-  /** The handlers by the first byte of a stream. The key undefined stands for every other byte. */
+  /** Maps the first byte of a connection to the handler for that protocol. The key `undefined` is the fallback for all other bytes. */
   readonly handlers = new Map<number | undefined, StreamHandler>();
   readonly #transport: PeerTransport;
   readonly #streams = new Set<Stream>();
@@ -44,7 +44,10 @@ export class PeerStreams {
     throw unreachable(nodeId, "the connection was closed");
   }
 
-  /** Returns undefined if this broker has no handler for the stream, or has too many streams with that peer. */
+  /**
+   * Accepts a stream that the peer `nodeId` has opened. Returns undefined if this broker has no handler for it, or already has too many
+   * streams with that peer.
+   */
   accept(nodeId: number, connection: TransportConnection, firstByte: number): ConnectionEvents | undefined {
     const handler = this.handlers.get(firstByte) ?? this.handlers.get(undefined);
     if (handler === undefined || this.#isFull(nodeId)) return undefined;

@@ -18,8 +18,8 @@ export function requireNonNull<T>(value: T | null, field: string): T {
 }
 
 /**
- * Returns the error for a field whose value the version cannot carry, and that is not `ignorable` in Kafka's definition. Generated codecs
- * throw it.
+ * Creates the error for a field that has a non-default value, but does not exist in the version being written. Generated codecs throw it,
+ * unless Kafka's definition marks the field as `ignorable`.
  */
 export function unsupportedField(field: string, version: number): EncodeError {
   return new EncodeError(`${field} has a non-default value, which version ${version} does not support`);

@@ -13,7 +13,10 @@ const names = new Array<string>(CELLS).fill("");
 const uuids = new Array<string | undefined>(CELLS).fill(undefined);
 const uuidBytes = new Uint8Array(CELLS * UUID_BYTES);
 
-/** Returns the string for at most MAX_NAME_BYTES bytes, or undefined if they are not ASCII. */
+/**
+ * Decodes bytes[start, end) as a string, from the cache if possible. Returns undefined if the bytes are not ASCII. The range must not be
+ * longer than MAX_NAME_BYTES.
+ */
 export function findName(bytes: Uint8Array, start: number, end: number): string | undefined {
   let hash = 0;
   let bits = 0;

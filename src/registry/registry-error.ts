@@ -1,4 +1,6 @@
-/** The errors of a schema registry request: an error response, or a sign that it must be retried. */
+/**
+ * The two ways in which a schema registry request can fail: with an error response for the client, or with an error that asks for a retry.
+ */
 import { Trouble } from "../base/trouble.ts";
 import { RegistryErrorCodes } from "../protocol/registry-request.ts";
 import { findSubjectFault } from "../schema/subject-names.ts";
@@ -7,7 +9,7 @@ import { findSubjectFault } from "../schema/subject-names.ts";
 export class RegistryError extends Error {
   override readonly name = "RegistryError";
   readonly errorCode: number;
-  /** Further fields of the response. */
+  /** Extra fields for the JSON body of the error response. */
   readonly more: object | undefined;
 
   constructor(code: keyof typeof RegistryErrorCodes, message: string, more?: object) {
@@ -20,8 +22,8 @@ export class RegistryError extends Error {
 export const NOT_NOW = "registry-not-now";
 
 /**
- * Creates the error for a registry request that certainly has changed nothing, so that it can be retried, perhaps at a new leader of
- * `_schemas`. After any other Trouble, the request may have taken effect.
+ * Creates the error for a registry request that has certainly changed nothing. Such a request can be retried, perhaps at a new leader of
+ * `_schemas`. After any other failure, the request may have taken effect.
  */
 export function notNow(reason: string): Trouble {
   return new Trouble({ code: NOT_NOW, message: reason, retryable: true });

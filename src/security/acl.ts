@@ -1,4 +1,4 @@
-/** An access control entry on a pattern of resources, as Kafka's ACL APIs have it, and filters over them (AclBinding, AclBindingFilter). */
+/** The types for ACLs and for filters that select ACLs. They correspond to Kafka's AclBinding and AclBindingFilter. */
 import { AclResource, Operation } from "./authorizer.ts";
 
 /** PatternType, as on the wire. ANY and MATCH are for filters only. */

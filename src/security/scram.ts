@@ -66,7 +66,7 @@ export function hash(mechanism: ScramMechanism, bytes: Uint8Array): Uint8Array {
   return createHash(DIGESTS[mechanism].digest).update(bytes).digest();
 }
 
-/** Both must have the same length, as keys and signatures of one mechanism do. */
+/** Returns the bytewise XOR of two arrays. They must have the same length, as the keys and signatures of one SCRAM mechanism do. */
 export function xor(left: Uint8Array, right: Uint8Array): Uint8Array {
   return left.map((byte, index) => byte ^ (right[index] ?? 0));
 }

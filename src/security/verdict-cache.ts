@@ -1,7 +1,7 @@
 /** Caches ACL decisions by client and resource. Clients use the same few topics in each request. */
 import type { AclResource, Operation, Who } from "./authorizer.ts";
 
-/** The number of decisions at which the cache is cleared, because clients choose the resource names. */
+/** The cache is cleared when it holds this many decisions. It needs a limit, because clients choose the resource names. */
 const MAX_VERDICTS = 10_000;
 /**
  * A number above every ACL operation code. The cache combines a resource type and an operation into one array index, `type * OPERATIONS +
@@ -17,8 +17,8 @@ export class VerdictCache {
   #count = 0;
 
   /**
-   * Returns a cached decision, or undefined. `host` is only a cache key here. It holds all that can make decisions differ between
-   * connections of one principal, such as the address and the groups, and may be empty.
+   * Returns a cached ACL decision, or undefined. `host` need not be a host name, and may be empty. It is a cache key for everything besides
+   * the principal that can affect the decision, such as the client's address and groups.
    */
   get({ principal, host }: Who, operation: Operation, type: AclResource, name: string): boolean | undefined {
     return this.#byPrincipal.get(principal)?.get(host)?.[type * OPERATIONS + operation]?.get(name);

@@ -36,12 +36,15 @@ export class Throttle {
     return this.isPaused || this.#waitsAt !== undefined;
   }
 
-  /** Returns whether the tenant's rate limiter applies. Each request must then pass `mayBegin`. */
+  /**
+   * Returns whether the rate limiter of the user's tenant applies to this connection. If so, each request must wait until `mayBegin` allows
+   * it.
+   */
   isRateLimited(user: User): boolean {
     return this.#hasTurn || this.#waitsAt !== undefined || this.#shared.tenants?.findLimiter(user) !== undefined;
   }
 
-  /** Throttles the connection for `delayMs`. If it is already throttled, the later end applies. */
+  /** Throttles the connection for `delayMs`. If it is already throttled for longer, nothing changes. */
   pause(delayMs: number): void {
     const { clock } = this.#shared;
     const untilMs = clock.monotonicMs() + delayMs;
@@ -62,8 +65,8 @@ export class Throttle {
     if (this.isWaiting) return false;
     const limiter = this.#hasTurn ? undefined : this.#shared.tenants?.findLimiter(user);
     this.#hasTurn = false;
-    // The API key has two bytes, and the first is 0 for every supported API. If the second has not arrived, the request counts as
-    // Produce.
+    // The API key has two bytes, and the first is 0 for every supported API, so only the second is read. If that byte has not arrived yet,
+    // the request counts as Produce.
     const quota = findQuota(chunk[at + 1] ?? produceApi.key);
     if (limiter === undefined || quota === undefined || limiter.tryAdmit(quota, bytes, this.#takeTurn)) return true;
     this.#waitsAt = limiter;

@@ -11,7 +11,10 @@ import type { SharePartitionKey, StateRange } from "../coordinator/share-state-p
 export type DeadLetterCause = "rejected" | "delivery-limit" | "unknown";
 
 export interface DeadLetterPort {
-  /** Returns true if `share.version` is 2 and the group names a dead-letter topic. Otherwise records are archived at once. */
+  /**
+   * Returns true if the feature `share.version` is at level 2 and the group has a dead-letter topic. Otherwise failed records are archived
+   * at once.
+   */
   isEnabled(groupId: string): boolean;
   /**
    * Writes a range of records to the group's dead-letter topic. The promise never rejects. It resolves with "sent" when the records are

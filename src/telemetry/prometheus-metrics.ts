@@ -44,8 +44,8 @@ const SAMPLES_AT_ONCE = 64;
 const NO_LABELS: Labels = {};
 
 /**
- * The most series of a metric that is declared with fixed label values. Those values come from small fixed sets, so exceeding this number
- * is a bug, and fails an assertion.
+ * The maximum number of series of a metric that is declared with fixed label values. Those values come from small fixed sets, so exceeding
+ * this number is a bug, and fails an assertion.
  */
 const SERIES_MAX = 2000;
 
@@ -86,7 +86,7 @@ export class PrometheusMetrics implements Metrics {
     return (await this.renderParts(slices)).join("");
   }
 
-  /** Renders the text of `render` in parts, one for each metric. The whole text can reach 20 MB, and joining that much takes long. */
+  /** Like `render`, but returns one string for each metric. The whole text can reach 20 MB, and joining that much takes a long time. */
   async renderParts(slices?: TimeSlices): Promise<string[]> {
     for (const counter of this.#counters.values()) counter.flush();
     const texts = new Map<string, string>();

@@ -27,7 +27,10 @@ export interface Gauge {
 export interface Histogram {
   /** Records one value, in the unit that the metric's name ends with, such as seconds or bytes. */
   observe(value: number): void;
-  /** The observations in each bucket, not cumulative. The last is for values above all bounds. The field is absent if they are not kept. */
+  /**
+   * The number of observations in each bucket, not cumulative. The last bucket is for values above all bounds. The field is absent if the
+   * implementation keeps no counts.
+   */
   readonly counts?: ArrayLike<number>;
 }
 
@@ -37,7 +40,7 @@ export interface Series {
   readonly value: number;
 }
 
-/** A whole metric that is known only when it is scraped. */
+/** A metric with all its series, which is built only when it is scraped. */
 export interface ObservedFamily {
   readonly name: string;
   readonly type: "counter" | "gauge";
@@ -57,8 +60,8 @@ export interface Metrics {
   /** Declares a gauge whose value `read` returns at each scrape. */
   observedGauge(name: string, help: string, read: () => number, labels?: Readonly<Record<string, string>>): void;
   /**
-   * Declares series that appear and disappear with their subjects, and are read at each scrape. `read` must limit their number. They are
-   * gauges, or counters if the name ends with `_total`.
+   * Declares a metric whose series come and go with the things that they measure. `read` is called at each scrape, and must limit the
+   * number of series. The metric is a counter if its name ends with `_total`, and otherwise a gauge.
    */
   observedSeries(name: string, help: string, labelNames: readonly string[], read: () => Iterable<Series>): void;
   /**

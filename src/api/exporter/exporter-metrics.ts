@@ -2,7 +2,7 @@
  * The metrics of kafka_exporter, for `exporter.metrics.enable`. Their values are what Metadata, ListOffsets and OffsetFetch return.
  * A scrape collects them over several event-loop iterations. It opens no log, and reads nothing from the bucket.
  *
- * Invariant: brokers that have the same image export no series twice.
+ * Invariant: each series is exported by only one broker, as long as all brokers have the same version of the cluster metadata.
  *
  * | Series                                       | Exported by                               |
  * |----------------------------------------------|-------------------------------------------|

@@ -148,8 +148,8 @@ export class ListOffsetsHandler extends BaseHandler<Services, ListOffsetsRequest
 
   async #findRecord(log: PartitionLog, timestamp: bigint, isReadCommitted: boolean): Promise<FoundRecord | undefined> {
     if (timestamp === MAX_TIMESTAMP) {
-      // As in Kafka, this is the maximum of the whole log. If this consumer may not see that record yet, no lower timestamp is returned
-      // instead. The record may have been appended during the search.
+      // As in Kafka, this finds the greatest timestamp in the whole log. The consumer may not be allowed to see that record yet, for
+      // example if it was appended during the search. The result is then "not found", and not the next lower timestamp.
       const found = await findMaxTimestamp(log, this.services.decompress);
       return found !== undefined && found.offset < log.getVisibleEnd(isReadCommitted) ? found : undefined;
     }

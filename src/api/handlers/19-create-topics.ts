@@ -64,8 +64,8 @@ interface Plan extends NewTopic {
   /** True if the new topic is a fork, which starts with the records of another topic, but has not inherited that topic's configs. */
   readonly isWithheld?: boolean;
   /**
-   * Set if the new topic is a fork of a topic that has an Iceberg table, and gets no table itself. The value is the source's table mode. It
-   * is left out if the client may not see the source's configs.
+   * Set if the new topic is a fork that gets no Iceberg table, although the topic it was forked from has one. The value is the table mode
+   * of that source topic. It is undefined if the client may not see the source topic's configs.
    */
   readonly leftTable?: string | undefined;
 }
@@ -173,7 +173,8 @@ export class CreateTopicsHandler extends BaseHandler<Services, CreateTopicsReque
     const plan = planTopic(this.services, { ...planned.request, partitionCount: checkedCount }, permissions);
     if (!("code" in plan))
       return { ...plan, partitionCount, fork: planned.fork, isWithheld: planned.settings === "withheld", leftTable: planned.leftTable };
-    // An error about conflicting configs quotes their values, so it is replaced if the client may not see the configs of the source topic.
+    // An error about conflicting configs quotes their values. So a generic error is returned if the configs come from another topic, as in
+    // a fork, and the client may not see that topic's configs.
     return planned.settings === "hidden" && plan.code === ErrorCodes.INVALID_CONFIG ? INVALID_WITH_SOURCE : plan;
   }
 

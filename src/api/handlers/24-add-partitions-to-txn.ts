@@ -46,8 +46,8 @@ export class AddPartitionsToTxnHandler extends BaseHandler<Services, AddPartitio
   readonly minVersion = 0;
   readonly maxVersion = 5;
   /**
-   * The request may begin before the connection's earlier Produce requests are durable. Later requests still wait for its response, because
-   * they may depend on the added partitions.
+   * This request may start before the connection's earlier Produce requests are durable. Later requests still wait for its response,
+   * because they may depend on the added partitions.
    */
   readonly mayOverlap = true;
 

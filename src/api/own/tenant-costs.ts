@@ -73,8 +73,8 @@ async function report(services: Services, tenants: readonly Tenant[], hasRest: b
 }
 
 /**
- * Returns the cost in dollars of all object store requests, including the requests and transfers of zone buckets. It equals the sum of what
- * `client/admin/costs.ts` shows by kind.
+ * Returns the cost in dollars of all object store requests. It includes the requests and data transfers of the per-zone buckets.
+ * `client/admin/costs.ts` shows the same total, broken down by kind.
  */
 function priceRequests({ requests, prices, zoneBuckets }: Omit<CostReportFields, "topics">): number {
   const ofBucket = (requests.writes * prices.writes + requests.reads * prices.reads) / 1_000;

@@ -48,8 +48,8 @@ export class RejectedPipelines implements Handler {
   /** The pending responses of each connection, in the order of their requests. */
   readonly #open = new WeakMap<ConnectionView, Set<Answer>>();
   /**
-   * For each batch that got a retriable error, the key of the batch that follows it: connection, partition, producer epoch and next
-   * sequence. A key has no producer id, because a cluster link may replace that id in the request's bytes.
+   * Identifies the batches whose predecessor got a retriable error. A key consists of the connection, the partition, the producer epoch and
+   * the batch's first sequence number. It has no producer id, because a cluster link may replace that id in the request's bytes.
    */
   readonly #behindRejected = new BoundedMap<string, true>(MAX_REJECTED);
 
@@ -95,8 +95,8 @@ export class RejectedPipelines implements Handler {
   }
 
   /**
-   * Replaces the batch's sequence error if its predecessor got a retriable error, and remembers a retriable error for its successor.
-   * `records` may not have been validated.
+   * Replaces this batch's OUT_OF_ORDER_SEQUENCE_NUMBER by a retriable error, if the previous batch got a retriable error. If this batch
+   * ends up with a retriable error, that is remembered for the next batch. `records` may not have been validated.
    */
   #reviewBatch(place: string, records: Uint8Array, answer: PartitionProduceResponse): void {
     const producer = answer.errorCode === ErrorCodes.NONE ? undefined : tryReadIdempotentProducer(records);

@@ -1,7 +1,7 @@
 /**
- * Sends the fetches of a zone proxy (relay) to a leader. Such a fetch is called a poll. It may outlast the client's Fetch request, if
- * another leader responds first. Its result then serves a later Fetch, but only for the same position and leader epoch, and only for a
- * second.
+ * A broker can act as a zone proxy, which relays its clients' requests to leaders in other zones. This class sends the proxy's fetches,
+ * called polls, to one leader. A poll may outlast the client's Fetch request, if another leader responds first. Its result is then kept for
+ * a second, and serves a later Fetch with the same position and leader epoch.
  *
  * The proxy knows nothing about a partition's log except what the leader has reported.
  */
@@ -53,7 +53,7 @@ export interface PolledPartition {
    * Otherwise each Fetch would end at once while the leader cannot open the partition.
    */
   hasStorageError: boolean;
-  /** The result for the position in `asked`. */
+  /** What the leader has returned for the fetch position in `asked`. */
   result: PollResult | undefined;
 }
 
@@ -65,8 +65,8 @@ const NO_HEAD = new Uint8Array(0);
 export class PollClient {
   readonly lane: RelayLane;
   /**
-   * True if records from this leader have expired before the client fetched them. The next Fetch then waits for this leader. Otherwise a
-   * slow consumer would only ever get the records of other leaders.
+   * True if this proxy has dropped records from this leader, because the client did not fetch them in time. The client's next Fetch then
+   * waits for this leader. Otherwise a slow consumer would only ever get the records of other leaders.
    */
   isOwed = false;
   /** Called when the leader has responded to a poll, or the poll has failed. `mustRepeat` is true if some records could not be loaded. */
@@ -76,8 +76,8 @@ export class PollClient {
   readonly #partitions = new Map<string, PolledPartition>();
   readonly #byHandle: PolledPartition[] = [];
   /**
-   * The partition handles that can be reused, because their topics were deleted. A handle is the number by which proxy and leader refer to
-   * a partition. The leader has no fetch position for these, so it accepts another partition under the same number.
+   * The relaying broker and the leader refer to each partition by a number, its handle. These handles are free for reuse, because their
+   * topics were deleted. The leader has no fetch position for them, so it accepts another partition under the same handle.
    */
   readonly #freeHandles: number[] = [];
   #state: "idle" | "polling" | "ending" | "failed" = "idle";
@@ -189,7 +189,7 @@ export class PollClient {
     return loadSent(this.#relay, records);
   }
 
-  /** Drops the unused results, and returns whether there were any. */
+  /** Drops the fetched results that no client Fetch has used. Returns whether there were any. */
   #dropResults(): boolean {
     this.#expiry?.cancel();
     this.#expiry = undefined;

@@ -1,6 +1,6 @@
 /**
- * Records when this broker gained and lost partitions during the last day. So the console's charts can tell an interval without traffic
- * from one whose stats were lost with a broker.
+ * Records when this broker became or stopped being the leader of partitions during the last day. The console's charts use this to tell
+ * whether an interval had no traffic, or its stats were lost when a broker failed.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
@@ -29,8 +29,8 @@ export class OwnershipLog {
 
   constructor({ clock, metadata, ownership }: OwnershipLogOptions) {
     this.#firstStep = Math.floor(clock.wallMs() / STEP_MS);
-    // The `ownership` listener below is called before this `metadata` listener. So while it runs, `before` still holds the metadata from
-    // before the change.
+    // On a change, the `ownership` listener below runs before this `metadata` listener. So the `ownership` listener still finds the
+    // previous metadata in `before`.
     let before = metadata.image;
     metadata.onChange(() => {
       before = metadata.image;
@@ -43,7 +43,7 @@ export class OwnershipLog {
     });
   }
 
-  /** The first time step from which all gained and lost partitions are recorded. */
+  /** The number of the first 10 s interval from which this log of gained and lost partitions is complete. */
   get firstStep(): number {
     return this.#firstStep;
   }

@@ -1,4 +1,4 @@
-/** The sources of the web console's stats, beyond the services that all handlers have. */
+/** The broker components that supply the web console's stats, in addition to the services that every request handler gets. */
 
 import type { HandOverNote } from "../../partition/hand-over.ts";
 import type { PartitionFaults } from "../../partition/partition-faults.ts";
@@ -16,7 +16,7 @@ export interface StatsSources {
   readonly faults?: Pick<PartitionFaults, "list" | "close">;
   readonly rejectedWrites?: RejectedWrites;
   getVitals(): Omit<VitalFields, "latencies" | "moves">;
-  /** Returns the bytes of a partition that are only in the WAL, and not uploaded to the bucket yet. */
+  /** Returns how many bytes of a partition are only in the WAL, and not uploaded to the bucket yet. */
   getTailBytes(id: StreamId): number;
   listHandOvers(): readonly HandOverNote[];
   /** Lists the partition moves that clients have requested, and that have not ended yet. */

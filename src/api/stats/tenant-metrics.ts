@@ -12,7 +12,7 @@ type Services = Pick<ApiServices, "clock" | "config" | "metadata" | "metrics" | 
 
 type Sizes = ReadonlyMap<string, { partitions: number; storedBytes: number }>;
 
-/** The time for which the summed sizes of the tenants are reused. This also keeps the two metrics of one scrape from summing them twice. */
+/** How long the tenants' summed sizes are cached. Both tenant metrics need them, so the cache also keeps one scrape from summing twice. */
 const FRESH_MS = 5_000;
 
 export function declareTenantMetrics(services: Services): void {

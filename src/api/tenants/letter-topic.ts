@@ -1,6 +1,6 @@
 /**
- * Checks that a tenant's share group names its dead-letter topic without the tenant's prefix, which the broker adds itself. Users of `weir`
- * and the console write that prefix everywhere else, so they might write it here too. The name would then get it twice, and the dead
+ * Checks the name of the dead-letter topic of a tenant's share group. The name must not have the tenant's prefix, because the broker adds
+ * it. That is an easy mistake, since users of the CLI and the console write the prefix everywhere else. With a doubled prefix, the dead
  * letters would be dropped.
  */
 
@@ -19,8 +19,8 @@ export function findLetterTopicError(
 ): ApiError | undefined {
   const prefix = connection.namePrefix ? "" : findNamePrefix(metadata.image, groupId);
   const topic = sets.find(({ name }) => name === NAME_SETTING)?.value;
-  // There is one exception. The prefix that all dead-letter topics must have may itself begin with the tenant's prefix. For example, in a
-  // tenant named `dlq`, every valid name of a dead-letter topic begins with "dlq.".
+  // A name with the tenant's prefix is allowed in one case: if the required prefix of all dead-letter topics itself begins with it. For
+  // example, in a tenant named `dlq`, every valid name of a dead-letter topic begins with "dlq.".
   if (prefix === "" || !topic?.startsWith(prefix) || config.get(PREFIX_SETTING).startsWith(prefix)) return undefined;
   const message = `In a tenant, ${NAME_SETTING} takes the short name. Leave out '${prefix}'.`;
   return { code: ErrorCodes.INVALID_CONFIG, message };

@@ -13,8 +13,8 @@ type Services = RegistryServices & Pick<ApiServices, "links">;
 
 /**
  * Checks that no cluster link, Iceberg table or schema subject already uses the name of a new tenant. Returns a rejection if one does. With
- * `adopts`, the tenant takes over existing subjects, so they are allowed. A table whose topic would stay outside the tenant is never
- * allowed.
+ * `adopts`, existing subjects are allowed, because the tenant takes them over. A table with the tenant's prefix is always rejected if its
+ * topic would not belong to the tenant.
  */
 export async function findTakenName(services: Services, tenant: string, adopts: boolean): Promise<TenantAnswer | undefined> {
   const ofLink = await services.links.commands.findTenantObstacle(tenant);

@@ -1,7 +1,7 @@
 /** Decodes text files in the encodings that editors save. */
 const UTF8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/** Undefined: it is not valid UTF-8. A byte-order mark stays in the text. */
+/** Decodes UTF-8, or returns undefined if the bytes are not valid UTF-8. A byte-order mark stays in the text. */
 export function tryDecodeUtf8(bytes: Uint8Array): string | undefined {
   try {
     return UTF8.decode(bytes);

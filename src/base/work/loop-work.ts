@@ -14,7 +14,7 @@ export function noteWork(work: string): void {
   listener?.(work);
 }
 
-/** There is one listener at most. Undefined removes it. */
+/** Sets the single listener for `noteWork`. Pass undefined to remove it. */
 export function listenToWork(onWork: typeof listener): void {
   listener = onWork;
 }

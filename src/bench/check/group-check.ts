@@ -36,15 +36,15 @@ export interface GroupCheckOptions {
 }
 
 /**
- * Notes that a reader has jumped over deleted records of a partition, and continues at the log start offset `start`. `writers` are the
- * producers of which it has read no record since. Their next record may skip sequence numbers without that being a violation.
+ * Describes a reader's jump over deleted records of a partition, to the log start offset `start`. `writers` lists the producers whose
+ * records the reader has not seen since the jump. The next record of such a producer may skip sequence numbers, and that is not an error.
  */
 interface Skip {
   readonly start: number;
   readonly writers: Set<number>;
 }
 
-/** The missing sequences from `from` up to, but not including, `to`. `offset` is where they were expected. */
+/** A range [from, to) of sequence numbers of one producer that the reader has not received. `offset` is where they were expected. */
 interface Missing {
   readonly writer: number;
   readonly partition: number;
@@ -55,7 +55,7 @@ interface Missing {
 }
 
 export class GroupCheck {
-  /** The name of the consumer group. It is "" for a reader that reads records a second time. */
+  /** The name of the consumer group. It is "" for a reader without a group, which rereads earlier records (`rereading.ts`). */
   readonly group: string;
   readCount = 0;
   /** The number of records that the reader has moved past: read, skipped as deleted, or found missing. */
@@ -97,8 +97,8 @@ export class GroupCheck {
   }
 
   /**
-   * Notes that the reader continues at `start`, because the records from `offset` on were deleted. `Retention` has already checked whether
-   * that deletion was allowed.
+   * Notes that the reader skips from `offset` to the log start offset `start`, because the records in between were deleted. The class
+   * `Retention` has already checked whether that deletion was allowed.
    */
   skip(partition: number, offset: number, start: number): void {
     this.#skips[partition] = { start, writers: new Set(this.#options.writes.writers.keys()) };

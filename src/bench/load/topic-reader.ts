@@ -29,8 +29,8 @@ const MAX_PARTITION_BYTES = 1024 * 1024;
 const FETCH_VERSIONS = { min: 4, max: 12 };
 const READ_COMMITTED = 1;
 /**
- * The fetch size and the pause of the reader that stays far behind the producers. It discards batches that are still too recent, so it
- * fetches few bytes, and not often.
+ * One reader deliberately stays far behind the producers, and discards the batches that are still too recent. So it uses this small fetch
+ * size, and this pause between fetches.
  */
 const FAR_BEHIND = { partitionBytes: 64 * 1024, pauseMs: 1_000 };
 /** With these errors, the leader has the partition but cannot read it. */
@@ -79,9 +79,9 @@ class PartitionPosition {
   retryMs = 0;
   maxBytes = MAX_PARTITION_BYTES;
   wasAsked = false;
-  /** Since when its leader has reported storage errors for this offset. */
+  /** The time since which the partition's leader has returned storage errors for the current offset. */
   unreadableSinceMs: number | undefined;
-  /** The time since which the leader has returned no more records, after the producers had finished. */
+  /** The time since which fetches of this partition have come back empty. It is tracked only after the producers have finished. */
   emptySinceMs: number | undefined;
   isFinished = false;
 
@@ -221,9 +221,9 @@ export class TopicReader {
   }
 
   /**
-   * Checks the fetched batches of one partition, and advances its position. A server that merges batches can begin with one that contains
-   * the fetch offset. Only that batch's earlier records are skipped, so a whole batch that a leader sends twice is a violation. `mayBeCut`
-   * is true if a quota or the records of other partitions may have left no room for this partition.
+   * Checks the fetched batches of one partition, and advances its position. If the server merges batches, the first one may begin before
+   * the fetch offset, and its earlier records are then skipped. But a batch that lies wholly before the fetch offset is a duplicate, and is
+   * reported. `mayBeCut` is true if a quota or the records of other partitions may have left no room for this partition.
    */
   #take(position: PartitionPosition, data: PartitionData, mayBeCut: boolean): void {
     const { partition, offset: askedOffset } = position;

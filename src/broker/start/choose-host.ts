@@ -1,8 +1,8 @@
 /**
- * Chooses the advertised host for `advertised.host=route`: this machine's address on its route to the object store.
+ * Chooses the advertised host for `advertised.host=route`. That is the local address from which this machine reaches the object store.
  *
- * It runs after the object store has answered. The network and DNS work by then. The store's client also knows its server by then, whether
- * that came from `object.store`, from the environment or from the AWS SDK's own rules.
+ * It runs after the object store has first answered, so the network and DNS work. By then the store's client also knows its endpoint, which
+ * may come from `object.store`, from the environment or from the AWS SDK's own rules.
  */
 
 import type { LiveConfig } from "../../config/live-config.ts";
@@ -10,7 +10,8 @@ import { isLoopbackHost } from "../../config/values.ts";
 import type { Routes } from "../../machine/routes.ts";
 
 /**
- * Fills the empty hosts of the advertised listeners in `config`. Resolves with a few words for the log that say how the host was chosen.
+ * Chooses a host for each advertised listener that has none, and stores it in `config`. Resolves with a short text for the log, which says
+ * how the host was chosen.
  */
 export async function chooseAdvertisedHost(config: LiveConfig, routes: Routes, serverUrl: string | undefined): Promise<string> {
   const { method, host: hostName, isSet } = config.advertisedHost;
@@ -28,8 +29,8 @@ async function findAddress(routes: Routes, serverUrl: string | undefined): Promi
     const address = await routes.tryFindSource(proxy ?? url.hostname);
     const route = proxy === undefined ? `route to ${url.hostname}` : `route to the proxy ${proxy}`;
     if (address !== undefined && !isLoopbackHost(address)) return { address, reason: route };
-    // A loopback route without a proxy means that the object store is on this machine, so the host name is used. If only the proxy is on
-    // this machine, the code below takes the main network interface, as that proxy would.
+    // A loopback route without a proxy means that the object store is on this machine. The broker then advertises its host name. If only
+    // the proxy is on this machine, the code below picks the main network interface, which the proxy would use too.
     if (address !== undefined && proxy === undefined) return { address: undefined, reason: `the ${route} is on loopback` };
   }
   const address = routes.tryFindMainAddress();

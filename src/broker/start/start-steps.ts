@@ -1,6 +1,6 @@
 /**
- * The checks of the WAL and the bucket that a broker makes in steps 1 to 5 of its start (`wire-up.ts`), and the errors with which it
- * refuses to start.
+ * The checks of the WAL and the bucket during broker startup (steps 1 to 5 in `wire-up.ts`), and the errors with which a broker refuses to
+ * start.
  */
 
 import { keepTrouble, mayBeLate, mistake } from "../../base/trouble.ts";
@@ -34,15 +34,18 @@ export async function tryReadHeader(device: WalDevice | undefined, { crc32c }: W
   return read?.kind === "valid" ? read.header : undefined;
 }
 
-/** Reads or chooses the cluster's id, and proves that the store supports conditional writes in the cluster's folder. */
+/**
+ * Reads the cluster's id from the object store, or chooses one for a new cluster. It then verifies that the store supports conditional
+ * writes in the cluster's folder.
+ */
 export async function probeStore(config: Config, world: World, store: ObjectStore, retry: StartRetry): Promise<FoundClusterId> {
   const { random, crc32c } = world;
   const found = await retry.run("reading the cluster's id", () => findClusterId({ store, random, crc32c }));
   const { unfitForCluster, keptIn } = config.objectStore;
   if (!found.exists && unfitForCluster !== undefined) throw unfitForCluster;
   const folder = new ScopedStore(store, found.clusterId);
-  // A store in a directory or in memory skips the test with simultaneous conditional writes. A directory creates objects with link(2),
-  // which is atomic.
+  // The probe normally also races several conditional writes against each other. That part is skipped for a store in memory or in a
+  // directory. A directory store creates objects with link(2), which is atomic.
   const probe = keptIn === "memory" || keptIn === "directory" ? probeConditionalWrites : probeAndRace;
   await retry.run("probing conditional writes", () => probe(folder, random));
   await probeSideStore(config, world, found.clusterId, retry);
@@ -77,8 +80,8 @@ export async function openCluster({ config, world, store, header, found }: Clust
   const isInMemory = isMemoryMode(config);
   const options: OpenClusterOptions = {
     ...(isInMemory && { garbageGraceMs: MEMORY_GARBAGE_GRACE_MS }),
-    // `world` has the broker's outside dependencies. All of it is passed on, because in the simulator it may also set options of the
-    // metadata log, such as `snapshotEverySlots`.
+    // `world` holds the broker's outside dependencies, such as the clock. The whole object is passed on, because the simulator also uses it
+    // to set options of the metadata log, such as `snapshotEverySlots`.
     ...world,
     store,
     found,
@@ -94,7 +97,8 @@ export async function openCluster({ config, world, store, header, found }: Clust
   };
   const cluster = await openClusterMetadata(options).catch((error: unknown) => {
     const trouble = keepTrouble(error);
-    // A missing cluster in a directory may only mean that its file system is not mounted yet, so a restart may succeed.
+    // If the object store is a directory, the cluster may seem missing only because the file system is not mounted yet. The error then says
+    // that a restart may succeed.
     throw trouble.code === "cluster-missing" && config.objectStore.keptIn === "directory" ? mayBeLate(trouble) : trouble;
   });
   refuseOtherNode(cluster.nodeId, config, header);
@@ -109,8 +113,9 @@ export async function openCluster({ config, world, store, header, found }: Clust
 }
 
 /**
- * Logs what has become of this node's earlier WALs. `before` lists those that partitions depended on before this broker registered. `after`
- * lists those that partitions still depend on, which are therefore missing. Returns the ids of the missing WALs.
+ * Logs, for each WAL that this node used earlier, whether it was safely replaced or is missing. Returns the ids of the missing WALs.
+ * `before` lists the earlier WALs that partitions needed before this broker registered. `after` lists those that partitions still need.
+ * These are the missing ones.
  */
 export function reportOtherWals(
   before: readonly WalState[],
@@ -149,9 +154,9 @@ function refuseOtherNode(nodeId: number, { wal }: Config, { walId, claimedBy }: 
 }
 
 /**
- * Refuses the start if the bucket is an older copy or another bucket. The WAL's header records the last entry (slot) of the metadata log
- * that its broker saw, and the bucket must have that entry with the same content. The check runs before anything is written, and `openWal`
- * checks again.
+ * Refuses to start the broker if the bucket is not the one that the WAL was used with, or is an older copy of it. The WAL's header records
+ * the last metadata log entry (slot) that its broker saw. The bucket must have that entry, with the same content. This check runs before
+ * anything is written, and `openWal` repeats it.
  */
 function refuseBucketBehind({ image }: OpenedCluster, { walId, metadataSlot: seen }: WalHeader, store: ObjectStore): void {
   if (seen === undefined || seen.slot < image.slot) return;

@@ -1,6 +1,6 @@
 /**
- * The facts that `weir cluster checklist` evaluates. Each fact is a value or an `Unread`, so that no row can take a missing fact for a good
- * one.
+ * The facts that `weir cluster checklist` evaluates. A fact that could not be read is an `Unread` object, so that no check can mistake a
+ * missing fact for a good result.
  */
 import type { Sample } from "../../backup/sample-point.ts";
 import { Trouble } from "../../base/trouble.ts";
@@ -48,12 +48,12 @@ export interface NewestPoint {
   /** The age of the backup point. It is negative if the point's time is in the future. */
   readonly ageMs: number;
   readonly clusterId: string;
-  /** The names of the bucket that the point was made from. Undefined if a release before 0.4.0 made the point. */
+  /** The names of the bucket that the restore point was made from. Undefined if a release before 0.4.0 made the restore point. */
   readonly bucketNames: readonly string[] | undefined;
-  /** The number of objects that the point needs. */
+  /** The number of objects that the restore point needs. */
   readonly objects: number;
   readonly sample: Read<Sample>;
-  /** Whether the backup has a newer point than this one, which cannot be used because its manifest is damaged. */
+  /** Whether the backup also has a newer restore point that is unusable, because its manifest is damaged. */
   readonly hasDamagedSuccessor: boolean;
 }
 
@@ -79,7 +79,10 @@ export function findHealthGap({ attention }: Judgement): string | undefined {
   return attention.find(({ code }) => GAP_CODES.includes(code))?.message;
 }
 
-/** Returns the values of the broker settings `names`, in the same order. Returns `Unread` if one is missing or hidden. */
+/**
+ * Returns the values of the broker settings `names`, in the same order. If one is missing or hidden, it returns an `Unread` object with the
+ * reason instead.
+ */
 export function pickSettings<const Names extends readonly string[]>(
   { settings }: Pick<BrokerFacts, "settings">,
   ...names: Names
@@ -104,8 +107,8 @@ export function findClusterStore({ brokers }: Pick<ClusterFacts, "brokers">): Re
 }
 
 /**
- * Parses a broker's setting, and returns `Unread` if that fails. A broker of a later release may have a value that this release rejects.
- * The reason does not quote the value.
+ * Parses a broker's setting. Parsing can fail because a broker of a later release may have a value that this release rejects. The result is
+ * then an `Unread` object, whose reason does not quote the value.
  */
 export function tryParse<Value>(name: string, parse: () => Value): Read<Value> {
   try {
@@ -116,7 +119,10 @@ export function tryParse<Value>(name: string, parse: () => Value): Read<Value> {
   }
 }
 
-/** Returns the values of a broker's Prometheus metric `name`, one for each set of labels. Returns `Unread` instead of an empty list. */
+/**
+ * Returns the values of a broker's Prometheus metric `name`, one for each set of labels. If there are none, it returns an `Unread` object
+ * with the reason.
+ */
 export function findSamples({ metrics }: BrokerFacts, name: string): Read<readonly number[]> {
   if (metrics instanceof Unread) return metrics;
   const lines = metrics.filter((line) => line.startsWith(`${name} `) || line.startsWith(`${name}{`));

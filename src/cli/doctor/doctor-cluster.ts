@@ -16,8 +16,8 @@ import { ConfigResourceType } from "../../protocol/config-resource.ts";
 import { type Check, failed, failedBy, ok, warning } from "./doctor-rows.ts";
 
 /**
- * Checks that the cluster's format level allows a remote WAL replica. `image` is the cluster metadata, or undefined if there is no cluster
- * yet. Returns no row if the format allows a replica and the WAL has none.
+ * Checks that the cluster's format version allows remote WAL replicas, and returns the result as a row of the `weir doctor` report. There
+ * is no row if replicas are allowed but this broker uses none. `image` is the cluster metadata, or undefined if there is no cluster yet.
  */
 export function checkFormat(
   { walRemote }: Pick<Config, "walRemote">,
@@ -47,8 +47,8 @@ export function asksForRelaying(config: Pick<Config, "get">, image: ClusterImage
 }
 
 /**
- * Checks that `broker.rack` lets an `auto:` or `peer:` WAL place its replica on a broker in another zone. Whether the rack matches the
- * setting `zone.buckets` is checked in `doctor-zones.ts`.
+ * Checks that `broker.rack` lets this broker replicate its WAL to a broker in another zone. The check applies if the setting `wal` uses
+ * `auto:` or `peer:`. `doctor-zones.ts` checks whether the rack matches the setting `zone.buckets`.
  */
 export function checkRack(
   { walRemote, rack }: Pick<Config, "walRemote" | "rack">,

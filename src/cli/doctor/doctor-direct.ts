@@ -1,6 +1,6 @@
 /**
- * `weir doctor`: sends the same requests to each S3 bucket through the AWS SDK and through Weir's own client (decision 0033). If only the
- * latter fails, the remedy is the option `sdkOnly`. Probe objects are deleted.
+ * A check of `weir doctor`. It sends the same requests to each S3 bucket through the AWS SDK and through Weir's own S3 client (decision
+ * 0033). If only Weir's client fails, it recommends the option `sdkOnly`. The objects that it writes are deleted afterwards.
  */
 import { addOption, removeOption } from "../../base/text/place-options.ts";
 import { escapeControls, ignoreTrouble, keepTrouble } from "../../base/trouble.ts";
@@ -22,7 +22,10 @@ type BucketsConfig = Pick<Config, "objectStore" | "walRemote" | "zoneBuckets" | 
 type ProbeWorld = Pick<World, "clock" | "random" | "crc32c" | "logger" | "metrics" | "s3Access">;
 
 interface Bucket {
-  /** The text before "direct requests" in the name of this bucket's check, such as "WAL bucket ". It is not a key prefix. */
+  /**
+   * A label that is printed before the name of this bucket's check, as "WAL bucket " in "WAL bucket direct requests". It is not a key
+   * prefix.
+   */
   readonly prefix: string;
   readonly setting: "object.store" | "wal" | "zone.buckets" | "table.store";
   readonly url: string;
@@ -89,8 +92,8 @@ async function checkBucket(bucket: Bucket, config: BucketsConfig, world: ProbeWo
 }
 
 /**
- * Probes a bucket through the SDK or through Weir's own client. `clusterId` is undefined for a bucket that holds only tables, which need no
- * conditional writes.
+ * Probes a bucket through the AWS SDK or through Weir's own S3 client. `clusterId` is undefined for a bucket that holds only Iceberg
+ * tables. Conditional writes are then not tested, because tables do not need them.
  */
 async function probePath(place: StorePlace, sdkOnly: boolean, clusterId: string | undefined, world: ProbeWorld): Promise<Outcome> {
   const { clock, random, crc32c, logger, metrics, s3Access = {} } = world;
@@ -114,7 +117,10 @@ async function probePath(place: StorePlace, sdkOnly: boolean, clusterId: string 
   return outcome;
 }
 
-/** Creates an object, reads it whole and in part, and returns whether the same bytes came back. Rejects with a Trouble. */
+/**
+ * Creates an object, reads it whole and in part, and returns whether the same bytes came back. On failure it rejects with an operational
+ * error (`Trouble`).
+ */
 async function keepsBytes(store: ObjectStore, { random }: ProbeWorld): Promise<boolean> {
   const [key, bytes] = [makeProbeKey(random), random.fillBytes(new Uint8Array(PROBE_BYTES))];
   const range = { start: 1, end: PROBE_BYTES / 2 };

@@ -66,8 +66,8 @@ export async function runEvacuation({ node, device, isStandby }: EvacuationFlags
   const order = await (isStandby ? awaitOrder(standby, logger, world.onBug) : readOrder());
   const { nodeId } = order;
   commonFields.broker = nodeId;
-  // `startMs` is how long this process took to start, which the log reports as part of the failover. The monotonic clock counts from the
-  // start of the process. The value is 0 if the process was started in advance (`--standby`) and was already waiting.
+  // `startMs` is this process's startup time, which the log message about the failover includes. The monotonic clock starts at 0 with the
+  // process. A process that was started in advance (`--standby`) and was already waiting reports 0.
   const startMs = standby.hasFollowed ? 0 : world.clock.monotonicMs();
   try {
     const onSlot = (news: EvacuationNews): void => {

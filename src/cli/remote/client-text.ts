@@ -32,14 +32,14 @@ export const showFirst = ([first = "", ...others]: readonly string[]): string =>
 
 type ApplicationName = Omit<NamedApplication, "id"> & { readonly addresses?: readonly string[] };
 
-/** Returns for example "checkout (user alice)", or "a client at 10.0.0.7 (not authenticated)". */
+/** Describes a client application, as in "checkout (user alice)" or "a client at 10.0.0.7 (not authenticated)". */
 export function nameApplication({ principal, clientId, addresses }: ApplicationName): string {
   const unnamed = addresses === undefined ? "a client without an id" : `a client at ${showFirst(addresses)}`;
   const name = clientId === null ? unnamed : showClientId(clientId, NAME_CHARACTERS);
   return `${name} ${principal === null ? showUser(null, 0) : `(user ${showUser(principal, NAME_CHARACTERS)})`}`;
 }
 
-/** Names the first few applications, and counts the others. */
+/** Formats a list of client applications for a message. It names the first few, and says how many more there are. */
 export function nameApplications(applications: readonly ApplicationName[]): string {
   return listSome(applications, NAMED_APPLICATIONS, { show: nameApplication, and: ", and" });
 }

@@ -1,4 +1,7 @@
-/** Reports the results of a subcommand that deletes several things, and checks that a loss of table rows was accepted. */
+/**
+ * Helpers for CLI commands that delete things. One prints which deletions succeeded and which failed. The other checks that the user has
+ * accepted any loss of Iceberg table rows.
+ */
 import type { Trouble } from "../../base/trouble.ts";
 import { lossNotAccepted, renderJson, renderLines } from "../output.ts";
 import { renderTrouble, writeLine } from "../terminal.ts";
@@ -20,7 +23,10 @@ export async function reportDeletions(
   return failures.size === 0 ? 0 : 1;
 }
 
-/** Warns of each loss of Iceberg table rows (`client/admin/table-loss.ts`), and throws unless the user has accepted the losses. */
+/**
+ * Prints a warning for each Iceberg table that would lose rows (`client/admin/table-loss.ts`). If there is any, it throws unless the user
+ * has accepted the loss.
+ */
 export function checkRowLosses({ warn }: BrokerSession, losses: readonly (string | undefined)[], isAccepted = false): void {
   const found = losses.filter((loss) => loss !== undefined);
   for (const loss of found) warn(loss);

@@ -1,4 +1,4 @@
-/** The trend of a few numbers as a table, with a column for each part of the last hour. */
+/** Renders a table that shows how a few figures have changed over the last hour. Each column covers one time span. */
 import { TREND_STEP_MS } from "../../base/rates/trend.ts";
 import { renderTable } from "../output.ts";
 

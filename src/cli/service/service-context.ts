@@ -1,4 +1,7 @@
-/** The variables and groups that systemd gives the packaged service, with its drop-ins and the manager's `DefaultEnvironment=`. */
+/**
+ * Determines the environment variables and Unix groups that systemd gives the packaged weir.service. It takes into account the unit's
+ * drop-in files and systemd's `DefaultEnvironment=`.
+ */
 import { parseEnvironmentFile, SERVICE } from "./packaged-service.ts";
 
 export interface ContextWorld {
@@ -47,7 +50,10 @@ export function tryReadServiceContext(world: ContextWorld): ServiceContext | und
   };
 }
 
-/** Splits the output of `systemctl` into words, and removes their quotes. It quotes a word as "NAME=a b", or a value as NAME=$'a b'. */
+/**
+ * Splits the output of `systemctl` into words, and removes their quotes. `systemctl` quotes either the whole word, as in "NAME=a b", or
+ * only the value, as in NAME=$'a b'.
+ */
 function splitWords(text: string): string[] {
   const resolveEscape = (_: string, escaped: string): string =>
     escaped.length === 3 ? String.fromCharCode(Number.parseInt(escaped, 8)) : (ESCAPES[escaped] ?? escaped);

@@ -1,4 +1,7 @@
-/** Creates, grows and deletes topics, and deletes their records. Each function tries once, and rejects with a Trouble. */
+/**
+ * Creates, grows and deletes topics, and deletes their records. No function retries. Each rejects with an operational error (`Trouble`) if
+ * it fails.
+ */
 
 import { Trouble } from "../../base/trouble.ts";
 import { SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";
@@ -106,8 +109,8 @@ export async function createTopic(client: KafkaClient, wanted: WantedTopic): Pro
 }
 
 /**
- * Deletes each topic independently, and resolves with the Trouble of each that was not deleted. A purge also removes earlier deleted topics
- * of these names.
+ * Deletes each topic independently, and resolves with an error for each topic that was not deleted. With `isPurged`, it also permanently
+ * removes previously deleted topics with the same names.
  */
 export async function deleteTopics(client: KafkaClient, names: readonly string[], isPurged = false): Promise<ReadonlyMap<string, Trouble>> {
   const controller = await client.controller();

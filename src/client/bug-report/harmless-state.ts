@@ -1,6 +1,7 @@
 /**
- * Removes from a bug report what must not leave the cluster. Error messages can quote an object store, a catalog, the source of a link or a
- * record. So a message is kept whole only if its code is listed here, and rows with such messages are copied field by field.
+ * Removes from a bug report what must not leave the cluster. An error message can quote a record, or a response from an object store, a
+ * catalog or a link's source cluster. So a message is kept whole only if its code is listed here. Report entries that contain messages are
+ * copied field by field.
  */
 import { cutBeforeQuote, findFailureSigns } from "../../base/text/failure-signs.ts";
 import { showPlace } from "../../config/sources/harmless-values.ts";
@@ -19,8 +20,8 @@ const PLAIN_FINDING =
  */
 const BROKER_FINDING = /^(?:broker-unready|broker-warning|wal-degraded)$/;
 /**
- * Matches the Kafka errors whose reason texts contain only names and numbers, and so may go into a bug report. The reasons of other errors
- * are dropped. That of INVALID_RECORD, for example, can name a field of a record.
+ * Matches the Kafka errors whose reason text may go into a bug report, because it contains only names and numbers. The reason text of other
+ * errors is dropped. For INVALID_RECORD, for example, it can name a field of a record.
  */
 const PLAIN_ERROR =
   /^(?:MESSAGE_TOO_LARGE|OFFSET_OUT_OF_RANGE|THROTTLED|UNKNOWN_TOPIC_OR_PARTITION|PRODUCER_FENCED|[A-Z_]+_AUTHORIZATION_FAILED)$/;

@@ -52,8 +52,8 @@ export interface VerifiedPartition {
   readonly start: number;
   readonly end: number;
   /**
-   * The number of offsets between `start` and `end`, minus the ranges that were skipped, as at a failover. It is absent if none was
-   * skipped.
+   * The number of offsets between `start` and `end`, not counting offset gaps such as a link's failover leaves. It is absent if there are
+   * no gaps.
    */
   readonly records?: number;
   readonly bytes: number;
@@ -85,7 +85,7 @@ const MAX_MISSING_KEYS = 500_000;
 
 /**
  * Compares a cluster link's topics, groups and ACLs with those of its source. Parts that cannot be read are listed in the result. It
- * rejects with a Trouble only if it cannot begin, for example because no topic matches.
+ * rejects with an operational error (`Trouble`) only if it cannot begin, for example because no topic matches.
  */
 export function verifyLink(clusters: LinkClusters, request: VerifyRequest): Promise<Verification> {
   return new Verifier(clusters, request).run();
@@ -134,9 +134,9 @@ class Verifier {
     const own = await findOwnTopics(this.#clusters, status, this.#request.topics);
     if (topics.length === 0 && wanted.length === 0 && own.length === 0) throw noTopicMatches(name, this.#request.topics);
     const { differences, notes } = this.#findings;
-    // If the link forwards writes to the source, the source should have every record until all the link's topics are promoted or failed
-    // over. A topic that exists only here then fails the verification. The schema registry's topic is exempt, because its writes are not
-    // forwarded.
+    // A link can forward writes to its source cluster. The source should then have every record, until all the link's topics are promoted
+    // or failed over. So a topic that exists only in this cluster fails the verification. The schema registry's topic is exempt, because
+    // its writes are not forwarded.
     const isPromised = status.forwards && !(status.topics.some(isSwitched) && status.topics.filter(isLinked).every(isSwitched));
     const isAskedFor = topics.length === 0 && wanted.length === 0;
     for (const finding of own) (isAskedFor || (isPromised && finding.topic !== SCHEMAS_TOPIC) ? differences : notes).push(finding);
@@ -196,8 +196,8 @@ class Verifier {
   }
 
   /**
-   * Checks the records that the source has beyond the offset of a promotion. They must be this cluster's, written back by `weir link
-   * return`.
+   * Checks the records that the source cluster has after the offset at which the topic was promoted. They must be this cluster's own
+   * records, which `weir link return` has written back.
    */
   async #compareReturned(status: LinkedTopicStatus, { source, copy }: Both<readonly LogBounds[]>): Promise<void> {
     const { topic, endOffsets = [] } = status;
@@ -248,8 +248,8 @@ class Verifier {
   }
 
   /**
-   * Compares a topic's settings. After a promotion or failover, differences are only notes. Returns the log compaction settings that the
-   * comparison of records needs.
+   * Compares a topic's settings in the two clusters. After a promotion or failover, a difference is reported but does not fail the
+   * verification. Returns the log compaction settings, which are needed to compare the records.
    */
   async #compareSettings(topic: string, mustBeEqual: boolean, sinceMs: number): Promise<Range["compaction"]> {
     const { views, clock } = this.#clusters;

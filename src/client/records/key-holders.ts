@@ -33,8 +33,8 @@ export class KeyHolders {
   isSeen = false;
 
   /**
-   * Adds a found record. Those of a partition must come in order. `isStable` means that the record is committed, and precedes all open
-   * transactions.
+   * Adds a record that the search has found. The records of each partition must be added in offset order. `isStable` means that the record
+   * is committed, and precedes all open transactions.
    */
   add(key: HeldKey, isTombstone: boolean, isStable: boolean): void {
     const id = `${key.partition} ${key.keyBase64}`;

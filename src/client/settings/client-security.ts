@@ -31,7 +31,7 @@ export function getSecurityProtocol({ tls, login }: { readonly [Key in keyof Cli
 }
 
 /**
- * Parses a client's TLS and SASL settings. `take` returns a setting's value, and marks it as used. Throws the Trouble "usage" or
+ * Parses a client's TLS and SASL settings. `take` returns a setting's value, and marks it as used. Throws the error "usage" or
  * "tls-bad-certificate", whose message never contains a password.
  */
 export function readClientSecurity(take: (key: string) => string | undefined, context: LoginContext): ClientSecurity {
@@ -51,8 +51,8 @@ function readLogin(take: (key: string) => string | undefined, context: LoginCont
   const text = take("sasl.jaas.config");
   const entry = text === undefined ? undefined : parseJaas(text);
   const ofModule = LOGIN_MODULES[entry?.loginModule ?? ""] ?? [];
-  // GSSAPI is the default mechanism of Kafka's clients. It is assumed only if some setting points to Kerberos. Otherwise `sasl.mechanism`
-  // was more likely forgotten.
+  // Kafka's clients default to the mechanism GSSAPI. Weir uses that default only if some setting points to Kerberos. Otherwise the user has
+  // more likely forgotten to set `sasl.mechanism`.
   const hasKerberos = (): boolean => ofModule.includes("GSSAPI") || (entry === undefined && KERBEROS_SIGNS.some((key) => peek(key)));
   const mechanism = take("sasl.mechanism")?.toUpperCase() ?? (hasKerberos() ? "GSSAPI" : undefined);
   const iam = tryReadIamLogin(take, mechanism, entry?.options ?? new Map(), context);

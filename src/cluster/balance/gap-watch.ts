@@ -6,8 +6,8 @@ import { RETURN_AFTER_MS } from "./exile-watch.ts";
 
 const CHECK_INTERVAL_MS = 10_000;
 /**
- * The interval between two checks for topics with too few partitions in a zone is at least this much per topic of the cluster. For example,
- * 10,000 topics are checked every 30 s. A check reads every topic, which takes about 1 ms per 1,000 topics.
+ * The balancer regularly checks for topics with too few partitions in a zone. The interval between checks is at least this many
+ * milliseconds per topic, such as 30 s for 10,000 topics. A check reads every topic, which takes about 1 ms per 1,000 topics.
  */
 const PAUSE_PER_TOPIC_MS = 3;
 
@@ -21,7 +21,8 @@ export class GapWatch {
     this.#checkedMs = nowMs;
     const before = this.#sinceMs;
     const zones = await listZonesWithGaps();
-    // `postpone` replaces the map. If it was called during the `await`, an operator is moving partitions, so `zones` is discarded.
+    // If `postpone` was called during the `await`, it has replaced `#sinceMs`. An operator is then moving partitions, so `zones` is
+    // discarded.
     if (this.#sinceMs !== before) return;
     this.#sinceMs = new Map(Array.from(zones, (zone) => [zone, this.#sinceMs.get(zone) ?? nowMs]));
   }
@@ -32,7 +33,8 @@ export class GapWatch {
   }
 
   /**
-   * Restarts, for all zones, the delay before the balancer moves partitions into the zone. It is called while an operator moves partitions.
+   * Restarts the delay after which the balancer fills a zone that has too few partitions of a topic. It affects all zones, and is called
+   * while an operator moves partitions.
    */
   postpone(): void {
     this.#sinceMs = new Map();

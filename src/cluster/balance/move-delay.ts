@@ -1,7 +1,7 @@
 /**
- * Decides when a difference in load between brokers has lasted long enough for the balancer to move partitions. The moves that follow are
- * called an episode. Load is measured as a short-term and a long-term average, and the episode continues while the long-term one catches
- * up. Each episode doubles the delay before the next one, so the balancer soon stops chasing periodic load.
+ * Decides when the brokers' load has been uneven for long enough that the balancer should move partitions. One series of such moves is
+ * called an episode. It continues while the long-term average of the load catches up with the short-term one. Each episode doubles the
+ * delay before the next, so the balancer soon stops chasing periodic load.
  */
 import { getLittleWork } from "../../controller/placement/room.ts";
 import type { Averages } from "../load/load-report.ts";
@@ -31,8 +31,8 @@ export class MoveDelay {
   }
 
   /**
-   * Resets the time for which an imbalance must last before partitions move to its initial value, `FIRST_MS`. It is called when a broker
-   * has joined, left, or been cordoned or uncordoned.
+   * Resets the balancer's delay to its initial value, `FIRST_MS`. The delay is how long an imbalance must last before partitions move. This
+   * is called when a broker has joined, left, or been cordoned or uncordoned.
    */
   reset(): void {
     this.#delayMs = FIRST_MS;
@@ -40,14 +40,14 @@ export class MoveDelay {
   }
 
   /**
-   * Forgets since when the brokers' load has been uneven. It is called while an operator moves partitions. So the balancer's delay for an
-   * imbalance that remains starts at the end of those moves.
+   * Restarts the delay before the balancer reacts to uneven load. It is called while an operator moves partitions, so the delay counts from
+   * the end of those moves.
    */
   postpone(): void {
     this.#forgetPairs();
   }
 
-  /** Updates since when each broker has been overloaded or underloaded. Call it after each poll of the brokers' load. */
+  /** Tracks how long each broker has been overloaded or underloaded. Call it after each poll of the brokers' load. */
   observe(usages: readonly Usage[], mean: Averages, nowMs: number): void {
     if (nowMs - this.#movedMs > FORGET_AFTER_MS) this.#delayMs = FIRST_MS;
     const [highSinceMs, lowSinceMs] = [new Map<number, number>(), new Map<number, number>()];

@@ -17,8 +17,8 @@ import { isKeptEmpty, isNewcomer, mayTake, type Usage, useOf } from "./usage.ts"
  */
 const EVEN_WITHIN = { newcomer: 1, other: 2 };
 /**
- * The maximum number of non-empty coordinator partitions that a broker receives in a round. Their groups and transactions wait while the
- * partitions are loaded.
+ * The maximum number of non-empty coordinator partitions that the balancer moves to one broker in a round. Their groups and transactions
+ * must wait until the new coordinator has loaded them.
  */
 const MAX_LOADED = 8;
 const EMPTYING_TAKERS = 4;
@@ -36,8 +36,8 @@ export function planReturns(holdings: Holdings, usages: readonly Usage[], newcom
 }
 
 /**
- * Plans the moves of partitions away from brokers that an operator has cordoned. A cordoned broker can have partitions if it once was the
- * only broker that could lead them. Later rounds of the balancer even out the load of the brokers that receive them.
+ * Plans to move all partitions off the brokers that an operator has cordoned. A cordoned broker can still have partitions if no other
+ * broker could lead them at the time. Later rounds of the balancer even out the load of the receiving brokers.
  */
 export function planEmptying(holdings: Holdings, usages: readonly Usage[]): readonly Batch[] {
   const byUse = usages.filter(mayTake).sort((left, right) => useOf(left) - useOf(right));
@@ -45,7 +45,8 @@ export function planEmptying(holdings: Holdings, usages: readonly Usage[]): read
     const { nodeId: fromNodeId, zone } = giver;
     const movable = [false, true].flatMap((isInternal) => holdings.listMovable(fromNodeId, isInternal));
     const free = movable.filter(({ topicId }) => holdings.mayCross(topicId, zone, undefined));
-    // `free` has the partitions that may leave the zone. They move first. Those that `weir.zone` keeps in the zone move in a later round.
+    // The partitions that may leave the zone (`free`) move first. Those that the topic setting `weir.zone` ties to this zone move in a
+    // later round.
     const held = (free.length > 0 ? free : movable).slice(0, BATCH_PARTITIONS);
     const near = byUse.filter((taker) => taker.zone === zone);
     const takers = (free.length === 0 || (zone !== undefined && canCarry(near, giver)) ? near : byUse).slice(0, EMPTYING_TAKERS);
@@ -57,7 +58,10 @@ export function planEmptying(holdings: Holdings, usages: readonly Usage[]): read
   });
 }
 
-/** Returns whether the first `EMPTYING_TAKERS` brokers of `byUse` stay within `FULL_USE` if they share the source broker's load equally. */
+/**
+ * Returns whether the least busy brokers can take over another broker's load without exceeding the utilization `FULL_USE`. The load is
+ * split equally among the first `EMPTYING_TAKERS` brokers of `byUse`.
+ */
 function canCarry(byUse: readonly Usage[], { work }: Usage): boolean {
   const takers = byUse.slice(0, EMPTYING_TAKERS);
   return takers.length > 0 && takers.every((taker) => useOf(taker) + work.short / takers.length / taker.capacity <= FULL_USE);

@@ -13,8 +13,8 @@ import { countGivers, isNewcomer, mayTake, type Usage, useOf } from "./usage.ts"
 import type { ZoneSpread } from "./zone-spread.ts";
 
 /**
- * The balancer moves partitions to a broker in order to spread their topic over the zones only up to this utilization of the broker. Above
- * `FULL_USE`, a broker may move such partitions out of its zone again. The margin of 0.1 keeps them from moving back and forth.
+ * The balancer spreads each topic over the zones, but it fills a broker for that purpose only up to this utilization. A broker above
+ * `FULL_USE` may move such partitions out of its zone again. The margin of 0.1 keeps them from moving back and forth.
  */
 export const SPREAD_USE = FULL_USE - 0.1;
 
@@ -33,7 +33,7 @@ export interface SpreadInputs {
 
 interface Taker {
   readonly usage: Usage;
-  /** The utilization that the broker gains in this round. */
+  /** The utilization that this broker gains from the partition moves that the balancer is planning. */
   gainedUse: number;
   /** The number of partitions that the broker gains, by topic id. */
   readonly gains: Map<string, number>;
@@ -72,7 +72,10 @@ export async function planSpread(inputs: SpreadInputs): Promise<readonly Batch[]
   return [];
 }
 
-/** The partitions that one source broker could move into zones that lack them, and those that are chosen in this round. */
+/**
+ * The partitions that one broker could give to zones that have too few of their topics. It also tracks which of them the balancer has
+ * chosen in this round.
+ */
 class Offer {
   readonly giver: Usage;
   /** The source broker's partitions that may move and are not chosen yet, by topic id. The one with the least load is last. */

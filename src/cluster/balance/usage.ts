@@ -1,4 +1,7 @@
-/** Compares brokers for the balancer: their utilization (use), its mean, and which broker may move partitions to which. Pure. */
+/**
+ * Pure functions with which the balancer compares brokers. They compute each broker's utilization ("use") and the cluster's mean, and
+ * decide which broker may move partitions to which.
+ */
 import type { Mark } from "../../metadata/balance/marks.ts";
 import { type Averages, type LoadReport, NO_WORK } from "../load/load-report.ts";
 
@@ -62,14 +65,16 @@ export function countGivers(usages: readonly Usage[]): number {
   return Math.max(4, Math.ceil(usages.length / 4));
 }
 
-/** Returns the mean utilization that balancing can reach. */
+/** Returns the balancer's target: the utilization that the brokers would have if the movable load were spread evenly. */
 export function findMean(usages: readonly Usage[]): Averages {
   return usages.length === 0 ? NO_WORK : { short: findLevel(usages, "short"), long: findLevel(usages, "long") };
 }
 
 /**
- * Returns the total load divided by the total capacity. A broker below the mean that may receive no partitions is left out of both totals.
- * A partition that alone keeps its broker above the mean is left out too, together with that broker's capacity.
+ * Returns the mean utilization, which is the total load divided by the total capacity. Two cases are left out, because balancing cannot fix
+ * them:
+ * - A broker that is below the mean, but is not allowed to receive partitions. Neither its load nor its capacity counts.
+ * - A partition that alone puts its broker above the mean. Neither its load nor that broker's capacity counts.
  */
 function findLevel(usages: readonly Usage[], average: keyof Averages): number {
   let counted = usages;

@@ -43,7 +43,10 @@ export class ZoneSpread {
     for (const { nodeId, rack } of image.brokers()) this.#indexes.set(nodeId, this.#indexOf(rack));
   }
 
-  /** Returns whether the topic's producers stay in their zone, so that their load would remain in `zone` if a partition left it. */
+  /**
+   * Returns whether the topic's producers write only to leaders in their own zone, as rack-aware producers do. Moving a partition out of
+   * `zone` would then not take its load out of that zone.
+   */
   isLocal(topicId: string, zone: string | undefined): boolean {
     return this.#localIds.has(topicId) && this.#indexOf(zone) >= 0 && this.#getCounts(topicId) !== undefined;
   }

@@ -19,7 +19,7 @@ export interface LoadReporterOptions {
   readonly producers: ProducerMeter;
   readonly watch: HealthWatch;
   readonly load: Pick<ClusterLoad, "note">;
-  /** Returns true while the broker has recovered partitions that are not open yet. */
+  /** Returns true while some partitions that were recovered from the WAL are not open yet. */
   readonly isRecovering: () => boolean;
   readonly describeMoves: () => Pick<LoadReport, "isBalanced" | "share" | "isMoving" | "doubt">;
   readonly clock: Clock;
@@ -29,8 +29,8 @@ export interface LoadReporterOptions {
 export const LOAD_WORK = "sampling load";
 
 /**
- * The maximum time for which a recovering broker reports no load. A partition that cannot be opened must not hide the broker's load for
- * good.
+ * A broker reports no load while it is still opening recovered partitions, but only for this long. Otherwise one partition that cannot be
+ * opened would hide the broker's load for ever.
  */
 const RECOVERY_LIMIT_MS = 60_000;
 
@@ -80,8 +80,8 @@ export class LoadReporter {
     const { work, relayedWork = 0 } = yield* meter.sumTotals(watch.health.capacity);
     this.#work = work.short;
     this.#relayedWork = relayedWork;
-    // Include the traffic that this broker forwards to other zones. An overloaded broker derives its real capacity from this number, and
-    // would otherwise underestimate it.
+    // The sample includes the traffic that this broker relays to other zones. An overloaded broker estimates its real capacity from these
+    // samples, and the estimate would otherwise be too low.
     watch.sample(work.short + relayedWork);
   }
 }

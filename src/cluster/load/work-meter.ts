@@ -44,9 +44,9 @@ const LONG_MS = 60_000;
  * much as a measurement of this duration.
  */
 const GUESS_MS = 2_000;
-/** The load below which a partition's averages are dropped. */
+/** A partition is no longer tracked once its short-term and long-term average load are both below this value. */
 const NEGLIGIBLE_WORK = 100;
-/** The maximum number of partitions in a response. The planner treats the other partitions as idle. */
+/** The maximum number of partitions whose load a broker reports to the balancer. The balancer treats all other partitions as idle. */
 const MAX_LISTED = 5_000;
 /**
  * The number of partitions that are processed between two chances to yield to the event loop. The first few steps run at once, so a broker
@@ -54,8 +54,9 @@ const MAX_LISTED = 5_000;
  */
 const ENTRIES_IN_STEP = 100;
 /**
- * The number of attempts, and the timeout of each, to send a moved partition's load and client activity to its new leader. The new leader
- * needs them to check that the clients can reach it. Together the attempts outlast a half-open connection between the brokers.
+ * When a partition moves, its load and its client activity are sent to the new leader, which uses them to check that the clients can reach
+ * it. These are the number of attempts and the timeout of each. Together the attempts last longer than a half-open connection between the
+ * brokers can.
  */
 const TELL = { attempts: 15, withinMs: 2_000 };
 
@@ -69,7 +70,7 @@ interface Entry extends PartitionWork {
   hasWaited?: boolean;
   /** Flags that say whether clients have written to or read from the partition since the last sample. */
   uses: number;
-  /** For how long the averages have been measured. */
+  /** The length of time that the load averages are based on. */
   knownMs: number;
   /** The load since the last sample, in bytes. */
   counted: number;
@@ -82,14 +83,17 @@ export class WorkMeter {
   /** The values of `#entries` as a flat set, because each sample visits all of them. */
   readonly #all = new Set<Entry>();
   /**
-   * The time since which a partition without any measured traffic counts as idle. Its first traffic is averaged with that idle time. If
-   * other brokers are serving, this is the broker's start, because a restarted broker with busy partitions must not look idle beside them.
+   * When a partition gets its first traffic, that traffic is averaged with the idle time since this moment. If other brokers were serving
+   * when this broker started, it is that start time. So a restarted broker's busy partitions do not look idle compared with theirs.
    * Otherwise it is -Infinity.
    */
   readonly #idleSinceMs: number;
   #sampledMs: number;
   readonly #relayed = { short: 0, counted: 0 };
-  /** The retries of requests that failed to send load averages to the partitions' new leaders. They run at the next sample. */
+  /**
+   * When a partition moves, its load averages are sent to its new leader. These callbacks retry the requests that failed. They run when the
+   * load is next sampled.
+   */
   readonly #retries: (() => void)[] = [];
   #silentSamples = 0;
   #recordWorkBytes = 0;
@@ -105,7 +109,7 @@ export class WorkMeter {
     ownership.onChange((change) => this.#follow(change));
     peers.handle(AVERAGES, async (_from, { slot, partitions, listeners = [] }) => {
       await metadata.reach(slot);
-      // Skip partitions that already have full averages. The request arrives twice if its response was lost.
+      // Skip the partitions whose averages already cover the full period (LONG_MS). This request arrives twice if its response was lost.
       const own = partitions.filter(
         (told) => ownership.leaderEpochOf(told.topicId, told.partition) !== undefined && (this.#find(told)?.knownMs ?? 0) < LONG_MS,
       );
@@ -119,7 +123,10 @@ export class WorkMeter {
     return this.#silentSamples;
   }
 
-  /** The total load, in bytes, of non-internal topics and of relaying, from the broker's start to the last sample. */
+  /**
+   * The total load in bytes since the broker started, as of the last sample. It counts non-internal topics, and the traffic that this
+   * broker relays to other zones.
+   */
   get recordWorkBytes(): number {
     return this.#recordWorkBytes;
   }
@@ -161,7 +168,7 @@ export class WorkMeter {
     this.#recordWorkBytes += this.#relayed.counted;
     this.#relayed.counted = 0;
     let count = 0;
-    // A partition that arrives while this loop yields is not part of this sample.
+    // The loop runs over a copy. So a partition that is added while the loop yields is not measured until the next call.
     for (const entry of [...this.#all]) {
       if (++count % ENTRIES_IN_STEP === 0) yield;
       const work = (entry.counted * 1000) / elapsedMs;
@@ -221,7 +228,10 @@ export class WorkMeter {
     };
   }
 
-  /** Lists the busiest partitions. A sample that is taken while the sort yields can make the order slightly wrong. */
+  /**
+   * Lists the busiest partitions. The sort yields to the event loop, so the loads can change meanwhile, and the order may be slightly
+   * wrong.
+   */
   *listBusiest(): Steps<readonly PartitionWork[]> {
     const sorted = yield* sortInSteps([...this.#all], (left, right) => right.short + right.long - left.short - left.long);
     const listed: PartitionWork[] = [];

@@ -8,14 +8,17 @@ const BUCKETS_PER_DOUBLING = 4;
 const BUCKET_COUNT = 65;
 
 export interface Percentile {
-  /** The number of recent periods over which the percentile is computed. */
+  /** Write latencies are collected in one histogram per measuring period. The percentile covers this many of the latest periods. */
   readonly periods: number;
   readonly leastWrites: number;
-  /** Returns how many of `total` writes may be slower than the percentile. */
+  /** Defines the percentile. Given `total` writes, it returns how many of the slowest lie above it. */
   readonly countSlower: (total: number) => number;
 }
 
-/** The p99 over five periods. At least the slowest write is left out, so that a single hiccup does not decide. */
+/**
+ * The p99 of the write latency over five measuring periods. The slowest write is always ignored, so that a single hiccup cannot determine
+ * the result.
+ */
 export const P99_OF_FIVE_PERIODS: Percentile = { periods: 5, leastWrites: 10, countSlower: (total) => Math.ceil(total / 100) };
 export const MEDIAN_OF_A_PERIOD: Percentile = { periods: 1, leastWrites: 1, countSlower: (total) => total >> 1 };
 
@@ -33,7 +36,10 @@ export class WriteTimes {
     this.#periods.at(-1)![Math.min(bucket, BUCKET_COUNT - 1)]!++;
   }
 
-  /** Begins the next period. Returns the percentile, or undefined if there were too few writes. */
+  /**
+   * Ends the current measuring period, and starts the next. Returns the latency percentile in ms, or undefined if there were too few
+   * writes.
+   */
   endPeriod(): number | undefined {
     const { periods, leastWrites, countSlower } = this.#percentile;
     const counts = Array.from({ length: BUCKET_COUNT }, (_, bucket) => this.#periods.reduce((sum, period) => sum + period[bucket]!, 0));

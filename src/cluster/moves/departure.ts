@@ -1,7 +1,7 @@
 /**
- * The graceful shutdown of a broker while others keep running. It hands over its partitions while it keeps serving, so clients follow
- * without an error. Then its registration ends, and only after that does it refuse connections. Meanwhile, the brokers whose WAL replicas
- * it stores move them elsewhere.
+ * The graceful shutdown of one broker of a running cluster. The broker first hands over its partitions. It keeps serving meanwhile, so
+ * clients switch to the new leaders without an error. Then it ends its registration, and only after that does it refuse connections. If it
+ * stores WAL replicas of other brokers, those brokers move them elsewhere during the shutdown.
  */
 
 import type { Clock } from "../../base/clock.ts";
@@ -64,8 +64,8 @@ const CHECK_EVERY_MS = 200;
 export const MARK_WITHIN_MS = 5_000;
 
 /**
- * Hands all partitions over and leaves the cluster. Returns false if this broker keeps partitions, because no other broker stays or the
- * object store is unavailable. Its registration has not ended then.
+ * Hands over all partitions, and leaves the cluster. Returns false if this broker still has partitions, because no other broker remains or
+ * the object store is unavailable. The broker then stays registered.
  */
 export async function depart(options: DepartureOptions): Promise<boolean> {
   const { metadata, peers, logger, whenReleased, underWay } = options;
@@ -76,8 +76,8 @@ export async function depart(options: DepartureOptions): Promise<boolean> {
     const waitedMs = await awaitReachedReceiver(options);
     for (let round = 0; round < MAX_ROUNDS && listAnswering(options).length > 0; round++) {
       if (!isEmpty(options) && !hasReceivers(options)) break;
-      // The hand-over may pause partitions for all the remaining time, because the broker stops in any case. If one slow PUT aborted the
-      // hand-over, clients would wait for a failover instead.
+      // The hand-over may pause the partitions for all the time that the shutdown has left, because the broker stops in any case. With a
+      // shorter limit, one slow PUT could abort the hand-over, and clients would have to wait for a failover.
       await handOverAll(options, () => true, options.linger.untilMs - options.clock.monotonicMs());
       await linger(options, waitedMs);
       if (!(await whenReleased)) break;
@@ -95,8 +95,8 @@ export async function depart(options: DepartureOptions): Promise<boolean> {
 }
 
 /**
- * Delays the hand-over of a stopping broker's partitions while every possible target is cordoned as `unproven`, which means that its
- * advertised address does not work yet. It waits until `linger.untilMs` at most, and returns how long it has waited.
+ * Delays a stopping broker's hand-over while none of the possible new leaders has a working advertised address yet. Such brokers are
+ * cordoned with the reason `unproven`. It waits until `linger.untilMs` at most, and returns how long it has waited.
  */
 async function awaitReachedReceiver(options: DepartureOptions): Promise<number> {
   const { metadata, clock, logger } = options;
@@ -122,7 +122,10 @@ async function linger(options: DepartureOptions, waitedMs: number): Promise<void
   }
 }
 
-/** Hands over all partitions once, the largest first, while `mayGoOn` returns true. Returns how many have moved. Rejects with a Trouble. */
+/**
+ * Tries once to hand over each partition, starting with the busiest. It stops early if `mayGoOn` returns false. Returns how many partitions
+ * have moved. An operational failure rejects with a `Trouble` error.
+ */
 export async function handOverAll(giver: Giver, mayGoOn: () => boolean, freezeLimitMs?: number): Promise<number> {
   const { owned, getWork } = giver;
   const ids = Array.from(owned.ownership.list(), (id) => ({ id, work: getWork(id) }))
@@ -156,8 +159,8 @@ function listAnswering({ metadata, peers, nodeId }: Giver): readonly number[] {
 }
 
 /**
- * Cordons this broker as `leaving`, without waiting for the write to the metadata log. No wait is needed, because its pings already say
- * that it is draining, so other brokers move no partitions to it.
+ * Cordons this broker with the reason `leaving`, so that it gets no new partitions. It does not wait for that write to the metadata log.
+ * The other brokers already know from this broker's pings that it is draining, and move no partitions to it.
  */
 function markInBackground(giver: Giver): void {
   const own = getOwnRegistration(giver);

@@ -1,4 +1,4 @@
-/** Begins replicas of this broker's WAL on other brokers, and tells those brokers which replicas were discarded. */
+/** Starts replicas of this broker's WAL on other brokers. It also tells those brokers which replicas this broker has discarded. */
 import { ignoreTrouble } from "../../base/trouble.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import { type SideListing, tryHolderId } from "../../storage/wal/sides/wal-side.ts";
@@ -13,8 +13,9 @@ export interface StreamSidesOptions extends Pick<StreamSideOptions, "peers" | "b
 /** How long a connection stays open after it has sent the list of discarded replicas. Closing it at once could lose that message. */
 const DISCARD_MS = 2_000;
 /**
- * The maximum number of discarded replicas that are remembered for each broker that stored them. The list is sent with every request to
- * begin a replica there. So that broker has already been told of older ones, or has never created them.
+ * The maximum number of discarded WAL replicas that are remembered for each broker that stored them. That broker receives the list with
+ * every request to start a new replica. So an older entry can be forgotten: the broker has already been told of that replica, or has never
+ * created it.
  */
 const DISCARDS_KEPT = 64;
 
@@ -22,8 +23,8 @@ export class StreamSides {
   readonly #options: StreamSidesOptions;
   #sides: readonly StreamSide[] = [];
   /**
-   * The numbers of the discarded replicas, by the node id of the broker that stores them. They are kept to be sent again, because a replica
-   * is mostly discarded after a lost connection, so the first notice may be lost too.
+   * The numbers of the discarded WAL replicas, by the node id of the broker that stores them. They are kept so that the broker can be told
+   * again. A replica is usually discarded after a lost connection, so the first notice may not have arrived.
    */
   readonly #discarded = new Map<number, readonly number[]>();
 
@@ -32,15 +33,19 @@ export class StreamSides {
   }
 
   /**
-   * The latest monotonic time at which this WAL's replica on another broker was certainly not fenced (sealed). Each response of that broker
-   * raises it, and an idle replica is checked once a second. It is -Infinity if the metadata log lists no open replica on another broker.
+   * The latest monotonic time at which this broker knew that its WAL replica on another broker was not fenced (sealed). Each response from
+   * that other broker advances the time, and an idle replica is checked once a second. It is -Infinity if the metadata log lists no open
+   * replica on another broker.
    */
   get confirmedAtMs(): number {
     const listed = this.#getListedNumber();
     return this.#sides.find((side) => side.isOpen && side.listing.number === listed)?.confirmedAtMs ?? Number.NEGATIVE_INFINITY;
   }
 
-  /** Creates the sender for a new replica. `listing.place` must name another broker. Nothing is sent before `begin`. */
+  /**
+   * Creates the object that sends this broker's WAL to a new replica. `listing.place` must name another broker. Nothing is sent until
+   * `begin` is called on the result.
+   */
   open(listing: SideListing): StreamSide {
     const holderId = tryHolderId(listing.place) ?? -1;
     this.#forgetSuperseded();
@@ -56,8 +61,8 @@ export class StreamSides {
   }
 
   /**
-   * Forgets the discarded replicas that are older (have a lower number) than the WAL's current replica in the metadata log. The broker that
-   * stores them erases those without being told.
+   * Forgets the discarded replicas that have a lower number than the WAL's current replica in the metadata log. A broker that stores such
+   * an outdated replica erases it without being told.
    */
   #forgetSuperseded(): void {
     const listed = this.#getListedNumber();

@@ -1,4 +1,4 @@
-/** `console.connect.*`: the Kafka Connect cluster that the console shows. */
+/** Parses the settings `console.connect.*`, which name the Kafka Connect cluster that the web console shows. */
 import { mistake } from "../../base/trouble.ts";
 import type { Config } from "../config.ts";
 import type { TlsConfig } from "./listener-security.ts";
@@ -14,11 +14,11 @@ export interface ConnectSettings {
 const URLS = "console.connect.urls";
 const TRUSTSTORE = "console.connect.truststore.location";
 
-/** Reads the settings `console.connect.*`. Returns undefined if `console.connect.urls` is empty. Throws Trouble "config-bad-value". */
+/** Reads the settings `console.connect.*`. Returns undefined if `console.connect.urls` is empty. Throws the error "config-bad-value". */
 export function readConnectSettings(config: Pick<Config, "get" | "getList">, source = "configuration"): ConnectSettings | undefined {
   const texts = config.getList(URLS);
   if (texts.length === 0) return undefined;
-  // A message never repeats a value, because a URL may have a password.
+  // Error messages never quote the setting's value, because a URL may contain a password.
   const reject = (fault: string, remedy: string) => mistake("config-bad-value", `invalid setting ${URLS} (${source}): ${fault}`, remedy);
   if (texts.some((text) => text.includes("@")))
     throw reject("a URL has credentials", "put them into console.connect.username and console.connect.password");

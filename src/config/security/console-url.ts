@@ -1,11 +1,13 @@
-/** `console.url`: where browsers reach the console, if that is not the broker's own port. */
+/**
+ * Parses the setting `console.url`. It is the address at which browsers reach the web console, if they do not use the broker's own port.
+ */
 import type { Config } from "../config.ts";
 import { badValue } from "../values.ts";
 
 export interface ConsoleUrl {
-  /** For example "https://tools.example.com". */
+  /** The scheme, host and port of the URL, such as "https://tools.example.com". */
   readonly origin: string;
-  /** For example "/weir", or "" for none. */
+  /** The path prefix of the URL, such as "/weir". It is "" if there is none. */
   readonly prefix: string;
 }
 
@@ -24,12 +26,12 @@ export const VIEW_NAMES: readonly string[] = [
   "login",
 ];
 /**
- * The names with which the path prefix of `console.url` must not begin. The broker serves its own paths with and without the prefix, so
- * such a prefix would be ambiguous. "connectors" stays allowed, because existing configurations may use it.
+ * The path prefix in `console.url` must not begin with one of these names. The broker serves its own paths both with and without the
+ * prefix, so such a prefix would be ambiguous. "connectors" stays allowed, because existing configurations may use it.
  */
 const OWN_NAMES = [...VIEW_NAMES.filter((name) => name !== "connectors"), "api", "assets", "registry", "healthz", "readyz", "metrics"];
 
-/** Parses `console.url`. Returns undefined if it is not set. Throws Trouble "config-bad-value". */
+/** Parses `console.url`. Returns undefined if it is not set. Throws the error "config-bad-value". */
 export function readConsoleUrl(config: Pick<Config, "get">, source = "configuration"): ConsoleUrl | undefined {
   const text = config.get(KEY);
   if (text === "") return undefined;

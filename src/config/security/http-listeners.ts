@@ -1,4 +1,7 @@
-/** The two HTTP listeners of a broker. Each takes its own `ssl.*` settings from below `listener.name.NAME.`. */
+/**
+ * The two HTTP listeners of a broker, "http" and "registry". Each reads its own `ssl.*` settings from the keys with the prefix
+ * `listener.name.NAME.`.
+ */
 import type { Config, HttpListenerConfig } from "../config.ts";
 
 export const HTTP_LISTENER_NAMES = ["http", "registry"] as const;

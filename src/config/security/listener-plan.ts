@@ -8,7 +8,6 @@ import { SETTINGS } from "../settings.ts";
 import { type SetValue, splitList } from "../values.ts";
 import { HTTP_LISTENER_NAMES, HTTP_LISTENER_SETTINGS } from "./http-listeners.ts";
 
-/** A listener with SASL. */
 export interface SaslListener {
   /** The listener's name in lower case, as in `listener.name.NAME.` keys. */
   readonly name: string;
@@ -37,7 +36,7 @@ export class ListenerPlan {
    */
   readonly #controllers: readonly string[];
 
-  /** Throws Trouble "config-bad-value". */
+  /** Throws the error "config-bad-value" if the listener settings are invalid. */
   constructor(given: ReadonlyMap<string, SetValue>) {
     const get = (key: string): string => given.get(key)?.value.trim() ?? SETTINGS.get(key)?.default ?? "";
     const controllerNames = splitList(get("controller.listener.names"));
@@ -93,8 +92,8 @@ export class ListenerPlan {
       .sort((a, b) => b.length - a.length);
     if (name === undefined) return key;
     const own = rest.slice(name.length + 1).replace(/^scram[._]sha[._](\d+)\./, "scram-sha-$1.");
-    // The key is kept if it is already a valid setting of a listener. With listeners named SASL and SASL_SSL,
-    // `listener.name.sasl.ssl.client.auth` belongs to SASL.
+    // A key that already names a valid setting of some listener is not rewritten. For example, with listeners named SASL and SASL_SSL,
+    // `listener.name.sasl.ssl.client.auth` stays the setting `ssl.client.auth` of the listener SASL.
     const present = this.findOwner(key);
     return present !== undefined && SETTINGS.has(rest.slice(present.name.length + 1)) ? key : `${PREFIX}${name}.${own}`;
   }

@@ -14,15 +14,18 @@ import { type FindStoreSetting, readKeystore, readTruststore, type StoresConfig 
 export type SecurityProtocol = "PLAINTEXT" | "SSL" | "SASL_PLAINTEXT" | "SASL_SSL";
 
 export interface ListenerSecurity {
-  /** Undefined for SASL_PLAINTEXT. */
+  /** The TLS settings. Undefined if the listener's protocol is SASL_PLAINTEXT. */
   readonly tls?: TlsConfig | undefined;
-  /** Undefined for SSL. */
+  /** The SASL settings. Undefined if the listener's protocol is SSL. */
   readonly sasl?: SaslConfig | undefined;
   /** The setting `ssl.principal.mapping.rules`, which maps the name in a client certificate to a user. */
   readonly principalRules: string;
 }
 
-/** Where certificates and keys come from: a file, or PEM texts in the settings themselves. Holds secrets: never to be logged or stored. */
+/**
+ * A listener's TLS settings. Its certificates and keys come from files, or from PEM text in the settings. The object holds secrets, so
+ * never log or store it.
+ */
 export interface TlsConfig extends StoresConfig {
   readonly clientAuth: "none" | "requested" | "required";
   readonly minVersion: TlsVersion;
@@ -31,7 +34,9 @@ export interface TlsConfig extends StoresConfig {
   readonly ciphers: string | undefined;
 }
 
-/** Undefined for PLAINTEXT. Throws Trouble "config-bad-value". */
+/**
+ * Reads a listener's TLS and SASL settings. Returns undefined for PLAINTEXT. Throws the error "config-bad-value" if a setting is invalid.
+ */
 export function readListenerSecurity(protocol: SecurityProtocol, settings: SettingReader): ListenerSecurity | undefined {
   if (protocol === "PLAINTEXT") return undefined;
   return {

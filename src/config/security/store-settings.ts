@@ -1,6 +1,6 @@
 /**
- * The settings that say where keys and certificates are, for listeners and for commands: Kafka's, librdkafka's, and
- * `ssl.keystore.key.location` for a key in a file of its own. The values hold secrets and are never logged or stored.
+ * The settings that say where the TLS keys and certificates of listeners and CLI commands are. Both Kafka's and librdkafka's names are
+ * accepted. Weir adds `ssl.keystore.key.location`, for a key in a file of its own. The values hold secrets, and are never logged or stored.
  */
 
 /**
@@ -24,7 +24,9 @@ const NAMES = {
 } as const;
 
 type Store<Part extends string> = { readonly [Each in Part]?: string | undefined } & {
-  /** For each part of the store that was set under an alternative name, such as librdkafka's, that name. Error messages use it. */
+  /**
+   * The setting names that the user has actually written, where they are alternative names such as librdkafka's. Error messages quote them.
+   */
   readonly names?: { readonly [Each in Part]?: string };
 };
 
@@ -61,7 +63,7 @@ function readStore<Part extends string>(table: Readonly<Record<Part, readonly st
   return Object.keys(names).length === 0 ? values : { ...values, names };
 }
 
-/** The files that the stores are read from. */
+/** Lists the files of the key store and the trust store. */
 export function listStoreFiles({ keystore, truststore }: StoresConfig): readonly string[] {
   return [keystore.location, keystore.keyLocation, truststore.location].filter((path) => path !== undefined);
 }

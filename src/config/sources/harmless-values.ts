@@ -1,6 +1,6 @@
 /**
- * Which values of settings may be shown to somebody outside the cluster. A number or one of a few allowed words cannot be a secret. Free
- * text is hidden unless its setting is listed here, so a new setting begins as hidden.
+ * Decides which setting values may be shown to somebody outside the cluster. Numbers and values from a fixed list cannot be secrets, so
+ * they are shown. Free text is shown only for the settings listed here, so a newly added setting is hidden by default.
  */
 import { listenerKeyOf } from "../accept-limits.ts";
 import type { Setting } from "../setting.ts";
@@ -59,7 +59,10 @@ export function showTopicValue(name: string, value: string): string {
   return isHarmless && PLAIN_TEXT.test(value) ? value : HIDDEN;
 }
 
-/** Hides the secrets in an address, a store or a WAL. "s3://data?region=eu-west-1&sig=abc" gives "s3://data?region=eu-west-1&[hidden]". */
+/**
+ * Hides the secrets in a network address, or in the URL of an object store or a WAL. For example, "s3://data?region=eu-west-1&sig=abc"
+ * becomes "s3://data?region=eu-west-1&[hidden]".
+ */
 export function showPlace(text: string): string {
   // A text with "@" is hidden entirely. It may have a password, which can hold any character, so its start and end cannot be found.
   if (/@|%40/.test(text)) return HIDDEN;

@@ -29,9 +29,9 @@ const KIND_OF_CLASS: ReadonlyMap<string, Kind> = new Map([
 const USUAL_ALIAS = /^(?:strimzi)?(file|dir|env)$|^(dir)ectory$/;
 const PARAMETER: Readonly<Record<Kind, string>> = { file: "allowed.paths", dir: "allowed.paths", env: "allowlist.pattern" };
 
-/** Alias, path and key, as Kafka's ConfigTransformer splits them. */
+/** Matches a placeholder `${ALIAS:PATH:KEY}`, and splits it into those parts as Kafka's ConfigTransformer does. The path is optional. */
 const PLACEHOLDER = /\$\{([^}]*?):(?:([^}]*?):)?([^}]*?)\}/g;
-/** Also matches a placeholder that a shell or a template should have replaced. */
+/** Matches any `${...}`, such as a placeholder that a shell or a template should have replaced. */
 const LIKE_PLACEHOLDER = /\$\{[^}]*\}/;
 
 export const LITERAL_WARNING = `these settings have "\${...}", which is taken literally: ${LIST_KEY} names no such provider`;
@@ -58,7 +58,7 @@ export class ConfigProviders {
   readonly #resolved = new Map<string, readonly string[]>();
   readonly #literalKeys = new Set<string>();
 
-  /** `settings` are those of all sources, the highest precedence last. */
+  /** `settings` has the settings from all configuration sources, ordered from lowest to highest precedence. */
   constructor(settings: readonly { readonly key: string; readonly value: string }[], world: ProviderWorld) {
     this.#declarations = new Map(
       settings.filter(({ key }) => isProviderKey(key)).map(({ key, value }) => [key.toLowerCase(), value.trim()]),
@@ -67,7 +67,7 @@ export class ConfigProviders {
     this.#world = world;
   }
 
-  /** Keys of the settings in which `resolve` has left something like a placeholder. */
+  /** The keys of the settings whose values still contain text like `${...}` after `resolve` has run. */
   get literalKeys(): readonly string[] {
     return [...this.#literalKeys].sort();
   }
@@ -83,7 +83,7 @@ export class ConfigProviders {
 
   /**
    * Replaces the placeholders `${ALIAS:PATH:KEY}` in a setting's value with what the config providers return. The inserted text is not
-   * searched for placeholders again. Throws Trouble "config-provider-failed".
+   * searched for placeholders again. Throws the error "config-provider-failed".
    */
   resolve(key: string, set: SetValue): SetValue {
     if (isProviderKey(key)) return set;
@@ -106,7 +106,8 @@ export class ConfigProviders {
   }
 
   /**
-   * Runs `check`. If it throws a Trouble about a setting whose value came from a config provider, that value is hidden in the error's text.
+   * Runs `check`. If it throws an operational error (`Trouble`) about a setting whose value came from a config provider, that value is
+   * hidden in the error's text.
    */
   hidingValues<T>(check: () => T): T {
     try {
@@ -115,8 +116,8 @@ export class ConfigProviders {
       if (!(error instanceof Trouble) || error.code === "config-provider-failed") throw error;
       const secrets = [...this.#resolved].flatMap(([key, values]) => (isAbout(error, key) ? values : []));
       if (secrets.length === 0) throw error;
-      // If a secret is a list, also hide each of its elements in the message, which may quote just one. Do not hide them in the remedy,
-      // which may list the valid elements.
+      // If a secret is a list, the error message may quote a single element, so each element is hidden too. The elements are not hidden in
+      // the error's advice (`remedy`), because it may list the valid choices.
       const message = hide(error.message, [...secrets, ...secrets.flatMap((secret) => secret.split(/[,;]/))]);
       const remedy = error.remedy === undefined ? {} : { remedy: hide(error.remedy, secrets) };
       const { code, retryable, exitCode } = error;
@@ -193,23 +194,24 @@ export class ConfigProviders {
   }
 }
 
-/** The parameter that restricts a provider. */
+/** The setting that restricts what a config provider may read: its `allowed.paths` or `allowlist.pattern`. */
 interface Limit {
   readonly key: string;
   readonly value: string | undefined;
 }
 
 /**
- * Returns whether an error is about this setting, by looking for its key in the message. A field on the error would be less safe, because a
- * check that forgot to set it would show the secret. Messages name a listener's own setting without its prefix.
+ * Returns whether an error is about the setting `key`, by searching the error's message for it. A listener's prefix is removed from the key
+ * first, because messages leave it out. A field on the error would be less safe than this search: if a check forgot to set it, the secret
+ * would be shown.
  */
 function isAbout({ message }: Trouble, key: string): boolean {
   return message.includes(key.replace(/^listener\.name\..*?\.(?=(?:ssl|sasl|connections)\.)/, ""));
 }
 
 /**
- * The minimum length of a secret that is hidden everywhere in a message. A shorter one is hidden only after "=", because the same text may
- * also be a line number.
+ * A secret of at least this length is hidden wherever it occurs in a message. A shorter one is hidden only after "=", because elsewhere the
+ * same text may be a line number.
  */
 const SHORTEST_WORD = 4;
 

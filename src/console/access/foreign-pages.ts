@@ -25,7 +25,7 @@ export class ForeignPages {
   readonly #what: string;
   readonly #hasAssets: boolean;
 
-  /** `what` names the service in rejection messages. */
+  /** `what` is the name by which rejection messages refer to the protected service. */
   constructor(config: Config, listener: HttpListenerName = "http", what = "the console") {
     this.#what = what;
     this.#hasAssets = listener === "http";
@@ -49,8 +49,9 @@ export class ForeignPages {
   }
 
   /**
-   * Rejects requests for an unknown host name, because an attacker can make a name resolve to this broker (DNS rebinding). That is
-   * impossible with an IP address. A console with logins needs no such check, because browsers do not send its credentials to another name.
+   * Rejects requests for an unknown host name, because an attacker can make a name resolve to this broker (DNS rebinding). IP addresses are
+   * allowed, because the attack needs a name. A console that requires a login skips this check, because browsers do not send its
+   * credentials to another host name.
    */
   #checkHost({ headers }: Request): Refusal | undefined {
     const host = headers.get("host") ?? "";
@@ -75,8 +76,8 @@ export class ForeignPages {
   }
 
   #checkOrigin({ method, url, headers }: Request): Refusal | undefined {
-    // Assets are served to every origin, because browsers send Origin for a script too. Assets hold no data, and without them the console
-    // could not show the rejection of an API request.
+    // Static files under /assets/ are served to every origin, because browsers also send the Origin header when they load a script. These
+    // files hold no data. Without them, the console could not even show that an API request was rejected.
     if (this.#hasAssets && method === "GET" && new URL(url).pathname.startsWith("/assets/")) return undefined;
     const [site, origin] = [headers.get("sec-fetch-site"), headers.get("origin")];
     const isLink = method === "GET" && headers.get("sec-fetch-mode") === "navigate" && headers.get("sec-fetch-dest") === "document";

@@ -107,7 +107,10 @@ export class Logins {
     return { ...login, isValid: () => login.isValid() && this.findObjection(login.principal) === undefined };
   }
 
-  /** Returns the reason if `principal` is a member of a tenant and may not log in now. Its existing sessions are then invalid too. */
+  /**
+   * Returns why `principal`, a member of a tenant, may not log in now. Returns undefined if nothing prevents it. While there is such a
+   * reason, the principal's existing sessions are invalid too.
+   */
   findObjection(principal: string): string | undefined {
     return findLoginObjection(this.#services.metadata.image, this.#services.authorizer.isEnabled, principal)?.reason;
   }

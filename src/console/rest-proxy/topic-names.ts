@@ -12,7 +12,7 @@ import type { ProxyCall } from "./proxy-call.ts";
 import { invalid } from "./proxy-errors.ts";
 
 export interface NamedTopic {
-  /** The name as in the request. Responses repeat it. */
+  /** The topic name as the client wrote it in the request. Responses use the same name. */
   readonly topic: string;
   readonly storedName: string;
 }

@@ -14,8 +14,8 @@ import type { EventWriter } from "./event-writer.ts";
 import { type Before, noteStart, noteTakeoverBegun, noteTakeoverEnd } from "./failure-rules.ts";
 
 /**
- * A function that records cluster events for operators, such as a broker's start. It runs after the controller has applied a request, and
- * compares the metadata with its state before that request.
+ * A function that runs after the controller has applied a request. It compares the metadata before and after the request, and records any
+ * resulting cluster event, such as a broker's start.
  */
 type Check = () => void;
 
@@ -99,9 +99,9 @@ function watchChange(writer: EventWriter, change: Change, asker: BrokerState): C
       );
     }
     case "hand-over":
-      // Records the event "drained" when an operator has moved a broker's last partition away. Two kinds of moves cause no event. A move
-      // without a target broker is part of a shutdown. And a move by the automatic balancer may leave any broker without partitions for a
-      // moment.
+      // Records the event "drained" when an operator has moved a broker's last partition away. A move without a target broker causes no
+      // event, because it is part of a shutdown. Nor does a move by the automatic balancer, which may briefly leave any broker without
+      // partitions.
       if (change.toNodeId === undefined || (change.cause !== undefined && !hasMark(draft, asker, "operator"))) return undefined;
       return whenChanged(
         () => draft.hasPartitionsOf(asker.walId),
@@ -165,9 +165,9 @@ function watchSuspicion(writer: EventWriter, nodeId: number): Check {
 }
 
 /**
- * A broker replicates its WAL to the cluster's main bucket when the replica's usual location fails. This records the event "wal-degraded"
- * for that switch, and "wal-restored" when the replica leaves the main bucket. "wal-restored" is left out if the broker's current run has
- * no "wal-degraded" event, as when a new WAL's replica began in the main bucket.
+ * Records the cluster event "wal-degraded" when a broker's WAL replica falls back from its usual location to the cluster's main bucket.
+ * Records "wal-restored" when the replica leaves that bucket, but only if the broker has had a "wal-degraded" event since it registered.
+ * For example, there is none if a new WAL's replica began in the main bucket.
  */
 function watchSide(writer: EventWriter, { nodeId, walId }: BrokerState): Check {
   const { draft } = writer.editor;

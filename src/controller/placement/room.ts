@@ -1,4 +1,4 @@
-/** Splits the load of leaving brokers among those that stay, so that these end with an equal utilization as far as possible. */
+/** Splits the load of leaving brokers among the remaining brokers, so that their utilizations end up as equal as possible. */
 
 /** A broker's current load (`work`) and the load that it can carry (`capacity`), both in bytes a second. */
 export interface Load {

@@ -3,7 +3,7 @@
  * for acknowledgements, that rate adds only half a millisecond of latency, because each write then carries more requests.
  *
  * Clients that wait for an acknowledgement before they send more would lose throughput at that rate. So the broker briefly tries a faster
- * or slower rate, and keeps it depending on the throughput. In the state "free", writes are not rate-limited:
+ * or slower rate, and the resulting throughput decides which it keeps. In the state "free", writes are not rate-limited:
  *
  *   usual --commits waited in vain--> faster --more bytes, twice--> free --every 10 s-----> slower --as many bytes--> usual
  *     ^--------------no more bytes------'                            ^------fewer bytes------'
@@ -23,20 +23,20 @@ const PAUSE_MS = 250;
 /** The number of recent measurements of the WAL's throughput that the latest one is compared with. */
 const COMPARED_WINDOWS = 3;
 /**
- * Writes are rate-limited to protect volumes with few IOPS. A volume that delivers more than this throughput, the baseline of gp3, is taken
- * to be faster. Its writes are then slowed only by a configured or measured limit.
+ * WAL writes are rate-limited to protect volumes with few IOPS. A volume that exceeds this throughput, the baseline of EBS gp3, is assumed
+ * not to need that protection. Only a configured or measured limit then slows its writes.
  */
 const FAST_BYTES_PER_MS = GP3_BASELINE.bytes / 1000;
 /** The factor by which the limit on WAL writes a second is raised when the broker tests whether more writes give more throughput. */
 const TRIAL_FACTOR = 1.5;
 /**
- * The broker briefly tries a higher or lower limit on WAL writes a second. It concludes that the limit matters only if the bytes written a
- * second rise or fall by at least this factor.
+ * The broker briefly tries a higher or lower limit on WAL writes per second. It concludes that the limit matters only if the throughput
+ * rises or falls by at least this factor.
  */
 const SIGNIFICANT = 1.15;
 /**
- * WAL writes are held back so that more records can join them. Time after a write's last record has arrived is wasted. If at least this
- * share of the elapsed time is wasted, the broker tries allowing more writes a second.
+ * A WAL write is delayed so that more records can join it. The part of that delay after its last record has arrived is wasted. If at least
+ * this fraction of the elapsed time is wasted, the broker tries allowing more writes per second.
  */
 const IDLE_SHARE = 0.2;
 /**
@@ -45,8 +45,8 @@ const IDLE_SHARE = 0.2;
  */
 const TIMER_MS = 1.25;
 /**
- * The shortest and the longest pause before the broker again tests a higher limit on WAL writes a second, after a test without gain. The
- * pause doubles each time.
+ * The broker sometimes tests whether more WAL writes per second give more throughput. After a test without gain, it pauses before the next
+ * one. The pause starts at FIRST_RETRY_MS, and doubles each time up to LAST_RETRY_MS.
  */
 const FIRST_RETRY_MS = 80;
 const LAST_RETRY_MS = 10_000;
@@ -56,7 +56,7 @@ const FREE_MS = 10_000;
 type Phase = "usual" | "faster" | "faster-again" | "free" | "slower";
 
 export class WriteRate {
-  /** The most writes a second that the volume's known limit allows. It is Infinity if no limit is known. */
+  /** The maximum number of WAL writes per second that the disk volume allows. It is Infinity if the volume's limit is unknown. */
   ceiling = Number.POSITIVE_INFINITY;
   readonly #usualPerSecond: number;
   #perSecond: number;

@@ -1,4 +1,7 @@
-/** What the history needs to know of groups and members, whatever their protocol. All times are monotonic. */
+/**
+ * The types through which a group's rebalance history sees groups and members, whatever their protocol. All times are from the monotonic
+ * clock.
+ */
 import { cutText } from "../../base/text/cut-text.ts";
 import type { GroupMemberFields, RebalanceCause } from "../../protocol/lag/group-history.ts";
 import type { ClientIdentity } from "../group-types.ts";
@@ -50,8 +53,8 @@ export interface HistoryGroup {
 /** Something that begins a rebalance, or that happens during one. */
 export interface Trigger {
   /**
-   * The cause can be corrected later. A leave or a session timeout becomes a poll timeout if the same process joins again and the timing
-   * fits.
+   * The cause may be corrected to "poll-timeout" later. That happens if a member left or its session expired at about the time of its poll
+   * timeout, and the same process then joins again.
    */
   cause: RebalanceCause;
   readonly member: GroupMemberFields | null;

@@ -1,15 +1,13 @@
 /**
- * The offset events of one group: committed offsets that have expired, and topics that the group began to read at their end, skipping
- * records.
+ * Records two kinds of events in a group's history: its committed offsets have expired, or it has started at the end of a topic and so
+ * skipped records.
  */
 import type { GroupEventFields, GroupMemberFields, RetentionFields } from "../../protocol/lag/group-history.ts";
 import type { HistoryFindingFields } from "../../protocol/lag/history-findings.ts";
 
 /** The most offset events that are kept for one group. */
 const MAX_EVENTS = 4;
-/**
- * If a group consumes a topic again after its committed offsets for that topic have expired, this is reported as a problem for this long.
- */
+/** How long the problem stays reported when a group resumes consuming a topic whose committed offsets have expired. */
 const REPORTED_MS = 3_600_000;
 
 export type OffsetEvent = Exclude<GroupEventFields, { kind: "rebalance" }>;
@@ -23,7 +21,7 @@ export class OffsetLog {
    * sent an OffsetFetch for the topic.
    */
   #lost = new Map<string, boolean>();
-  /** The monotonic time of the last expiry. */
+  /** The monotonic time at which committed offsets of this group last expired. */
   #expiredMs = 0;
   #retention: RetentionFields = { retentionMs: 0 };
   #return:
@@ -50,9 +48,9 @@ export class OffsetLog {
   }
 
   /**
-   * Records an offset commit for a topic, which matters if the group's offsets of that topic have expired. If an OffsetFetch came since the
-   * expiry, a consumer has restarted without its offsets, and that is reported. A consumer that has kept running commits without an
-   * OffsetFetch, and has lost nothing.
+   * Records an offset commit for a topic. This matters only if the group's offsets for that topic have expired. If an OffsetFetch has
+   * arrived since the expiry, a consumer has restarted without its offsets, and that is reported. Without an OffsetFetch, the consumer has
+   * kept running and has lost nothing.
    */
   noteCommit(topic: string, nowMs: number): void {
     if (this.#lost.get(topic) === true) this.#noteReturn([topic], null, nowMs);

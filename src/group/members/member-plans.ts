@@ -1,4 +1,4 @@
-/** The steps of a heartbeat that consumer, share and streams groups have in common. Pure. */
+/** Pure functions for the steps of heartbeat handling that consumer, share and streams groups have in common. */
 import { assert } from "../../base/assert.ts";
 import { isSameList } from "../../base/collections/lists.ts";
 import type { MemberGroup } from "./member-group.ts";
@@ -51,8 +51,8 @@ export function isTargetDue(
 }
 
 /**
- * Gives a static member's subscription and assignment to the new member id that replaces it, starting at member epoch 0. It appends the
- * records for that to `changes`. Their order must be kept, because a load depends on it: the old member's tombstones come first.
+ * Transfers a static member's subscription and assignment to its new member id, starting at member epoch 0. It appends the necessary
+ * records to `changes`. The old member's tombstones come first, and loading the group from the log depends on that order.
  */
 export function takePlace<W extends GroupWords>(
   group: MemberGroup<W>,
@@ -80,7 +80,7 @@ export function memberTombstones<W extends GroupWords>(memberId: string): Common
 
 export interface Leaving<W extends GroupWords> {
   readonly member: Member<W>;
-  /** True if the member will return with its instance id. */
+  /** True if a static member leaves only temporarily, and will rejoin with the same instance id. */
   readonly isTemporary: boolean;
 }
 
@@ -100,7 +100,7 @@ export function findLeaving<W extends GroupWords>(
   return { member, isTemporary: memberEpoch === LEFT_STATIC_EPOCH };
 }
 
-// --- names and their counts ---
+// --- helpers for lists of names, and for maps that count names ---
 
 export function sortedUnique(names: readonly string[]): string[] {
   return [...new Set(names)].sort();

@@ -1,8 +1,9 @@
 /**
- * The share groups of one __consumer_offsets partition: heartbeats, and changes to the start offsets of an empty group.
+ * Manages the share groups of one __consumer_offsets partition. It handles their heartbeats, and changes to the start offsets of an empty
+ * group.
  *
- * Neighbours: `../members/shard-groups.ts` (writes, sessions), `share-heartbeat.ts` (the plans), `state-manager.ts` (the partitions'
- * state).
+ * Neighbours: `../members/shard-groups.ts` (log writes and session timeouts), `share-heartbeat.ts` (what a heartbeat changes),
+ * `state-manager.ts` (the state of the share-partitions).
  */
 import type { Assignment, HeartbeatAnswer } from "../consumer/consumer-group-types.ts";
 import { eachAssigned } from "../consumer/topic-partitions.ts";
@@ -26,7 +27,7 @@ export class ShareGroups extends ShardGroups<ShareWords, ShareGroup, ShareGroups
   readonly kind = "share";
   protected readonly decode = decodeShareChange;
   readonly #manager: StateManager;
-  /** True from the end of the load of this partition of __consumer_offsets until it is unloaded. */
+  /** True while this partition of __consumer_offsets is fully loaded. */
   #isActive = false;
 
   constructor(options: ShareGroupsOptions) {
@@ -143,7 +144,7 @@ export class ShareGroups extends ShardGroups<ShareWords, ShareGroup, ShareGroups
     };
   }
 
-  // --- administrators ---
+  // --- admin requests ---
 
   describe(groupId: string): Promise<ShareGroupDescription | Refusal> {
     return this.describeGroup(groupId, (group) => group.describe());
@@ -160,8 +161,8 @@ export class ShareGroups extends ShardGroups<ShareWords, ShareGroup, ShareGroups
   }
 
   /**
-   * Sets the start offsets of an empty share group, and creates the group if there is none. After "not-available", any of the offsets may
-   * have been set.
+   * Sets the start offsets of an empty share group, and creates the group if there is none. If it fails with "not-available", some or all
+   * of the offsets may still have been set.
    */
   alterOffsets(groupId: string, starts: readonly NewStart[]): Promise<Refusal | undefined> {
     return this.#hasMembers(groupId) ? Promise.resolve(refuse("non-empty-group", "")) : this.copyStarts(groupId, starts);
@@ -179,8 +180,8 @@ export class ShareGroups extends ShardGroups<ShareWords, ShareGroup, ShareGroups
   }
 
   /**
-   * Deletes an empty share group's offsets for these topics. `deleted` has those of `topicIds` that had offsets. It is undefined if the
-   * group never had any.
+   * Deletes an empty share group's offsets for these topics. In the result, `deleted` lists the topics that actually had offsets. It is
+   * undefined if the group has never had any offsets.
    */
   deleteOffsets(groupId: string, topicIds: readonly string[]): Promise<{ readonly deleted: ReadonlySet<string> | undefined } | Refusal> {
     return this.#whileEmpty(groupId, async (group) => {

@@ -105,7 +105,10 @@ function checkFields(value: unknown, what: string, checks: Readonly<Record<strin
   }
 }
 
-/** Validates the JSON request of a `weir link` command, and returns it with its type. Throws a Trouble that says what is wrong. */
+/**
+ * Validates the JSON request of a `weir link` command, and returns it with its type. Throws an operational error (`Trouble`) that says what
+ * is wrong.
+ */
 export function checkQuestion(question: unknown): LinkQuestion {
   const verb = (question as { readonly verb?: unknown } | null)?.verb;
   if (typeof verb !== "string" || !Object.hasOwn(VERBS, verb)) throw invalid(`${show(verb)} is not a subcommand of weir link`);

@@ -14,7 +14,9 @@ export interface SourceSetting {
 export interface CopiedSettings {
   readonly configs: ReadonlyMap<string, string>;
   readonly dropped: readonly { readonly name: string; readonly reason: string }[];
-  /** The settings that are copied with the source's value, but that a lower limit of this cluster's brokers overrides. */
+  /**
+   * The settings whose value is above a limit of this cluster's brokers. The source's value is copied anyway, but the lower limit applies.
+   */
   readonly lowered: readonly { readonly name: string; readonly reason: string }[];
 }
 
@@ -48,8 +50,8 @@ export function translateSettings(config: Config, format: FormatSource, settings
   const findError = (configs: ReadonlyMap<string, string>) =>
     findTopicConfigError(config, configs) ?? findTopicFormatError(format, configs);
   if (findError(wanted) === undefined) return { configs: wanted, dropped, lowered };
-  // Some setting is invalid here, so the settings are added one at a time. Each is checked together with those already accepted, because
-  // some values are invalid only in combination.
+  // At least one setting is invalid in this cluster. To find out which, the settings are added one at a time. Each is checked together with
+  // those already accepted, because some values are invalid only in combination.
   const configs = new Map<string, string>();
   for (const [name, value] of wanted) {
     const reason = findError(configs.set(name, value));

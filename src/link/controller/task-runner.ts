@@ -27,8 +27,8 @@ export class TaskRunner {
   }
 
   /**
-   * The Kafka client for the source cluster, which is opened at its first use. Throws a Trouble if the link's file in `link.dir` cannot be
-   * used.
+   * The Kafka client for the source cluster, which is opened at its first use. Throws an operational error (`Trouble`) if the link's file
+   * in `link.dir` cannot be used.
    */
   get source(): KafkaClient {
     this.#source ??= this.#options.sources.open(this.#options.getLink());
@@ -46,8 +46,8 @@ export class TaskRunner {
       source = this.source;
       this.report = await this.#task.poll(getLink(), source, signal);
     } catch (error) {
-      // The error replaces only the problems of the task's previous report. Its other fields, such as warnings, are kept, so that an outage
-      // of the source cluster does not clear an alert.
+      // Only `problems` of the previous report is replaced. The report's other fields, such as warnings, are kept, so that an outage of the
+      // source cluster does not clear an alert.
       if (!signal.aborted || error !== signal.reason) this.report = { ...this.report, problems: [toProblem(error)] };
       // The Kafka client is closed after a failure. So the next poll opens a new one, which reads the link's address and credentials from
       // `link.dir` again.

@@ -83,7 +83,8 @@ export class TopicTask implements LinkTask {
   }
 
   /**
-   * Makes the next poll copy any changed settings of these topics from the source cluster. Normally a poll checks only 500 topics, in turn.
+   * Makes the next poll of the source cluster copy any changed settings of these topics. Otherwise they might have to wait, because each
+   * poll checks only the next 500 topics.
    */
   compareSoon(names: readonly string[]): void {
     for (const name of names) this.#urgent.add(name);

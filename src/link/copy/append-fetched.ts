@@ -14,15 +14,15 @@ export interface AppendHooks extends GapHooks {
   /** This is awaited after about each MiB of batches, so that other work can run on the event loop. */
   pause(): Promise<void>;
   countBytes(bytes: number): void;
-  /** Identifies the writer for the queue of those who wait for space in the WAL (`Storage.reserve`). */
+  /** Identifies this writer while it waits in the queue for WAL space (`Storage.reserve`). */
   readonly sender: object | undefined;
   readonly signal: AbortSignal;
 }
 
 const SHARE_BYTES = 1024 * 1024;
 /**
- * Appending yields to the event loop after each MiB of batches (`SHARE_BYTES`). A smaller batch counts as this many bytes, so it also
- * yields after at most 512 tiny batches.
+ * Appending yields to the event loop after each MiB of batches (`SHARE_BYTES`). Each batch counts as at least this many bytes, so it yields
+ * after at most 512 batches, however small they are.
  */
 const LEAST_BATCH_BYTES = 2_048;
 
@@ -43,8 +43,8 @@ export function findNextOffset(records: Uint8Array, fetchOffset: number): number
 }
 
 /**
- * Validates the batches that were fetched from the source, and appends them to the partition's log. Rejects with a Trouble if the WAL or
- * the source has failed, and with `signal.reason` after an abort.
+ * Validates the batches that were fetched from the source, and appends them to the partition's log. Rejects with an operational error
+ * (`Trouble`) if the WAL or the source has failed, and with `signal.reason` after an abort.
  */
 export async function appendFetched(
   options: CopyOptions,
@@ -106,8 +106,8 @@ function findExceededRetention({ metadata, topicRules, clock }: CopyOptions, cop
   const topic = metadata.image.getTopicById(copy.topicId);
   const rules = topic === undefined ? undefined : topicRules.get(topic);
   if (rules?.isCompacted !== true) return undefined;
-  // The time that this copy has lagged behind the source is counted only from its first copied record. An empty copy has no record that a
-  // missed tombstone should have deleted.
+  // The copy's lag is counted only from when it got its first record. While the copy is empty, a missed tombstone does no harm, because
+  // there is no record to delete.
   if (copy.log!.logEndOffset <= (copy.sourceStartOffset ?? 0)) copy.begunAtMs = clock.monotonicMs();
   const { followingAtMs, changedAtMs } = copy.entry;
   const backfillMs = copy.begunAtMs === undefined ? undefined : clock.monotonicMs() - copy.begunAtMs;

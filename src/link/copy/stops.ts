@@ -1,10 +1,13 @@
-/** The errors that stop a cluster link's topic after the source has deleted, truncated or compacted it. See also `partition/copies/`. */
+/**
+ * The errors with which a cluster link stops copying a topic, because the source has deleted, truncated or compacted it. See also
+ * `partition/copies/`.
+ */
 import type { LinkedTopic, LinkStop } from "../../metadata/links/link-maps.ts";
 import type { CopiedPartition } from "./copied-partition.ts";
 
 type CopiedTopic = Pick<CopiedPartition, "entry" | "topic">;
 
-/** The problem code of a partition that the source does not know. */
+/** The code of the problem that a cluster link reports when its source cluster does not know a partition. */
 export const MISSING_AT_SOURCE = "source-topic-missing";
 const DELETED_AT_SOURCE = "source-deleted";
 
@@ -15,8 +18,8 @@ export function deletedAtSource(link: string, topic: string): LinkStop {
 }
 
 /**
- * Whether the copy has stopped because the topic was deleted at the source. A failover can lose no records of such a topic, so it does not
- * count for the link's lag.
+ * Whether a cluster link has stopped copying the topic because it was deleted at the source. Such a topic does not count towards the link's
+ * lag, because a failover cannot lose any of its records.
  */
 export function isDeletedAtSource({ stop }: LinkedTopic): boolean {
   return stop?.code === DELETED_AT_SOURCE;

@@ -1,8 +1,8 @@
 /**
- * Routes forwarded batches to the source clusters of links. There is one connection, called a channel, for each pair of a client connection
- * and a source broker.
+ * A cluster link can forward produced batches to its source cluster. This file routes them to the right source broker. There is one
+ * connection, called a channel, for each pair of a client connection and a source broker.
  *
- * The batches of a client connection are routed in order. While a batch has no response, later batches of its partition use the same
+ * The batches of a client connection are routed in order. While a batch awaits its response, later batches of its partition use the same
  * channel, even if the partition has another leader by then.
  */
 import type { Clock } from "../../base/clock.ts";
@@ -21,14 +21,14 @@ export interface SourceRoutesOptions {
   readonly onBug: (error: unknown) => void;
 }
 
-/** The maximum number of connections from one broker to all sources. */
+/** The maximum number of connections from one broker to the source clusters of all cluster links together. */
 export const MAX_CHANNELS = 2_000;
 export const IDLE_MS = 30_000;
 const SWEEP_MS = 1_000;
 
 interface Queue {
   tail: Promise<void>;
-  /** The number of this client connection's Produce requests that have not been passed to a connection to the source yet. */
+  /** The number of Produce requests from this client connection that still have to be routed to the source cluster. */
   routing: number;
   readonly channels: Map<string, SourceChannel>;
   readonly pins: Map<string, { readonly channel: SourceChannel; count: number }>;
@@ -150,8 +150,8 @@ export class SourceRoutes {
   }
 
   /**
-   * Closes the connections to the source that are idle, or whose client has disconnected. A connection stays until the source has responded
-   * to all its batches, because a promotion must know their outcome.
+   * Closes the connections to source clusters that are idle, or whose client has disconnected. A connection stays open until the source has
+   * responded to all its batches. The promotion of a linked topic must know whether those batches were written.
    */
   #sweep(idleMs: number): void {
     const nowMs = this.#options.clock.monotonicMs();

@@ -53,12 +53,12 @@ export class LocalGroup {
   }
 
   /**
-   * Returns whether a consumer group uses a linked topic in this cluster independently of the link, so that the link must not overwrite its
-   * offsets. Call it only for a topic that the group's link state (`entry`) does not list.
+   * Returns whether the group uses a linked topic in this cluster independently of the cluster link. The link must then not overwrite its
+   * offsets. `entry` is the link's record of the group. Call this only for a topic that `entry` does not list.
    *
    * The group uses the topic if it has offsets for it or subscribes to it. A subscription does not count if the group has moved here from
-   * the source. Its members then subscribed before the topic was linked, and are still waiting, because admitting them would have added the
-   * topic to the link state.
+   * the source cluster. In that case its members subscribed before the topic was linked, and are still waiting to be admitted. Admitting
+   * them would have added the topic to `entry`.
    */
   owns(topic: NamedTopic, entry: LinkedGroup | undefined): boolean {
     return this.hasOffsets(topic) || (entry?.state !== "moved" && this.reads(topic));

@@ -1,4 +1,7 @@
-/** Asks a link's source cluster which topics it copies from this cluster, as it does after a failback. */
+/**
+ * Asks a cluster link's source cluster which topics it copies in the opposite direction, from this cluster. Such topics exist after a
+ * failback.
+ */
 import { Trouble } from "../../base/trouble.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import { askLinks } from "../../client/links/ask-links.ts";
@@ -6,8 +9,8 @@ import { askLinks } from "../../client/links/ask-links.ts";
 const COPY_STATES = ["copying", "following", "promoting", "stopped"];
 
 /**
- * Maps each topic that the source copies from this cluster to the name of the source's link. The map is empty for a Kafka source, which has
- * no links. Rejects with a Trouble.
+ * Returns the topics that the source cluster itself copies from this cluster, each with the name of the link that copies it. The map is
+ * empty if the source is Apache Kafka, which has no links. Rejects if the request to the source fails.
  */
 export async function readCopiedBack(source: KafkaClient, ownClusterId: string): Promise<ReadonlyMap<string, string>> {
   const copied = new Map<string, string>();

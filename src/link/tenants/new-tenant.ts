@@ -1,6 +1,6 @@
 /**
- * Checks whether a new tenant may be created. It may not if a link has copied ACLs, quotas or a schema registry that would also apply to
- * it.
+ * Checks whether a new tenant may be created. It may not if a cluster link has copied ACLs, quotas or a schema registry that would also
+ * apply to that tenant.
  */
 import { ignoreTrouble } from "../../base/trouble.ts";
 import { SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";

@@ -1,7 +1,9 @@
 /**
- * Applies the metadata records that describe log compaction to a metadata image that is being built. For each partition, these records say
- * how far it is compacted, where a clone of it may end, and which old offset ranges are kept so that compaction can be undone. The class
- * also updates the image's hash and the objects' reference counts.
+ * Applies log compaction's metadata records to the cluster metadata, and updates its checksum and the objects' reference counts. For each
+ * partition, these records say:
+ * - how far it is compacted,
+ * - the lowest offset at which a clone of it may end,
+ * - which old offset ranges are kept so that compaction can be undone.
  */
 import { assert } from "../../base/assert.ts";
 import { ENTITY, type PartitionState } from "../entities.ts";

@@ -10,7 +10,10 @@ import type { Clock, TimerHandle } from "../../base/clock.ts";
 import { Progress, whenSilent } from "../../base/waits/progress.ts";
 import type { ObjectInfo, ObjectStore, PutResult, StoreCallOptions } from "../../objectstore/object-store.ts";
 
-/** A request of the metadata log that makes no progress is sent again after 500 ms. The pause before each further copy grows, up to 2 s. */
+/**
+ * If an object store request for the metadata log makes no progress, it is sent again after 500 ms. The pause grows for each further
+ * duplicate, up to 2 s.
+ */
 const REPEAT = { firstPauseMs: 500, maxPauseMs: 2_000 };
 /** A large PUT may take longer before it counts as stalled and is sent again. It gets one more millisecond for every 4,096 bytes. */
 const BYTES_PER_MS = 4_096;

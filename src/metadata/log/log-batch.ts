@@ -55,7 +55,7 @@ export function encodeLogBatch(batch: LogBatch, crc32c: Crc32c): Uint8Array {
   return sealChecked(writer, crc32c);
 }
 
-/** Decodes one metadata log entry. Throws the Trouble "metadata-damaged" or "metadata-format-unknown", whose message names `key`. */
+/** Decodes one metadata log entry. Throws the error "metadata-damaged" or "metadata-format-unknown", whose message names `key`. */
 export function decodeLogBatch(bytes: Uint8Array, key: string, crc32c: Crc32c): LogBatch {
   try {
     const reader = openChecked(bytes, MAGIC, VERSION, crc32c);

@@ -9,8 +9,8 @@ import { MetadataMap, NUMBER, type ResourceSource, TEXT } from "./metadata-map.t
 const PLACE = { type: OwnResourceType.PARCEL_BUCKET, resource: String };
 
 /**
- * Maps a broker epoch (one run of a broker) to the bucket in which that run writes the temporary objects that carry records to other zones.
- * The bucket is named as in the setting `object.store`.
+ * A broker sends records to other zones through temporary objects. This maps its broker epoch (one run of the broker) to the bucket for
+ * those objects. The value has the same form as the setting `object.store`.
  */
 export const PARCEL_BUCKETS = new MetadataMap<number, string>({ ...PLACE, name: () => "store", codec: TEXT });
 
@@ -20,7 +20,10 @@ export const PARCEL_BUCKETS = new MetadataMap<number, string>({ ...PLACE, name: 
  */
 export const PARCEL_SWEEPS = new MetadataMap<number, number>({ ...PLACE, name: () => "swept", codec: NUMBER });
 
-/** Returns, for each broker epoch (one run of a broker), the bucket with the temporary objects that carry its records to other zones. */
+/**
+ * A broker sends records to other zones through temporary objects. This returns the bucket for those objects, for each broker epoch (one
+ * run of a broker).
+ */
 export function readParcelBuckets(source: ResourceSource): ReadonlyMap<number, string> {
   const buckets = new Map<number, string>();
   for (const epoch of PARCEL_BUCKETS.resources(source).map(Number)) {

@@ -85,8 +85,8 @@ export function spanMembers(members: readonly RangeEntry[], object: SegmentObjec
 }
 
 /**
- * Returns the offset ranges of `members`, which are objects with a partition's records, truncated at `endOffset`. A cloned topic shares
- * such objects with its original, and must not see the records that the original got after the cloning.
+ * Returns the offset ranges of `members`, truncated at `endOffset`. Each member is an object with records of one partition. A cloned topic
+ * shares these objects with the original topic, but must not see the records that were written after the clone was made.
  */
 export function cutMembers(members: readonly PageMember[], endOffset: number): readonly RangeEntry[] {
   return members.filter(({ baseOffset }) => baseOffset < endOffset).map((member) => cutRange(member, endOffset));

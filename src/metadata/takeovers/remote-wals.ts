@@ -22,7 +22,7 @@ export function isInUse(remoteWal: RemoteWal | undefined): remoteWal is RemoteWa
   return remoteWal !== undefined && remoteWal.retiredSlot === undefined;
 }
 
-/** Lists the WALs in use whose current remote replica is stored on the broker `nodeId`. */
+/** Lists the WALs whose current remote replica is stored on the broker `nodeId`. WALs that are no longer in use are left out. */
 export function listHeldBy(remoteWals: Iterable<RemoteWal>, nodeId: number): readonly RemoteWal[] {
   return [...remoteWals].filter((remoteWal) => isInUse(remoteWal) && tryHolderId(remoteWal.side.place) === nodeId);
 }
@@ -50,7 +50,7 @@ export function getAttemptTimeoutMs(
   return getFullAttemptTimeoutMs(count);
 }
 
-/** Returns the timeout of the `count`-th attempt to recover a WAL, which applies while the recovering broker is running. */
+/** Returns the timeout of attempt number `count` to recover a WAL, assuming that the recovering broker is still running. */
 export function getFullAttemptTimeoutMs(count: number): number {
   return Math.min(MAX_TIMEOUT_MS, FIRST_TIMEOUT_MS * 2 ** (count - 1));
 }

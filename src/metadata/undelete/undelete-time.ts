@@ -1,6 +1,6 @@
 /**
- * Deleted records must be gone from the bucket within `deleted.records.removal.ms`. This file computes waiting times so that this limit
- * holds, although deleted records are first kept for `weir topic undelete`.
+ * Deleted records must be gone from the bucket within `deleted.records.removal.ms`, but they are first kept for `weir topic undelete`. This
+ * file computes waiting times that still meet the deadline.
  */
 
 import { getSurveysMs, getUndeleteMs, INTERVALS_TO_REWRITE } from "../../config/checks/deletion-times.ts";
@@ -9,10 +9,11 @@ import type { Config } from "../../config/config.ts";
 export { getUndeleteMs };
 
 /**
- * Returns how long after a deletion Weir may wait before it rewrites objects that hold both deleted and live records. Deleted records must
- * be gone within `deleted.records.removal.ms`. From that limit, the function subtracts the time to find those objects, and the time for
- * which the old objects stay after the rewrite. They stay for `replaced.object.retention.ms` or for as long as a topic can be undeleted,
- * whichever is longer.
+ * Returns how long Weir may wait after a deletion before it rewrites the objects that hold both deleted and live records. It starts from
+ * the deadline `deleted.records.removal.ms`, and subtracts:
+ * - The time needed to find those objects.
+ * - The time for which the old objects are kept after the rewrite. That is `replaced.object.retention.ms`, or the period in which a topic
+ *   can be undeleted if that is longer.
  */
 export function getRemovalWaitMs(config: Config): number {
   const heldMs = Math.max(config.getNumber("replaced.object.retention.ms"), getUndeleteMs(config));

@@ -37,7 +37,7 @@ function refuse(message: string, remedy: string): Trouble {
 
 /**
  * Chooses the credentials for `account`. A key or a SAS in the environment is ignored if the environment says that it belongs to another
- * account. Throws the Trouble "store-no-credentials" if the variables are invalid.
+ * account. Throws the error "store-no-credentials" if the variables are invalid.
  */
 export function chooseLogin(account: string, environment: Environment): AzureLogin {
   const secret = (readOwnAccount(environment) ?? account) === account ? findAccountSecret(environment) : undefined;

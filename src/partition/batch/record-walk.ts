@@ -10,7 +10,7 @@
 let cursor = 0;
 let isBroken = false;
 
-/** A zigzag varint of at most 5 bytes (ByteUtils.readVarint). Sets `isBroken` when it is cut off or too long. */
+/** Reads a zigzag varint of at most 5 bytes, like Kafka's ByteUtils.readVarint. Sets `isBroken` if the varint is truncated or too long. */
 function readVarint(bytes: Uint8Array, end: number): number {
   let value = 0;
   for (let shift = 0; shift <= 28; shift += 7) {
@@ -23,7 +23,7 @@ function readVarint(bytes: Uint8Array, end: number): number {
   return 0;
 }
 
-/** A zigzag varlong of at most 10 bytes: exact within +-2^53, else the nearest double. */
+/** Reads a zigzag varlong of at most 10 bytes. The result is exact within +-2^53, and otherwise the nearest double. */
 function readVarlong(bytes: Uint8Array, end: number): number {
   let low = 0;
   for (let shift = 0; shift <= 21; shift += 7) {
@@ -38,7 +38,7 @@ function readVarlong(bytes: Uint8Array, end: number): number {
     const byte = bytes[cursor++] as number;
     high += (byte & 0x7f) * factor;
     if (byte < 0x80) {
-      // The zigzag value is low + high * 2^28: half of it when even, minus half of it (rounded up) when odd.
+      // The zigzag-encoded number is n = low + high * 2^28. It decodes to n / 2 if n is even, and to -(n + 1) / 2 if n is odd.
       const magnitude = (low >>> 1) + high * 134_217_728;
       return (low & 1) === 0 ? magnitude : -magnitude - 1;
     }
@@ -99,7 +99,10 @@ export function getWalkPosition(): number {
   return cursor;
 }
 
-/** Reads one record below `end`, or returns undefined if it is malformed. Every call returns the same object. */
+/**
+ * Reads the next record, which must not extend past the byte position `end`. Returns undefined if it is malformed. Every call reuses the
+ * same result object.
+ */
 export function nextRecord(bytes: Uint8Array, end: number): WalkedRecord | undefined {
   isBroken = false;
   const sizeBytes = readVarint(bytes, end);

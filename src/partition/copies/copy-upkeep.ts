@@ -1,8 +1,10 @@
 /**
- * Maintains the open logs of topics that a cluster link copies from a source cluster. It ends the copying when such a topic is promoted or
- * failed over to this cluster. It advances each log start offset to the source's, but not past records that an Iceberg table still needs.
- * After the topic has switched to this cluster, it continues until the log start that the source had at the switch is reached. Its timers
- * run only while there are such logs.
+ * Maintains the open logs of topics that a cluster link copies from a source cluster. It has two jobs:
+ * - It ends the copying when such a topic is promoted or failed over to this cluster.
+ * - It advances each log start offset to the source's, but not past records that an Iceberg table still needs. After a promotion or
+ *   failover, it continues up to the log start offset that the source had at that time.
+ *
+ * Its timers run only while there are such logs.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
@@ -25,8 +27,8 @@ export interface CopyUpkeepOptions {
 
 const FOLLOW_STARTS_MS = 5_000;
 /**
- * When a linked topic fails over from its source cluster, each partition must append a few batches. This is the interval at which that is
- * retried while the partition is frozen for a move, or the WAL is full.
+ * When a linked topic fails over to this cluster, each partition must append a few batches. That is not possible while the partition is
+ * moving to another broker, or while the WAL is full. The append is then retried at this interval.
  */
 const RETRY_FAILOVER_MS = 50;
 const STARTS_PER_CHANGE = 1_000;
@@ -36,8 +38,8 @@ export class CopyUpkeep {
   readonly #options: CopyUpkeepOptions;
   readonly #logs = new Set<PartitionLog>();
   /**
-   * Maps the log of a topic that has switched from a link's source to this cluster to the log start offset that the source had at the
-   * switch. An entry is removed when the local log start has reached that offset.
+   * After a linked topic is promoted or failed over, each of its logs must still catch up with the source's last log start offset. This
+   * maps the log to that offset. The entry is removed when the local log start has reached it.
    */
   readonly #lastStarts = new Map<PartitionLog, number>();
   readonly #failingOver = new Set<PartitionLog>();
@@ -67,8 +69,8 @@ export class CopyUpkeep {
    */
   isLinked({ topicId, leaderEpoch }: PartitionLog): boolean {
     const entry = LINKED_TOPICS.get(this.#options.metadata.image, topicId);
-    // `firstTerm` is the first leader epoch of the copy. It is 0 for an ordinary topic whose writes `weir link resync` has stopped, and
-    // which has no copied records.
+    // `firstTerm` is the first leader epoch of the copied records. It is 0 if the topic has none, because it is an ordinary topic whose
+    // writes `weir link resync` has stopped.
     if (entry?.state === "failed-over") return entry.firstTerm > 0 && leaderEpoch >= entry.firstTerm;
     return isCopy(entry);
   }
@@ -84,14 +86,14 @@ export class CopyUpkeep {
   }
 
   /**
-   * Returns the metadata that says that the log's topic is being restored from a backup, or undefined if it is not. Such a log stays in
-   * copy mode until it is closed, and this class does nothing more for it.
+   * Returns the metadata of the backup restore that is writing to the log's topic, or undefined if there is none. During a restore, the log
+   * accepts copied batches until it is closed. This class does nothing more for such a log.
    */
   #findRestoreMark({ topicId }: PartitionLog) {
     return findRestoreMark(this.#options.metadata.image.getTopicById(topicId));
   }
 
-  /** Registers a log that has begun to serve. */
+  /** Registers a partition log that has begun to serve requests. */
   add(log: PartitionLog): void {
     this.#noteLastStart(log);
     if (log.copy === undefined || this.#findRestoreMark(log) !== undefined) return;
@@ -111,7 +113,8 @@ export class CopyUpkeep {
     if (token === this.#linksToken) return;
     this.#linksToken = token;
     for (const log of this.#logs) this.#followState(log);
-    // A link's resync can turn an ordinary topic into a copy, so logs that are already open may have to become copies.
+    // When a cluster link resyncs an ordinary topic, that topic becomes a copy of the source topic. Its open logs must then be switched to
+    // copying.
     for (const log of open) {
       if (log.isCopy || findCopy(this.#options.metadata.image, log.topicId) === undefined) continue;
       this.#failingOver.delete(log);

@@ -3,9 +3,9 @@
  * two restore commands at once.
  *
  * The batches alone do not show the outcome of every transaction. A forked topic may end before a commit marker, and log compaction removes
- * markers. So the command also sends the producer and transaction state, which is stored as the partition's checkpoint. An upload stores a
- * checkpoint only together with batches. Therefore an empty batch is appended after the restored ones. The last step of the restore forks
- * the topic below that batch, which drops it.
+ * markers. So the restore command also sends the producer and transaction state, which is stored as the partition's checkpoint. A
+ * checkpoint can be uploaded only together with a batch, so an empty batch is appended after the restored ones. The last step of the
+ * restore drops that batch, by forking (cloning) the topic up to the offset before it.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
@@ -44,8 +44,8 @@ const LEAST_BATCH_BYTES = 2_048;
 const refuse = (message: string): Trouble => nonRetryable("restore-refused", message);
 
 /**
- * Appends the restored batches. Returns false if a log is closed or frozen. Rejects with the Trouble "restore-refused", a Trouble of the
- * WAL, or `signal.reason`.
+ * Appends the restored batches. Returns false if a log is closed, or is moving to another leader. Rejects with the error "restore-refused",
+ * with an error of the WAL, or with `signal.reason`.
  */
 export async function appendRestored(parts: readonly RestoredPart[], step: RestoreStep): Promise<boolean> {
   const { clock, crc32c, config } = step;
@@ -88,8 +88,8 @@ async function store(
 }
 
 /**
- * Uploads each completely restored log with its checkpoint, and advances its log start offset. Returns false if a log is closed or frozen,
- * or if its checkpoint or log start was not stored. Rejects as `appendRestored` does.
+ * Uploads each completely restored log with its checkpoint, and advances its log start offset. Returns false if a log is closed or is
+ * moving to another leader, or if its checkpoint or log start was not stored. Rejects as `appendRestored` does.
  */
 export async function storeCheckpoints(all: readonly RestoredPart[], step: RestoreStep): Promise<boolean> {
   const { storage, metadata, signal, deadlineMs } = step;
@@ -97,8 +97,8 @@ export async function storeCheckpoints(all: readonly RestoredPart[], step: Resto
   for (const part of parts) {
     const { log } = part;
     log.copy!.restoredState = readState(part, step.crc32c);
-    // Nothing is appended if the backup's checkpoint is already stored. Another restore command may have reported success by now. If a
-    // further batch were then recovered from the WAL after a crash, it would be uploaded without the backup's state.
+    // If the backup's checkpoint is already stored, no batch may be appended. A concurrent restore command may have reported success by
+    // now. After a crash, an extra batch would be recovered from the WAL and uploaded without the backup's producer state.
     if (await isStored(part, step)) continue;
     const isAppended = await store(BATCH_HEADER_BYTES, step, (room) => {
       log.requireCheckpoint();
@@ -121,7 +121,9 @@ async function isStored({ log, endOffset }: RestoredPart, { storage }: RestoreSt
   return log.isServing && stored !== undefined && Buffer.compare(stored, log.encodeState()) === 0;
 }
 
-/** Decodes and validates the checkpoint, because a partition with leader epochs out of order could not be opened. */
+/**
+ * Decodes and validates the checkpoint from the backup. If its leader epochs were out of order, the restored partition could not be opened.
+ */
 function readState({ log, bytes, endOffset }: RestoredPart, crc32c: Crc32c): PartitionCheckpoint {
   let state: PartitionCheckpoint;
   try {

@@ -78,8 +78,8 @@ export interface GroupHistoryFields {
   /** The group's events, the latest first. */
   readonly events: readonly GroupEventFields[];
   /**
-   * Offset commits that went backwards, and replaced static members. Earlier releases leave both out. They are not part of `events`,
-   * because an earlier command line cannot show an unknown kind of event.
+   * `rewinds` has the offset commits that went backwards, and `replacements` has the static members that were replaced. Earlier releases
+   * leave both out. They are not part of `events`, because the CLI of an earlier release cannot show an unknown kind of event.
    */
   readonly rewinds?: RecentFields<RewindFields> | undefined;
   readonly replacements?: RecentFields<ReplacementFields> | undefined;

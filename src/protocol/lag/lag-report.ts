@@ -16,7 +16,8 @@ export const STUCK_MS = 300_000;
 export const UNCOMMITTED_MS = 3_600_000;
 
 /**
- * The minimum size of an offset gap, which is a range of offsets that a partition skips in a failover, in a restore or after a lost WAL.
+ * The minimum size of an offset gap. That is a range of offsets that a partition skips after a cluster link's failover, a restore or the
+ * loss of a WAL.
  */
 export const SHORTEST_GAP = 2 * GAP_STEP;
 
@@ -65,7 +66,7 @@ export interface OpenTransactionFields {
   readonly firstOffset: number;
   /** The partition's high watermark. */
   readonly endOffset: number;
-  /** The partition's offset gaps. Absent if it has none. */
+  /** The ranges of offsets that the partition has skipped, for example after a restore. Absent if there are none. */
   readonly gaps?: readonly Gap[];
   readonly ageMs: number;
   /**
@@ -86,19 +87,19 @@ export interface OpenTransactionFields {
   /** The time until the transaction times out. It is null if it has no timeout, or if that is not known. */
   readonly timesOutInMs: number | null;
   /**
-   * The start time as the coordinator has recorded it. With the producer id, it distinguishes the transaction from later ones. Earlier
+   * The transaction's start time, as its coordinator has recorded it. Together with the producer id, it identifies the transaction. Earlier
    * releases leave it out.
    */
   readonly startTimestampMs?: number | undefined;
 }
 
-/** Counts the records that an open transaction keeps from read_committed consumers. */
+/** Counts the records that read_committed consumers cannot read yet because of an open transaction. */
 export const countHeldBack = ({ firstOffset, endOffset, gaps }: OpenTransactionFields): number =>
   countRecords(firstOffset, endOffset, gaps);
 
 /**
- * Returns the number of records that an open transaction hides from read_committed consumers in one partition. A report names the
- * transaction's partition with the highest number. `__consumer_offsets` counts as 0, because consumers do not read its records.
+ * Returns how many records an open transaction hides from read_committed consumers in one partition. Reports use this to pick which of the
+ * transaction's partitions to name. `__consumer_offsets` counts as 0, because consumers do not read its records.
  */
 export function weighTransaction(open: OpenTransactionFields): number {
   return open.topic === GROUPS_TOPIC ? 0 : countHeldBack(open);
@@ -118,9 +119,9 @@ export interface GroupClientFields {
   readonly host: string;
 }
 
-/** The fetch behaviour of the member that is assigned a stuck partition. */
+/** Why a group is stuck in a partition, judged by the fetches of the member that the partition is assigned to. */
 export type StuckCause =
-  /** The member has gone back to the record at least `count` times. */
+  /** The member has rewound at least `count` times to fetch the stuck record again. */
   | { readonly kind: "retries"; readonly count: number }
   /** The member has fetched the partition before, but its fetch offset no longer advances. */
   | { readonly kind: "no-progress" }
@@ -147,15 +148,15 @@ interface WaitingRecord {
 interface StalledRecord extends WaitingRecord {
   readonly partitions: number;
   /**
-   * The longest time that the group has so far needed for a record of the topic. It is set only if the current wait is far longer than that
-   * and than the group's timeouts. Earlier releases leave it out.
+   * The longest time that the group has so far needed for one record of the topic. It is set only if the current wait far exceeds both this
+   * time and the group's timeouts. Earlier releases leave it out.
    */
   readonly usualMs?: number;
 }
 
 /**
- * A problem that the coordinator has found in a group's progress. `clients` lists the members that it is about. Earlier releases may leave
- * them out, and may send kinds that are no longer findings.
+ * A problem (finding) that the coordinator has detected in a group's progress. `clients` lists the members concerned. Earlier releases may
+ * omit `clients`, and may send kinds that this release no longer reports.
  *
  * For the kind "rebalancing", `restarts` is the number of members that have joined and left, one after the other, while records waited.
  */
@@ -164,7 +165,9 @@ export type GroupFindingFields = {
   readonly clients?: readonly GroupClientFields[];
 } & (
   | ({ readonly kind: "rebalancing"; readonly restarts: number } & StalledRecord)
-  /** The group does not get past a record. `cause` is absent if the member's fetches are not known. */
+  /**
+   * The group is stuck at one record. `cause` is absent if nothing is known about the fetches of the member that is assigned the partition.
+   */
   | ({ readonly kind: "stuck"; readonly cause?: StuckCause } & StalledRecord)
   /**
    * Records were deleted before the group had committed them. `hasGoneOn` is true if the group has since committed offsets beyond them.
@@ -179,7 +182,10 @@ export type GroupFindingFields = {
   | ({ readonly kind: "commits-too-low"; readonly count: number } & WaitingRecord)
   /** The group fetches without committing offsets. `offset` is null if it has no committed offsets at all. */
   | ({ readonly kind: "not-committing"; readonly offset: number | null; readonly fetchOffset: number } & Omit<WaitingRecord, "offset">)
-  /** Partitions of `topic` are assigned to no member. The first of `clients` subscribes to the topic. A second one, if listed, does not. */
+  /**
+   * Some partitions of `topic` are not assigned to any member. The first entry of `clients` is a member that subscribes to the topic. The
+   * second entry, if there is one, is a member that does not.
+   */
   | { readonly kind: "unassigned"; readonly topic: string; readonly partitions: number; readonly forMs: number }
   /** The consumer group began at the end of the topic, and so skipped `records` existing records. It has received nothing since. */
   | { readonly kind: "began-at-end"; readonly topic: string; readonly records: number; readonly forMs: number }
@@ -195,7 +201,7 @@ export interface FindingsRequest {
   readonly topic?: string | undefined;
 }
 
-/** The findings in one broker's groups and partitions. */
+/** The problems (findings) that one broker has detected in its groups and partitions. */
 export interface LagFindings {
   readonly groups: readonly GroupFindingFields[];
   readonly transactions: readonly OpenTransactionFields[];
@@ -223,8 +229,8 @@ export interface LastCommitFields {
 }
 
 /**
- * Asks a broker for those of its consumer groups without members that have committed offsets most recently, the latest first. The broker
- * does not measure any lag to answer this request.
+ * Asks a broker which of its empty consumer groups have committed offsets most recently. The response has the latest commit first. The
+ * broker does not measure any lag for this request.
  */
 export const LAST_COMMITS_CALL = ownCall<null, { readonly groups: readonly LastCommitFields[] }>(10_149, EMPTY, json());
 
@@ -244,8 +250,8 @@ const FILTER = checked<FindingsRequest>(({ group, topic }) => ({
 }));
 
 /**
- * Requests a broker's findings about groups and transactions. Clients of earlier releases send an empty request, and their brokers ignore
- * the filter.
+ * Requests the problems (findings) that a broker has detected in groups and transactions, optionally filtered by group or topic. Clients of
+ * earlier releases send an empty request. Brokers of earlier releases ignore the filter.
  */
 export const LAG_FINDINGS_CALL = ownCall<FindingsRequest, LagFindings>(
   10_142,

@@ -19,7 +19,10 @@ export interface Nesting<Outer, Inner, InnerEntry, OuterEntry> {
   readonly wrap: (outer: Outer, entries: InnerEntry[] | LazyList<InnerEntry>) => OuterEntry;
 }
 
-/** An outer element, such as a topic, with those of its inner entries that were started ahead of the writer. */
+/**
+ * An outer element of a response, such as a topic. It holds the inner entries, such as partitions, that are being built before the response
+ * writer asks for them.
+ */
 class Begun<Outer, Inner, Entry> {
   readonly outer: Outer;
   readonly #source: readonly Inner[];

@@ -21,7 +21,7 @@ export interface WaitText {
   readonly endsByItself: boolean;
 }
 
-/** The WAL and its broker. */
+/** The WAL that a message is about, and the broker that it belongs to. */
 interface Subject {
   readonly nodeId: number;
   readonly walId: string;

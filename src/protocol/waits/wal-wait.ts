@@ -10,19 +10,19 @@ import type { TroubleReport } from "../../base/trouble.ts";
  * WAL's own broker, it is recovering the WAL during its start. `leftMs` is the time until the next step of the failover.
  */
 export type WalWait =
-  /** The WAL's broker does not respond to the broker that was asked, and nobody has decided yet that it has failed. */
+  /** The WAL's broker does not respond to the broker that reports this, but has not been declared failed yet. */
   | { readonly cause: "silent" }
   /** The WAL's broker has registered, and does not serve yet. */
   | { readonly cause: "starting" }
   /** The WAL's broker is suspected to have failed, but still has time to respond through the metadata log. */
   | { readonly cause: "suspicion"; readonly by: number; readonly leftMs: number }
-  /** The takeover is scheduled, and `by` is the next broker to attempt it. */
+  /** The failover is scheduled, and `by` is the next broker that will attempt it. */
   | { readonly cause: "due"; readonly by: number; readonly leftMs: number }
-  /** The recovery is running. `by` is null for a starting broker or a command. */
+  /** The recovery is running. `by` is null if a starting broker or a CLI command runs it. */
   | { readonly cause: "recovering"; readonly by: number | null }
   /**
-   * The broker `by` has one of the WAL's two replicas, and waits for the other. `isTorn` is true if the one that it has ends with a torn or
-   * damaged write.
+   * The broker `by` has one of the WAL's two copies, and waits for the other copy (`missing`). `isTorn` is true if the available copy ends
+   * with a torn or damaged write.
    */
   | {
       readonly cause: "second-side";
@@ -31,9 +31,11 @@ export type WalWait =
       readonly isTorn: boolean;
       readonly leftMs: number;
     }
-  /** An attempt to recover the WAL has failed. A detail is null if the process that made the attempt has not reported it. */
+  /**
+   * An attempt to recover the WAL has failed. Each other field is null if the process that made the attempt has not reported that value.
+   */
   | { readonly cause: "failed"; readonly by: number | null; readonly trouble: TroubleReport | null; readonly leftMs: number | null }
-  /** The broker `by` is not allowed to fence the process of the WAL's broker, and does not try again. `trouble` says why. */
+  /** The broker `by` is not allowed to fence the unavailable broker's process, and will not try again. `trouble` says why. */
   | { readonly cause: "refused"; readonly by: number; readonly trouble: TroubleReport }
   /** The broker `by` could run the failover, but cannot reach the cluster's bucket. */
   | { readonly cause: "store-unavailable"; readonly by: number }

@@ -19,8 +19,8 @@ export interface RegistryCall extends RegistryRequest {
 
 export interface RegistryReply extends RegistryAnswer {
   /**
-   * If this is set, the response may be cached for all callers who may read `subject`. It is valid as long as the registry's count of
-   * permanent deletions (`metadata/registry-notes.ts`) equals `purges`.
+   * If this is set, the response may be cached for all callers who may read `subject`. `purges` is the registry's count of permanent
+   * deletions (`metadata/registry-notes.ts`). The cached response is valid until that count changes.
    */
   readonly lasting?: { readonly subject: string; readonly purges: number };
 }

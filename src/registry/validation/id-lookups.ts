@@ -18,8 +18,8 @@ export type Verdict =
 const START_INTERVAL_MS = 5;
 const MAX_WAITING_IDS = 256;
 /**
- * The timeout for looking up a schema id in the registry. If a topic's current look-up has already taken longer, its other batches get a
- * retriable error at once. Waiting would hold up all requests of their producers' connections.
+ * The timeout for looking up a schema id in the registry. While a topic has a look-up that is overdue, further batches for that topic get a
+ * retriable error at once. If they waited, they would block all other requests on their producers' connections.
  */
 export const LOOKUP_TIMEOUT_MS = 3_000;
 

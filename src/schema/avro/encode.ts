@@ -1,4 +1,4 @@
-/** Encodes JSON text in Avro's binary encoding. It takes what decode.ts writes, and Avro's own JSON encoding. */
+/** Converts JSON text to Avro's binary encoding. The input may be the JSON that `decode.ts` produces, or Avro's own JSON encoding. */
 
 import { Budget } from "../budget.ts";
 import { type ExactJson, ExactNumber, type ExactObject, parseExactJson } from "../exact-json.ts";
@@ -22,7 +22,10 @@ import { quote, quoteAll, showValue } from "./wording.ts";
  */
 type Notation = "plain" | "standard" | "wrapped" | "default";
 
-/** The base budget of encoding steps. Defaults and union branches can make the work much larger than the text. */
+/**
+ * The work of encoding a record is limited, because default values and union branches can make it far larger than the JSON text suggests.
+ * Every record may take this many steps, plus STEPS_PER_CHARACTER for each character.
+ */
 const FREE_STEPS = 200_000;
 const STEPS_PER_CHARACTER = 200;
 const MAX_STEPS = 2 * MAX_DECODED_BYTES;
@@ -303,9 +306,9 @@ function toBytes(type: Branch, value: ExactJson, notation: Notation): Uint8Array
   const fits = typeof value === "string" && value.length === (size ?? value.length) && !/[\u0100-\uffff]/.test(value);
   const raw = fits ? Buffer.from(value, "latin1") : undefined;
   if (isDecimal && notation === "standard" && typeof value === "string") {
-    // In the REST Proxy's notation, a JSON string for a decimal holds raw bytes, not digits. Read as bytes, "12.30" usually exceeds the
-    // precision, and is rejected. It is not read as the amount 12.30 instead, because the user would then not notice that a shorter string,
-    // such as "12", is read as the bytes 0x3132.
+    // In the REST Proxy's notation, a JSON string for a decimal holds raw bytes, not digits. So "12" means the bytes 0x3132. The bytes of
+    // "12.30" usually exceed the decimal's precision, and the value is then rejected. Falling back to the number 12.30 would hide from the
+    // user that strings such as "12" are read as bytes.
     if (raw !== undefined && (logical?.tryShow(raw) !== undefined || logical?.tryRead(value) === undefined)) return raw;
     throw expected("a number without quotes, or a string with one character for each byte of the unscaled decimal", value);
   }

@@ -24,7 +24,7 @@ export function makeJsonCheck(graph: SchemaGraph): ValueCheck {
       if (!(validator.comparesNumbers && MAY_ROUND.test(text)) && validator.acceptsPlain(plain, text.length)) return;
       fault = validator.findFaultWithoutContent(parseExactJson(text, "The value", MAX_NESTING), text.length);
     } catch (error) {
-      // The error is replaced, because its message may quote the value.
+      // Throws a generic error instead, because the original message may quote the record's value.
       if (error instanceof SchemaError) throw new SchemaError("The value is too complex to check, or has a number with too many digits.");
       throw error;
     }

@@ -96,8 +96,8 @@ export class RecordValidator {
     const budget = makeBudget(sizeBytes);
     const originals = new Map<unknown, ExactJson>();
     if (this.#validate.call({ record, originals, budget } satisfies Run, toPlain(record, originals))) return undefined;
-    // ajv treats a pattern that RE2 cannot run as matching everything. Under "not" or "oneOf", that would reject valid records. So the
-    // record is accepted if the result depends on such a pattern.
+    // The regex engine RE2 cannot run some patterns, and the validator ajv treats those as matching everything. Under "not" or "oneOf",
+    // that would reject valid records. So a record is accepted if its validity depends on such a pattern.
     if (this.#skipsPatterns && acceptsValue(this.#graph.root, record, budget) === undefined) return undefined;
     return this.#validate.errors!;
   }
@@ -123,7 +123,8 @@ export class RecordValidator {
     if (node.pattern && this.#runs(node.pattern)) schema.pattern = node.pattern.source;
     if (node.contains) {
       const { min, max } = node.contains;
-      // "contains" goes into a separate part of "allOf". Next to "prefixItems", ajv would skip it for a short array.
+      // "contains" goes into its own subschema under "allOf". If it stood next to "prefixItems", the validator ajv would skip it for short
+      // arrays.
       parts.push({ contains: refer(node.contains.schema), minContains: min, ...(max < Infinity && { maxContains: max }) });
     }
     if (node.condition) parts.push(writeCondition(refer(node.condition.test), refer(node.condition.ifTrue), refer(node.condition.ifFalse)));
@@ -136,8 +137,8 @@ export class RecordValidator {
   }
 
   /**
-   * Writes the node's property keywords into `schema`. Returns the groups of properties that must be added to its "allOf", if there are
-   * many.
+   * Writes the node's keywords for object properties into `schema`. If the node has many properties, they are split into groups. The result
+   * has one subschema for each group, which the caller must add to "allOf".
    */
   #writeProperties(node: SchemaNode, schema: SchemaObject, refer: (child: SchemaNode) => AnySchema): SchemaObject[] {
     const allPatterns = [...(node.patternProperties?.values() ?? [])];

@@ -29,8 +29,8 @@ export function hasLeadingEntries({ file }: LinkedSchema): boolean {
 }
 
 /**
- * A record names its Protobuf message type by its position among the nested messages (its message indexes). This returns the messages of
- * `scope` that take up a position. The implicit entry messages of `map<K, V>` normally do not. They do in a message that has a proto2
+ * Returns the nested messages of `scope` that count towards a record's message indexes, which identify a Protobuf message type by its
+ * position. The implicit entry messages of `map<K, V>` fields normally do not count. They do count inside a message that has a proto2
  * group, because no .proto text can move an entry past a group.
  */
 export function listCounted({ countsShortMaps, shortMaps }: LinkedSchema, scope: Scope): readonly MessageType[] {
@@ -53,9 +53,9 @@ export function locateMaps(schema: LinkedSchema): MapPositions {
 }
 
 /**
- * Returns the file's descriptor as clients must receive it. A record names a nested message by its position, and some map entry messages do
- * not take up a position. Those are moved behind the other nested messages, so that a client that counts all messages of the descriptor
- * gets the same positions.
+ * Returns the Protobuf file descriptor to send to clients. A record identifies its message type by its position among the nested messages.
+ * Some of the implicit entry messages of maps do not count towards that position, but some clients count every message. So those entry
+ * messages are moved behind the other nested messages, and both ways of counting agree.
  */
 export function toCountedDescriptor(schema: LinkedSchema): FileDescriptorProto {
   const { file } = schema;

@@ -17,7 +17,7 @@ export class PasswordHasher {
     try {
       return await saltPassword(mechanism, password, salt, iterations);
     } finally {
-      // If a caller is waiting, it takes this one's place among the running hashes, so their count stays the same.
+      // If another hash is waiting, it starts in place of the one that has just ended, so `#running` stays the same.
       const next = this.#waiting.shift();
       if (next === undefined) this.#running--;
       else next();

@@ -22,8 +22,8 @@ const INTEGRITY_PHRASE = Buffer.from("Mighty Aphrodite");
 const KEY_PROTECTOR = "1.3.6.1.4.1.42.2.17.1.1";
 
 /**
- * Returns undefined if the integrity check fails. Without a password the check is skipped, as in Java. Throws an Error if the file is
- * malformed.
+ * Parses a JKS key store. Returns undefined if its integrity check fails. Without a password that check is skipped, as in Java. Throws an
+ * Error if the file is malformed.
  */
 export function readJks(file: Buffer, password: string | undefined): KeyStore | undefined {
   let position = 0;

@@ -1,6 +1,7 @@
 /**
- * Decides which users and ACLs are inside a tenant, so that the tenant's administrators may see and change them. An ACL is inside if its
- * resource and its principal both are. So an operator's ACL for an outside user, for `User:*` or on a wider pattern is not.
+ * Decides which users and ACLs belong to a tenant, so that the tenant's administrators may see and change them. An ACL belongs to a tenant
+ * if both its resource and its principal do. That excludes an operator's ACLs for a user outside the tenant, for `User:*`, or on a pattern
+ * wider than the tenant's prefix.
  */
 
 import { tryReadTenantName } from "../../config/topics/tenant-names.ts";
@@ -45,8 +46,8 @@ export function tryReadAclTenant({ resourceType, resourceName, principal }: Acl)
 }
 
 /**
- * Restricts a resource pattern to a tenant. For the tenant `shop`, the literal `*` becomes the prefix `shop.`, and the pseudo topic for
- * Protobuf imports gets that prefix. Other patterns stay as they are.
+ * Restricts a resource pattern to a tenant. For the tenant `shop`, the literal `*` becomes the prefix `shop.`, and the pseudo topic
+ * `subject:*.proto` (PROTO_IMPORTS) becomes `shop.subject:*.proto`. Other patterns stay as they are.
  */
 export function narrowToTenant<Pattern extends AclPattern>(pattern: Pattern, tenant: string): Pattern {
   const { resourceType, patternType, resourceName } = pattern;
@@ -69,8 +70,9 @@ export function widenFromTenant<Pattern extends AclPattern>(pattern: Pattern, pr
 }
 
 /**
- * Returns whether a filter matches an ACL of a tenant. An ACL that was created for `*` is stored for the tenant's prefix, such as `shop.`
- * (`narrowToTenant`). A filter for `*` matches that ACL too. The same applies to the pseudo topic for Protobuf imports.
+ * Returns whether a filter matches an ACL of a tenant. When a tenant creates an ACL for `*`, it is stored under the tenant's prefix, such
+ * as `shop.` (`narrowToTenant`). A filter for `*` still matches it. ACLs and filters for the pseudo topic `subject:*.proto` (PROTO_IMPORTS)
+ * are treated in the same way.
  */
 export function matchesTenantAcl(filter: AclFilter, acl: Acl, tenant: string): boolean {
   if (matchesAcl(filter, acl)) return true;

@@ -18,8 +18,8 @@ import type { Clock } from "../../base/clock.ts";
  */
 const SLICE_MS = 4;
 /**
- * The time that each event-loop iteration spends on queued socket reads while only authentication messages are queued. Authenticating the
- * one connection that an iteration accepts takes about half of it.
+ * The time that each event-loop iteration spends on queued socket reads while only authentication messages are queued. An iteration accepts
+ * one connection, and authenticating it takes about half of this time.
  */
 const LOGINS_SLICE_MS = 1;
 /** The size of the largest socket read that may be queued. A larger read carries records, and is not delayed. */
@@ -70,7 +70,8 @@ export class ReadLimiter<Connection> {
     const endMs = this.#clock.monotonicMs() + (this.#isBacklogged ? SLICE_MS : LOGINS_SLICE_MS);
     for (const connection of this.#waiting.keys()) {
       this.flush(connection);
-      // The await lets the request's handler run its microtasks now, so that their time counts towards this event-loop iteration's limit.
+      // This await lets the request handler run its microtasks now. Their time then counts towards the time limit that the next line
+      // checks.
       await undefined;
       if (this.#clock.monotonicMs() >= endMs) break;
     }

@@ -47,9 +47,8 @@ export interface RewriteProgress {
   readonly storedBytes: number;
   readonly payloadBytes: number;
   /**
-   * True if compaction has changed or removed a batch, so that the new object differs from the old data. Removing a batch that had no
-   * records does not count. An earlier compaction may have left such a batch at the end of every offset range, and each later run would
-   * then rewrite all ranges.
+   * True if compaction has changed or removed a batch, so that the new object differs from the old data. Removing an empty batch does not
+   * count. An earlier compaction may have left one at the end of every offset range, and if it counted, each run would rewrite all ranges.
    */
   readonly isChanged: boolean;
 }
@@ -77,7 +76,7 @@ export abstract class RewriteJob extends ScanJob {
   protected abstract getRules(): BatchRules;
 
   /**
-   * Compacts the batches of one stored block, and adds the remaining ones to the new object. Rejects with the Trouble "segment-damaged" if
+   * Compacts the batches of one stored block, and adds the remaining ones to the new object. Rejects with the error "segment-damaged" if
    * the block is damaged.
    */
   async add(stored: RangeBlock): Promise<RewriteProgress> {
@@ -119,9 +118,8 @@ class NewObject {
   #staging: Uint8Array | undefined;
   #pendingBytes = 0;
   /**
-   * Is set if compaction has removed all records of the most recently added batch. It is a batch without records that spans the same
-   * offsets. If no further batch is added, it is written as the object's last batch, so that the object ends at the same offset as the old
-   * data.
+   * An empty batch that stands in for the most recently added batch, if compaction has removed all of its records. It spans the same
+   * offsets. If no further batch is added, it is written as the last one, so that the new object ends at the same offset as the old data.
    */
   #removed: RepackedBatch | undefined;
   #leaderEpoch = 0;

@@ -14,9 +14,9 @@ import type { DamageHold } from "./damage-hold.ts";
 import { StreamLog } from "./stream-log.ts";
 
 /**
- * Filters the entries that WAL recovery has found. It keeps those of partitions that are still assigned to this WAL, under the same leader
- * epoch. The other entries are not needed, because a partition gets another leader or leader epoch only when all its batches are uploaded.
- * Throws the Trouble "bucket-behind" if an entry has a newer leader epoch than the metadata log knows.
+ * Filters the entries that WAL recovery has found. It keeps an entry only if its partition is still assigned to this WAL, under the same
+ * leader epoch. The other entries are already in the bucket, because a partition's leader or leader epoch changes only after all its
+ * batches are uploaded. Throws the error "bucket-behind" if an entry has a newer leader epoch than the metadata log.
  */
 export function findOwnEntries(
   recovered: readonly RecoveredEntry[],
@@ -38,7 +38,7 @@ export class RecoveredTails {
 
   readonly #damageHold: DamageHold;
 
-  /** `own` has the recovered WAL entries of the partitions' current leader epochs (`findOwnEntries`). */
+  /** `own` has the recovered WAL entries that were written under each partition's current leader epoch (`findOwnEntries`). */
   constructor(own: readonly RecoveredEntry[], ranges: Pick<CommittedRangesPort, "getCommittedEnd">, damageHold: DamageHold) {
     this.#damageHold = damageHold;
     for (const entry of own) {
@@ -85,9 +85,9 @@ export class RecoveredTails {
    * Returns a partition's log, including the recovered records that are not uploaded yet. Recovered entries that are already uploaded are
    * indexed too, so that consumers can read them from the WAL.
    *
-   * Throws Trouble "stream-damaged" if offsets are missing before or among the recovered records, or may be missing after them. The entries
-   * then stay here. Throws Trouble "stream-not-settled" if the leader epoch has changed since the recovery, which only a fenced process can
-   * see.
+   * Throws the error "stream-damaged" if offsets are missing before or among the recovered records, or may be missing after them. This
+   * object then keeps the entries. Throws the error "stream-not-settled" if the leader epoch has changed since the recovery. That can
+   * happen only in a process that has been fenced.
    */
   open(id: StreamId, options: OpenStreamOptions): StreamLog {
     const key = streamKey(id);
@@ -118,8 +118,8 @@ export class RecoveredTails {
 }
 
 /**
- * Builds the error for a partition that cannot be opened yet. This process still has earlier records of it that are being uploaded, and
- * their offsets or leader epoch conflict with `options`.
+ * Creates the error for a partition that cannot be opened yet. This process is still uploading earlier records of the partition, and their
+ * offsets or leader epoch conflict with `options`.
  */
 export function streamNotSettled(key: StreamKey, options: OpenStreamOptions, tailEndOffset: number, tailLeaderEpoch: number): Trouble {
   const message = `stream ${key} is committed to ${options.committedEndOffset} under leader epoch ${options.leaderEpoch}, but an earlier tail of it (to ${tailEndOffset}, leader epoch ${tailLeaderEpoch}) is still being uploaded`;

@@ -15,8 +15,8 @@ export class ReleaseTracker {
   #releases = 0;
 
   /**
-   * Records that a partition has appended a batch that ends before `endOffset`. `lsn` is the first block of the WAL write that contains the
-   * batch.
+   * Records that a partition has appended a batch. `endOffset` is the offset after its last record. `lsn` is the position at which the WAL
+   * write with that batch begins.
    */
   noteAppend(stream: StreamLog, lsn: Lsn, endOffset: number): void {
     assert(endOffset > stream.durableEndOffset, "a batch can be read before its release", stream.key, endOffset);

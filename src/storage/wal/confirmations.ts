@@ -26,8 +26,8 @@ import type { Wal } from "./wal.ts";
  */
 export interface Arrival {
   /**
-   * How many checks that this broker is not fenced had begun when the request arrived. Only a check that begins later proves that the
-   * broker was not fenced at that moment.
+   * The broker repeatedly checks that it has not been fenced. This is the number of checks that had begun when the request arrived. Only a
+   * later check can prove that the broker was not fenced at that moment.
    */
   readonly callCount: number;
   readonly submittedLsn: Lsn;
@@ -41,8 +41,8 @@ export interface ConfirmationsOptions {
    */
   readonly confirm: () => Promise<void>;
   /**
-   * Returns true if checking that this broker is not fenced currently takes requests to a bucket. Those cost money, so the rate of checks
-   * is then limited.
+   * Returns true if a fencing check (`confirm`) currently needs requests to a bucket. Those cost money, so the rate of checks is then
+   * limited.
    */
   readonly isBilled: () => boolean;
   readonly clock: Clock;
@@ -52,18 +52,19 @@ export interface ConfirmationsOptions {
 }
 
 /**
- * How long a request waits for proof that this broker is not fenced. It is below the 5 s that one broker waits for another, which is also
- * the timeout that the documentation recommends for clients.
+ * How long a request waits for proof that this broker is not fenced. It is shorter than the 5 s timeout of requests between brokers. The
+ * documentation recommends the same 5 s for clients.
  */
 export const CONFIRM_WITHIN_MS = 3_000;
 /**
- * The most checks a second that ask the bucket whether this broker is fenced, on average over 10 s (BILLED_WINDOW_S). A check costs two
- * GETs, so clients that send requests in a loop cause at most 20 GETs a second.
+ * Limits how often this broker asks the bucket whether it has been fenced. The limit is per second, averaged over 10 s (BILLED_WINDOW_S).
+ * Each check costs two GETs, so even clients that send requests in a loop cause at most 20 GETs a second.
  */
 export const BILLED_CALLS_PER_S = 10;
 export const BILLED_WINDOW_S = 10;
 /**
- * If a check that this broker is not fenced gets no response in this time, another check may begin. The first one's connection may be dead.
+ * The broker repeatedly checks that it has not been fenced. If a check gets no response within this time, another one may start, because
+ * the first one's connection may be dead.
  */
 const SLOW_CALL_MS = 500;
 const MAX_OPEN_CALLS = 4;
@@ -86,7 +87,10 @@ export class Confirmations {
   readonly #timeouts: Counter;
   #callCount = 0;
   #openCalls = 0;
-  /** The checks that this broker is not fenced are numbered as they begin. This is the highest number of a check that has succeeded. */
+  /**
+   * The broker repeatedly checks that it has not been fenced, and numbers the checks as they begin. This is the highest number among those
+   * that have succeeded.
+   */
   #confirmedCall = 0;
   #releasedLsn = 0;
   /**
@@ -104,9 +108,9 @@ export class Confirmations {
     this.#calls = calls;
     this.#timeouts = timeouts;
     wal.onReleased((releasedLsn) => {
-      // A request counts as confirmed once the acknowledged end of the WAL passes the writes that had begun at its arrival. So that end
-      // must never be ahead of the begun writes. Otherwise a new request would count as confirmed at once, without any proof that the
-      // broker is not fenced.
+      // A request counts as confirmed once a WAL write that began after its arrival is acknowledged. So `releasedLsn`, the end of the
+      // acknowledged writes, must never be ahead of `submittedLsn`, the end of the begun writes. Otherwise a new request would be confirmed
+      // at once, without any proof that the broker is not fenced.
       assert(releasedLsn <= wal.submittedLsn, "a release passes the submitted position", releasedLsn, wal.submittedLsn);
       this.#releasedLsn = releasedLsn;
       if (this.#waiters.size > 0) this.#settleConfirmed();

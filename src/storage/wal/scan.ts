@@ -74,8 +74,8 @@ export interface ScanResult {
    */
   readonly remainsEndLsn: number;
   /**
-   * The WAL position up to which records may have been acknowledged to producers before the last valid write began. That write's header
-   * states the position. Everything below it was durable.
+   * The durable position that the header of the last valid WAL write states. When that write began, everything below this position was
+   * durable, and may have been acknowledged to producers.
    */
   readonly releasedLsn: number;
   readonly commitCount: number;
@@ -144,9 +144,8 @@ export class WalScanner {
   async continues(committed: WalPosition, { commitCount }: ScanResult): Promise<boolean> {
     const { side, claimedBy, walEpoch } = this.#options.header;
     if (committed.lsn === 0 || commitCount > 0) return true;
-    // This method checks that the disk holds the WAL that the metadata log describes, by looking for the last WAL write that was uploaded.
-    // A remote replica that was created directly after that write does not contain it. Its header has the write's checksum, so that is
-    // compared with the checksum in the metadata log instead.
+    // The check below looks for the last uploaded WAL write on the disk. But a remote replica that was created directly after that write
+    // does not contain it. The replica's header has that write's checksum instead, which is compared with the checksum in the metadata log.
     if (side?.first.lsn === committed.lsn && side.first.predecessorChecksum === committed.predecessorChecksum) return true;
     return claimedBy !== undefined && committed.walEpoch <= walEpoch && this.holdsCommitBefore(committed);
   }
@@ -227,8 +226,8 @@ export class WalScanner {
   }
 
   /**
-   * Decodes the header of a WAL write (commit), or returns undefined if the block has none. Throws the Trouble "wal-newer-format" if a
-   * later release wrote it in a format that this build cannot read.
+   * Decodes the header of a WAL write (commit), or returns undefined if the block has none. Throws the error "wal-newer-format" if a later
+   * release wrote it in a format that this build cannot read.
    */
   #decodeHeader(block: Buffer, lsn: number): CommitHeader | undefined {
     const header = decodeCommitHeader(block);
@@ -315,7 +314,7 @@ export class WalScanner {
   }
 
   /**
-   * Adds the record batches of one WAL write (commit) to `into`. Throws the Trouble "wal-damaged" if the header of a batch is invalid. The
+   * Adds the record batches of one WAL write (commit) to `into`. Throws the error "wal-damaged" if the header of a batch is invalid. The
    * write's checksum has already matched, so this cannot be a torn write, and must not be taken for the end of the log.
    */
   #collectEntries(commit: CommitHeader, bytes: Buffer, into: RecoveredEntry[]): void {

@@ -1,6 +1,6 @@
 /**
- * The interface of an Iceberg catalog, which knows the current version of each table. All tables are in one namespace. Each method rejects
- * with a Trouble. After a rejected `create` or `commit`, the change may have happened or may still happen.
+ * The interface of an Iceberg catalog, which knows the current version of each table. All tables are in one namespace. A method that fails
+ * rejects with an operational error (`Trouble`). After a rejected `create` or `commit`, the change may have happened or may still happen.
  */
 import { type Random, randomUuidBytes } from "../../base/random.ts";
 import type { StorageAccess } from "../files/table-files.ts";
@@ -16,7 +16,9 @@ export interface LoadedTable {
 }
 
 export interface Catalog {
-  /** Identifies the catalog without any secret. It is "built-in", or the URI with warehouse and namespace. */
+  /**
+   * A text that identifies the catalog, and contains no secret. It is "built-in", or the catalog's URI with its warehouse and namespace.
+   */
   readonly identity: string;
   /** Whether the catalog service itself merges the small data files of its tables and deletes their unused files. */
   readonly maintains: boolean;

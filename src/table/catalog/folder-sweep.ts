@@ -44,7 +44,8 @@ export class FolderSweep {
   readonly #options: FolderSweepOptions;
   readonly #tasks: PeriodicTasks;
   /**
-   * Maps the location of a dropped table to the timestamp in its record, and to the monotonic time when this broker first saw that record.
+   * For each dropped table, by location: `notedAtMs` is the timestamp of its entry in the metadata log, and `seenMs` is the monotonic time
+   * at which this broker first saw that entry.
    */
   #firstSeen = new Map<string, { readonly notedAtMs: number; readonly seenMs: number }>();
   /**
@@ -73,7 +74,8 @@ export class FolderSweep {
     metadata.onChange((topicIds) => {
       if (topicIds.values().some((topicId) => metadata.image.getTopicById(topicId) === undefined)) lookForOrphans();
     });
-    // A broker may create a table before it learns that the topic was deleted.
+    // A change to the catalog triggers a check for tables of deleted topics, because a broker may create a table before it learns that the
+    // topic was deleted.
     TABLE_POINTERS.onChange(metadata, lookForOrphans);
     // A table can be dropped only once its deleted topic can no longer be undeleted. At that time the topic's binding, the metadata entry
     // that names its table, is removed. So a change of the bindings triggers a check too.
@@ -127,8 +129,8 @@ export class FolderSweep {
   async #clear(location: string, note: DroppedTable, signal: AbortSignal): Promise<boolean> {
     const { metadata, home, clock, logger } = this.#options;
     const { image } = metadata;
-    // A folder that a table's pointer still names is not emptied. The raw text of the pointers is searched, so that a pointer which this
-    // release cannot parse protects its folder too.
+    // A folder is not emptied while an entry of the built-in catalog (a table pointer) still refers to it. The search uses the entries' raw
+    // text, so that it also covers entries that this release cannot parse.
     const folder = location.slice(location.lastIndexOf("/") + 1);
     if (TABLE_POINTERS.resources(image).some((name) => TABLE_POINTERS.getText(image, name)?.includes(folder) === true)) return true;
     const foreign = home.findTrouble({ location, home: note.home });

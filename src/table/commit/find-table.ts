@@ -25,8 +25,8 @@ export type FoundTable =
   | { readonly version: TableVersion | undefined; readonly blocker: Trouble };
 
 /**
- * Loads or creates the topic's Iceberg table. Rejects with a Trouble. After `signal` has aborted, it makes no more changes, because the
- * topic's table settings may be different by then.
+ * Loads or creates the topic's Iceberg table. On failure it rejects with an operational error (`Trouble`). After `signal` has aborted, it
+ * makes no more changes, because the topic's table settings may be different by then.
  */
 export async function findTable(ports: CommitPorts, topic: NamedTopic, wanted: WantedTable, signal: AbortSignal): Promise<FoundTable> {
   const { tables, metadata, logger, config, home } = ports;
@@ -66,7 +66,8 @@ export async function findTable(ports: CommitPorts, topic: NamedTopic, wanted: W
 
 /**
  * Loads a topic's Iceberg table on any broker, even while the table is disabled. A table that the topic has inherited through an undeletion
- * or a resync is first updated to name this topic. Returns undefined if the topic has no table. Rejects with a Trouble.
+ * or a resync is first updated to name this topic. Returns undefined if the topic has no table. On failure it rejects with an operational
+ * error (`Trouble`).
  */
 export async function loadOwnTable(ports: CommitPorts, topicId: string): Promise<TableVersion | undefined> {
   const { tables, metadata, home } = ports;
@@ -90,17 +91,17 @@ async function adoptIfInherited(ports: CommitPorts, topicId: string, version: Ta
 }
 
 /**
- * Whether the table belongs to the topic. A table stores the id of its topic. An undeletion, or the resync of a cluster link, replaces a
- * topic by one with a new id. A table that still has the former id belongs to the new topic too.
+ * Returns whether an Iceberg table belongs to the topic. Each table stores the id of its topic. A topic gets a new id when it is undeleted,
+ * or when a cluster link resyncs it. A table that still stores the old id belongs to the topic too.
  */
 export function isTableOf(ports: CommitPorts, topicId: string, version: TableVersion | undefined): boolean {
   return version !== undefined && (version.origin?.topicId === topicId || findInheritedEnds(ports, topicId, version) !== undefined);
 }
 
 /**
- * An undeletion, or the resync of a cluster link, replaces a topic by one with a new id, which inherits the Iceberg table. This returns,
- * for each partition, the offset up to which the new topic's log equals that of the former topic. Returns undefined if the topic has not
- * inherited this table.
+ * A topic gets a new id when it is undeleted or when a cluster link resyncs it, and then inherits its former Iceberg table. This returns,
+ * for each partition, the offset up to which the new log equals the former one. Returns undefined if the topic has not inherited this
+ * table.
  */
 function findInheritedEnds({ metadata: { image } }: CommitPorts, topicId: string, version: TableVersion): readonly number[] | undefined {
   const { resynced } = TABLE_BINDINGS.get(image, topicId) ?? {};
@@ -109,15 +110,19 @@ function findInheritedEnds({ metadata: { image } }: CommitPorts, topicId: string
   const at = sources.findIndex((source) => source.topicId === version.origin?.topicId);
   if (at === -1 || image.getTopicById(sources[at]!.topicId) !== undefined) return undefined;
   const [binding, pointer] = [TABLE_BINDINGS.get(image, topicId), TABLE_POINTERS.get(image, version.name)];
-  // Normally the topic's binding, its metadata entry that names the table, marks the table as inherited. But a broker of an earlier release
-  // may have removed that binding. So an entry of the built-in catalog that assigns the table to this topic counts as proof too.
+  // The topic has a metadata entry that names its table (its binding), and that entry normally marks the table as inherited. But a broker
+  // of an earlier release may have removed the binding. So the table also counts as inherited if the built-in catalog assigns it to this
+  // topic.
   const hasPointer = pointer?.topicId === topicId && pointer.location === version.location;
   if (!hasPointer && !(binding?.isInherited === true && binding.name === version.name)) return undefined;
   const later = sources.slice(at);
   return sources[at]!.endOffsets.map((_, partition) => Math.min(...later.map(({ endOffsets }) => endOffsets[partition]!)));
 }
 
-/** Creates the error that stops a table which has records beyond the end of its topic's log, as recorded by `Tables.markAhead`. */
+/**
+ * Creates the error that stops all writes to an Iceberg table because the table has records beyond the end of its topic's log.
+ * `Tables.markAhead` records that condition.
+ */
 export function toAheadStop(ports: CommitPorts, topic: NamedTopic, wanted: WantedTable, finding: string): Trouble {
   return new Stops(ports, topic, wanted).ahead(finding);
 }
@@ -144,8 +149,8 @@ class Binder {
   }
 
   /**
-   * Records in the cluster metadata that the topic writes to this Iceberg table. `isNew` says that the table is about to be created.
-   * Records that the topic has deleted before then are not reported as missing from the table.
+   * Stores in the cluster metadata that the topic writes to this Iceberg table. `isNew` is true if the table is about to be created. Any
+   * records that were deleted from the topic before the table's creation are not reported as missing from it.
    */
   async bind({ name, mode }: WantedTable, isNew: boolean): Promise<TableBinding> {
     const { metadata, tables, clock } = this.#ports;
@@ -186,7 +191,7 @@ class Binder {
 
 /**
  * Sets or removes a topic's binding, the entry in the cluster metadata that names its Iceberg table. Returns false, and changes nothing, if
- * the entry is no longer as in `image`. Rejects with a Trouble.
+ * the entry is no longer as in `image`. On failure it rejects with an operational error (`Trouble`).
  */
 export async function writeBinding(
   { metadata }: Pick<CommitPorts, "metadata">,
@@ -204,7 +209,10 @@ export async function writeBinding(
 const MAX_STEM_LENGTH = 190;
 const MAX_PROPERTY_LENGTH = 600;
 
-/** Escapes and truncates a table property, because other programs can write it. */
+/**
+ * Escapes and truncates the value of an Iceberg table property for a message. The value is not trusted, because other programs can write
+ * it.
+ */
 const toLine = (property: string): string => escapeControls(property.slice(0, MAX_PROPERTY_LENGTH));
 
 class Stops {

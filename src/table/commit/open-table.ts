@@ -1,6 +1,7 @@
 /**
- * One version of an Iceberg table, with the files that jobs may replace and the uncommitted results of jobs. Results of conversions and of
- * merges are collected apart, because merges need their own Iceberg commit, with the operation `replace`.
+ * One version of an Iceberg table, with the files that jobs may replace, and the job results that are not committed yet. A job either
+ * converts records to new files, or merges existing files. The results of the two kinds are kept apart, because merges need their own
+ * Iceberg commit, with the operation `replace`.
  */
 
 import type { TableBinding } from "../../metadata/maps/table-bindings.ts";
@@ -15,7 +16,7 @@ export class OpenTable {
   readonly drafts: Readonly<Record<TableJob["kind"], Draft>>;
   readonly jobTable: JobTable;
 
-  /** `version` must be of a table that Weir has created, so that its `origin` is defined. */
+  /** `version` must belong to a table that Weir has created, because only then is `version.origin` defined. */
   constructor(version: TableVersion, binding: TableBinding, files: readonly OpenFile[]) {
     const { location, access, uuid, schema, sequenceNumber, origin } = version;
     this.version = version;

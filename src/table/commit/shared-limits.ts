@@ -1,6 +1,6 @@
 /**
- * Limits the concurrency of all Iceberg tables of one broker together. Conversions have no such limit here, because `JobRunner` already
- * shares the workers fairly among the tables.
+ * The concurrency limits that all Iceberg tables of one broker share. The jobs that convert records to table rows have no shared limit
+ * here, because `JobRunner` already divides the workers fairly among the tables.
  */
 import { Semaphore } from "../../objectstore/semaphore.ts";
 import type { TableJob } from "../jobs/table-job.ts";
@@ -19,13 +19,14 @@ export class SharedLimits {
   readonly jobsPerTable: Readonly<Record<TableJob["kind"], number>>;
   readonly #merges = new Map<number, Semaphore>();
 
-  /** `workers` is this broker's number of workers. The other brokers are assumed to have as many. */
+  /** `workers` is this broker's number of Iceberg worker processes. The other brokers are assumed to have the same number. */
   constructor(workers: number) {
     this.jobsPerTable = { convert: workers + 1, merge: Math.ceil(workers / 2) };
   }
 
   /**
-   * Returns the semaphore for the merges that all append tables run on that broker. It leaves half of the broker's workers to conversions.
+   * Returns the semaphore that limits the file merges of all append tables on the broker `nodeId`. It leaves half of that broker's workers
+   * free for the jobs that convert records.
    */
   getMerges(nodeId: number): Semaphore {
     return this.#merges.getOrInsertComputed(nodeId, () => new Semaphore(this.jobsPerTable.merge));

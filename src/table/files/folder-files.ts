@@ -1,7 +1,7 @@
 /**
  * Reads and writes the files of an Iceberg table in an object store (`TableFiles`). Paths come from catalogs and manifests, so each is
- * checked here. Nothing outside the table's folder is read. Only files with the names of `file-names.ts` are written and deleted. The
- * cluster's other objects never have such a name, so they are safe.
+ * checked here. Nothing outside the table's folder is read. A file is written or deleted only if its name has a form that `file-names.ts`
+ * defines. The cluster's other objects never have such names, so they are safe.
  */
 import { mistake, Trouble } from "../../base/trouble.ts";
 import { isKey, isListPrefix, MAX_LIST_PAGE } from "../../objectstore/keys.ts";
@@ -25,7 +25,7 @@ export interface FolderFilesOptions {
   readonly use: <Result>(request: (store: ObjectStore) => Promise<Result>, options: LimiterOptions) => Promise<Result>;
 }
 
-/** The base timeout of a call with all its retries. One second is added for each 512 KiB. */
+/** The base timeout of an object store call, including all its retries. One second is added for each 512 KiB of data. */
 const DEADLINE_MS = 60_000;
 const SLOWEST_BYTES_PER_MS = 524.288;
 /**
@@ -71,8 +71,8 @@ export class FolderFiles implements TableFiles {
     };
     const bytes = await this.#use(read, { isData: isData(path), signal });
     if (bytes !== undefined) return bytes;
-    // The error is retryable, because the file may have been deleted after its snapshot expired. A retry with a newer version of the table
-    // then does not need it.
+    // The error is retryable. The file may have been deleted because its Iceberg snapshot has expired, and a retry with a newer version of
+    // the table will then not need it.
     throw new Trouble({
       code: "table-file-missing",
       message: `the file ${path} of a table is missing`,

@@ -1,4 +1,7 @@
-/** In the worker process of Iceberg tables: handles the requests of `messages.ts`, and holds the current task between them. */
+/**
+ * Runs inside a worker process that writes Iceberg tables. It handles the parent's requests (`messages.ts`), and keeps the state of the
+ * current task from one request to the next.
+ */
 import { assert } from "../../base/assert.ts";
 import { messageOf, stackOf, Trouble } from "../../base/trouble.ts";
 import type { Message } from "../../machine/child-frames.ts";

@@ -11,13 +11,13 @@ export const IDLE_MS = 90_000;
 const KEPT_MEMORY_SHARE = 0.7;
 const LONG_WORK_BYTES = 8 * 1024 ** 2;
 /**
- * A worker with a long job is normally restricted to otherwise idle CPU cores. If one gets almost no CPU time that way, the restriction is
- * lifted for this long. That is enough for the retry of its job.
+ * A worker with a long job normally runs only on idle CPU cores. If that starves a worker, the restriction is lifted for this long, which
+ * is enough to retry its job.
  */
 export const FIRST_CROWDED_MS = 60_000;
 /**
- * If a worker that is restricted to idle CPU cores is starved repeatedly, the restriction is lifted for this longer time. It applies if the
- * starvation recurs less than this long after the restriction came back.
+ * A worker that runs only on idle CPU cores may be starved, and the restriction is then lifted for a while. If a worker is starved again
+ * within 30 minutes after the restriction has returned, it is lifted for 30 minutes.
  */
 export const CROWDED_MS = 30 * 60_000;
 
@@ -52,7 +52,7 @@ export class WorkerPool {
     try {
       if (worker !== idle) await this.#greet(worker);
       const result = await work(worker);
-      // `work` has its result, so a failure to free the worker's memory only ends the worker, and does not fail the job.
+      // Tells the worker to free its memory. The job has already succeeded, so a failure here only ends the worker process.
       await worker.order("forget", null, NOTHING).catch(() => worker.end());
       if (worker.readMemoryBytes() > KEPT_MEMORY_SHARE * this.#parts.limits.memoryBytes) worker.end();
       if (!worker.hasEnded) this.#keep(worker);
@@ -85,8 +85,8 @@ export class WorkerPool {
 
   #noteStarved(): void {
     const nowMs = this.#parts.clock.monotonicMs();
-    // The restriction to idle cores is already lifted. So several workers that were starved at the same time count as one event, and do not
-    // extend that period.
+    // Nothing changes if the restriction to idle cores is already lifted. So several workers that were starved at the same time count as
+    // one event.
     if (nowMs < this.#crowdedUntilMs) return;
     this.#crowdedUntilMs = nowMs + (nowMs - this.#crowdedUntilMs < CROWDED_MS ? CROWDED_MS : FIRST_CROWDED_MS);
   }

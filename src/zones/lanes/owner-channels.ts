@@ -1,6 +1,6 @@
 /**
- * A zone proxy's connections to all leaders in other zones. It also tracks the lanes on them. A lane carries the requests of one client
- * connection to one leader.
+ * Holds the connections over which this broker, as a zone proxy, relays its clients' requests to leaders in other zones. It also tracks the
+ * lanes on each connection. A lane carries the requests of one client connection to one leader.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
@@ -80,7 +80,7 @@ export class OwnerChannels {
     return this.#channels.get(owner)?.sendsDirectly === true;
   }
 
-  /** Closes this zone proxy's connections to leaders that no longer answer pings. Call it several times a second. */
+  /** Closes this broker's relay connections to leaders in other zones that no longer answer pings. Call it several times a second. */
   check(): void {
     for (const [owner, channel] of this.#channels) {
       if (!this.#isReached(owner)) channel.close("it does not respond");

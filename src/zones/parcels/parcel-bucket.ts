@@ -1,6 +1,6 @@
 /**
- * A bucket for the temporary objects that relay records between zones (parcels). After a failure it is not used until a probe, the PUT of
- * an empty parcel, has succeeded without being slow.
+ * A bucket for the temporary objects (parcels) that carry records between zones. After a failure, the bucket is not used again until a test
+ * PUT of an empty parcel succeeds quickly.
  */
 
 import { Trouble } from "../../base/trouble.ts";
@@ -48,8 +48,8 @@ export class ParcelBucket {
   }
 
   /**
-   * Whether records bypass this bucket now because it is failing. It turns false 6 s after the last PUT. A bucket is only tested again
-   * while there are records to relay, so on an idle broker an old failure would otherwise be reported for ever.
+   * Whether relayed records currently bypass this bucket because it is failing. It turns false 6 s after the last PUT. Otherwise an idle
+   * broker would report an old failure for ever, because it retests the bucket only when it has records to relay.
    */
   get isAvoided(): boolean {
     return this.#isFailing && this.#options.clock.monotonicMs() - this.#sentMs < 3 * PROBE_EVERY_MS;

@@ -25,7 +25,7 @@ export interface ParcelPlace {
   readonly sectionAt: number;
   readonly sectionBytes: number;
   readonly sectionCrc: number;
-  /** The item's byte position within the section. */
+  /** The byte position of the relayed item, counted from the start of its section of the object (`sectionAt`). */
   readonly at: number;
   readonly sizeBytes: number;
 }

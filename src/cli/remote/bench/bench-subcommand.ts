@@ -1,4 +1,4 @@
-/** `weir bench`: its options and help. The implementation is loaded when it runs. */
+/** Defines the options and the help text of `weir bench`. The benchmark's code is loaded only when the command runs. */
 
 import type { Command } from "commander";
 import { invalidValue, usage } from "../../../base/trouble.ts";

@@ -1,4 +1,7 @@
-/** A group's errors, subscriptions, commits that went backwards and replaced members, as text for a terminal. */
+/**
+ * Renders details of a group for a terminal: its errors, its subscriptions, its offset commits that went backwards, and its replaced static
+ * members.
+ */
 import { showElapsed } from "../../../base/text/elapsed.ts";
 import { listSome } from "../../../base/text/list-some.ts";
 import type { GroupFacts } from "../../../client/admin/groups/group-facts.ts";

@@ -11,7 +11,7 @@ import { renderTrouble, writeLine } from "../../terminal.ts";
  */
 const MAX_LINES = 50;
 
-/** Returns for example "0.4 s", "42 s", "5 min" or "2 h 10 min". */
+/** Formats a duration, as in "0.4 s", "42 s", "5 min" or "2 h 10 min". */
 export function renderSeconds(seconds: number): string {
   if (seconds < 10) return `${Math.ceil(seconds * 10) / 10} s`;
   if (seconds < 120) return `${Math.ceil(seconds)} s`;
@@ -30,7 +30,7 @@ export function renderProblem(label: string, { code, message, remedy }: LinkProb
   return `${escapeControls(`${label}: ${message.replace(/\.$/, "")}${advice} (${code})`)}\n`;
 }
 
-/** Puts the topic before a message that does not name it. */
+/** Prefixes a message with "topic NAME: ", unless the message already names the topic. */
 export function withTopic(message: string, topic: string | undefined): string {
   return topic === undefined || message.includes(`topic ${topic}`) ? message : `topic ${topic}: ${message}`;
 }

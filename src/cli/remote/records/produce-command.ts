@@ -64,7 +64,7 @@ function parsePartitioner(text: string | undefined): PartitionerName | undefined
 
 /**
  * Returns a function that builds the header `weir.deliver-at` from a record's timestamp. It builds none without a delivery option. Throws
- * the Trouble "usage" if the options are invalid.
+ * the error "usage" if the options are invalid.
  */
 export function parseDelivery(
   { deliverAt, delayMs }: Pick<ProduceArguments, "deliverAt" | "delayMs">,

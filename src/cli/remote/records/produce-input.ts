@@ -1,4 +1,7 @@
-/** The records of `weir produce`: stdin as plain lines or as lines of an export, encoded by a schema where one applies. */
+/**
+ * Reads the records for `weir produce` from stdin, as plain lines or in the JSON export format. It encodes them with a schema if one
+ * applies.
+ */
 import { isUtf8 } from "node:buffer";
 import { keepTrouble, usage } from "../../../base/trouble.ts";
 import { asBuffer, describeMissingPartition, looksExported, parseRecordLine, trimLine } from "../../../client/records/record-lines.ts";
@@ -42,7 +45,10 @@ export class ProduceInput {
   readonly #args: InputArguments;
   readonly #partitionCount: number;
   #encoder: LineEncoder | undefined;
-  /** The record parts (key, value) that have a registered schema but are not encoded with it. The first such record causes a warning. */
+  /**
+   * Lists "key", "value" or both if the topic has a registered schema for that part, but the input is written without it. A warning is
+   * printed for the first record that is affected.
+   */
   #unused: readonly RecordPart[] = [];
 
   constructor(session: BrokerSession, args: InputArguments, partitionCount: number) {
@@ -51,7 +57,7 @@ export class ProduceInput {
     this.#partitionCount = partitionCount;
   }
 
-  /** Looks up the schemas that encode keys and values, if any apply. Rejects with a Trouble. */
+  /** Looks up the schemas that encode keys and values, if any apply. On failure it rejects with an operational error (`Trouble`). */
   async openSchemas(): Promise<void> {
     const { topic, layout, schemas, headers, isTyped } = this.#args;
     if (schemas === undefined) return;

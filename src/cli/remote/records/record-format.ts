@@ -1,4 +1,7 @@
-/** The value of `weir consume --format`, which is the name of a format or a format string, and the parts of a record that it prints. */
+/**
+ * Parses the option `--format` of `weir consume`, which is a format name or a format string. It also determines which parts of a record a
+ * format prints.
+ */
 import { invalidValue } from "../../../base/trouble.ts";
 import { parseTemplate, type RecordTemplate } from "./record-template.ts";
 
@@ -8,9 +11,7 @@ export const PART_TOKENS = { key: "%k", value: "%s", headers: "%h" } as const;
 export type Format = (typeof NAMES)[number] | RecordTemplate;
 export type Part = keyof typeof PART_TOKENS;
 
-/**
- * Parses `--format`. Only text with a percent sign is a format string, so that a misspelled name is an error. Throws the Trouble "usage".
- */
+/** Parses `--format`. Only text with a percent sign is a format string, so that a misspelled name is an error. Throws the error "usage". */
 export function parseFormat(text: string): Format {
   if (text.includes("%")) return parseTemplate(text);
   const name = NAMES.find((each) => each === text);

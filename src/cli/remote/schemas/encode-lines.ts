@@ -1,4 +1,4 @@
-/** Encodes the JSON keys and values that `weir produce` reads with their schemas. The encoded bytes begin with the schema's id. */
+/** Encodes the JSON keys and values of `weir produce` according to their schemas. The encoded bytes begin with the schema's id. */
 import { isUtf8 } from "node:buffer";
 import { escapeControls, Trouble } from "../../../base/trouble.ts";
 import { asBuffer } from "../../../client/records/record-lines.ts";

@@ -1,4 +1,4 @@
-/** The options by which subcommands name a registry, a schema file, and the schemas of records. */
+/** The CLI options that select a schema registry, a schema file, or the schemas of record keys and values. */
 import type { Command } from "commander";
 import { invalidValue, usage } from "../../../base/trouble.ts";
 import type { RecordPart } from "../../../schema/wire-format.ts";
@@ -72,7 +72,7 @@ function readPart(part: RecordPart, flags: RecordSchemaFlags): PartSchema | unde
 }
 
 /**
- * Parses options such as `--key-schema` and `--value-schema-file`. Returns undefined if they name no schema. Throws the Trouble "usage" for
+ * Parses options such as `--key-schema` and `--value-schema-file`. Returns undefined if they name no schema. Throws the error "usage" for
  * an invalid combination.
  */
 export function readRecordSchemas(flags: RecordSchemaFlags, hasKeys: boolean): RecordSchemas | undefined {

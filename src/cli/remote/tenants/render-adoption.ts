@@ -5,7 +5,10 @@
 import type { AdoptionFinding, AdoptionPlan } from "../../../protocol/tenants/adoption.ts";
 import { renderTable } from "../../output.ts";
 
-/** Formats a finding. Control characters are replaced, because the names in it come from clients and must not control the terminal. */
+/**
+ * Formats a warning or a conflict. Control characters are replaced, because the text has names that clients have chosen, and those must not
+ * control the terminal.
+ */
 export const renderFinding = ({ code, message, remedy }: AdoptionFinding): string =>
   `${message} ${remedy} (${code})`.replace(/\p{Cc}/gu, "?");
 

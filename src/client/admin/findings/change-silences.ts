@@ -1,6 +1,6 @@
 /**
  * Reads and changes the broker setting `findings.silenced`. It lists the kinds of problem (findings) that are not to be reported for
- * certain consumer groups or applications. Each function rejects with a Trouble if it fails.
+ * certain consumer groups or applications. Each function rejects with an operational error (`Trouble`) if it fails.
  */
 import { mistake } from "../../../base/trouble.ts";
 import { findSilenceError, SILENCED, type Silence, tryReadSilence, writeSilence } from "../../../config/findings/silences.ts";
@@ -48,8 +48,8 @@ export async function removeSilence(kafka: KafkaClient, silence: Silence): Promi
 }
 
 /**
- * Returns the entries of the setting that mean this silence. They are compared after parsing, because a handwritten entry may escape fewer
- * characters than `writeSilence` does.
+ * Returns the entries of the setting `findings.silenced` that are equivalent to `wanted`. They are compared after parsing, because a
+ * handwritten entry may escape fewer characters than `writeSilence` does.
  */
 async function findEntries(kafka: KafkaClient, wanted: Silence): Promise<string[]> {
   return (await readEntries(kafka)).filter((entry) => {

@@ -84,8 +84,8 @@ function judgeWrites(topic: string, answers: readonly ClientFindingsAnswer[]): U
   const busiest = parts.reduce((most, part) => (part.periods[1]!.partitionRecords > most.periods[1]!.partitionRecords ? part : most));
   const { partition } = busiest.periods[1]!;
   let [records, partitionRecords] = [0, 0];
-  // Period 0 is the current one, which has not ended and has a different length at each broker. So it is checked only together with period
-  // 1, the one before it. Each complete period is also checked by itself.
+  // Brokers count the written records in consecutive time periods. Period 0 is still running, and has a different length at each broker. So
+  // it is checked only together with period 1, the one before it. Each complete period is also checked by itself.
   for (const indexes of [[0, 1], ...Array.from({ length: WRITE_PERIODS }, (_, at) => [at + 1])]) {
     const periods = parts.flatMap((part) => indexes.map((index) => part.periods[index]!));
     const all = periods.reduce((sum, period) => sum + period.records, 0);

@@ -1,4 +1,4 @@
-/** Asks the brokers for their findings about groups, transactions, topics and applications. */
+/** Asks the brokers for the problems (findings) that they have detected in groups, transactions, topics and client applications. */
 import type { KafkaClient } from "../../kafka-client.ts";
 import { readLagAttention } from "../lag-attention.ts";
 import { readClientFindings } from "./client-findings.ts";
@@ -7,9 +7,8 @@ import { nameApplications } from "./name-applications.ts";
 import { shortenFindings } from "./shorten-findings.ts";
 
 /**
- * Reads the problems (findings) that brokers have diagnosed. `brokers` are the node ids to ask, by default all. For a broker that gives no
- * report, the result has an extra finding that says so. `shown` is the maximum number of findings with the same code. Those with the
- * severity "info" come last.
+ * Reads the problems (findings) that brokers have diagnosed. `brokers` lists the node ids to ask, by default all. If a broker gives no
+ * report, an extra finding says so. At most `shown` findings with the same code are returned. Findings with the severity "info" come last.
  */
 export async function readFindings(
   kafka: KafkaClient,

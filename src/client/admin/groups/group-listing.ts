@@ -1,4 +1,4 @@
-/** Lists the groups of all brokers, and deletes one. */
+/** Functions to list the groups of all brokers, and to delete a group. */
 
 import { collectInSlices } from "../../../base/collections/in-slices.ts";
 import { Trouble } from "../../../base/trouble.ts";

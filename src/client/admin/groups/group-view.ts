@@ -81,8 +81,8 @@ export interface GroupView {
 }
 
 /**
- * A function that decodes one group of a describe response. It returns undefined if no group of the requested type has that id. It throws a
- * Trouble for the group's error code, or a DecodeError.
+ * A function that decodes one group of a describe response. It returns undefined if no group of the requested type has that id. It throws
+ * an operational error (`Trouble`) if the group has an error code, and a DecodeError if it is malformed.
  */
 export type Described = () => GroupView | undefined;
 
@@ -95,7 +95,7 @@ export const DESCRIBERS: Record<GroupType, (coordinator: ClientConnection, group
   },
   async classic(coordinator, groupIds) {
     const { groups } = await coordinator.request(describeGroupsApi, newDescribeGroupsRequest({ groups: groupIds }));
-    // Up to version 5, a group that does not exist is reported with the state Dead.
+    // Up to version 5, DescribeGroups reports a group that does not exist with the state Dead.
     return groups.map((group) => () => (isFound(group) && group.groupState !== "Dead" ? viewClassic(group) : undefined));
   },
   async share(coordinator, groupIds) {
@@ -111,8 +111,8 @@ export const DESCRIBERS: Record<GroupType, (coordinator: ClientConnection, group
 };
 
 /**
- * Describes a group of any type, by trying the describe API of each type in turn. Throws the Trouble "group-id-not-found" if there is no
- * such group, and a Trouble for any other error code of the coordinator.
+ * Describes a group of any type, by trying the describe API of each type in turn. Throws the error "group-id-not-found" if there is no such
+ * group. It also throws for any other error code of the coordinator.
  */
 export async function readGroup(client: KafkaClient, groupId: string): Promise<GroupView> {
   const coordinator = await client.coordinator(groupId);
@@ -136,7 +136,7 @@ function isFound<Group extends Pick<DescribedGroup, "groupId" | "errorCode" | "e
   return true;
 }
 
-/** Returns the fields that are common to the group types with epochs. */
+/** Returns the fields that consumer, share and streams groups have in common. */
 function viewHead(group: ConsumerGroup | ShareGroup | StreamsGroup, type: GroupView["type"]) {
   const { groupId, groupState, assignorName, groupEpoch, assignmentEpoch } = group;
   return { group: groupId, state: groupState, type, assignor: assignorName ?? "", epoch: groupEpoch, targetEpoch: assignmentEpoch };

@@ -11,7 +11,7 @@ const OLD_BROKER = "tenant-question-invalid";
 
 /**
  * Sends a request that lists, creates, changes or deletes tenants, and returns the tenants of the response. If the broker refuses, it
- * rejects with a Trouble whose code is the broker's reason. If a new tenant takes over existing resources with its prefix (`--adopt`),
+ * rejects with an error whose code is the broker's reason. A new tenant may take over existing resources with its prefix (`--adopt`), and
  * `onAdopted` is then called with their list.
  */
 export async function askTenants(

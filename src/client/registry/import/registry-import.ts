@@ -1,4 +1,7 @@
-/** Copies a registry into another one, with its ids. Each run compares the two first, so it can be repeated at any point. */
+/**
+ * Copies one schema registry into another, and keeps the schema ids. Each run first compares the two registries, so an interrupted import
+ * can simply be run again.
+ */
 import { escapeControls, mistake, nonRetryable, Trouble } from "../../../base/trouble.ts";
 import { GLOBAL_SCOPE } from "../../../protocol/registry-request.ts";
 import { unlessRefused } from "../answers.ts";
@@ -13,7 +16,10 @@ export interface ImportOptions {
   readonly target: RegistryClient;
   /** The tenant of `--tenant`. If it is set, the subjects are imported into that tenant's schema context. */
   readonly tenant?: string | undefined;
-  /** If true, the target stays in the mode IMPORT. It then assigns no schema id until a later import ends, or its mode is changed. */
+  /**
+   * If true, the target registry stays in the mode IMPORT after the import. It then assigns no schema ids until a later import ends, or
+   * somebody changes its mode.
+   */
   readonly staysInImport: boolean;
   readonly progress: Progress;
 }
@@ -26,7 +32,7 @@ export interface PreparedImport {
 
 const AGAIN = "run the command again, which continues where this one ended";
 
-/** Reads both registries and plans the import. It changes nothing, and rejects with a Trouble. */
+/** Reads both registries and plans the import, without changing anything. Rejects with an operational error (`Trouble`) if that fails. */
 export async function prepareImport(options: ImportOptions): Promise<PreparedImport> {
   const { progress, tenant } = options;
   // This request only tests that the target registry can be reached, before the source is read, which can take long.
@@ -57,8 +63,8 @@ async function readTenants({ target, tenant }: ImportOptions): Promise<readonly 
 }
 
 /**
- * Applies the plan, and verifies the result. After a failure it rejects with a Trouble, and restores the target's modes if the target still
- * responds.
+ * Applies the import plan, and verifies the result. After a failure it restores the target registry's former modes, if that registry still
+ * responds, and rejects.
  */
 export async function runImport(options: ImportOptions, prepared: PreparedImport, isStopped: () => boolean): Promise<void> {
   const { target } = options;
@@ -68,9 +74,9 @@ export async function runImport(options: ImportOptions, prepared: PreparedImport
   const setMode = (scope: string, mode: string | undefined): Promise<void> =>
     mode === undefined ? target.reset("mode", scope) : target.setMode(scope, mode, true);
   const changed = [...plan.additions, ...plan.deletions].map(({ subject }) => subject).concat([...plan.configs.keys()]);
-  // The scopes (the registry, contexts and subjects) that may need the mode IMPORT. Those in `roots` get it, because they must not assign
-  // schema ids during the import. A context or subject that has a mode of its own gets it too, because that mode would override the
-  // inherited one.
+  // `scopes` lists what may have to be switched to the mode IMPORT: the registry, contexts and subjects. A scope in `roots` is switched,
+  // because it must not assign schema ids during the import. A context or subject with a mode of its own is switched too, because that mode
+  // would override the inherited one.
   const scopes = new Set(changed.flatMap((scope) => ["", GLOBAL_SCOPE, getContextScope(scope), scope]));
   const opened: string[] = [];
   try {

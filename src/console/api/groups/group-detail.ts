@@ -180,8 +180,8 @@ async function readPartitions(scope: Scope, group: GroupView, wantsAges: boolean
     isComplete = false;
   };
   const positions = await readPositions(scope, group, wantsAges, onMissing);
-  // A broker that does not respond to `explainLag` does not make the result incomplete. That broker may lead none of the group's
-  // partitions, and the lag in records has already been read above.
+  // The result still counts as complete if a broker does not respond to `explainLag`. That broker may lead none of the group's partitions,
+  // and the lag itself has already been read above.
   const { partitions, ...times } = await explainLag(scope.kafka, group.group, positions, () => {});
   const holders = partitions.flatMap(({ transaction }) => transaction ?? []);
   const rows = positions.map((position, index): Row => ({ ...position, ...partitions[index]! }));

@@ -1,4 +1,6 @@
-/** Limits the HTTP requests for records at one broker: the memory of reads, and the throttle times of the users' quotas. */
+/**
+ * Limits the HTTP API's record requests at one broker. It bounds the memory that reads use, and tracks how long quotas throttle each user.
+ */
 import { ByteBudget } from "../../../base/byte-budget.ts";
 import type { Clock } from "../../../base/clock.ts";
 import { ApiProblem } from "../problems.ts";
@@ -47,8 +49,8 @@ export class RecordLimits {
   readonly reads: ByteBudget;
   readonly #clock: Clock;
   /**
-   * For each principal, the time until which a quota throttles it. Kafka throttles by pausing the client's connection. That has no effect
-   * here, because each HTTP request opens new Kafka connections.
+   * For each principal, the time until which a quota throttles its HTTP requests. Kafka's usual throttling pauses the client's connection.
+   * That would not slow an HTTP client, because each HTTP request opens new Kafka connections.
    */
   readonly #throttleEndsMs = new Map<string, number>();
 

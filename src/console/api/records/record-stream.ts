@@ -16,7 +16,10 @@ const HEARTBEAT_MS = 5000;
  * a steady trickle does not cost one read for each record.
  */
 const GATHER_MS = 20;
-/** The pause between pages of a stream with `maxLag`. Such a stream may skip records, and is meant for a person who watches it. */
+/**
+ * The pause between two pages of records if the request has the parameter `maxLag`. Such a stream may skip records, and is meant for a
+ * person who watches it.
+ */
 const WATCH_MS = 250;
 
 const toEvent = (page: RecordPage): string => `id: ${page.cursor}\ndata: ${JSON.stringify(page)}\n\n`;

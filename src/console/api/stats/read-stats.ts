@@ -72,7 +72,10 @@ function getSpan(kafka: KafkaClient, range: HistoryRange): HistorySpan {
   return { endStep: Math.floor(kafka.options.clock.wallMs() / STEP_MS), steps: range === "day" ? DAY_STEPS : HISTORY_STEPS };
 }
 
-/** Returns the range of 10 s steps for a lag history. It includes the current step, because the lag is sampled when a step begins. */
+/**
+ * Returns the time range for a chart of consumer lag, in steps of 10 s. The range includes the current, unfinished step, because the lag is
+ * sampled at the start of each step.
+ */
 function getLagSpan(kafka: KafkaClient, range: HistoryRange): HistorySpan {
   const { endStep, steps } = getSpan(kafka, range);
   return { endStep: endStep + 1, steps };

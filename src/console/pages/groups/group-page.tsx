@@ -38,10 +38,7 @@ import { CopyDialog, DeleteOffsetsDialog, MembersNotice, ResetDialog } from "./o
 
 const CRUMBS = [{ href: "/groups", label: "Groups" }];
 
-/**
- * The divisor for the smallest change of a consumer group's lag that is shown. A change of at most 1/2,000 of the lag is shown as no
- * change, because past lag samples are rounded by that much.
- */
+/** A change of at most 1/2,000 of a consumer group's lag is shown as no change, because past lag samples are rounded by that much. */
 const ROUNDED_SHARE = 2_000n;
 
 function describeChange({ trend, lag, isComplete }: GroupDetail): string {

@@ -36,7 +36,7 @@ interface ControlsProps extends PositionProps {
   onEditSubjects: () => void;
   /** The buttons of the menu "More". Without any, the menu is left out. */
   actions: ComponentChildren;
-  /** The page's main button. It follows the menus. */
+  /** The page's main button, which is shown after the menus. */
   children: ComponentChildren;
 }
 

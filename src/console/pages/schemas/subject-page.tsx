@@ -1,4 +1,4 @@
-/** One subject: a version or the difference of two, its references, and its settings. */
+/** The console page of one schema subject. It shows one version or the diff of two versions, and the subject's references and settings. */
 import type { ComponentChildren } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import type { SchemaDiff, SchemaVersion, Setting, SubjectDetail } from "../../api/schemas/subject-schemas.ts";

@@ -6,8 +6,8 @@ import type { Cursor } from "../cursor.ts";
 import { toNumber } from "../longs.ts";
 
 /**
- * The cost in bytes that is charged for each skipped Avro value against the size limit of its table row (`RowState.spend`). A skipped value
- * uses no memory, but the charge bounds the time that one record can take.
+ * Each skipped Avro value counts as this many bytes towards the size limit of its table row (`RowState.spend`). It uses no memory, but
+ * counting it limits the time that one record can take.
  */
 const SKIPPED_VALUE_BYTES = 8;
 

@@ -1,6 +1,6 @@
 /**
- * The compatibility rules of JSON Schema for objects. The *content model* says what an object does with a property that "properties" does
- * not declare. An open one allows any value, a closed one allows none, and a partially open one has a schema for it.
+ * The JSON Schema compatibility rules for objects. An object's *content model* says how it treats a property that "properties" does not
+ * declare. An open model allows any value, a closed model allows no such property, and a partially open model has a schema for it.
  */
 import { acceptsValue, findPropertySchemas } from "../accepts-value.ts";
 import type { Pattern } from "../pattern.ts";
@@ -53,8 +53,8 @@ function* checkContent(checker: Checker, writer: Writer, reader: SchemaNode, dec
 function* checkProperty(checker: Checker, writer: Writer, reader: SchemaNode, name: string, isDeclared: boolean): Generator<Finding> {
   const property = writer.getProperty(name);
   const { certain, possible } = findPropertySchemas(reader, name, checker.budget);
-  // `possible` has the reader's schemas whose pattern RE2 cannot run, so that it is unknown whether they apply to this property. Such a
-  // schema is skipped here if the writer's schema has the same pattern, because `checkPattern` then compares the two.
+  // `possible` holds the reader's schemas that may or may not apply to this property, because the regex engine RE2 cannot run their
+  // patterns. Such a schema is skipped here if the writer's schema has the same pattern. `checkPattern` then compares the two schemas.
   const isCovered = (schema: SchemaNode) =>
     [...(reader.patternProperties ?? [])].some(([source, own]) => own.schema === schema && collectForPattern(writer, source).length > 0);
   for (const schema of [...certain, ...possible.filter((schema) => !isCovered(schema))]) {
@@ -123,8 +123,8 @@ function collectForPattern(writer: Writer, source: string): SchemaNode[] {
 }
 
 /**
- * Whether the writer's undeclared properties can have only values that `schema` accepts. Among the writer's `patternProperties`, only those
- * for which `mayOverlap` returns true are considered.
+ * Returns whether `schema` accepts every value that the writer's schema allows for properties that it does not declare. An entry of the
+ * writer's `patternProperties` is considered only if `mayOverlap` returns true for it.
  */
 function restrictsUndeclared(checker: Checker, writer: Writer, schema: SchemaNode, mayOverlap: (pattern: Pattern) => boolean): boolean {
   const fits = (own: SchemaNode) => checker.fits(checker.createWriter([own]), schema);
@@ -228,8 +228,8 @@ function* checkDependencies(checker: Checker, writer: Writer, reader: SchemaNode
 }
 
 /**
- * Whether `unevaluatedProperties` in the writer's schema is at least as strict as in the reader's schema. It must apply to every property
- * that the reader's keyword applies to, and allow only values that the reader's accepts.
+ * Returns whether the writer's `unevaluatedProperties` is at least as strict as the reader's. The writer's keyword must cover every
+ * property that the reader's keyword covers. It must also allow only values that the reader's keyword accepts.
  */
 function leavesSameProperties(checker: Checker, writer: Writer, reader: SchemaNode, closed: SchemaNode): boolean {
   const { budget } = checker;

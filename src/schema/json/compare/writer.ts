@@ -1,7 +1,7 @@
 /**
- * For compatibility checks of JSON Schema: a `Writer` is the set of values that the writer's schema allows at one place in a record. These
- * values match all of several subschemas. Its methods may overestimate the set. That can reject a harmless change, but never accepts a
- * harmful one.
+ * Part of the compatibility check for JSON Schema. A `Writer` is the set of values that the writer's schema allows at one place in a
+ * record. Several subschemas may apply at that place, and a value must match all of them. The methods of `Writer` may overestimate the set.
+ * So the check can reject a harmless change, but never accepts a harmful one.
  */
 
 import type { Budget } from "../../budget.ts";
@@ -98,34 +98,36 @@ export class Writer {
     return new Writer(context, schemas, first ? followReferences(first).path : pathIfNone);
   }
 
-  /** A cache key, which is equal for writers with the same schemas and unions. */
+  /** A cache key. Two `Writer` objects have the same key if they have the same subschemas and unions. */
   get key(): string {
     const listIds = (things: readonly object[]) => things.map((thing) => this.#context.getId(thing)).sort((a, b) => a - b);
     this.#key ??= `${listIds(this.nodes)}|${listIds(this.choices)}`;
     return this.#key;
   }
 
-  /** Returns a writer with only the values that also match `schemas`. */
+  /** Returns the subset of this `Writer`'s values that also match `schemas`. */
   narrow(...schemas: SchemaNode[]): Writer {
     return new Writer(this.#context, schemas, this.path, this);
   }
 
   /**
-   * Returns the writer narrowed to one alternative of a union. The result keeps only the unions inside that alternative. Combining each
-   * union with every other one would take exponential time.
+   * Narrows this set of values to one alternative of a union in the writer's schema. The result forgets the other unions, except for those
+   * nested inside that alternative. Combining each union with every other one would take exponential time.
    */
   choose(alternative: readonly SchemaNode[]): Writer {
     const path = alternative[0] === ANYTHING ? this.path : followReferences(alternative[0]!).path;
     return new Writer(this.#context, alternative, path, this, []);
   }
 
-  /** Returns the value of a keyword in each schema that has it. */
+  /** Returns the values that a keyword has in the subschemas `nodes`. Subschemas without the keyword are skipped. */
   collect<Key extends keyof SchemaNode>(keyword: Key): NonNullable<SchemaNode[Key]>[] {
     this.#context.budget.spend(this.nodes.length >> 3);
     return this.nodes.map((node) => node[keyword]).filter((value) => value !== undefined) as NonNullable<SchemaNode[Key]>[];
   }
 
-  /** All values that the writer allows, if they are few: those of an `enum`, or null and the booleans. Otherwise it is undefined. */
+  /**
+   * Lists all values that the writer's schema allows, if it allows only an `enum`, or only null and booleans. Otherwise it is undefined.
+   */
   get values(): readonly ExactJson[] | undefined {
     if (this.#values === undefined) {
       const listed = this.collect("values")[0]?.values() ?? (this.types & ~(NULL | BOOLEAN) ? undefined : [null, true, false]);
@@ -165,7 +167,7 @@ export class Writer {
     return Writer.of(this.#context, schemas, `${this.path}/items`);
   }
 
-  /** Whether no keyword restricts the values. */
+  /** Whether the writer's schema allows any value at this place in a record. */
   get isUnrestricted(): boolean {
     return this.types === ALL_TYPES && this.nodes.every((node) => countKeywords(node) === (node.references ? 1 : 0));
   }

@@ -60,7 +60,8 @@ export function link(text: string, references: readonly ReferencedSchema[], opti
     throw new SchemaError(`The references of the schema have more than ${MAX_REFERENCED_BYTES} bytes together.`);
   }
   const linker = new Linker(references);
-  // A registered schema has no file name, so it is called "default". Clients need a name that differs from those of its imports.
+  // A registered schema has no file name, so it is called "default". If an import has that name, underscores are appended, because clients
+  // need the names to differ.
   let name = "default";
   while (references.some((reference) => reference.name === name)) name += "_";
   const { symbols, shortMaps, flawedOptions } = linker;
@@ -88,8 +89,8 @@ class Linker {
     const [proto, options] = [parsed?.proto ?? readDescriptor(text, origin), parsed?.options];
     for (const entry of parsed?.shortMaps ?? []) this.shortMaps.add(entry);
     proto.name = name;
-    // Clients do not register the files that a descriptor imports with `import option`. So the imports of those that are missing are
-    // dropped.
+    // A descriptor can import files with `import option`, but clients do not register those files. So such an import is dropped if its file
+    // is missing.
     if (isDescriptor) proto.optionDependency = proto.optionDependency.filter((other) => this.#tryGetSource(other) !== undefined);
     if (options !== undefined && this.#lacksMetaImport(proto, options)) proto.dependency.push(META_FILE);
     const file = this.#declare(proto, origin);

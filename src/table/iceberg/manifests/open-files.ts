@@ -27,7 +27,7 @@ export async function findOpenFiles(
     if (manifest.content === Content.deletes) lastDelete = Math.max(lastDelete, lastSequenceNumber);
   });
   if (layout.isPartitioned || lastDelete === 0) return found;
-  // Another engine has deleted rows from this append table. Its merges do not apply delete files, and would bring those rows back. So only
-  // files that are newer than the last delete file may be merged.
+  // Another query engine has deleted rows from this append table. Weir ignores delete files when it merges the data files of such a table,
+  // so a merge would bring those rows back. Therefore only files that are newer than the last delete file may be merged.
   return new Map([...found].map(([manifest, files]) => [manifest, files.filter((file) => file.sequenceNumber > lastDelete)]));
 }

@@ -29,7 +29,7 @@ const HEADERS = { "content-type": "application/x-ndjson" };
 function toAnswer(error: ApiError, firstLine: number): Answer {
   const { status, code, message, field, body } = error;
   const outcomes = (body as Partial<Produced>).records;
-  // The records may be stored if there was no response, an internal error, or a proxy's error.
+  // The records may have been stored anyway if the request got no response, an internal server error, or an error from a proxy.
   const mayBeStored = status === 0 || status === 500 || (code === "http-error" && status > 500);
   const reword = (problem: { message: string; remedy: string }) => new ApiError(status, { code, ...problem });
   if (field === "partition")
