@@ -36,7 +36,10 @@ export const CONFIG_TYPES = {
   size: 2,
 } as const;
 
-/** As in Kafka, both configs show the effective node id, whichever of them was set. The cluster may also have assigned the id. */
+/**
+ * As in Kafka, both of these configs show the effective node id, no matter which of them was set. They also show it if the cluster has
+ * assigned the id.
+ */
 const NODE_ID_SETTINGS: ReadonlySet<string> = new Set(["node.id", "broker.id"]);
 
 export interface SynonymFields {
@@ -87,8 +90,8 @@ export function describeTopicConfigs(defaults: TopicDefaults, configs: ReadonlyM
 
 /**
  * Describes a topic's configs for a CreateTopics response, which Kafka builds differently from DescribeConfigs (KafkaConfigSchema). A
- * topic's own values are returned exactly as they were set. An inherited value gets the source with the highest precedence in which one of
- * its broker configs is set.
+ * topic's own values are returned exactly as they were set. An inherited value can come from several broker configs. Its reported source is
+ * the one with the highest precedence that sets any of them.
  */
 export function describeCreatedConfigs(
   config: Config,

@@ -1,13 +1,16 @@
 /**
  * Compares the WAL objects below `wal/` with the metadata, in the cluster's bucket and in every other bucket that has stored a WAL replica.
+ * It reports two kinds of objects:
  *
  * - missing: The header of a WAL replica that is in use. Without it, the WAL cannot be recovered in a failover.
- * - orphaned: An object of a WAL that the metadata log does not know. A fence object is never an orphan, because it must outlast its WAL.
+ * - orphaned: An object of a WAL that the metadata log does not know. The empty object with which a failover has fenced a WAL is never an
+ *   orphan, because it must outlast that WAL.
  *
- * A copy of a cluster names the same other buckets as the original. So an orphan there may be the only copy of the original's records.
+ * If a cluster was copied, the copy and the original use the same other buckets. So an object there that looks orphaned to the copy may
+ * hold records that the original has nowhere else.
  *
- * A WAL is registered in the metadata log before its replica's objects are created. So the metadata that is read after the listing knows
- * every WAL that is in use.
+ * A WAL is registered in the metadata log before its replica's objects are created. So metadata that is read after the listing knows every
+ * WAL that is in use.
  */
 import { keepTrouble } from "../base/trouble.ts";
 import type { ClusterImage } from "../metadata/image.ts";
@@ -32,7 +35,7 @@ export interface WalSummary {
    * replica. The field is absent if there are none.
    */
   rescued?: ObjectCount;
-  /** The error message for each other bucket that could not be listed. */
+  /** An error message for each bucket with WAL replicas that could not be listed. The cluster's own bucket is never among them. */
   readonly unlisted: string[];
 }
 
@@ -106,9 +109,8 @@ async function auditPlace(place: string, store: ObjectStore, summary: WalSummary
 }
 
 /**
- * Returns the keys of the WAL replica headers that must exist in the bucket `place`. Those are the headers of the replicas in use whose WAL
- * has been opened. A broker writes a replica's header before the metadata log records the WAL as opened, or as using that replica, so a
- * missing one is really lost.
+ * Returns the keys of the WAL replica headers that must exist in the bucket `place`. A header must exist if its replica is in use and its
+ * WAL has been opened. A broker writes the header before the metadata log records either fact, so a missing header is really lost.
  */
 function listHeaderKeys(image: ClusterImage, place: string): Set<string> {
   const needed = [...image.remoteWals()].filter((remoteWal) => isInUse(remoteWal) && image.getWal(remoteWal.walId)?.walEpoch !== 0);

@@ -44,11 +44,11 @@ export interface CopyOptions {
 /** An object that is missing or damaged in the bucket that is being copied or verified. */
 export interface Fault {
   readonly object: SegmentObject;
-  /** The damage, or undefined if the object is missing. */
+  /** A description of the damage, or undefined if the object is missing. */
   readonly damage: string | undefined;
   /**
-   * The object by which the cluster metadata reaches the faulty object. It is the faulty object itself if the metadata refers to it
-   * directly. Otherwise it is the topmost index object (page) above it.
+   * The object that the cluster metadata refers to directly, and that leads to the missing or damaged object. It is either that object
+   * itself, or the topmost index object (page) that lists it.
    */
   readonly root: SegmentObject;
   /** The faulty object's entry in the index object (page) that lists it. It is undefined if the metadata refers to the object directly. */
@@ -61,7 +61,7 @@ export interface CopyResult {
   readonly bytes: number;
   readonly faultCount: number;
   readonly faultyBytes: number;
-  /** The first faults, up to MAX_FAULTS. */
+  /** The first MAX_FAULTS objects that were found missing or damaged. */
   readonly faults: readonly Fault[];
 }
 

@@ -16,14 +16,14 @@ const PAGES_AT_ONCE = 8;
 const COUNTS_PER_CHUNK = 8_192;
 
 /**
- * Returns whether, at the time of the restore point, it was already too late for a broker to add the object `key` to the cluster's
- * metadata. If the point does not need such an object, no later point can, so pruning may delete it.
+ * Returns true if no broker could add the object `key` to the cluster's metadata after the restore point was taken. If the point does not
+ * need such an object, no later point can need it, so pruning may delete it.
  */
 export function isClosedAt({ source }: Point, image: ClusterImage, key: string): boolean {
   const writer = parseWriterKey(key);
-  // A broker's epoch is the metadata log position at which it registered. An object from a broker that registered after the restore point
-  // can still be added. The epoch is compared with `source.slot` and not with the position of the point's image. That image has one extra
-  // entry from the backup, where the real log may have a broker's registration.
+  // A broker that registered after the restore point can still add objects. Its epoch is the number of the metadata log entry in which it
+  // registered. Compare that with `source.slot`, and not with the position of `image`. The backup has added one entry of its own to
+  // `image`, and the real log may have a broker's registration under that number.
   if (writer === undefined || writer.brokerEpoch > source.slot) return false;
   return hasEnded(writer.brokerEpoch, image) || isBelowSettled(image, key);
 }
@@ -58,8 +58,8 @@ export async function walkObjects(
 }
 
 /**
- * Returns the keys of all objects that the image needs, including those listed in pages. `store` is the backup. Rejects with the Trouble
- * "backup-damaged" or `PAGE_DAMAGED`, or with one of the object store.
+ * Returns the keys of all objects that the metadata `image` refers to, directly or through index objects (pages). `store` is the backup.
+ * Rejects with the error code "backup-damaged" or `PAGE_DAMAGED`, or with an error of the object store.
  */
 export async function findReached(image: ClusterImage, store: ObjectStore, world: BackupWorld): Promise<KeySet> {
   const reached = new KeySet();

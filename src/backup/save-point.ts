@@ -24,7 +24,10 @@ const FAULTS_NAMED = 20;
  */
 const CLOCK_TOLERANCE_MS = 5_000;
 
-/** Returns the wall time, corrected by the store's time if this machine's clock is wrong. A wrong time would prune points too early. */
+/**
+ * Returns the wall time, corrected by the object store's time if this machine's clock is wrong. With a wrong time, the backup's restore
+ * points could be pruned too early.
+ */
 export function readBackupTime({ store }: Backup, { clock }: BackupWorld): number {
   const skewMs = store.clockSkewMs ?? 0;
   return clock.wallMs() + (Math.abs(skewMs) > CLOCK_TOLERANCE_MS ? Math.round(skewMs) : 0);
@@ -48,7 +51,7 @@ export interface SaveStep {
   readonly copied: { copiedObjects: number; copiedBytes: number };
 }
 
-/** Stores the data and the metadata image of a new restore point. The caller writes its manifest. */
+/** Copies the data and the cluster metadata of a new restore point into the backup. The caller must then write the point's manifest. */
 export async function savePoint(step: SaveStep, world: BackupWorld): Promise<Omit<Point, "number" | "floor">> {
   const { cluster, bucket, backup, number, trusted, isFirst, repairs, copied } = step;
   const isKnown = (object: SegmentObject): boolean => object.number < (trusted?.source.nextObjectNumber ?? 0);
@@ -81,7 +84,8 @@ export async function savePoint(step: SaveStep, world: BackupWorld): Promise<Omi
  */
 async function runPass(image: ClusterImage, copier: ObjectCopier, step: SaveStep, world: BackupWorld) {
   const { cluster, backup, number, trusted, uploadIntervalMs } = step;
-  // No search for partial transactions is needed if the previous point had none, and nothing was uploaded since.
+  // The search for transactions that the restore point has only in part can be skipped if the previous point had none, and the cluster has
+  // uploaded nothing since.
   const hasWholeTransactions = trusted?.partialTransactions.length === 0 && trusted.source.nextObjectNumber === image.nextObjectNumber;
   const stop = new AbortController();
   const complete = async () => {
@@ -90,7 +94,8 @@ async function runPass(image: ClusterImage, copier: ObjectCopier, step: SaveStep
     const readTimeMs = (): number => readBackupTime(backup, world);
     return completePoint({ cluster, uploadIntervalMs, signal: stop.signal, builder, hasWholeTransactions, readTimeMs }, world);
   };
-  // Collect the later records that the point needs while the copy runs. Brokers may delete those uploads before a long copy ends.
+  // To be consistent across partitions, the restore point also needs some records that are uploaded after `image`. Collect them while the
+  // main copy runs, because brokers may delete them before a long copy ends.
   const completing = Promise.allSettled([complete()]);
   let result: CopyResult | undefined;
   try {
@@ -106,8 +111,8 @@ async function runPass(image: ClusterImage, copier: ObjectCopier, step: SaveStep
 }
 
 /**
- * Throws if an object that was missing or damaged is still in use. `newer` is cluster metadata that was read after the faults were found,
- * so an object that it still refers to was not deleted by a broker.
+ * Throws if the cluster still needs an object that the copy found missing or damaged. `newer` is cluster metadata that was read after the
+ * copy. If it still refers to the object, no broker has deleted the object on purpose, so data is lost.
  */
 function refuseLosses(newer: ClusterImage, { faults }: CopyResult): void {
   const lost = faults.filter(({ root }) => newer.isReferenced(root.key));
@@ -135,13 +140,13 @@ class PassRate {
   }
 
   /**
-   * Records a pass during which objects vanished. Throws the Trouble "backup-too-slow" after `PASSES_WITHOUT_GAIN` such passes in a row
-   * that had no fewer bytes to copy than an earlier one.
+   * Records a copy attempt that failed because the brokers deleted objects meanwhile. An attempt makes progress if it has fewer bytes to
+   * copy than all earlier ones. Throws the error "backup-too-slow" after `PASSES_WITHOUT_GAIN` attempts in a row without progress.
    */
   noteFailedPass({ bytes, faultyBytes }: CopyResult): void {
     const nowMs = this.#world.clock.monotonicMs();
     const passMs = nowMs - this.#startMs;
-    // These are the bytes that this pass had to copy. The cluster wrote them while the previous pass ran.
+    // The bytes that this attempt (pass) had to copy into the backup. The cluster wrote them during the previous attempt.
     const dueBytes = bytes + faultyBytes;
     this.#failures = dueBytes < this.#leastBytes ? 0 : this.#failures + 1;
     if (this.#failures === PASSES_WITHOUT_GAIN) {

@@ -23,9 +23,10 @@ interface SetBackOptions {
 const UNREADABLE: ReadonlySet<string | undefined> = new Set(["backup-damaged", "backup-point-pruned", PAGE_DAMAGED]);
 
 /**
- * Checks that the cluster's bucket was not rolled back to a state before the backup's last restore point, `previous`. If it was, this
- * rejects with the Trouble "backup-set-back". Returns true if the cluster's history continues from that point. Returns false if the point
- * cannot be read, so the caller must not rely on its objects being in the backup. Also rejects with an object store's Trouble.
+ * Checks that the cluster's bucket was not rolled back to a state before the backup's last restore point, `previous`.
+ * - Returns true if the cluster's history continues from that point.
+ * - Returns false if the point cannot be read. The caller must then not assume that the point's objects are in the backup.
+ * - Rejects with the error code "backup-set-back" after a rollback, or with an error of the object store.
  */
 export async function refuseSetBack({ cluster, bucket, backup }: SetBackOptions, previous: Point, world: BackupWorld): Promise<boolean> {
   const { image } = cluster.log;
@@ -37,11 +38,12 @@ export async function refuseSetBack({ cluster, bucket, backup }: SetBackOptions,
     message,
     "begin a new backup under another prefix; the points of this one can still be restored. If a copy of the cluster has added the newest points, delete their manifests below points/ instead",
   );
-  // If the cluster's metadata log has not advanced beyond the last restore point and differs from it, the backup is refused. No rollback
-  // marker is written, which would block later backups, because `object.store` may just name a lagging replica of the bucket by mistake.
+  // Refuse the backup if the cluster's metadata differs from that of the last restore point, although its log has not advanced beyond that
+  // point. In this case no rollback marker is written, because it would block later backups. `object.store` may just name a lagging replica
+  // of the bucket by mistake.
   if (image.slot <= slot && image.hashText !== hash) throw refusal;
-  // After a rollback, the metadata log can only grow again once a broker has restarted and registered. So if the same broker processes run
-  // as at the last restore point, there was no rollback.
+  // After a rollback of the bucket, the metadata log cannot grow again until a broker has restarted and registered. So there was no
+  // rollback if the broker processes are still the same as at the last restore point.
   if (newcomers.length === 0 && image.brokers().length === incarnations.length) return true;
 
   const markerKey = setBackKey(previous.number, bucket);
@@ -63,8 +65,8 @@ export async function refuseSetBack({ cluster, bucket, backup }: SetBackOptions,
 }
 
 /**
- * Returns whether the cluster's history contradicts the restore point, which proves a rollback. It does if the cluster has a broker event
- * or an object that dates from before the point, but that the point does not have.
+ * Returns whether the cluster's history contradicts the restore point, which proves that the bucket was rolled back. It looks for a broker
+ * event or an object in the cluster that is older than the point, but is missing from the point.
  */
 async function contradicts({ log: { image }, store }: AuditedCluster, backup: Backup, point: Point, world: BackupWorld): Promise<boolean> {
   const { slot, nextObjectNumber } = point.source;
@@ -78,7 +80,8 @@ async function contradicts({ log: { image }, store }: AuditedCluster, backup: Ba
     return !isOld;
   });
   if (missing.length === 0) return false;
-  // The restore point's metadata does not refer to these objects directly. It may still have them through its index objects (pages).
+  // The restore point's metadata does not refer directly to the objects in `missing`. But its index objects (pages) may list them, so
+  // search those too.
   const reached = await findReached(earlier, backup.store, world);
   return missing.some((key) => !reached.has(key));
 }

@@ -29,9 +29,9 @@ export const SPAN_FIELDS = 4;
 export interface UnpackedBlock {
   /** The CRC32C of the stored bytes. */
   readonly crc: number;
-  /** The length of the content. If that exceeds the target, nothing was copied. */
+  /** The uncompressed length of the block. If it exceeds the size of the target buffer, nothing was copied. */
   readonly rawBytes: number;
-  /** Why the zstd frames do not decode, or do not fit. */
+  /** Why the block could not be unpacked: its zstd frames are invalid, or their content does not fit into the target buffer. */
   readonly failure?: string | undefined;
 }
 
@@ -56,7 +56,7 @@ export interface JobKind<Input, Job extends JobSteps, Tools> {
  * one thread.
  */
 export interface JobSteps {
-  /** Called once, when no step is running. */
+  /** Ends the job. It is called once, when none of the job's other methods is running. */
   close(): void;
 }
 

@@ -22,7 +22,8 @@ export class SocketConnection implements TransportConnection {
 
   constructor(socket: AnySocket) {
     this.socket = socket;
-    // A client that has reset the connection before it was accepted has no address any more, whatever the declared type says.
+    // `remoteAddress` can be undefined despite its declared type. That happens if the client has reset the connection before it was
+    // accepted.
     const host = (socket.remoteAddress as string | undefined) ?? "gone";
     this.remoteAddress = formatRemote(host, socket.remotePort);
   }

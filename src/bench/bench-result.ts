@@ -73,7 +73,7 @@ export interface TimelinePoint {
   /** The latency percentiles of this interval, until the acknowledgement and until the delivery. Each is null if no record was measured. */
   readonly acknowledgementMs: Percentiles | null;
   readonly deliveryMs: Percentiles | null;
-  /** The busy share of the bench's event loop, from 0 to 1. */
+  /** The fraction of the time for which the bench's event loop was busy, from 0 to 1. */
   readonly busyShare: number;
 }
 
@@ -92,7 +92,7 @@ export interface SecondReading {
   readonly read: number;
   /** The number of records that the final read of the topic has verified to be at the offsets at which they were acknowledged. */
   readonly atOffsets: number;
-  /** The number of records that were below the log start offset. */
+  /** The number of records that could not be read again, because they were already below the log start offset. */
   readonly deleted: number;
   readonly unfinishedPartitions: number;
   readonly elapsedMs: number;
@@ -125,7 +125,7 @@ export interface BenchResult {
     readonly deletedUnread: readonly number[];
     /** The records in transactions that the bench has aborted on purpose. */
     readonly aborted: number;
-    /** The records that the cluster has rejected, or never responded to. They may be stored. */
+    /** The number of records that the cluster has rejected, or never responded to. They may have been stored nonetheless. */
     readonly unacknowledged: number;
     /** The records that were planned but not sent, because earlier records were still waiting when the run ended. */
     readonly unsent: number;
@@ -141,7 +141,7 @@ export interface BenchResult {
    * acknowledged batch.
    */
   readonly batches: { readonly maxBytes: number; readonly lingerMs: number; readonly meanRecords: number };
-  /** Acknowledged records, and the bytes of their values before compression. */
+  /** The throughput. It counts acknowledged records, and the bytes of their values before compression. */
   readonly rate: { readonly recordsPerSecond: number; readonly bytesPerSecond: number };
   /**
    * The latency until the acknowledgement, from each record's planned send time. With transactions it lasts until the transaction has

@@ -53,14 +53,15 @@ export interface OpenWalStep {
   /** True if the metadata log already listed this WAL before this process registered. */
   readonly wasKnown: boolean;
   /**
-   * The I/O limits of the WAL's volume. A process without clients omits them, because it has no produce latency to protect from throttling.
+   * The I/O limits of the WAL's volume. They serve to keep throttling by the volume from delaying producers, so a process without clients
+   * omits them.
    */
   readonly volume?: StatedVolumeLimits | undefined;
   /** The first remote replica of a new WAL. */
   readonly side?: WalSide | undefined;
   /**
-   * True if a failover opens this WAL only to read it, and the WAL has a remote replica. Different failover attempts may read different
-   * replicas, so such an opening is not recorded in the metadata log.
+   * True if the WAL has a remote replica, and is opened only to be read in a failover. Opening it is then not recorded in the metadata log,
+   * because different failover attempts may read different replicas.
    */
   readonly isTakenOver?: boolean;
 }
@@ -168,8 +169,8 @@ const TAKEOVER_CUT_SHARE = 3;
 function findCutRoom(config: Config, wal: Wal, metadata: Pick<BrokerMetadata, "image">): CutRoom | undefined {
   if (config.isSet("upload.size.bytes")) return undefined;
   const ringBytes = config.ringCapacityBytes;
-  // One upload takes at most a quarter of the WAL, and at most the size of its ring buffer in memory. The rest of the WAL is for records
-  // that arrive during uploads and outages. With `wal=s3:`, a quarter of the WAL is a third of that buffer.
+  // One upload is limited to a quarter of the WAL's capacity, and to the size of the WAL's memory buffer. The rest of the WAL is for
+  // records that arrive during uploads and outages. With `wal=s3:`, the first limit is the lower one: it equals a third of the buffer.
   const maxBytes = Math.min(ringBytes, (wal.capacityBlocks * WAL_BLOCK_BYTES) / 4);
   if (config.get("cluster.brokers") !== "many") return { ringBytes, maxBytes };
   const crowding = { maxBytes, getMsPerRange: () => getCutMsPerRange(metadata.image) };

@@ -1,6 +1,6 @@
 /**
- * Constructs the authentication and authorization of a broker's clients. Credentials are known from step 5 of `wire-up.ts`, when the broker
- * is registered. The authorizer and the quotas follow in step 7, before the first client is served.
+ * Constructs the authentication and authorization of a broker's clients. Authentication is set up when the broker has registered (step 5 of
+ * `wire-up.ts`). The authorizer and the quotas follow before the first client is served (step 7).
  */
 
 import { PeriodicTasks } from "../base/periodic.ts";
@@ -27,7 +27,7 @@ import { enableHttpLogins } from "./wire-http.ts";
 export interface Logins {
   readonly credentials: CredentialStore;
   readonly tokens: TokenStore;
-  /** Sets up the users of `--add-scram`. Rejects with a Trouble. */
+  /** Sets up the SCRAM users that the option `--add-scram` lists. Rejects with a `Trouble` error if that fails. */
   setUpUsers(firstUsers: readonly FirstUser[]): Promise<void>;
   /** Stops the expiry of delegation tokens. */
   close(): void;
@@ -80,7 +80,8 @@ function followTenants({ metadata, server }: RegisteredParts, { isEnabled }: Aut
     server.endInvalidLogins();
     server.endMemberLogins(added);
   };
-  // Runs once now, because clients may have authenticated with certificates while the broker started, before it knew the tenants.
+  // Check the existing connections once now. Clients may have authenticated with certificates while the broker was starting and did not
+  // know the tenants yet.
   endLogins();
   TENANTS.onChange(metadata, endLogins);
 }

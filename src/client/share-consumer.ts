@@ -51,8 +51,8 @@ export class ShareConsumer {
   }
 
   /**
-   * Polls once. The records of the previous poll must have been acknowledged. A broker without the mode `record_limit` may deliver more
-   * than `maxRecords`. Rejects with a Trouble when the retries are exhausted.
+   * Polls for records once. The records of the previous poll must have been acknowledged. A broker that does not support the acquire mode
+   * `record_limit` may deliver more than `maxRecords`. Rejects when the retries are exhausted.
    */
   poll(maxWaitMs: number, maxRecords: number): Promise<readonly DeliveredRecord[]> {
     const { clock } = this.#client.options;
@@ -67,14 +67,17 @@ export class ShareConsumer {
   }
 
   /**
-   * Releases the locks of the last poll by acknowledging its records. Returns the Troubles of failed acknowledgements, whose records are
-   * delivered again.
+   * Acknowledges the records of the last poll, which releases their locks. Returns the errors of the acknowledgements that have failed.
+   * Their records will be delivered again.
    */
   async acknowledge(typeOf: (record: DeliveredRecord) => AcknowledgeType): Promise<readonly Trouble[]> {
     return (await Promise.all([...this.#sessions.values()].map((session) => session.acknowledge(typeOf)))).flat();
   }
 
-  /** Closes the share sessions, which releases what they hold, and leaves the group. If that fails, the member's session ends by its timeout. */
+  /**
+   * Closes the share sessions, which releases their acquired records, and leaves the group. If that fails, the member is removed when its
+   * session times out.
+   */
   async close(): Promise<void> {
     await Promise.allSettled([...this.#sessions.values()].map((session) => session.close()));
     if (this.#epoch === JOIN_EPOCH) return;

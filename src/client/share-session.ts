@@ -24,7 +24,7 @@ export interface DeliveredRecord extends ConsumedRecord {
   readonly deliveryCount: number;
 }
 
-/** What one fetch has acquired of one partition. */
+/** The records that one ShareFetch request has acquired in one partition. */
 export interface Acquired {
   readonly partition: number;
   readonly ranges: readonly AcquiredRecords[];

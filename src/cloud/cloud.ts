@@ -26,7 +26,10 @@ export interface Notice {
   readonly leftMs: number;
 }
 
-/** The error code for the case that the metadata service lacks the URL path for notices. That path is then polled with a backoff. */
+/**
+ * The error code that says that the cloud's metadata service has no such URL path for interruption notices. The path is then polled with a
+ * backoff.
+ */
 export const NO_NOTICES = "cloud-no-notices";
 
 /**

@@ -24,8 +24,8 @@ interface UploadRequest {
 }
 
 /**
- * Asks a broker to upload the records of these topics. It responds when all records that its partitions had at the request are in segment
- * objects, and the metadata log lists those.
+ * The request that asks a broker to upload the records of some topics. It covers the records that exist when it arrives. The broker
+ * responds when they are all in segment objects, and the metadata log lists those objects.
  */
 export const UPLOAD = peerCall<UploadRequest, null>("upload");
 
@@ -38,8 +38,8 @@ export class TopicUploads {
   }
 
   /**
-   * Makes the leaders of these topics upload their records. It waits for all of them, and then rejects with the Trouble of one that has
-   * failed. Offline partitions are skipped.
+   * Makes the leaders of these topics upload their records, and waits until all have finished. If any has failed, it then rejects with one
+   * of their errors. Offline partitions are skipped.
    */
   async upload(topicIds: readonly string[], withinMs: number): Promise<void> {
     const { peers, nodeId } = this.#options;

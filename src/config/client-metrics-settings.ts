@@ -1,6 +1,6 @@
 /**
- * Validates and reads the settings of a client metrics subscription (KIP-714, `kafka-client-metrics.sh`). Checks and words are those of
- * Kafka's ClientMetricsConfigs.
+ * Validates and reads the settings of a client metrics subscription (KIP-714, `kafka-client-metrics.sh`). The checks and error messages are
+ * those of Kafka's ClientMetricsConfigs.
  */
 import { compilePattern, type LinearPattern } from "../base/linear-pattern.ts";
 import { CLIENT_ATTRIBUTES, type ClientAttribute, type ClientMetricsSubscription } from "../telemetry/clients/subscription.ts";
@@ -29,7 +29,7 @@ export interface ClientMetricsError {
 const MIN_INTERVAL_MS = 100;
 const MAX_INTERVAL_MS = 3_600_000;
 
-/** Checks all settings that would apply to a subscription. */
+/** Validates the complete set of settings of a client metrics subscription, and returns the first error. */
 export function findClientMetricsError(configs: ReadonlyMap<string, string>): ClientMetricsError | undefined {
   for (const name of configs.keys()) {
     if (CLIENT_METRICS_SETTINGS.some((setting) => setting.name === name)) continue;

@@ -1,6 +1,6 @@
 /**
- * Finds how much memory and how many cores this process may use. That is the lowest of the cgroup's limits at any level and the machine's
- * capacity. The default of every buffer derives from it, so that a small container survives every load.
+ * Finds how much memory and how many cores this process may use. Each is the lowest of the machine's capacity and the cgroup limits at all
+ * levels. The default size of every buffer is derived from the memory limit, so that a broker in a small container survives any load.
  */
 const CGROUP_ROOT = "/sys/fs/cgroup";
 /** The memory that is assumed if no limit can be read. It is that of a small machine. */
@@ -39,8 +39,8 @@ function readMachineBytes(readTextFile: ReadTextFile): number {
 }
 
 /**
- * Returns the lowest limit from this process's cgroup up to the root. Inside a container the path may not be visible, and then the root is
- * this process's cgroup.
+ * Returns the lowest limit of this process's cgroup and all its ancestors. Inside a container, the cgroup's `path` may not be visible. The
+ * root directory then holds the limit of this process's cgroup.
  */
 function leastAlong(readTextFile: ReadTextFile, root: string, path: string, file: string, parse = parseBytes): number {
   let least = Number.POSITIVE_INFINITY;

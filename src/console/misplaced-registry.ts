@@ -15,8 +15,8 @@ export const nameRegistryUrl =
   (url: ConsoleUrl | undefined): MiddlewareHandler =>
   async ({ req }, next) => {
     const { pathname } = new URL(req.url);
-    // A browser that asks for a path below /schemas wants a page of the console, not the schema registry. It is recognized by accepting
-    // XHTML, because the registry's Java client also accepts text/html.
+    // A browser that asks for a path below /schemas wants a page of the console, not the schema registry. A browser is recognized by XHTML
+    // in its Accept header. text/html would not do, because the registry's Java client sends that too.
     const isBrowser = req.header("accept")?.includes("application/xhtml+xml") === true;
     const isList = pathname === "/schemas" && /json/.test(req.header("accept") ?? "");
     if ((isBrowser && pathname.startsWith("/schemas")) || !(isList || REGISTRY_PATHS.test(pathname))) return next();

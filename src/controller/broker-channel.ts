@@ -1,12 +1,12 @@
 /**
- * Sends one broker's metadata changes to the controller. It gathers them into numbered requests, and keeps one request in flight.
- * So the metadata log has to keep only each broker's last response to make retries safe. For example, request 7 is written but its response
- * is lost. The broker sends request 7 again, and gets the stored response without a second change.
+ * Sends one broker's metadata changes to the controller. It gathers them into numbered requests, and has only one request in flight. So
+ * retries are safe if the metadata log keeps just the last response to each broker. For example, request 7 is applied, but its response is
+ * lost. The broker sends request 7 again, and gets the stored response. Nothing is applied twice.
  *
- * A change resolves only when this broker's own copy of the metadata (its image) shows it.
+ * The promise for a change resolves only when this broker's own copy of the metadata shows the change.
  *
- * A caller can withdraw a change. The change may still be made if it is already being written, or is queued at the controller. In both
- * cases it comes before any change that is requested later.
+ * A caller can withdraw a change. It may still be applied if it is already being written, or is queued at the controller. Even then, it is
+ * applied before any change that is requested later.
  */
 
 import { assert } from "../base/assert.ts";
@@ -186,8 +186,8 @@ export function fencedTrouble(message: string): Trouble {
 }
 
 /**
- * Builds the error with which a broker stops when it discovers that it was declared dead. In that failover, another broker has recovered
- * its records from its WAL's remote replica. `evidence` says how the broker found out.
+ * Builds the error with which a broker stops when it discovers that it was declared dead. Another broker has then already recovered its
+ * records from the remote replica of its WAL. `evidence` says how the broker found out.
  */
 export function takenOverTrouble(evidence: string): Trouble {
   return new Trouble({

@@ -23,11 +23,11 @@ import type { Occupation } from "./changes.ts";
 const TOPICS_NAMED = 3;
 
 /**
- * In a cluster that allows only one broker, returns the other broker that keeps `nodeId` from registering, or undefined if there is none. A
- * stopped broker normally does so while it has partitions. There are two exceptions, in which the registration gives those partitions to
- * `nodeId`:
- * - The broker is in `formerNeighbours`. It ran on this machine before the setting `brokers` was lowered, and has uploaded its WAL.
- * - The broker ran on the same machine as `nodeId` and has stopped cleanly, even if its WAL is gone.
+ * In a cluster that allows only one broker, returns the other broker that prevents `nodeId` from registering, or undefined if there is
+ * none. Even a stopped broker prevents it, as long as it has partitions. There are two exceptions, in which `nodeId` takes over those
+ * partitions:
+ * - The stopped broker is in `formerNeighbours`. It ran on this machine before the setting `brokers` was lowered, and has uploaded its WAL.
+ * - The stopped broker ran on the same machine as `nodeId` and has stopped cleanly, even if its WAL is gone.
  */
 export function findOccupation(image: ClusterImage, nodeId: number, formerNeighbours: readonly number[] = []): Occupation | undefined {
   const brokers = image.brokers().toSorted((left, right) => right.brokerEpoch - left.brokerEpoch);

@@ -1,11 +1,11 @@
 /**
- * Delays the creation of partitions until brokers that have just started respond, so that they get their share. Such a broker serves
- * clients before all connections between brokers are open, and its event loop is still slow. The controller waits only 1 s for a ping
- * (`absence.ts`), so it would leave that broker out.
+ * Delays the creation of partitions until brokers that have just started respond, so that they get some of the new partitions too. Such a
+ * broker serves clients before all connections between brokers are open, and its event loop is still slow. The controller waits only 1 s
+ * for a ping (`absence.ts`), so it would leave that broker out.
  *
- * The controller cannot wait longer, because all other metadata changes would wait too. So the broker that requests the partitions waits
- * before it sends its change, and names the brokers that have responded. For example, brokers 1, 2 and 3 start together, and a client asks
- * broker 1 for a topic. Broker 3 responds after 2 s. The change names brokers 2 and 3, and the controller pings neither.
+ * The controller cannot wait longer, because all other metadata changes would wait too. So the broker that requests the partitions does the
+ * waiting, and names the brokers that have responded in its request. For example, brokers 1, 2 and 3 start together, and a client asks
+ * broker 1 for a topic. Broker 3 responds after 2 s. Broker 1 then names brokers 2 and 3, and the controller pings neither.
  *
  * If a broker does not respond in time, later requests do not wait for it again.
  */
@@ -26,8 +26,8 @@ export interface StartedBrokersOptions {
 }
 
 /**
- * How long a broker counts as just started after it begins to serve. Before new partitions are created, the requesting broker waits for
- * such brokers to respond. If the requesting broker has itself just started, it waits for all other brokers.
+ * A broker counts as just started for this long after it begins to serve. A broker that wants to create partitions first waits for such
+ * brokers to respond, so that they get partitions too. If it has just started itself, it waits for all other brokers.
  */
 export const JUST_STARTED_MS = 15_000;
 export const STARTED_WITHIN_MS = 5_000;

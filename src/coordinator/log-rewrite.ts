@@ -52,8 +52,8 @@ export interface LogRewritesOptions {
   /** The log size from which a log may be rewritten. The default is REWRITE_ABOVE_BYTES. */
   readonly rewriteAboveBytes?: number | undefined;
   /**
-   * Tells which segment objects in the bucket hold a log's records. It is set only if a partition can move to another broker, which must
-   * then load the log. With it, even a small log is rewritten if it is spread over many objects, because each object slows the load.
+   * Lists the segment objects that hold a log's records. It is set only if a partition can move to another broker, which must then load the
+   * log. If it is set, even a small log is compacted when it is spread over many objects, because each object makes loading slower.
    */
   readonly movingRanges?: Pick<CommittedRangesPort, "getRanges"> | undefined;
   /**
@@ -66,32 +66,39 @@ export interface LogRewritesOptions {
 /** The default size from which a log is rewritten. A smaller log loads in a fraction of a second. */
 export const REWRITE_ABOVE_BYTES = 16 * 1024 * 1024;
 /**
- * A log below the size threshold is still rewritten if it is spread over at least this many segment objects. A load needs two object store
- * requests for each object, however little of the log the object holds.
+ * A coordinator compacts (rewrites) even a small log if it is spread over at least this many segment objects. Loading the log takes two
+ * object store requests for each object, however little of the log the object holds.
  */
 const REWRITE_FROM_OBJECTS = 12;
 /**
- * A log is rewritten when it reaches this multiple of the size of its state. For example, with 10 MB of state the log is rewritten at 30
- * MB. So a rewrite adds one byte for every two that were appended, and a load reads at most three times the state.
+ * A coordinator compacts its log by appending its whole state again. It does so when the log reaches this multiple of the state's size:
+ * with 10 MB of state, at 30 MB. So compaction writes one byte for every two that were appended, and loading the log reads at most three
+ * times the state.
  */
 const MOST_TIMES_STATE = 3;
 /**
- * A rewrite appends the coordinator's state in slices of at most about this many bytes. Each slice is one synchronous step of about a
- * millisecond. A slice is also limited to the size threshold for rewrites divided by SLICES_PER_LOG.
+ * To compact its log, a coordinator appends its whole state again, in slices of at most about this many bytes. Each slice is one
+ * synchronous step of about a millisecond. A slice is also at most 1/SLICES_PER_LOG of the log size from which logs are compacted.
  */
 const SLICE_BYTES = 64 * 1024;
 const SLICES_PER_LOG = 8;
-/** After a rewrite has appended a slice of records, it pauses for this many times as long as the slice took. */
+/**
+ * A coordinator compacts its log by appending its state again in slices. After each slice, it pauses for this multiple of the time that the
+ * slice took.
+ */
 const PAUSE_TIMES = 3;
-/** The shortest pause of a rewrite between two slices of records. It lets other work run even if a slice took no measurable time. */
+/**
+ * The shortest pause between two slices while a coordinator appends its state again to compact its log. It lets other work run even if a
+ * slice took no measurable time.
+ */
 const MIN_PAUSE_MS = 1;
 /** The interval for polling whether the rewritten records are in segment objects, and for retrying to advance the log start. */
 const CHECK_INTERVAL_MS = 1_000;
 /** The deadline of one request to the controller to advance the log start. */
 const ADVANCE_DEADLINE_MS = 60_000;
 /**
- * A log is checked for whether it needs a rewrite each time it has grown by the size threshold for rewrites divided by this number. With a
- * threshold of 16 MiB, that is every 2 MiB.
+ * Sets how often a coordinator checks whether its log needs a rewrite (compaction). For example, if logs are rewritten from 16 MiB on, the
+ * value 8 means one check for every 2 MiB that are appended.
  */
 const CHECKS_PER_GROWTH = 8;
 
@@ -148,8 +155,8 @@ export class LogRewrite<Item extends StateRecord> {
   /** The log size at which the need for a rewrite is checked again. */
   #nextCheckBytes: number;
   /**
-   * The offset below which the log's records were uploaded to the bucket when `#findScatteredBytes` last counted the log's segment objects.
-   * They are counted again only after a further upload.
+   * The log's uploaded end offset when `#findScatteredBytes` last counted the log's segment objects. They are counted again only after a
+   * further upload.
    */
   #countedEnd = 0;
   /** The factor that corrects `estimateBytes`. It is the bytes that the last rewrite wrote, divided by the estimate for that rewrite. */
@@ -225,7 +232,8 @@ export class LogRewrite<Item extends StateRecord> {
     const written = await this.#write();
     if (written === "too-large") {
       this.#nextCheckBytes = log.sizes.bytes * 2;
-      // Stop counting the log's segment objects. Otherwise each upload would trigger the rewrite again, and it would fail again.
+      // From now on, do not rewrite the log just because it is spread over many segment objects. Otherwise each upload would trigger the
+      // rewrite again, and it would fail again.
       this.#countedEnd = Number.POSITIVE_INFINITY;
       logger.warn(
         "coordinator.rewrite-failed",

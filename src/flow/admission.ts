@@ -35,13 +35,16 @@ interface Usage {
  */
 const RECENT_MS = 1_000;
 /**
- * Defines which producers send so little that they may bypass the queue. A producer may if its recent rate is at most `share` of an even
- * split of the WAL's rate among all producers. At least `leastSenders` producers are assumed. For example, at 120 MB/s and 4 producers, the
- * limit is 10 MB/s. A producer may also bypass it with up to `leastBytes` of recent bytes, or with an even split of `allBytes` if that is
- * less.
+ * Defines which producers send so little that they may bypass the queue. A producer qualifies in either of two ways:
+ * - Its recent rate is at most `share` times the WAL's rate, divided by the number of producers. That number counts as at least
+ *   `leastSenders`. For example, with a WAL of 120 MB/s and 4 producers, the limit is 10 MB/s.
+ * - It has recently sent at most `leastBytes`, and at most `allBytes` divided by the number of producers.
  */
 const SMALL = { share: 1 / 3, leastSenders: 4, leastBytes: 48 * 1024, allBytes: 1024 * 1024 };
-/** Even producers that send little must wait when the WAL's unacknowledged bytes reach `windows` times their usual limit, plus `bytes`. */
+/**
+ * Producers that send little normally bypass the queue. But even they must wait once the WAL's unacknowledged bytes reach a hard limit:
+ * `windows` times the usual limit, plus `bytes`.
+ */
 const SMALL_LIMIT = { windows: 4, bytes: 4 * 1024 * 1024 };
 /**
  * Defines the throttle time in a Produce response. It is `times` the part of the request's wait that exceeds `fromMs`, and at most `maxMs`.
@@ -87,8 +90,9 @@ export class Admission {
   }
 
   /**
-   * True if appends that no client waits for, such as a cluster link's backfill, must pause to leave room for producers. On a full network
-   * producers always have a queue, which would pause such appends for ever. So only the rate limiter of background work applies then.
+   * True if background appends, such as a cluster link's backfill, must pause to leave room for producers. Normally they pause while
+   * producers are queued. But on a saturated network producers are always queued, so background appends would never run. In that case only
+   * their rate limiter applies.
    */
   get mustBackgroundWait(): boolean {
     const { wal, bandwidth } = this.#options;
@@ -130,9 +134,9 @@ export class Admission {
   }
 
   /**
-   * Returns the throttle time for a producer whose request has waited for `waitedMs`. Clients time a request out after some seconds, and
-   * retry it. So a long queue must move into the clients, where waiting costs nothing. Only the time that the queue still needs counts, so
-   * a producer that is alone hardly pauses.
+   * Returns the throttle time for a producer whose request has waited for `waitedMs`. Throttling makes records wait in the clients, where
+   * waiting costs nothing. In a long queue at the broker, requests would time out and be sent again. The wait counts only up to the time
+   * that the current queue needs to drain, so a producer that is alone hardly pauses.
    */
   throttle(waitedMs: number): number {
     const { bandwidth } = this.#options;
@@ -144,8 +148,8 @@ export class Admission {
   }
 
   /**
-   * The time since a producer was last admitted from the queue, or Infinity if the queue is empty. `CallTimeout` uses it, so that a waiting
-   * request does not time out while the queue advances. Its client would only send the same bytes again.
+   * The time since a producer was last admitted from the queue, or Infinity if the queue is empty. `CallTimeout` uses it to keep a waiting
+   * request from timing out while the queue advances. A timeout would only make the client send the same bytes again.
    */
   get silentMs(): number {
     return this.#queue.size > 0 ? this.#options.clock.monotonicMs() - this.#movedMs : Number.POSITIVE_INFINITY;
@@ -159,9 +163,9 @@ export class Admission {
   }
 
   /**
-   * Returns whether an append fits within the limit on the WAL's unacknowledged bytes (the window), and nothing else holds producers back.
-   * A request counts as at most half a window. Otherwise a large request would need an empty window, which may never happen while small
-   * producers bypass the queue.
+   * Returns whether an append fits within the limit on the WAL's unacknowledged bytes, and nothing else holds producers back. A request
+   * counts as at most half of that limit. Otherwise a large one would have to wait until no bytes are unacknowledged. That may never
+   * happen, because producers that send little bypass the queue.
    */
   #hasRoom(bytes: number): boolean {
     const { wal, bandwidth } = this.#options;

@@ -43,7 +43,7 @@ export class FetchInterval {
     options.metrics.observedGauge("weir_fetch_interval_seconds", help, () => this.#readIntervalMs(options.clock.monotonicMs()) / 1000);
   }
 
-  /** Notes a response with records that reaches the end of all its partitions. */
+  /** Notes that the consumer is up to date: it was just sent records up to the end of all its partitions. */
   noteUpToDate(consumer: object): void {
     const nowMs = this.#options.clock.monotonicMs();
     const intervalMs = this.#readIntervalMs(nowMs);

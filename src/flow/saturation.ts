@@ -56,12 +56,12 @@ interface Limit {
   /** The broker's average load in bytes a second while it was overloaded. */
   readonly work: number;
   readonly capacity: number;
-  /** True if the limit was measured from waits for the network or the volume. */
+  /** True if the lowered capacity was measured while producers waited for the network or the volume. */
   readonly isMeasured: boolean;
 }
 
 interface Sample {
-  /** Undefined if the broker was not overloaded. */
+  /** The resource that was overloaded during this sample, or undefined if none was. */
   readonly cause: Cause | undefined;
   readonly work: number;
 }
@@ -86,21 +86,24 @@ export const SAMPLES = { window: 15, overloaded: 10 };
  */
 const LOWEST_SHARE = 0.25;
 /**
- * An overloaded broker reports a lower capacity. That ends early if, after `calmMs` without overload, it carries `workShare` of the load
- * that had overloaded it. If it is overloaded again within `relapseMs` after that, the next reduction lasts longer.
+ * When an overloaded broker may restore its full capacity early. It must have had no overload for `calmMs`, and now handle `workShare` of
+ * the load that had overloaded it. If it is overloaded again within `relapseMs`, its capacity stays lowered for longer the next time.
  */
 export const DISPROOF = { calmMs: 10_000, workShare: 0.95, relapseMs: 60_000 };
-/** How long a broker must be without overload before its lowered capacity is lifted, unless it was saturated shortly before. */
+/**
+ * How long a broker must be without overload before its full capacity is restored. A longer time applies if its capacity was also lowered
+ * shortly before.
+ */
 const FIRST_HOLD_MS = 20_000;
 /**
- * A saturation is brief if its overload ends within this time. Detection takes 20 s, so the overload has lasted a minute at most. Clients
- * that catch up after a short stall cause such an overload.
+ * An overload counts as brief if it ends within this time after it was detected. Detection takes 20 s, so it has then lasted a minute at
+ * most. Clients that catch up after a short stall cause such an overload.
  */
 const BRIEF_MS = 40_000;
 /**
- * How long a broker must be without overload before its lowered capacity is lifted, if it was saturated repeatedly. A broker or a volume
- * recovers when its load has moved away, and must not get that load back every minute. So a saturation that returns within an hour lasts
- * for at least 5 minutes, and twice as long each time.
+ * The backoff for restoring a broker's capacity after repeated overloads. An overloaded broker or volume recovers as soon as its load has
+ * moved away, and must not get that load back every minute. So if the overload returns within an hour, the capacity stays lowered until
+ * there has been no overload for 5 minutes. That time doubles with each further repeat.
  */
 export const RELAPSE = { withinMs: 3_600_000, firstPauseMs: 300_000, maxPauseMs: 3_600_000 };
 
@@ -131,8 +134,8 @@ export class Saturation {
   }
 
   /**
-   * The time since the broker's capacity was last restored, if that overload turned out to be harmless. That means that it was brief, or
-   * that the broker later carried the same load without overload. Otherwise it is Infinity.
+   * The time since the broker's full capacity was restored after a harmless overload. It is Infinity unless the last overload was harmless,
+   * which means that it was brief, or that the broker later handled the same load without overload.
    */
   get sinceHiccupMs(): number {
     return this.#ended.wasHiccup ? this.#options.clock.monotonicMs() - this.#ended.atMs : Number.POSITIVE_INFINITY;
@@ -159,8 +162,8 @@ export class Saturation {
   }
 
   /**
-   * Takes one sample of whether the broker is overloaded. Call it every 2 s with the short-term average of the broker's load. While
-   * `isStoreFailing`, the samples are discarded, because waits then say nothing about this broker.
+   * Takes one sample of whether the broker is overloaded. Call it every 2 s, with the short-term average of the broker's load as `work`.
+   * While the object store is failing, all samples are discarded, because producers then wait through no fault of this broker.
    */
   sample(work: number, { waitsForRoom, isStoreFailing }: { readonly waitsForRoom: boolean; readonly isStoreFailing: boolean }): void {
     const [last, now] = [this.#last, this.#readTimes()];
@@ -211,8 +214,9 @@ export class Saturation {
   }
 
   /**
-   * Handles a sample without overload. It lifts the lowered capacity if the broker has carried about the same load again, or has been
-   * without overload for long enough. Otherwise the capacity rises to at least `work`, the current load.
+   * Handles a sample that shows no overload while the broker's capacity is lowered. The full capacity is restored if the broker now handles
+   * about the load that once overloaded it, or has had no overload for long enough. Otherwise the capacity is raised to at least `work`,
+   * the current load.
    */
   #noteCalm(work: number, nowMs: number): void {
     const { statedCapacity, logger } = this.#options;
@@ -220,8 +224,9 @@ export class Saturation {
     if (limit === undefined) return;
     const calmMs = nowMs - this.#overloadedMs;
     const { holdMs, isRelapse } = this.#holdDown;
-    // The lowered capacity normally ends early when the broker carries the same load again. If that has happened once and the overload
-    // returned, it may now end only after the hold time. Otherwise a load that hovers at a real limit would end it again and again.
+    // The capacity is normally restored early if the broker handles the same load again without overload. But if that was done last time
+    // and the overload returned, the broker must wait for the whole `holdMs`. Otherwise a load that hovers at a real limit would have the
+    // capacity lowered and restored again and again.
     const wasWronglyDisproved = isRelapse && this.#ended.isDisproved;
     const isDisproved = calmMs >= DISPROOF.calmMs && work >= DISPROOF.workShare * limit.work && !wasWronglyDisproved;
     if (!isDisproved && calmMs < holdMs) {

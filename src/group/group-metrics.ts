@@ -27,7 +27,10 @@ export interface GroupCounts {
   readLags(): Iterable<GroupLag>;
 }
 
-/** The most series of a lag metric. Each costs a scrape some microseconds, and clients choose the labels, so their number needs a limit. */
+/**
+ * The maximum number of time series of a lag metric. A limit is needed because clients choose the label values, and each series adds some
+ * microseconds to a scrape.
+ */
 export const LAG_SERIES_MAX = 5_000;
 
 /** The message of the event `group.rebalanced`. */

@@ -3,8 +3,8 @@ import type { TopicPartition } from "../coordinator/topic-partition.ts";
 import type { StateOwner } from "../flow/state/state-owners.ts";
 
 /**
- * The broker's memory budget for this kind of group state is full, so the client application that is charged for the group may add no more
- * (`group-memory.ts`).
+ * The errors that say that the broker's memory budget for one kind of group state is full. The client application that the group's memory
+ * is charged to may then add no more of that state (`group-memory.ts`).
  */
 export type FullError = `${"groups" | "members" | "offsets" | "share_state"}-full`;
 
@@ -82,9 +82,11 @@ export interface ClientZone {
 
 /** The details of a join that are used only to explain rebalances in the group's history (`history/`). */
 export interface JoinOrigin {
-  /** Identifies the client's connection. A join on the connection of a member that has left shows that the same process has come back. */
+  /**
+   * Identifies the client's connection. If a member leaves and a join then arrives on the same connection, the same process has come back.
+   */
   readonly connectionId?: number | undefined;
-  /** The reason that the client has sent (KIP-800). */
+  /** The reason for joining, as the client has sent it (KIP-800). */
   readonly reason?: string | undefined;
 }
 
@@ -128,7 +130,7 @@ export interface SyncRequest {
   readonly memberId: string;
   readonly groupInstanceId: string | undefined;
   readonly generation: number;
-  /** Undefined before SyncGroup v5. */
+  /** The member's protocol type and name. Both are undefined before SyncGroup v5. */
   readonly protocolType: string | undefined;
   readonly protocolName: string | undefined;
   /** Only the leader sends assignments. The values may be views of the request's frame. */
@@ -155,7 +157,7 @@ export interface OffsetFetcher {
 }
 
 export interface LeavingMember extends MemberIdentity {
-  /** The reason that the client has sent (KIP-800). */
+  /** The reason for leaving, as the client has sent it (KIP-800). */
   readonly reason?: string | undefined;
 }
 
@@ -166,7 +168,7 @@ export interface LeaveResult extends MemberIdentity {
 export interface MemberDescription extends ClientIdentity {
   readonly memberId: string;
   readonly groupInstanceId: string | undefined;
-  /** Empty unless the group is Stable. */
+  /** The member's protocol metadata and its assignment. Both are empty unless the group is Stable. */
   readonly metadata: Uint8Array;
   readonly assignment: Uint8Array;
 }
@@ -194,7 +196,7 @@ export interface Committer extends MemberIdentity {
 }
 
 export interface CommitKind {
-  /** A transactional producer need not name the member for which it commits (KIP-447). */
+  /** True if a transactional producer commits the offsets. It need not name the group member for which it commits (KIP-447). */
   readonly isTransactional: boolean;
   /** True if the request's version supports member epochs. */
   readonly isNewClient: boolean;
@@ -204,7 +206,7 @@ export interface CommittedPartition extends TopicPartition {
   readonly topicId: string;
 }
 
-/** One offset of a commit. The client may send any int64. */
+/** The offset that a client commits for one partition. It may be any int64. */
 export interface OffsetToCommit extends CommittedPartition {
   readonly offset: bigint;
   /** The leader epoch of the last consumed record, or -1 if the client has sent none. */
@@ -259,8 +261,8 @@ export interface GroupRecord {
   /** The value is null for a tombstone. */
   readonly value: Uint8Array | null;
   /**
-   * True if compaction of __consumer_offsets appends this committed offset again while an open transaction has a newer, pending offset for
-   * the same partition (`group-state-records.ts`).
+   * True if this record repeats a committed offset while an open transaction has a newer, pending offset for the same partition. The
+   * compaction of __consumer_offsets writes such records (`group-state-records.ts`).
    */
   readonly isRestated?: boolean;
 }

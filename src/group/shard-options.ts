@@ -45,7 +45,7 @@ export interface ShardOptions {
   readonly rewrites: LogRewrites;
   /** Returns the current `max.message.bytes` of __consumer_offsets. */
   maxBatchBytes(): number;
-  /** Returns the size limit for a batch that holds a single large record of a group. It is at least `maxBatchBytes`. */
+  /** Returns the size limit for a batch that consists of one large group record. It is at least the ordinary limit, `maxBatchBytes`. */
   maxGroupBytes(): number;
   readonly clientState: Pick<ClientState, "budgets">;
   image(): ImageView;

@@ -8,8 +8,8 @@ import { getStatusBytes } from "./confined-process.ts";
 import { buildSystemCallFilter, getCallNumber, INSTRUCTION_BYTES, OTHER_CALLS } from "./system-call-filter.ts";
 
 /**
- * The nice value of a sandboxed child process, which gives it about a tenth of a core that another process wants too. With 19 it would get
- * a seventieth, and would take many seconds to start.
+ * The nice value of a sandboxed child process. When it competes with another process for a core, it gets about a tenth of that core. With
+ * the value 19 it would get a seventieth, and would take many seconds to start.
  */
 const LOW_NICE = 10;
 const [PR_SET_PDEATHSIG, PR_SET_NAME, PR_SET_NO_NEW_PRIVS] = [1, 15, 38];
@@ -40,7 +40,7 @@ export function becomeSubordinate(name: string, keepsPriority = false): void {
   libc.signal(SIGINT, SIG_IGN);
   const nameBytes = Buffer.from(`${name}\0`);
   libc.prctl(PR_SET_NAME, ptr(nameBytes), 0, 0, 0);
-  // Disable core dumps. With a limit of 1, unlike 0, the kernel does not pipe a dump to a program either.
+  // Disable core dumps. The limit is 1 and not 0, because with 0 the kernel would still pipe a dump to a program.
   setLimit(RLIMIT_CORE, 1);
   tryTo(() => writeFileSync("/proc/self/oom_score_adj", "1000"));
   if (keepsPriority) return;
@@ -96,6 +96,7 @@ function tryTo(act: () => void): void {
   try {
     act();
   } catch {
-    // The change is not permitted here, or the thread has ended. That is harmless, because the sandbox's limits do not depend on it.
+    // The call is not permitted here, or its target thread has ended. That is harmless, because the sandbox's limits do not depend on these
+    // calls.
   }
 }

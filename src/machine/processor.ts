@@ -13,7 +13,10 @@ export interface Processor {
   readBusyMs(): number;
   /** Processor time of all threads of this process. */
   readUsedMs(): number;
-  /** Returns this broker's share of the idle time of the cores that it may run on, or NaN if the kernel does not report it. */
+  /**
+   * Returns the idle time of the cores that this process may run on, divided among the brokers of this machine. Returns NaN if the kernel
+   * does not report it.
+   */
   readIdleMs(): number;
 }
 

@@ -1,6 +1,7 @@
 /**
- * A seccomp program for a process that only computes, and talks through the descriptors that it has. It may manage its own memory and
- * threads. All other calls fail with EPERM. Sources: seccomp(2), and the kernel's tables of system calls.
+ * Builds a seccomp filter for a process that only computes, and communicates through file descriptors that are already open. The process
+ * may also manage its own memory and threads. All other system calls fail with EPERM. Sources: seccomp(2), and the kernel's tables of
+ * system calls.
  */
 
 export type Architecture = "x64" | "arm64";

@@ -1,7 +1,7 @@
 /**
  * Lets an operator undo a shortening of a topic's retention. The metadata stores each topic's previous retention settings. Before retention
- * deletes a record that those settings would keep, a hidden copy of the topic is made, which `weir topic undelete` can restore
- * (`metadata/undelete/topic-retention.ts`). If that fails, this retention check deletes nothing.
+ * deletes a record that those settings would keep, a hidden copy of the topic is made. `weir topic undelete` can restore that copy
+ * (`metadata/undelete/topic-retention.ts`). If the copy cannot be made, the current retention check deletes nothing.
  */
 import type { Config } from "../config/config.ts";
 import { allows } from "../metadata/cluster-format.ts";
@@ -19,8 +19,8 @@ export interface RetentionGuardOptions {
 }
 
 /**
- * A function that returns whether the current retention check deletes a record of the topic that the given limits would keep. It is called
- * with the topic's previous limits.
+ * Returns whether the current retention check deletes a record that the retention settings `limits` would have kept. It is called with the
+ * topic's previous settings.
  */
 export type DeletesMore = (limits: ReturnType<typeof toLimits>) => boolean;
 

@@ -47,8 +47,8 @@ export interface StoreChecksOptions extends PeriodicOptions {
   /** If false, a broker that writes nothing does not check the bucket's health at all, and so sends no requests for that. */
   readonly checksWhenIdle: boolean;
   /**
-   * Is called after each health check of the object store. Its argument is the fault because of which the broker must stop writing, or
-   * undefined if there is none.
+   * Is called after each health check of the object store. If the broker must stop writing, the argument is the fault that was found.
+   * Otherwise it is undefined.
    */
   readonly onDistrust: (trouble: Trouble | undefined) => void;
   readonly logger: Logger;
@@ -73,7 +73,7 @@ export class StoreChecks {
     }
   }
 
-  /** The fault of the object store because of which this broker has stopped writing, or undefined if there is none. */
+  /** The object store fault that has made this broker stop writing, or undefined if there is none. */
   get distrust(): Trouble | undefined {
     return [...this.#faults].find(([fault]) => CHECKS[fault].stopsWrites)?.[1].trouble;
   }

@@ -1,4 +1,4 @@
-/** What the metadata log knows of the schema registry. The schemas themselves are in the topic `_schemas`. */
+/** The schema registry's state in the metadata log. The schemas themselves are in the topic `_schemas`. */
 
 import { getTopicValue } from "../config/topic-settings.ts";
 import { SCHEMAS_TOPIC } from "../config/topics/topic-names.ts";

@@ -188,7 +188,7 @@ export class DirectoryStore implements ObjectStore {
     try {
       for (let level = folder; level !== "."; level = dirname(level)) await rmdir(join(this.#root, level));
     } catch {
-      // The folder has other files, or no longer exists.
+      // The error is ignored: the folder is not empty, or no longer exists.
     }
   }
 

@@ -1,4 +1,6 @@
-/** One folder of a store as a store: every key gets `folder/` in front, and listings never leave it. */
+/**
+ * Presents one folder of an object store as a store of its own. Every key gets the prefix `folder/`, and listings never leave the folder.
+ */
 import { assertKey } from "./keys.ts";
 import type {
   FolderPage,

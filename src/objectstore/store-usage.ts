@@ -156,8 +156,8 @@ export class StoreUsage {
   }
 
   /**
-   * Merges the entries of all but the newest deleted topics into one entry for each tenant. It builds a new map, so that a report that is
-   * still iterating over the old map counts each byte once.
+   * Merges the byte counts of deleted topics into one entry for each tenant. Only the newest deleted topics keep their own entries. It
+   * builds a new map, because a report may still be iterating over the old one, and must count each byte once.
    */
   #sumUpDeletedTopics(): void {
     const deleted = [...this.#payloads.keys()].filter((key) => this.names.findTopicName(key) === undefined);

@@ -31,8 +31,8 @@ export function countSkippedOffsets(image: ClusterImage, topicId: string, partit
   if (hasOnlyCopies(entry) || isRestoring(image.getTopicById(topicId))) return 0;
   const { state, sourceEnds } = entry?.resync?.before ?? entry ?? {};
   if (state !== "failed-over") return SKIPPED_OFFSETS;
-  // The topic has failed over from a link's source. The lost WAL may have held copied records up to the source's end, the offsets that the
-  // failover skipped, and new records after them. The gap must cover all three.
+  // The topic is a former mirror that has failed over from its source cluster. The lost WAL may have held three ranges of offsets: records
+  // copied from the source, the offsets that the failover skipped, and new records. The offsets that are skipped now must cover all three.
   const behind = Math.max(0, (sourceEnds?.[partition] ?? 0) - image.getPartition(topicId, partition)!.committedEndOffset);
   return (2 + Math.ceil(behind / SKIPPED_OFFSETS)) * SKIPPED_OFFSETS;
 }
@@ -78,16 +78,17 @@ export interface EpochLog {
 }
 
 /**
- * Returns the ranges of offsets that a partition has skipped after a lost WAL or a failover from another cluster. Two sources are compared,
- * and the one that shows more skipped offsets is used:
- * - The cluster metadata (`view`). It misses gaps among old ranges that were moved out of the metadata into a large page object.
- * - The leader epochs of an open `log`. They miss gaps that a cluster link has copied, which have no epoch of their own.
+ * Returns the ranges of offsets (gaps) that a partition has skipped after a lost WAL or a failover from another cluster. There are two
+ * sources, and the one that shows more skipped offsets is used:
+ * - The cluster metadata (`view`). It misses gaps in old data whose list of objects was moved from memory to a large index object (a page).
+ * - The leader epochs of an open `log`. They miss the gaps that a cluster link has copied, because those have no epoch of their own.
  */
 export function findGaps(log: EpochLog | string | undefined, view: Pick<PartitionView, "gaps" | "committedEndOffset"> | undefined): Gaps {
   if (typeof log !== "object") return view?.gaps;
   const { logStartOffset, highWatermark } = log;
   const tailStart = view?.committedEndOffset ?? highWatermark;
-  // If the offsets that are not uploaded yet number at least `GAP_STEP`, they are a gap. No WAL holds that many records of a partition.
+  // If `GAP_STEP` or more offsets are not uploaded yet, they must be a range of skipped offsets (a gap). No WAL holds that many records of
+  // a partition.
   const stored = highWatermark - tailStart < GAP_STEP ? view?.gaps : [...(view?.gaps ?? []), [tailStart, highWatermark] as const];
   const ofEpochs = tryListGaps(log);
   const count = (gaps: Gaps): number => countRecords(logStartOffset, highWatermark, gaps);

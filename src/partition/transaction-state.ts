@@ -20,8 +20,8 @@ export interface AbortedTransaction {
   /** The offset of the transaction's abort marker. */
   readonly lastOffset: number;
   /**
-   * The partition's last stable offset once this abort marker is durable. A fetch that ends at or below it needs none of the transactions
-   * that were aborted later.
+   * The partition's last stable offset after this transaction's abort marker has become durable. A fetch that ends at or below this offset
+   * contains no records of transactions that were aborted later.
    */
   readonly lastStableOffset: number;
 }

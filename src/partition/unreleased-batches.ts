@@ -18,7 +18,7 @@ export class UnreleasedBatches {
     this.#pairs[this.#end++] = sizeBytes;
   }
 
-  /** Forgets the batches that end at or below `durableEndOffset`, and returns their bytes. */
+  /** Forgets the batches that end at or below `durableEndOffset`, and returns their total size in bytes. */
   release(durableEndOffset: number): number {
     let bytes = 0;
     for (; this.#head < this.#end && this.#pairs[this.#head]! <= durableEndOffset; this.#head += 2) bytes += this.#pairs[this.#head + 1]!;

@@ -1,6 +1,6 @@
 /**
- * The messages of `messages.ts` over one connection, for both of its ends: `peer-client.ts` (the side that connected) and
- * `inbound-connection.ts` (the side that accepted).
+ * Sends and receives the messages of `messages.ts` on one connection between brokers. Both ends use it: `peer-client.ts`, which has
+ * connected, and `inbound-connection.ts`, which has accepted.
  */
 import { type FramedProtocol, FramedStream, type StreamEvents } from "./framed-stream.ts";
 import { decodeMessage, FRAME_HEADER_BYTES, MESSAGE_BYTES_MAX, type PeerMessage } from "./messages.ts";

@@ -32,7 +32,7 @@ const HANDSHAKES_MAX = 256;
 /** The error code that the connecting side receives for a completed handshake with a self-signed certificate. */
 const SELF_SIGNED = "DEPTH_ZERO_SELF_SIGNED_CERT";
 
-/** The state of an accepted connection. */
+/** The state of an incoming connection from another broker. */
 interface Accepted {
   timer: TimerHandle | undefined;
   events: ConnectionEvents | undefined;
@@ -96,7 +96,8 @@ export class TlsTransport implements PeerTransport {
             endHandshake(socket);
             this.guard(() => socket.data.events?.ended());
           },
-          // A network error is followed by `close`; without a handler the runtime would print it.
+          // Network errors are ignored here, because the `close` handler runs after each. Without this handler, the runtime would print
+          // them.
           error: () => {},
         },
       }),
@@ -172,7 +173,10 @@ function fingerprintOf(certificate: string | Uint8Array): string {
   return createHash("sha256").update(der).digest("hex");
 }
 
-/** Limits the unfinished TLS handshakes of other brokers. At the limit, the host with the most handshakes loses its oldest. */
+/**
+ * Limits the number of unfinished TLS handshakes on the listener for other brokers. At the limit, it picks the host with the most
+ * handshakes, and closes that host's oldest connection.
+ */
 export class PendingHandshakes<Connection> {
   readonly #limit: number;
   /** The pending connections with their hosts, oldest first. */

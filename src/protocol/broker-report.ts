@@ -11,7 +11,7 @@ export type SideReport =
   | { readonly kind: "bucket"; readonly number: number; readonly place: string; readonly isClusterBucket: boolean }
   | { readonly kind: "peer"; readonly number: number; readonly holder: number; readonly holderRack: string | null };
 
-/** The largest failure that every acknowledged record survives. */
+/** The largest kind of failure that loses no acknowledged record. */
 export type Survival = "nothing" | "process" | "machine" | "zone" | "all-machines";
 
 export type TakeoverReport = Takeover;
@@ -39,7 +39,10 @@ export interface WalReport {
   readonly survives: Survival | null;
   /** A sentence for people that qualifies `survives`, if the broker's configuration limits that guarantee. Otherwise it is null. */
   readonly caveat: string | null;
-  /** Acknowledged records depend on a file or a device in memory, such as on tmpfs. `caveat` names it. Missing before version 0.5.0. */
+  /**
+   * True if acknowledged records depend on a file or device that exists only in memory, such as on tmpfs. `caveat` names that file or
+   * device. Brokers before version 0.5.0 do not send this field.
+   */
   readonly needsMemory?: true;
   /** Why the WAL is not replicated as its broker's configuration asks, as text for people. It is null if the WAL is not degraded. */
   readonly degraded: string | null;

@@ -8,7 +8,7 @@ export const UpgradeType = { UPGRADE: 1, SAFE_DOWNGRADE: 2, UNSAFE_DOWNGRADE: 3 
 export interface FormatEffect {
   readonly level: number;
   readonly code: "compaction-begins" | "features-apply" | "group-acls-apply" | "acls-become-shares";
-  /** Sentences that introduce `items`. */
+  /** A description of the effect, which is shown before the list `items`. */
   readonly message: string;
   /** The affected ACLs or settings, one line each. The list is never empty. */
   readonly items: readonly string[];

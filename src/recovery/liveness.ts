@@ -1,6 +1,6 @@
 /**
- * The checks before a WAL is given up: its broker does not run, and the WAL is not on this machine. A running broker would be fenced, and
- * would lose the records that it has acknowledged and not uploaded.
+ * The checks that a CLI command makes before it declares a WAL lost: that its broker is not running, and that the WAL is not on this
+ * machine. A running broker would be fenced, and would lose the records that it has acknowledged but not uploaded.
  *
  * - The command fails if the broker's process exists, its WAL is locked, or one of its addresses responds as that broker.
  * - Without `--force`, it fails if an address accepts connections and does not identify itself, or if the WAL's location cannot be read.
@@ -40,8 +40,8 @@ export interface LivenessOptions {
 
 const ANSWER_WITHIN_MS = 3_000;
 /**
- * The time allowed for one upload. A broker that has acknowledged records writes their upload to the metadata log within upload.interval.ms
- * plus this time.
+ * The time allowed for one upload. After a broker has acknowledged records, it records their upload in the metadata log within
+ * `upload.interval.ms` plus this time.
  */
 const UPLOAD_MS = 2_000;
 const LONGEST_WATCH_MS = 30_000;
@@ -116,9 +116,9 @@ export class Liveness {
   }
 
   /**
-   * Rejects if a broker that could not be reached over the network still writes to the metadata log. A running broker reaches the bucket
-   * even from behind a firewall. The check waits for a whole upload interval, so call it only as the last one before a WAL is declared
-   * lost.
+   * Checks whether a broker that does not respond over the network still writes to the metadata log, and rejects if so. That reveals a
+   * broker that runs behind a firewall, because it still reaches the bucket. The check takes a whole upload interval, so run it after all
+   * other checks, just before a WAL is declared lost.
    */
   async refuseWriting(): Promise<void> {
     const { config, world, cluster } = this.#options;

@@ -27,8 +27,8 @@ import { VerdictCache } from "./verdict-cache.ts";
  */
 const MAX_LOGGED = 10_000;
 /**
- * A placeholder resource name, for the question of whether a principal may use any resource of a type. As in Kafka, that is first checked
- * with this name. It matches wildcard ACLs, super users and the default for resources without ACLs.
+ * A placeholder resource name. To find out whether a principal may use any resource of a type, the authorizer first checks this name, as
+ * Kafka does. That check covers wildcard ACLs, super users and the default for resources without ACLs.
  */
 const ANY_NAME = "hardcode";
 /** The maximum number of the user's groups that the log line of a denied request names. */
@@ -40,7 +40,10 @@ const MAX_LOGGED_GROUPS = 20;
  */
 interface NamedGroups {
   readonly groups: readonly string[];
-  /** Sessions of one user share their cached decisions only if this key is the same. */
+  /**
+   * The part of the decision cache's key that stands for these groups. Two sessions of one user share cached decisions only if it is the
+   * same.
+   */
   readonly key: string;
   readonly hasSuperUser: boolean;
 }
@@ -119,8 +122,8 @@ export class AclAuthorizer implements Authorizer {
   }
 
   /**
-   * Returns whether the user may do the operation on a topic that another tenant has shared with it. A matching DENY ACL overrides the
-   * share. That includes a DENY that a cluster operator has made for `User:*`, or on a wider resource pattern.
+   * Returns whether the user may do the operation because another tenant has shared the topic with the user's tenant. A matching DENY ACL
+   * takes precedence. That includes a DENY that a cluster operator has made for `User:*`, or on a wider resource pattern.
    */
   #isShared(who: Who, operation: Operation, type: AclResource, name: string): boolean {
     if (!this.#boundary.isShared(who, operation, type, name)) return false;
@@ -140,8 +143,8 @@ export class AclAuthorizer implements Authorizer {
     if (known !== undefined) return known;
     const verdict = index.judge(this.#toCounted(who), operation, type, name);
     const isAllowed = verdict === "none" ? isAllowedWithoutAcl : verdict === "allowed";
-    // A check that only filters a listing (`isQuiet`) is not cached. A listing makes one for every resource name, and would evict the
-    // decisions for producers and consumers. For a user with `Group:` principals it is cached nevertheless.
+    // The decision is not cached if the check only filters a listing (`isQuiet`). A listing checks every resource name, which would evict
+    // the decisions for producers and consumers. For a user with `Group:` principals, even such decisions are cached.
     if (!isQuiet || named !== undefined) this.#verdicts.set(asker, operation, type, name, isAllowed);
     return isAllowed;
   }
@@ -177,7 +180,7 @@ export class AclAuthorizer implements Authorizer {
     return this.#index;
   }
 
-  /** Logs each ACL with an invalid host once. Such a DENY blocks nobody. */
+  /** Logs a warning for each ACL whose host is invalid, once. Such an ACL has no effect, so a DENY with that host blocks nobody. */
   #reportHostless(): void {
     this.#hostless.set(this.#index.hostless.size);
     for (const acl of this.#index.hostless) {
@@ -212,7 +215,8 @@ export class AclAuthorizer implements Authorizer {
     if (isQuiet) return isLogOnly;
     this.#refusals.add(1);
     if (!isLogOnly) who.activity?.noteDenial({ operation, type, name, isOutsideTenant: isOutside });
-    // In log-only mode the log lists each missing ACL once. Real denials are rate-limited by the logger, and so appear again later.
+    // With `authorizer.log.only`, each distinct denial is logged only once. Enforced denials are only rate-limited by the logger, so the
+    // same one can be logged again later.
     if (isLogOnly && !this.#isNews(JSON.stringify([who.principal, operation, type, name]))) return true;
     const fields = {
       principal: who.principal,

@@ -35,8 +35,8 @@ export function meterMutations({ clock, meter, rate, windowS, isStrict, throttle
         return false;
       }
       meter.count(nowMs, partitions);
-      // A quota that is not strict rejects nothing, and throttles the client that has exceeded it. As in Kafka, a strict quota throttles a
-      // client only if it has rejected something.
+      // A non-strict quota rejects no operation, but throttles a client that has exceeded it. A strict quota, as in Kafka, throttles a
+      // client only after rejecting one of its operations.
       if (!isStrict && room < partitions) isAbove = true;
       return true;
     },

@@ -1,9 +1,9 @@
 /**
- * The SASL authentication state of one connection. Until it has authenticated, a client may send only small ApiVersions and SASL requests,
- * within `LOGIN_MS`. It may then re-authenticate as the same user and with the same mechanism (KIP-368).
+ * The SASL authentication state of one connection. A client must authenticate within `LOGIN_MS`, and until then may send only small
+ * ApiVersions and SASL requests. Later it may re-authenticate as the same user and with the same mechanism (KIP-368).
  *
- * Neighbours: `security/sasl` knows the mechanisms, `api/handlers/17-sasl-handshake.ts` and `api/handlers/36-sasl-authenticate.ts` the
- * answers.
+ * The mechanisms are in `security/sasl`. `api/handlers/17-sasl-handshake.ts` and `api/handlers/36-sasl-authenticate.ts` build the
+ * responses.
  */
 import type { LoginAnswer, LoginPort } from "../api/handler.ts";
 import type { Clock } from "../base/clock.ts";
@@ -20,7 +20,7 @@ const ANSWERED_TO_STRANGERS: ReadonlySet<number> = new Set([17, 18, 36]);
 /** The settings and state that all authentications of a server share. */
 export interface LoginRules {
   readonly clock: Clock;
-  /** Request memory of all connections that have not logged in. */
+  /** Limits the total memory for the requests of connections that have not authenticated yet. */
   readonly gate: MemoryGate;
   /** The maximum size of a request before the client has authenticated (`sasl.server.max.receive.size`). */
   readonly maxFrameBytes: number;
@@ -28,7 +28,10 @@ export interface LoginRules {
   readonly failureDelayMs: number;
   readonly failures: LoginFailures;
   readonly mechanisms: Mechanisms;
-  /** Returns why an authenticated principal is not admitted. It also applies to client certificates. */
+  /**
+   * Returns a reason to reject a principal although it has authenticated. It is also called for clients that authenticate with a
+   * certificate.
+   */
   findObjection?(principal: string): LoginRefusal | undefined;
 }
 

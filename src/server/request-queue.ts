@@ -13,9 +13,10 @@
  *
  * Invariant: of the requests that have begun, only the last one can still be unapplied.
  *
- * A Fetch does not wait for records while a FindCoordinator is queued behind it. librdkafka sends both on one connection. After a failed commit it
- * looks for the coordinator, and queues the commit again after 100 ms. If the coordinator's address arrives later, for example after a long poll of
- * 500 ms, the client fails that commit itself and starts over. It sends no heartbeat in this loop, which can outlast its session.
+ * A Fetch does not wait for records while a FindCoordinator is queued behind it. The reason is librdkafka, which sends both on one
+ * connection. After a failed commit, it sends FindCoordinator, and retries the commit after 100 ms. If a long poll of 500 ms delays the
+ * coordinator's address, the retry fails inside the client, which starts over. It sends no heartbeats in this loop, so its session can
+ * expire.
  */
 
 import type { ConnectionView, RequestContext } from "../api/handler.ts";
@@ -56,8 +57,8 @@ export class RequestQueue {
   /** The index of the first queued request that has not begun. */
   #nextToBegin = 0;
   /**
-   * The running request that has not taken effect yet and has no response. No later request begins while it is set. It is never a Produce,
-   * for which `#isAdmissionPending` is used.
+   * The running request that has not taken effect yet and has no response. No later request begins while this field is set. A Produce
+   * request is never stored here. It blocks later requests through `#isAdmissionPending` instead.
    */
   #unapplied: Entry | undefined;
   #isAdmissionPending = false;

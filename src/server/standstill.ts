@@ -1,9 +1,9 @@
 /**
  * Detects that this process was paused: by SIGSTOP, a frozen container, a suspended machine or overload. The cluster may have changed
- * meanwhile, and clients may know of it. So later requests wait until this broker has caught up with the metadata log.
+ * meanwhile, and clients may know of the change. So later requests wait until this broker has caught up with the metadata log.
  *
- * Both clocks are checked, because a machine that sleeps may stop one of them. A paused virtual machine may stop both, and is not
- * noticed.
+ * Both the monotonic clock and the wall clock are checked, because a machine that sleeps may stop one of them. A paused virtual machine may
+ * stop both, and is then not noticed.
  */
 import type { Clock } from "../base/clock.ts";
 

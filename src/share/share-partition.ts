@@ -21,13 +21,19 @@ import type { ShareSettings } from "./share-settings.ts";
 import { StateWriter, type WriteResult } from "./state-writer.ts";
 import { type Acknowledgement, type AcknowledgeRefusal, AcknowledgeType, type Loss, type Outcome, Window } from "./window.ts";
 
-/** "ended" means that the partition has moved or its state was replaced. "unreadable" means that the records could not be read. */
+/**
+ * Why a share-partition can no longer be served. "ended" means that the partition has moved or its state was replaced. "unreadable" means
+ * that its records could not be read.
+ */
 export type ShareFailure = "ended" | "gone" | "not-initialized" | "unreadable";
-/** "unchanged" means that there was nothing to store. */
+/** The outcome of a member's acknowledgements. "unchanged" means that they changed no state, so nothing was stored. */
 export type AcknowledgeResult = WriteResult | AcknowledgeRefusal | "unchanged" | "renewal-disabled";
 
 export interface WaitingMember {
-  /** True if the fetch's maximum wait has passed, so that it only waits for state or records that are being loaded. */
+  /**
+   * True if the fetch's maximum wait has passed. The fetch then no longer waits for new records, but only for state or records that are
+   * already being loaded.
+   */
   readonly isOverdue: boolean;
   readonly memberId: string;
   check(first: SharePartition): void;
@@ -59,7 +65,10 @@ export interface SharePartitionOptions {
 }
 
 const READ_BYTES = 1024 * 1024;
-/** The maximum number of ranges in flight to the dead-letter topic. Concurrent ranges share one read of their batch and one append. */
+/**
+ * The maximum number of offset ranges that are being written to the dead-letter topic at once. Concurrent ranges of the same batch share
+ * one read and one append.
+ */
 const MAX_OPEN_LETTERS = 1_000;
 /**
  * The interval for polling whether a partition that is frozen for a move to another broker serves again. The log sends no notification if
@@ -221,9 +230,9 @@ export class SharePartition implements FetchWaiter {
   }
 
   /**
-   * Ends the waiting fetches of members that hold acquired records early, while the share-partition is at its limit of in-flight records. A
-   * member that prefetches cannot acknowledge until its fetch returns, and until then no member can get more records. So its fetch waits
-   * only for as long as it has already held its records. The wait thus doubles with each fetch.
+   * Shortens the waiting fetches of members that hold acquired records, if the share-partition is at its limit of in-flight records. A
+   * member that prefetches cannot acknowledge its records until its fetch returns, and until then no member can get more. So such a fetch
+   * waits only as long as the member has already held its records. That wait doubles with each fetch.
    */
   shortenWaitsOfHolders(): void {
     const { window, waiting } = this;
@@ -365,8 +374,8 @@ export class SharePartition implements FetchWaiter {
     this.#lockTimer.cancel();
     this.#frozenTimer.cancel();
     this.#loaded?.delays.close();
-    // The state writer is closed before the records that wait for delayed delivery are dropped below. Otherwise its last write would move
-    // the start offset past them, and they would never be delivered.
+    // Close the state writer first, and only then drop the records that wait for delayed delivery. Otherwise the writer's last write would
+    // move the start offset past those records, and they would never be delivered.
     const lastWrites = this.#loaded === undefined ? this.#options.after : this.#loaded.writer.close();
     this.#options.onEnded(lastWrites, isUnused);
     this.#deferred.dropBelow(Number.POSITIVE_INFINITY);

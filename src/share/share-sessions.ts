@@ -18,7 +18,7 @@ export interface SessionClient {
 export interface SessionPartition {
   readonly topicId: string;
   readonly partition: number;
-  /** The share-partition, which is retained while the session lists it. */
+  /** The in-memory state of this partition for the share group. It stays loaded while the session includes the partition. */
   shared: SharePartition | undefined;
   /** True if the next response must include the partition even without records, because it is new or had an error. */
   isOwed: boolean;

@@ -88,7 +88,7 @@ export interface LocalStorageOptions {
    */
   readonly cutRoom?: CutRoom | undefined;
   /**
-   * True if the process serves no clients and only empties a WAL, so that every upload is being waited for. An upload is then split into
+   * True if the process serves no clients and only uploads a WAL, so that someone waits for every upload. An upload is then split into
    * several objects only if that makes it faster. The default is false.
    */
   readonly isUrgent?: boolean;
@@ -173,8 +173,8 @@ export class LocalStorage implements Storage, MovableStorage {
     this.#uploadBudget = new MemoryBudget(maxParallelUploads * PartBuilder.memoryBytes(options.uploadSizeBytes));
     this.#rewriteBuffers = new BufferPool({
       clock: options.clock,
-      // The pool keeps at most the memory that one merge may use, minus the size of one object. The difference is for the blocks of one
-      // object, whose memory the background jobs keep themselves.
+      // The pool keeps as much free memory as one merge may use, less the size of one segment object. The background jobs keep the memory
+      // for that one object themselves.
       retainedBytes: (OUTPUT_MEMORY_SHARE - 1) * options.uploadSizeBytes,
       idleMs: REWRITE_MEMORY_IDLE_MS,
       poisonReleased: options.poisonReleased ?? false,
@@ -280,8 +280,8 @@ export class LocalStorage implements Storage, MovableStorage {
   }
 
   /**
-   * The error because of which uploads are currently being retried, if any. It comes from the object store, from the metadata log, or from
-   * reading the WAL device.
+   * The error that is currently making uploads retry, if any. It comes from the object store, from the metadata log, or from reading the
+   * WAL device.
    */
   get storeTrouble(): Trouble | undefined {
     return this.#retry.trouble ?? this.#walRetry.trouble;
@@ -378,9 +378,9 @@ export class LocalStorage implements Storage, MovableStorage {
   }
 
   /**
-   * Drops what WAL recovery has found for a partition, including a possible loss of records. The caller has found that this broker no
-   * longer leads the partition. If the metadata log still assigns the partition to this WAL, nothing is dropped, and the records are kept
-   * for the next start.
+   * Forgets what WAL recovery has found for a partition: its records, and whether some were lost. Call it when this broker no longer leads
+   * the partition. If the metadata log still assigns the partition to this WAL, it does nothing, so the records are kept for the broker's
+   * next start.
    */
   dropRecovered(id: StreamId): void {
     if (this.#ranges.getOwner(id)?.walId === this.#wal.walId) return;
@@ -540,8 +540,9 @@ export class LocalStorage implements Storage, MovableStorage {
   }
 
   /**
-   * Records in the metadata log how far the WAL is uploaded, so that the next start need not scan that part. Uploads of single partitions
-   * (`flushStreams`) may leave that position behind. So after such uploads, call this once all records are uploaded.
+   * Records in the metadata log up to which position the WAL is uploaded, so that the broker's next start need not scan that part. Uploads
+   * of single partitions (`flushStreams`) may not advance this position. So after such uploads, call this method when all records are
+   * uploaded.
    */
   async commitPosition(): Promise<void> {
     await this.#uploader.commitPosition();

@@ -82,8 +82,8 @@ export interface ReadLimits {
   /** True if the reader will continue up to `endOffset`. Segment objects are then prefetched from its first read on. */
   readonly isScan?: boolean;
   /**
-   * The number of partitions that the consumer reads in turn. They share the cache space for this consumer's prefetched blocks. Such a
-   * consumer calls `Stream.announceRead` before each read.
+   * Set for a consumer that reads several partitions in turn: the number of those partitions. They share the cache space for the consumer's
+   * prefetched blocks. Such a consumer calls `Stream.announceRead` before each read.
    */
   readonly streamsInRotation?: number | undefined;
 }

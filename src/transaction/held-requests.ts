@@ -25,7 +25,9 @@ export class HeldRequests {
    */
   readonly #changes = new Map<string, PromiseWithResolvers<void>>();
 
-  /** `isBusy` returns true while a change of the transactional id is in progress. `wake` is called after that change. */
+  /**
+   * `isBusy` returns true while a transactional id is changing its state. The caller must call the method `wake` after each such change.
+   */
   constructor(clock: Clock, isBusy: (transactionalId: string) => boolean) {
     this.#clock = clock;
     this.#isBusy = isBusy;
@@ -39,8 +41,8 @@ export class HeldRequests {
       const leftMs = endMs - this.#clock.monotonicMs();
       if (answer !== "concurrent-transactions" || leftMs <= 0) return answer;
       if (this.#isBusy(transactionalId)) await withDeadline(this.#clock, leftMs, this.#awaitChange(transactionalId));
-      // The transactional id is no longer busy, so its change may have ended just after the attempt. Try once more. If that fails too,
-      // there is no change to wait for, so the error is returned.
+      // The attempt failed with "concurrent-transactions", but the transactional id is not busy. Its change of state may have just ended,
+      // so try once more. If the same happens again, there is nothing to wait for, so return the error.
       else if (idleCount++ > 0) return answer;
     }
   }

@@ -63,12 +63,15 @@ export const REVIEW = peerCall<ReviewRequest, ReviewAnswer>("review");
 
 const ANSWER_WITHIN_MS = 10_000;
 /**
- * When this broker becomes a partition's leader, it checks the partition for transactions that a lost WAL has left open if its newest
- * record is younger than this. The value is the default of `transaction.max.timeout.ms`.
+ * A partition counts as in use if its newest record is younger than this. A new leader checks such a partition for transactions that a lost
+ * WAL has left open. The value is the default of `transaction.max.timeout.ms`.
  */
 const IN_USE_MS = 900_000;
 const RETRIES = { firstPauseMs: 20, maxPauseMs: 1_000 } as const;
-/** The number of failed attempts to end a transaction before a warning is logged. After a start, coordinators need a moment to load. */
+/**
+ * How often ending a transaction may fail before a warning is logged. The first failures are normal after a broker starts, because the
+ * transaction coordinators need a moment to load.
+ */
 const QUIET_FAILURES = 10;
 
 export class Reconciliation {
@@ -124,9 +127,9 @@ export class Reconciliation {
       if (committedEnd <= SKIPPED_OFFSETS || ranges.getForkedEnd(id) === committedEnd) continue;
       const newest = ranges.findRange(id, committedEnd - 1);
       if (newest === undefined) continue;
-      // The partition is opened if its newest data in the bucket is the offset gap of a lost WAL, or if it was written recently. The second
-      // case is for older Weir releases. They let a producer write after the gap while its transaction from before the gap was still open,
-      // so the gap need not be the newest data.
+      // Open the partition if a lost WAL may have left a transaction open in it. That is so if its newest uploaded data is the range of
+      // offsets that was skipped after the loss. Older Weir releases let the transaction's producer go on writing after that range, so a
+      // partition is also opened if it was written recently.
       const isInUse = clock.earliestWallMs() - newest.maxTimestampMs < IN_USE_MS;
       if (!isInUse && committedEnd - newest.baseOffset < SKIPPED_OFFSETS / 2) continue;
       // A failure to open the partition is ignored. The first client request tries again and reports the cause.
@@ -146,9 +149,9 @@ export class Reconciliation {
     if (image.getTopic(TRANSACTIONS_TOPIC) === undefined) return;
     const lost: TopicPartition[] = [];
     for (const topicId of topicIds.has("*") ? Array.from(image.topics(), (topic) => topic.topicId) : topicIds) {
-      // A large jump in offsets normally means a lost WAL. A cluster link's mirror topic is skipped, because it can also have such jumps
-      // from its source cluster, or from a failover of the link. Those may be uploaded only after the topic has stopped being a mirror, so
-      // the previous metadata is checked too.
+      // A large jump in offsets normally means a lost WAL. But a cluster link's mirror topic can also get such jumps from its source
+      // cluster, or from a failover of the link, so it is skipped. Such a jump may be uploaded only after the topic has stopped being a
+      // mirror. So the topic is also skipped if it was a mirror in the previous metadata.
       const entry = LINKED_TOPICS.get(image, topicId) ?? LINKED_TOPICS.get(before, topicId);
       if (entry !== undefined && entry.hasLostWal !== true) continue;
       const { name: topic = "", partitionCount = 0 } = before.getTopicById(topicId) ?? {};
@@ -215,8 +218,8 @@ export class Reconciliation {
     const step = { log, open, ranges, wasCompacted: this.#image.getPartition(topicId, partition)?.compaction !== undefined };
     let candidates = await findCandidates(review?.endings ?? [], step);
     if (candidates.includes("ongoing")) {
-      // The open transaction may be the one that the coordinator still has as ongoing. Have the coordinator abort that one, because some of
-      // its records may be lost, and its producer must not commit the rest.
+      // The partition's open transaction may be the one that is still ongoing at the coordinator. Ask the coordinator to abort its ongoing
+      // transaction. Some of the records may be lost, and the producer must not commit the rest.
       review = await this.#ask({ ...place, isAtGap, abortsOngoing: true });
       candidates = await findCandidates(review?.endings ?? [], step);
     }

@@ -14,8 +14,8 @@
  * Fields that a preparation does not name keep their values, and `previousProducerId` becomes the former producer id, as in Kafka's
  * TransactionMetadata of 4.4.
  *
- * Only an addition of partitions may be prepared while another change is pending, and only if that change has been appended to the log
- * (`takesAddition`). Both records are in one partition, so a load that finds the second also finds the first.
+ * There is one exception: partitions may be added while another change is pending, if that change has already been appended to the log
+ * (`takesAddition`). Both records go to the same partition, so a coordinator that loads the second also loads the first.
  *
  * Invariants: changes complete in the order in which they were prepared. The epoch of a producer id never decreases. No client is assigned
  * epoch 32,767, so every client can be fenced.
@@ -67,7 +67,7 @@ export interface TransactionFields {
   /**
    * The partitions of the producer's previous transaction, which this one will probably use too. It is set only in the state Ongoing. The
    * Ongoing record in __transaction_state lists them in advance, so this transaction can add them without another write (decision 0049). A
-   * load cannot tell them from `partitions`, so they then get a marker too, which is harmless.
+   * coordinator that loads this record cannot tell them from `partitions`. It then sends them a marker too, which is harmless.
    */
   readonly expected?: ReadonlyMap<string, TopicPartition> | undefined;
   /** The wall-clock start of the transaction, or -1 if none has begun since the id was initialised. */
@@ -78,14 +78,14 @@ export interface TransactionFields {
 }
 
 /**
- * A transactional id's timestamps normally never decrease, and each commit gets a later one than the commit before, because the timestamp
- * identifies it. To ensure that, a timestamp may be set up to this far ahead of the clock. Only a clock that was set back by more breaks
- * the rule.
+ * How far ahead of the clock a transactional id's timestamp may be set. Its timestamps should never decrease, and each commit needs a later
+ * one than the commit before, because the timestamp identifies the commit. So a timestamp may have to run ahead of the clock. If the clock
+ * is set back by more than this limit, the timestamps do decrease.
  */
 const MAX_AHEAD_MS = 10_000;
 /**
- * A transaction's record lists the previous transaction's partitions in advance, to save writes (`expected`). That is done only if they are
- * at most this many, which bounds memory and record size.
+ * To save writes, a transaction's record lists the previous transaction's partitions in advance (`expected`). That is skipped if there are
+ * more than this many, to bound memory and record size.
  */
 const MAX_EXPECTED = 1_000;
 const NO_PARTITIONS: ReadonlyMap<string, TopicPartition> = new Map();
@@ -94,7 +94,7 @@ export function partitionKey({ topic, partition }: TopicPartition): string {
   return `${topic}/${partition}`;
 }
 
-/** Returns whether the log record of these fields lists all partitions in `asked`. */
+/** Returns whether a transaction's record in the coordinator's log already lists all partitions in `asked`. */
 export function listsAll({ partitions, expected }: TransactionFields, asked: readonly TopicPartition[]): boolean {
   return asked.map(partitionKey).every((key) => partitions.has(key) || expected?.has(key) === true);
 }
@@ -134,7 +134,10 @@ export interface EndOptions {
   readonly nowMs: number;
   /** True for the abort of a transaction without partitions, which version 2 allows in order to bump the epoch. */
   readonly hasNoPartitions: boolean;
-  /** True if the coordinator ends the transaction and fences its producer. Version 2 bumps the epoch in any case. */
+  /**
+   * True if the coordinator itself ends the transaction, and fences the producer by bumping its epoch. With transaction version 2, the
+   * epoch is bumped either way.
+   */
   readonly isFence: boolean;
 }
 
@@ -175,9 +178,10 @@ export class TransactionEntry {
   }
 
   /**
-   * True if partitions may be added to a transaction now. That is so if no change is pending. It is also so if all pending changes have
-   * been appended to the log, and the last of them is Ongoing, CompleteCommit or CompleteAbort. The two Complete states are pending while
-   * the markers are written, but are appended only when all markers are durable.
+   * True if partitions may be added to a transaction now. That is so in two cases:
+   * - No change of state is pending.
+   * - All pending changes have been appended to the log, and the last one leads to Ongoing, CompleteCommit or CompleteAbort. A change to a
+   *   Complete state is appended only when all markers are durable, so no partition is added while markers are being written.
    */
   get takesAddition(): boolean {
     if (!this.isPending) return true;
@@ -222,8 +226,9 @@ export class TransactionEntry {
     return this.#prepare({
       state: "Ongoing",
       partitions: withPartitions(partitions, added),
-      // The record lists the previous transaction's partitions in advance only with transaction version 2. With earlier versions, recovery
-      // from a lost WAL (`transaction-history.ts`) counts markers, and relies on each listed partition getting one.
+      // To save writes, the transaction's record lists the previous transaction's partitions in advance. That is done only with transaction
+      // version 2. With earlier versions, recovery from a lost WAL (`transaction-history.ts`) counts markers, and expects one in each
+      // listed partition.
       expected: clientVersion === 2 ? this.#lastPartitions : undefined,
       startTimestampMs: state === "Ongoing" ? startTimestampMs : nowMs,
       lastUpdateTimestampMs: nowMs,

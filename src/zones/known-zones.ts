@@ -15,7 +15,7 @@ export class KnownZones {
     if (this.own !== undefined) this.#names.add(this.own);
   }
 
-  /** Returns `zone` if it has had a broker, and UNKNOWN_ZONE otherwise. */
+  /** Returns the metric label for a zone: its name if a broker has ever been seen in it, and otherwise UNKNOWN_ZONE. */
   labelOf(zone: string | undefined): string {
     if (zone === undefined) return UNKNOWN_ZONE;
     if (!this.#names.has(zone)) this.#learn();

@@ -1,9 +1,10 @@
 /**
- * Records in the metadata log which brokers of other zones this broker cannot reach, so that another broker becomes their zone proxy.
+ * Records in the metadata log which brokers of other zones this broker cannot reach. Another broker of this zone then becomes their zone
+ * proxy, which relays the requests of this zone's clients to them.
  *
- * The list has a second use. A broker that clients could not reach is cordoned with the reason `unproven`, and must not be a zone proxy. It
- * then lists all brokers of other zones as unreachable. The cordon alone would not do, because all brokers must choose the same proxies,
- * and release 0.2.0 obeys the list but ignores that cordon.
+ * The list has a second use. If clients cannot reach a broker, it is cordoned with the reason `unproven`, and must not be a zone proxy. So
+ * it lists all brokers of other zones as unreachable. The cordon alone would not be enough: all brokers must choose the same proxies, and
+ * release 0.2.0 obeys the list but ignores the cordon.
  */
 import type { Clock } from "../base/clock.ts";
 import { ignoreTrouble } from "../base/trouble.ts";
@@ -30,11 +31,12 @@ const WRITE_DEADLINE_MS = 5_000;
 
 export class ReachWatch {
   readonly #options: ReachWatchOptions;
-  /** The time since which each broker's reachability has differed from the stored list, by node id. */
+  /** By node id, the time since which a broker is reachable although the metadata log lists it as unreachable, or the reverse. */
   #differsSinceMs = new Map<number, number>();
   /**
-   * True while this broker's stored list of unreachable brokers is artificial. While the broker is cordoned as `unproven`, it lists all
-   * brokers of other zones, so that it is not chosen as a zone proxy. The flag stays set until the list has been cleared again.
+   * True while the metadata log says that this broker reaches no broker of another zone, regardless of whether it does. A broker claims
+   * that while it is cordoned as `unproven`, so that it is not chosen as a zone proxy. The flag stays set until the claim has been removed
+   * from the log.
    */
   #isListForMark = false;
 

@@ -204,8 +204,9 @@ export class Applications {
   }
 
   /**
-   * Refreshes two values that `written` caches about a topic: its per-partition write counters, and the timestamp before which its records
-   * are already past retention. `written.renewMs` is set to when the next refresh is due. `key` is the topic's name or id.
+   * Refreshes the two values that `written` caches about a topic. One is the topic's write counters for each partition. The other is the
+   * cutoff timestamp: records older than it are already past retention. It also sets `written.renewMs` to the time of the next refresh.
+   * `key` is the topic's name or id.
    */
   renewWritten(written: WrittenRecords, key: string, nowMs: number): void {
     const [topic, source] = [this.findTopic(key), this.topics];
@@ -277,8 +278,8 @@ export class Applications {
 
   #tryMakeRoom(nowMs: number, isLasting: boolean): boolean {
     const { quiet, troubled } = this.#gone;
-    // Normally an application without errors or hints is evicted. Disconnected applications with errors or hints (`troubled`) go first once
-    // they take half of the table. Otherwise they would fill it in the end.
+    // Choose which disconnected application to evict. Normally it is one without errors or tuning hints (`quiet`). But the others
+    // (`troubled`) would then fill the table over time, so they go first once they take half of it.
     const gone = quiet.size === 0 || troubled.size > MAX_APPLICATIONS / 2 ? troubled : quiet;
     const mayReplace = isLasting || this.#replaced.waitMs(nowMs, REPLACED_PER_S, REPLACED_WINDOW_S) === 0;
     const oldest = mayReplace ? gone.keys().next().value : undefined;

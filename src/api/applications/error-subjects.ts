@@ -37,8 +37,8 @@ const toName = (value: unknown): string | undefined => (typeof value === "string
 const toNumber = (value: unknown): number | undefined => (typeof value === "number" ? value : undefined);
 
 /**
- * Returns at most `maxCount` distinct errors, each with the resource that it is about. One walk serves all APIs, because Kafka's messages
- * use the same few field names for each kind of resource.
+ * Returns at most `maxCount` distinct errors of a response, each with the resource that it is about. The same search works for all APIs,
+ * because Kafka's messages use the same few field names for each kind of resource.
  */
 export function findErrorSubjects(request: unknown, response: unknown, errors: readonly WrittenError[], maxCount: number): FoundError[] {
   let byPart = new Map<object, WrittenError[]>();
@@ -77,7 +77,10 @@ export function findErrorSubjects(request: unknown, response: unknown, errors: r
   return [...found.values()];
 }
 
-/** Returns the resources that a part of a response is about. A part inherits those that it does not name from its enclosing parts. */
+/**
+ * Returns the topic, partition, group and transactional id that a nested object (`part`) of a response is about. Whatever the object does
+ * not name itself is taken from the enclosing objects (`outer`).
+ */
 function narrow(outer: ErrorSubject, part: Fields, isKeyTransactional: boolean): ErrorSubject {
   const resourceName = toName(part.resourceName);
   const ofResource = (type: number): string | undefined => (part.resourceType === type ? resourceName : undefined);

@@ -1,8 +1,8 @@
 /**
- * One encoded response that serves all equal Fetch requests while their partitions stay as they are (decision 0059). It exists only for the
- * plain case: every partition is led here, has no error, and is read from memory up to its end.
+ * An encoded Fetch response that is reused for all identical requests, as long as their partitions do not change (decision 0059). It exists
+ * only in the simple case: this broker leads every partition, none has an error, and each is read from memory up to its end.
  *
- * It has its own copy of the records, so it need not be released. It keeps no part of the metadata image.
+ * The response has its own copy of the records, so it need not be released. It holds no reference to the cluster metadata.
  */
 import type { PartitionLog } from "../../partition/partition-log.ts";
 import { JointLogs } from "../../partition/waiters/joint-logs.ts";
@@ -17,7 +17,10 @@ import { type FetchRead, type FetchReadOptions, type FetchTarget, findTargetTopi
 
 type Services = Pick<ApiServices, "authorizer" | "metadata" | "partitions" | "quotas">;
 
-/** The maximum size of the records in a shared response. Above it, sending them costs far more than reading and encoding them. */
+/**
+ * A Fetch response is shared between clients only if its records are at most this large. With more, sharing saves little, because sending
+ * the records costs far more than reading and encoding them.
+ */
 const MAX_RECORDS_BYTES = 32 * 1024;
 /**
  * The time for which a response with records is reused. It is limited because log compaction removes records without changing the log's

@@ -104,7 +104,7 @@ export class OffsetFetchHandler extends BaseHandler<Services, OffsetFetchRequest
       const { topic, partitions } = each;
       if (topics === null && !isAllowed(services, context, rights.topic, topic, true)) return undefined;
       const topicId = byId ? image.getTopic(topic)?.topicId : ZERO_UUID;
-      // A deleted topic has no id by which the response could name it.
+      // A deleted topic is left out of a response that names topics by id, because it no longer has one.
       if (topicId === undefined) return undefined;
       return { name: byId ? "" : topic, topicId, partitions: indexedList(partitions.length, (at) => describePartition(partitions[at]!)) };
     });

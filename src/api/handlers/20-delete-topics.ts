@@ -2,12 +2,12 @@
  * DeleteTopics (key 20), versions 1-6.
  *
  * Topics are deleted by name, or by id from v6. The response is sent when the deletion is in the metadata log, and the records are removed
- * later. A client above its `controller_mutation_rate` is rejected from version 5 on, and before that only throttled. ACLs are checked
- * before existence. The name for a topic id is returned only to clients that may describe the topic.
+ * later. A client above its `controller_mutation_rate` is rejected from version 5 on, and in earlier versions only throttled. ACLs are
+ * checked before the topic's existence. If a topic is given by id, its name is returned only to clients that may describe it.
  * As in Kafka, the results are not in the order of the request. Clients match them by name or id.
  *
- * A deleted topic is retained as a hidden fork, so that `weir topic undelete` can restore it. With the tagged field `PURGE` nothing is
- * retained, and existing hidden forks of the topic are removed too. That needs the same permission.
+ * A hidden copy of a deleted topic is retained, so that `weir topic undelete` can restore it. With the tagged field `PURGE`, no copy is
+ * retained, and existing hidden copies of the topic are removed too. `PURGE` needs no additional permission.
  */
 
 import { findRepeated } from "../../base/collections/lists.ts";
@@ -72,7 +72,7 @@ export class DeleteTopicsHandler extends BaseHandler<Services, DeleteTopicsReque
     return newDeleteTopicsResponse({ responses, throttleTimeMs: quota.throttle() });
   }
 
-  /** Returns the topics to delete, and adds the errors to `responses`. */
+  /** Returns the requested topics that can be deleted. For each of the others, it adds an error to `responses`. */
   #resolve(refs: readonly TopicRef[], isPurged: boolean, responses: DeletableTopicResult[], context: RequestContext): TopicView[] {
     const { image } = this.services.metadata;
     const repeatedNames = findRepeated(refs.flatMap((ref) => (ref.name !== null && ref.topicId === ZERO_UUID ? [ref.name] : [])));
@@ -127,7 +127,7 @@ export class DeleteTopicsHandler extends BaseHandler<Services, DeleteTopicsReque
 
   /**
    * Deletes the topics, and adds the results to `responses`. If `purged` is undefined, their records are retained so that `weir topic
-   * undelete` can restore them. Otherwise nothing is retained, and `purged` has the topic names of the request.
+   * undelete` can restore them. For a permanent deletion, `purged` holds the topic names that the request lists, and nothing is retained.
    */
   async #delete(
     topics: readonly TopicView[],

@@ -1,6 +1,6 @@
 /**
- * AlterClientQuotas (key 49), versions 0-1 (KIP-546): sets and removes quotas of users, client ids and addresses. Responds when the
- * metadata log holds it. Checks and messages are those of ClientQuotaControlManager.
+ * AlterClientQuotas (key 49), versions 0-1 (KIP-546): sets and removes quotas of users, client ids and addresses. The response is sent when
+ * the change is in the metadata log. The checks and messages are those of Kafka's ClientQuotaControlManager.
  *
  * An address must be an IP address. Host names are not resolved.
  */

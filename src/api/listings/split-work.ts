@@ -43,7 +43,10 @@ export function unlessEmpty<Element, Inner, Outer>(
   wrap: (list: Inner[] | LazyList<Inner>) => Outer,
 ): Made<Outer> {
   const first: Inner[] = [];
-  /** Builds up to SHORT_LENGTH more elements into `first`. Returns false if it has reached the end of `source`. */
+  /**
+   * Takes up to SHORT_LENGTH more elements from `source`, and adds the entries that it builds from them to the array `first`. Returns false
+   * if it has reached the end of `source`.
+   */
   const makeSome = (): boolean => {
     for (let count = 0; count < SHORT_LENGTH; count++) {
       const next = source.next();

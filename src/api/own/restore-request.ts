@@ -139,8 +139,8 @@ async function finish(services: Services, { endOffsets, settings }: Verb<"finish
   const { name, topicId, partitionCount, replicationFactor } = topic;
   const configs = planSettings(services, name, settings);
   if ("code" in configs) return configs;
-  // Finds a partition whose restore is not fully uploaded. The restore ends each partition with a checkpoint, which lies after the last
-  // restored offset. So the uploaded end offset must be greater than `end`. An empty partition needs no checkpoint.
+  // Find a partition whose restore is not fully uploaded. The restore ends each partition with a checkpoint of its producer state, which
+  // lies after the last restored offset. So the uploaded end offset must be greater than `end`. An empty partition needs no checkpoint.
   const lacking = endOffsets.findIndex(
     (end, at) => end > 0 && (services.metadata.image.getPartition(topicId, at)?.committedEndOffset ?? 0) <= end,
   );

@@ -3,9 +3,9 @@
  * here, if its zone proxy (relay) has just changed, or if the proxy says so. The other broker may have rejected that batch, or may still
  * hold it.
  *
- * Java's producer sends its next batch to the new leader while the previous one is still in flight at the old leader. Weir has caused that
- * sequence gap, so the batch gets the retriable NOT_LEADER_OR_FOLLOWER. A client retries a batch only after all earlier ones. If the same
- * batch is still out of order at its second arrival, the client has given up the earlier one, and must learn of the gap.
+ * For example, Java's producer sends batch 2 to the new leader while batch 1 is still in flight at the old leader. This sequence gap is not
+ * the client's fault, so batch 2 gets the retriable NOT_LEADER_OR_FOLLOWER. The client then retries batch 1 before batch 2. If batch 2 is
+ * still out of order when it arrives again, the client has given up batch 1, and is told of the gap.
  */
 
 import { BoundedMap } from "../../base/collections/bounded-map.ts";

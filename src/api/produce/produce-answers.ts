@@ -72,8 +72,8 @@ export interface Produce {
   /** Whether a batch was appended, or is a duplicate of one that may not be durable yet. */
   needsDurability: boolean;
   /**
-   * The partition responses that were decided from producer or transaction state in memory, without a write. Before they are sent, the
-   * broker must prove that no failover has fenced it.
+   * The partition responses that need no write, because the producer or transaction state in memory has decided them. Before they are sent,
+   * the broker must confirm that no failover has fenced it.
    */
   fromMemory: PartitionProduceResponse[] | undefined;
   /** Resolves when the source cluster of a cluster link has responded to the batches that were forwarded to it. */
@@ -214,9 +214,9 @@ function whenDurable(services: Services, produce: Produce): Promise<ProduceRespo
 }
 
 /**
- * Returns the response of a durable request, after asserting that its batches are below the high watermark. Checking the last batch is
- * enough, because it becomes visible last. Duplicates and forwarded batches are exempt, because this request has not assigned their
- * offsets.
+ * Returns the response of a Produce request whose batches are now durable. It first asserts that they are below the high watermark.
+ * Checking the last batch is enough, because it becomes visible last. Duplicate and forwarded batches are not checked, because this request
+ * did not assign their offsets.
  */
 function acknowledge({ appends, fromMemory, response }: Produce): ProduceResponse {
   const last = appends.at(-1);

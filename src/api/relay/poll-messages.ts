@@ -1,7 +1,7 @@
 /**
- * The wire format of a poll, which is the fetch that a zone proxy (relay) sends to a leader. Like a fetch session, it is incremental, so
- * both ends keep a list of the partitions. A poll has the changes of that list, and a response has the partitions with new data. For each
- * client connection, a proxy has one poll at a time at each leader.
+ * The wire format of a poll, which is the fetch that a zone proxy (relay) sends to a leader. Polls are incremental, like a fetch session:
+ * both brokers keep a list of the partitions. A poll carries only the changes to that list, and a response only the partitions with new
+ * data. For each client connection, a proxy has at most one poll in flight to each leader.
  */
 import { ByteReader, ByteWriter, DamagedBytes } from "../../metadata/byte-codec.ts";
 import { readList } from "../../metadata/layout.ts";
@@ -22,7 +22,10 @@ export interface PollPosition extends Pick<FetchTarget, "fetchOffset" | "maxByte
 export interface PollChange {
   /** The number by which the zone proxy and the leader refer to the partition. */
   readonly handle: number;
-  /** The partition that the handle stands for. It is sent only if the handle is new, or is reused after a topic was deleted. */
+  /**
+   * The partition that the number `handle` stands for. It is sent only when that number is first used, or is reused after a topic was
+   * deleted.
+   */
   readonly stream: StreamId | undefined;
   /** The partition's new fetch position. It is undefined if the client no longer fetches the partition. */
   readonly position: PollPosition | undefined;
@@ -184,8 +187,8 @@ function readStream(r: ByteReader): StreamId {
 }
 
 /**
- * Writes a number that can be -1, as a varint of the number plus 1. A client may have chosen it, so it is clamped first. Values below -1
- * mean the same as -1, and values near 2^53 are out of range either way.
+ * Writes a number that may be -1, by adding 1 and writing a varint. The number may come from a client, so it is clamped first. That is
+ * harmless: values below -1 mean the same as -1, and values near 2^53 are out of range with or without clamping.
  */
 function writeFromMinusOne(w: ByteWriter, value: number): void {
   w.varint(Math.min(Math.max(value, -1) + 1, Number.MAX_SAFE_INTEGER));

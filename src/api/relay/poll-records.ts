@@ -101,6 +101,6 @@ function hasOffsets(bytes: Uint8Array, { firstOffset, nextOffset }: Offsets): bo
     offset = lastOffset + 1;
     at += batchSizeBytes(bytes, at);
   }
-  // Batches without records may have been left out at the end.
+  // The batches may end before `nextOffset`, because empty batches at the end may have been left out.
   return at === bytes.length && at > 0 && offset <= nextOffset;
 }

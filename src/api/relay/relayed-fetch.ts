@@ -85,8 +85,8 @@ export class RelayedFetch {
     const local = own.length === 0 ? undefined : readWhenEnough(this.#services, own, { ...options, stopWaiting: stopWaiting.signal });
     const endedMs = await this.#wait([...owners.keys()], local, options);
     stopWaiting.abort();
-    // The remote leaders' results expire, so they are taken before the local read is awaited. They also get the space in the response
-    // first, because local records can be read again at no cost.
+    // Take the results of the remote leaders before awaiting the local read, because those results expire. They also come first when the
+    // response's size limit is divided up, because local records can be read again at no cost.
     const reads = new Map<FetchTarget, TargetRead>();
     let bytes = 0;
     const add = (one: TargetRead): void => {

@@ -21,20 +21,20 @@ type Services = Pick<ApiServices, "clock" | "ranges">;
 /** Consecutive batches of one partition that were written into the same temporary object (parcel). */
 interface Piece {
   readonly key: string;
-  /** The base offset of each batch, and the offset after the last. */
+  /** The base offset of each batch, followed by the end offset of the last batch. */
   readonly offsets: readonly number[];
-  /** The byte position of each batch, and the position after the last. */
+  /** The byte position at which each batch starts, followed by the position at which the last batch ends. */
   readonly positions: readonly number[];
   readonly place: Promise<ParcelPlace | undefined>;
   readonly expiresMs: number;
   /**
-   * All offsets in this piece, and in all older pieces of its partition, are below this offset. That lets a search skip the older pieces,
-   * of which a partition may have thousands.
+   * An upper bound for the offsets of these batches, and of all batches of the partition that were put into temporary objects before them.
+   * It lets a search skip the older entries, of which a partition may have thousands.
    */
   readonly reachOffset: number;
 }
 
-/** The first part of a slice of records, as far as it is already stored in temporary objects (parcels). */
+/** The leading part of a fetch's records that is already stored in temporary objects (parcels), and need not be written again. */
 interface Shipped {
   readonly places: Promise<ParcelPlace | undefined>[];
   readonly sizeBytes: number;
@@ -81,8 +81,8 @@ export class TailShipper {
     const { places, sizeBytes } = this.#findShipped(log, slice);
     if (sizeBytes === slice.sizeBytes) return places;
     const { bytes: rest, giveBack } = this.#relay.buffers.take(slice.sizeBytes - sizeBytes);
-    // Records in memory are copied without an await. So they are registered as shipped before the next consumer that was woken in this
-    // event-loop iteration looks for them, and are not written twice.
+    // Records that are in memory are copied without an await. Other consumers that were woken in this event-loop iteration may want the
+    // same records. They then find them already assigned to a temporary object, and do not write them to the bucket again.
     if (!tryCopyEnd(slice, rest)) await loadAndCopyEnd(slice, rest);
     const place = this.#relay.writer.add(READERS_SECTION, rest);
     void place.then(giveBack);

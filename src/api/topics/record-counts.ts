@@ -1,6 +1,7 @@
 /**
- * Counts produced and fetched records at the leader, for the balancer, the console's stats and the cross-zone costs. The balancer's load
- * and the console's rates of appends are not counted here. `PartitionLog.append` counts those, because coordinators append too.
+ * Counts the records that clients produce and fetch at the leader, for the balancer, the console's stats and the cross-zone costs. The
+ * append rates for the balancer and the console are counted in `PartitionLog.append` instead, because they must include the appends of
+ * coordinators.
  */
 import { dropWholeGaps } from "../../base/collections/offset-gaps.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";

@@ -11,9 +11,9 @@ import type { ForkOptions, PlannedFork } from "./topic-fork.ts";
 type Planned = Omit<PlannedFork, "fork">;
 
 /**
- * Returns the plan for an undeleted topic with the Iceberg table configs of the deleted one added. Returns undefined if the new topic does
- * not get the table. If it is restored under another name, it gets the table only if the client may delete the original topic. Otherwise
- * that client could take the table under a name of its own, and drop it.
+ * Adds the Iceberg table configs of a deleted topic to the plan for undeleting it. Returns undefined if the undeleted topic does not get
+ * the table. Under a new name, the topic gets the table only if the client may delete the original topic. Otherwise a client could move the
+ * table to a name of its own, and drop it.
  */
 export function inheritTable(image: ImageView, source: HiddenTopic, planned: Planned, options: ForkOptions): Planned | undefined {
   const { name } = planned.request;
@@ -31,8 +31,8 @@ export function inheritTable(image: ImageView, source: HiddenTopic, planned: Pla
   const given = new Set(planned.request.configs.map((setting) => setting.name));
   const added = [...inherited].filter(([setting]) => !given.has(setting)).map(([setting, value]) => ({ name: setting, value }));
   if (!hasTable && readTableMode(inherited) === undefined) return undefined;
-  // The table is not inherited if it is turned off, and its default name is not allowed for the new topic's tenant. No later check would
-  // reject that name.
+  // The undeleted topic must not inherit an Iceberg table whose default name is not allowed for its tenant. If the table is turned off, no
+  // later check would reject that name, so it is checked here.
   const isOff = readTableMode(inherited) === undefined || given.has(TABLE_SETTING);
   if (isOff && isForeign() && !planned.request.configs.some((each) => each.name === TABLE_NAME_SETTING && each.value?.trim()))
     return undefined;

@@ -1,8 +1,9 @@
 /**
- * Sends one topic of a backup point to a running cluster: `weir restore --topic`. `api/own/restore-request.ts` is the brokers' part.
+ * Implements `weir restore --topic`, which sends one topic of a backup's restore point to a running cluster. The brokers' side is in
+ * `api/own/restore-request.ts`.
  *
- * Each pass over the topic continues at the end offsets of the new partitions. If a broker has lost batches that were not durable yet,
- * another pass follows.
+ * The restore may take several passes. Each continues at the end offsets that the restored partitions have reached. Another pass is needed
+ * if a broker has lost batches that were not durable yet.
  */
 import { groupBySize } from "../../base/collections/lists.ts";
 import { renderBytes } from "../../base/text/render-bytes.ts";
@@ -16,7 +17,10 @@ import { viewOf } from "../../protocol/big-endian.ts";
 import type { RestorePiece } from "../../protocol/topics/restore-call.ts";
 import { listRanges, readCheckpoint, readFirstBatches, readTopic, type TopicSource } from "./topic-reader.ts";
 
-/** Sends batches or checkpoints to their partitions' leaders, and resolves with each partition's end offset. Rejects with a Trouble. */
+/**
+ * Sends record batches or checkpoints of producer state to the partitions' leaders. Resolves with each partition's end offset, or rejects
+ * with a `Trouble` error.
+ */
 export type SendPieces = (verb: "append" | "checkpoint", pieces: readonly RestorePiece[]) => Promise<readonly number[]>;
 
 export type VisitBatch = (bytes: Uint8Array) => void;
@@ -39,9 +43,9 @@ export async function planPartitions(source: TopicSource): Promise<readonly Plan
   const planned: PlannedPartition[] = [];
   for (const [partition, { logStartOffset, committedEndOffset, checkpoint }] of source.topic.partitions.entries()) {
     source.world.onProgress(() => `listing the objects of partition ${partition}`);
-    // Batches are read from the partition's checkpoint (its saved producer state) on, even below the log start offset, because the state of
-    // transactions may depend on them. For a forked topic all batches are read, because its checkpoint comes from the original topic, and
-    // may have to be cut back.
+    // Start reading at the partition's checkpoint (its saved producer state) if that is below the log start offset, because the state of
+    // transactions may depend on the batches in between. A forked topic is read from the beginning, because its checkpoint comes from the
+    // original topic, and may have to be cut back.
     const ranges = await listRanges(
       source,
       partition,
@@ -56,8 +60,8 @@ export async function planPartitions(source: TopicSource): Promise<readonly Plan
 }
 
 /**
- * Returns whether a partition begins with a batch older than `timeMs`. The first batches are read for that. The newest timestamps of the
- * backup's offset ranges cannot rule it out, because the restored topic's ranges will have other boundaries.
+ * Returns whether any partition begins with a batch that is older than `timeMs`. It may have to read the first batches. The maximum
+ * timestamp of each offset range in the backup is not enough, because the restored topic will be divided into different ranges.
  */
 export async function hasOlderBatch(source: TopicSource, partitions: readonly PlannedPartition[], timeMs: number): Promise<boolean> {
   const isOlder = ({ maxTimestampMs }: { readonly maxTimestampMs: number }): boolean => maxTimestampMs >= 0 && maxTimestampMs < timeMs;
@@ -83,9 +87,9 @@ export async function visitBatches(source: TopicSource, partitions: readonly Pla
 }
 
 /**
- * Sends a topic's batches from the backup to the partition leaders. Resolves when the cluster has uploaded all partitions with their
- * producer state (checkpoints). Rejects with a Trouble. `visit` is called at least once for each batch from the log start offset on, even
- * for those that an earlier, interrupted command has already sent.
+ * Sends a topic's batches from the backup to the partition leaders. Resolves when the cluster has uploaded all partitions, including the
+ * checkpoints of their producer state. `visit` is called at least once for each batch from the log start offset on, even if an earlier,
+ * interrupted restore has already sent that batch.
  */
 export async function copyPartitions(
   source: TopicSource,

@@ -83,8 +83,8 @@ export async function readCheckpoint(source: TopicSource, partition: number): Pr
 }
 
 /**
- * Yields the batches of the given offset ranges, in order within each partition. `ranges` is indexed by partition. Rejects with the Trouble
- * "backup-damaged", or with one of the object store.
+ * Yields the batches of the given offset ranges, in order within each partition. `ranges` is indexed by partition. Rejects with the error
+ * code "backup-damaged", or with an error of the object store.
  */
 export function readTopic(source: TopicSource, ranges: readonly (readonly RangeEntry[])[]): AsyncGenerator<readonly ReadBatches[]> {
   async function* listReads(): AsyncGenerator<readonly WantedBlock[]> {
@@ -100,9 +100,9 @@ export async function readFirstBatches(source: TopicSource, partition: number, r
 }
 
 /**
- * Groups the offset ranges of all partitions by segment object, oldest object first, so that the index of a shared object is read once.
- * Each partition's ranges must stay in offset order. An object that was made by merging is newer than the objects that follow it in the
- * partition, so it is moved ahead of them.
+ * Groups the offset ranges of all partitions by segment object, so that the index of a shared object is read only once. The oldest object
+ * comes first, except that each partition's ranges must stay in offset order. For example, a merged object is newer than the objects with
+ * the partition's later offsets, but is placed before them.
  */
 function groupByObject(ranges: readonly (readonly RangeEntry[])[]): readonly (readonly Wanted[])[] {
   const all = ranges.flatMap((ofPartition, partition) => {

@@ -21,7 +21,7 @@ export function readBootMs(): number {
   return time[0]! * 1_000 + time[2]! / 1_000_000;
 }
 
-/** Milliseconds of processor time that the calling thread has used. This one is a system call. */
+/** Returns the milliseconds of CPU time that the calling thread has used. Unlike `readBootMs`, it needs a system call. */
 export function readThreadCpuMs(): number {
   getTime(CLOCK_THREAD_CPUTIME_ID, timeAddress);
   return time[0]! * 1_000 + time[2]! / 1_000_000;

@@ -8,7 +8,10 @@ import type { Clock, TimerHandle } from "../clock.ts";
 import { abortableWait } from "../waits/abortable-wait.ts";
 import { readBootMs } from "./boot-clock.ts";
 
-/** The runtime clamps longer delays to one millisecond (setTimeout takes a signed 32-bit number), so longer waits are chained. */
+/**
+ * The longest delay that `setTimeout` accepts, which is a signed 32-bit number. A longer one would fire after one millisecond, so longer
+ * waits use a chain of timers.
+ */
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
 
 /** `monotonicMs` counts from the start of the process, as `performance.now` does. */
@@ -39,7 +42,7 @@ export class SystemClock implements Clock {
 
   schedule(delayMs: number, callback: () => void): TimerHandle {
     let timer: ReturnType<typeof setTimeout>;
-    // A deadline may have passed just now. The runtime prints a warning for a negative delay.
+    // The delay is negative if a deadline has just passed. It is clamped to 0, because the runtime would print a warning.
     let remainingMs = Math.max(0, delayMs);
     const arm = (): void => {
       const stepMs = Math.min(remainingMs, LONGEST_TIMER_MS);

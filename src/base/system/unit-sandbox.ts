@@ -6,8 +6,8 @@ import { readProcessEnvironment } from "./process-environment.ts";
 import { tryReadFile } from "./try-read-file.ts";
 
 /**
- * What messages show instead of the unit's name if the process runs in a systemd unit that is not Weir's. An interactive shell can belong
- * to some unit too, and naming that unit would not help.
+ * A placeholder for the unit's name in messages. It is used if the process runs in a systemd unit that is not Weir's. For example, an
+ * interactive shell can belong to a unit, and naming that unit would not help.
  */
 const OTHER_UNIT = "UNIT";
 const HOMES = /^\/(?:home|root|run\/user)(?:\/|$)/;

@@ -45,7 +45,7 @@ export class RecordPlan {
     return plannedMs < this.#endMs ? plannedMs : Number.POSITIVE_INFINITY;
   }
 
-  /** Advances to the next record, and returns the key of this one. */
+  /** Returns the key of the record that is due next, and advances the schedule past that record. */
   take(): PlannedKey | undefined {
     const { keys, partitions } = this.#load;
     const number = keys === 0 ? undefined : this.#getNumber() % keys;

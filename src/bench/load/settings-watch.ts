@@ -37,8 +37,8 @@ export class SettingsWatch {
   }
 
   /**
-   * Checks that retention justifies the log start offset `start`, which the leader has reported. Returns false if the leader's settings
-   * were needed and could not be read, so the caller retries later.
+   * Checks that the topic's retention settings explain why the leader reports the log start offset `start`. Returns false if the settings
+   * had to be read from the leader and that failed. The caller then retries later.
    */
   async judgeStart(leader: LeaderConnection, partition: number, start: number): Promise<boolean> {
     if (!this.#retention.explains(partition, start) && !(await this.#ask(leader))) return false;

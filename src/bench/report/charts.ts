@@ -113,7 +113,7 @@ export function renderCharts(result: BenchResult, events: readonly RunEvent[]): 
   const listValues = (points: readonly TimelinePoint[], series: readonly Series[]): number[] =>
     points.flatMap((point) => series.flatMap(({ read }) => read(point) ?? []));
 
-  // The last point can be a few milliseconds long, which gives no rate.
+  // The last interval can be only a few milliseconds long, which is too short to compute a rate. It is then left out.
   const whole = timeline.filter(({ lengthMs }, at) => lengthMs >= (at === 0 ? 1 : 500));
   const rates: Series[] = [{ name: "acknowledged", color: "first", read: (point) => (1_000 * point.acknowledged) / point.lengthMs }];
   if (load.groups > 0)

@@ -1,4 +1,7 @@
-/** Stops the start of a broker whose `cluster.id` is not that of the cluster, before its registration could fence a broker there. */
+/**
+ * Refuses to start a broker whose `cluster.id` differs from the cluster's. The check runs before the broker registers, because its
+ * registration could fence a broker of that cluster.
+ */
 
 import type { Crc32c } from "../../base/crc32c.ts";
 import type { Config } from "../../config/config.ts";
@@ -45,9 +48,9 @@ export async function checkAskedId(config: Config, world: World, cluster: Opened
 }
 
 /**
- * Returns whether this broker has been a member of the cluster before. It is recognized by its WAL's header. If its WAL is only in memory
- * or in a bucket, it is recognized by its advertised address. The registration of a cleanly stopped broker has no listeners, so the host of
- * its `peer.listener` is compared instead.
+ * Returns whether this broker has been a member of the cluster before. Normally its WAL's header shows that. If its WAL is only in memory
+ * or in a bucket, its advertised address is compared with those of the registered brokers. A broker that has stopped cleanly is registered
+ * without listeners, so in that case the host of `peer.listener` is compared.
  */
 function hasRunHere(config: Config, { image }: OpenedCluster, { claimedBy }: WalHeader): boolean {
   const isHere = (broker: BrokerView): boolean =>

@@ -1,6 +1,7 @@
 /**
- * Constructs the checks by which a broker notices that it was failed over, before it responds to clients. A confirmation is a fresh check
- * for a request. The lease is the time after a successful check in which frequent responses need none.
+ * Constructs the checks by which a broker notices a failover of its partitions before it responds to clients. There are two kinds. A
+ * *confirmation* is a fresh check that a request waits for. The *lease* is the time after a successful check, during which frequent kinds
+ * of responses need no new check.
  */
 
 import type { Fencing } from "../../api/services.ts";
@@ -40,8 +41,8 @@ export interface BrokerFencing extends Fencing {
 }
 
 /**
- * Constructs the checks that this broker was not failed over. Returns undefined if none is needed, because the WAL has no remote replica
- * and its volume cannot move to another machine. The lock on the WAL then prevents any failover.
+ * Constructs the checks by which this broker confirms that no failover has taken over its partitions. Returns undefined if the WAL has no
+ * remote replica and its volume cannot move to another machine. No check is needed then, because the lock on the WAL prevents any failover.
  */
 export function wireFencing(parts: RegisteredParts, lease: Lease | undefined, wal: Wal, device: WalDevice): BrokerFencing | undefined {
   const { config, world, metadata, peers, server } = parts;
@@ -62,9 +63,9 @@ export function wireFencing(parts: RegisteredParts, lease: Lease | undefined, wa
   const listOthers = () => metadata.image.brokers().filter((broker) => broker.nodeId !== config.nodeId && isRunning(broker));
   const reachesPeer = (): boolean => listOthers().some(({ nodeId }) => isAnswering(peers.getState(nodeId)));
   lease?.onLost(() => {
-    // A broker that has lost its lease and reaches no other broker closes its client connections, because their requests would wait until
-    // they time out. If other brokers are reachable, only the bucket is down, and the connections stay open. Their requests may still
-    // succeed, and a producer without idempotence would write duplicates if it had to retry them.
+    // This broker can no longer confirm that it leads its partitions (its lease is lost). If it reaches no other broker either, it closes
+    // its client connections, whose requests would only time out. If it does reach one, only the bucket is down, so the connections stay
+    // open. Their requests may still succeed, and a retry would make a producer without idempotence write duplicates.
     if (listOthers().length > 0 && !reachesPeer()) server.closeConnections("cut-off");
   });
   return {
@@ -76,10 +77,10 @@ export function wireFencing(parts: RegisteredParts, lease: Lease | undefined, wa
 }
 
 /**
- * Confirms that this broker was not failed over, by checking that its WAL's remote replica is not fenced. While the replica is slow, fails
- * or is being replaced, the metadata log is asked instead. That is as safe, because no partition gets another leader before the log has
- * ended this broker's epoch. A failure of the log alone does not reject, because the replica may still answer during an outage of the
- * cluster's bucket.
+ * Confirms that this broker was not failed over, by checking that its WAL's remote replica is not fenced. If the replica is slow, has
+ * failed or is being replaced, the metadata log is checked instead. That is equally safe, because no partition gets another leader before
+ * the log has ended this broker's epoch. A failure to read the log is not enough to reject, because the replica may still respond during an
+ * outage of the cluster's bucket.
  */
 function confirmSides(sides: RemoteSides, metadata: BrokerMetadata, clock: Clock): Promise<void> {
   const { promise, resolve, reject } = Promise.withResolvers<void>();
@@ -90,7 +91,8 @@ function confirmSides(sides: RemoteSides, metadata: BrokerMetadata, clock: Clock
   };
   const timer = clock.schedule(ASK_LOG_AFTER_MS, () => void askLog());
   const fallBack = async (error: unknown): Promise<void> => {
-    // For a replica in the cluster's bucket, the failed check has already asked the metadata log, so it is not asked again.
+    // Checking the WAL's replica has failed, so the metadata log is asked whether this broker was fenced. That is skipped if the replica is
+    // in the cluster's bucket, because its check has already asked the log.
     const isOfLog = trySideStore(sides.listed.side.listing.place) === CLUSTER_STORE;
     if (error instanceof Trouble && !isOfLog && !sides.isClosed) await withDeadline(clock, CONFIRM_WITHIN_MS, askLog());
     reject(error);

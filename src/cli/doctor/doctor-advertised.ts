@@ -1,4 +1,4 @@
-/** `weir doctor`: whether this very broker responds at the addresses that it advertises. The request needs no login. */
+/** The check of `weir doctor` that this broker, and no other, responds at its advertised addresses. The request needs no authentication. */
 import type { Transport } from "../../base/transport.ts";
 import { messageOf } from "../../base/trouble.ts";
 import { type Asker, askListeners } from "../../broker/start/peer-check.ts";

@@ -1,7 +1,7 @@
 /**
- * The basic checks of `weir doctor`: WAL device, bucket and clock. Each returns rows and never rejects. Probe objects
- * and the scratch file are deleted (a directory store keeps empty folders). On a formatted device only block 3 is written, which is
- * reserved for probes (`storage/wal/wal-format.ts`).
+ * The basic checks of `weir doctor`: WAL device, bucket and clock. Each check returns rows for the command's table, and never rejects. The
+ * checks delete their probe objects and their scratch file, although a directory store keeps the empty folders. On a formatted device they
+ * write only block 3, which is reserved for probes (`storage/wal/wal-format.ts`).
  */
 
 import { statfs } from "node:fs/promises";
@@ -153,7 +153,7 @@ async function judgeContent(place: string, device: WalDevice, kind: "file" | "bl
 export async function checkFileSystem({ wal }: Config, world: World): Promise<readonly Check[]> {
   const { filePath } = getWalKind(wal);
   if (filePath === undefined) return [];
-  // A file system that hangs is reported by `checkDevice`.
+  // If the file system hangs, this check returns no row, because `checkDevice` reports the hang.
   const kind = await inTime(world.findNetworkFileSystem(filePath), world, `looking at ${filePath}`).catch(() => null);
   if (kind === null) return [];
   if (kind === undefined) {

@@ -1,4 +1,7 @@
-/** `weir doctor`: reads a broker's configuration as `weir start` does and tries what that broker will need. Exit code 1 when a check failed. */
+/**
+ * Implements `weir doctor`. It reads a broker's configuration as `weir start` does, and tests what that broker will need. The exit code is
+ * 1 if a check fails.
+ */
 
 import { openAuditedCluster } from "../../audit/audited-cluster.ts";
 import { SystemClock } from "../../base/system/system-clock.ts";

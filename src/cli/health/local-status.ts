@@ -32,8 +32,8 @@ export class StatusSource {
   }
 
   /**
-   * Makes the socket report the status of the supervisor of several brokers. `processIds` maps the node id of each running broker to its
-   * process id.
+   * Makes the status socket report on the supervisor process, which runs several brokers. `processIds` maps the node id of each running
+   * broker to its process id.
    */
   followSupervisor(nodeIds: readonly number[], processIds: ReadonlyMap<number, number>, isStopping: () => boolean): void {
     this.get = () => ({

@@ -1,4 +1,4 @@
-/** `weir config`: what is set for a topic, a broker or a group, and changing it while everything runs. */
+/** Implements `weir config`, which shows the settings of a topic, a broker or a group, and changes them without a restart. */
 import { hideSecrets } from "../../base/hide-secrets.ts";
 import { ignoreTrouble, invalidValue, usage } from "../../base/trouble.ts";
 import { tryInTime } from "../../client/admin/ask-brokers.ts";
@@ -91,7 +91,8 @@ async function alter(session: BrokerSession, request: ChangeRequest, changes: Se
         ? await findLossOfDefaults(client, changes)
         : undefined;
   const tableLoss = kind === "topic" ? await findRetentionLoss(client, name, changes) : undefined;
-  // The change is validated before the user is warned of a loss, because a change that the broker rejects deletes nothing.
+  // Have the broker validate the change before warning the user that it deletes data. If the broker rejects the change, nothing would be
+  // deleted.
   if (isDryRun || (loss ?? tableLoss) !== undefined) await client.retrying(() => changeConfigs(client, resource, changes, true));
   checkRowLosses(session, [tableLoss], isDryRun || isLossAccepted);
   if (loss !== undefined) {
@@ -141,8 +142,8 @@ function describeLoss(loss: RecordLoss | "unknown", where: string, isUndecided: 
 }
 
 /**
- * Rejects a setting name that is probably mistyped, and warns of any other unknown name. The broker would not notice the mistake in two
- * cases. As in Kafka, it accepts any name for a broker setting, and it lets a client unset any name.
+ * Rejects a setting name that is probably mistyped, and warns of any other unknown name. The CLI checks this because the broker, like
+ * Kafka, accepts any name in two cases: when a broker setting is set, and when any setting is unset.
  */
 async function checkKeys({ client, warn }: BrokerSession, resource: Resource, changes: SettingChanges): Promise<void> {
   const isBroker = resource.kind === "broker";
@@ -150,7 +151,7 @@ async function checkKeys({ client, warn }: BrokerSession, resource: Resource, ch
   const toPlain = (key: string): string => key.replace(/^listener\.name\.[^.]+\.(?:[^.]+\.(?=sasl\.))?/, "");
   const doubted = changes.filter(([key, value]) => (isBroker || value === null) && !known.includes(toPlain(key)));
   if (doubted.length === 0) return;
-  // The broker is asked for its own list of settings, because it may be a later release or Apache Kafka.
+  // The CLI does not know these settings, but the broker may, because it may be a later release or Apache Kafka. So ask for its list.
   const described = (await client.retrying(() => readConfigs(client, resource))).map(({ name }) => name);
   for (const [key] of doubted.filter(([each]) => !described.includes(each))) {
     const meant = findMistypedKey(key, [...known, ...described]);

@@ -4,9 +4,8 @@ import type { OnMissing } from "../../client/admin/groups/partition-bounds.ts";
 import type { BrokerSession } from "./broker-session.ts";
 
 /**
- * Calls `read` with retries, demanding a complete result. If that fails with a retryable error, it calls `read` once more with `onMissing`,
- * which lets it skip what is unavailable. Each skipped part causes a warning and exit code 1. Rejects with a Trouble if that call fails
- * too.
+ * Calls `read` with retries to get a complete result. If the retries run out, it calls `read` one last time with an `onMissing` callback,
+ * which lets `read` skip what is unavailable. Each skipped part causes a warning and exit code 1. Rejects if the last call fails too.
  */
 export async function readKnown<Found>(
   { client, warn }: Pick<BrokerSession, "client" | "warn">,

@@ -23,7 +23,10 @@ export interface MissingBroker {
 }
 
 export interface BrokerAnswers {
-  /** The report of the broker that was asked first. Only this one can have `survey`, the counts for the whole cluster. */
+  /**
+   * The report of the broker that was asked first. It is the only report that can have the field `survey`, with the counts for the whole
+   * cluster.
+   */
   readonly home: StatsReport;
   /** The reports by node id, including `home`. */
   readonly reports: ReadonlyMap<number, StatsReport>;

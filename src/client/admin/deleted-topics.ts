@@ -33,8 +33,8 @@ export interface Undo {
 export async function findUndo(client: KafkaClient): Promise<((name: string) => Undo) | undefined> {
   const kept = await tryInTime(client.options.clock, listDeleted(client));
   if (kept === undefined) return undefined;
-  // Deleted internal topics are not kept. A topic is taken for one if the list of deleted topics lacks it, and its name begins with "__".
-  // The first test alone is not enough, because the list also omits the topics that this user may not describe.
+  // Internal topics are not kept after their deletion. A topic counts as internal if its name begins with "__", and the list of deleted
+  // topics lacks it. Absence from the list is not enough, because the list also omits the topics that this user may not describe.
   const isInternal = (name: string): boolean => name.startsWith("__") && !kept.topics.some((topic) => topic.name === name);
   return (name) => (kept.obstacle === null && isInternal(name) ? { undeleteMs: 0, obstacle: "Internal topics are not kept." } : kept);
 }
@@ -50,8 +50,8 @@ export async function findDeleted(client: KafkaClient, { name, topicId }: Delete
   const { topics, obstacle, limit } = await listDeleted(client);
   const found = topics.filter((topic) => topic.name === name && (topicId ?? topic.topicId) === topic.topicId);
   if (found.length > 0) return found;
-  // The list of deleted topics omits those that this user may not describe. This Metadata request throws an authorization error if that is
-  // why none was found.
+  // The topic may be missing from the list only because this user may not describe it. In that case, this Metadata request throws the
+  // authorization error.
   await client.topics([name]).catch((error: unknown) => {
     if (!(error instanceof Trouble) || error.code === "topic-authorization-failed") throw error;
   });

@@ -21,7 +21,7 @@ export interface MissingPart {
 
 /**
  * The timeout of a single request is the report's total timeout divided by this number. So a part of the report that sends several requests
- * in turn can still finish in time if a broker hangs in each.
+ * in turn can still finish in time, even if each of them times out.
  */
 const REQUESTS_IN_TIME = 4;
 
@@ -74,7 +74,7 @@ export class ReportRun implements Disposable {
     try {
       return await withDeadline(clock, Math.max(0, this.#endMs - clock.monotonicMs()), work, onLate);
     } catch (error) {
-      // Even errors that are no Trouble are caught, because the report is also wanted if a response cannot be parsed.
+      // Unexpected errors are caught too, because the bug report is still wanted if, for example, a response cannot be parsed.
       this.noteFailure(part, error, permission);
       return null;
     }

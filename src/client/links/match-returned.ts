@@ -1,9 +1,9 @@
 /**
- * `weir link return` writes the records that a topic has received since its promotion back to the link's source cluster. This file finds
- * which of them the source already has, using only the two logs.
+ * `weir link return` takes the records that a mirror topic has received since its promotion, and writes them back to the link's source
+ * cluster. This file finds out which of those records the source already has, using only the two logs.
  *
- * All returned batches carry one producer id, which is derived from the promotion. So a write by any other producer is detected. The
- * returned records are matched with this cluster's by their content.
+ * All batches that are written back carry one producer id, which is derived from the promotion. So a write by any other producer is
+ * detected. The source's records are matched with this cluster's by their content.
  */
 import { createHash } from "node:crypto";
 import type { DecodedRecord } from "../../protocol/records.ts";
@@ -24,7 +24,7 @@ export interface PromotedPartition {
 }
 
 export interface ReturnedSoFar {
-  /** This cluster's offset of the first record that the source lacks, or the end offset if it has all. */
+  /** The offset, in this cluster, of the first record that the source cluster lacks. It is the end offset if the source lacks none. */
   readonly nextOffset: number;
   /** The producer epoch and the sequence number for the next batch that is written back to the source cluster. */
   readonly producerEpoch: number;
@@ -45,8 +45,8 @@ interface Fingerprint {
 
 const SEQUENCES = 2 ** 31;
 /**
- * The maximum number of this cluster's records that are searched for the one that equals a record at the source. A search is needed where
- * log compaction has removed records at the source.
+ * How many of this cluster's records are searched, at most, to find the match for one record of the source. A search is needed where log
+ * compaction has removed records at the source.
  */
 const MAX_LOOK_AHEAD = 500_000;
 
@@ -106,8 +106,9 @@ export async function matchReturned(
     for (const record of decodeBatch(batch, switchedAt, clusters.codecs)) {
       const { offset, digest } = takeFingerprint(record, promoted);
       [holes, expected] = [holes + offset - expected, offset + 1];
-      // `holes` counts the offsets that are missing at the source before this record. Without log compaction, each stands for exactly one
-      // record of this cluster that was returned and then deleted there. So that many records are skipped here.
+      // `holes` counts the offsets that are missing at the source before this record. Each stands for a record that was written back to the
+      // source and then deleted there. So skip that many of this cluster's records, unless they may be gone from this cluster too
+      // (`mayBeGone`).
       if (!mayBeGone) for (; holes > 0; holes--) await own.take();
       const index = await own.find(digest, Math.min(holes, MAX_LOOK_AHEAD));
       if (index === undefined && (!mayBeGone || holes > MAX_LOOK_AHEAD)) throw unmatched(offset);
@@ -133,14 +134,14 @@ function takeFingerprint({ offset, timestamp, key, value, headers }: DecodedReco
   return { offset: Number(offset), digest: hash.digest("base64") };
 }
 
-/** The committed records that this cluster has appended since the promotion. */
+/** Reads the committed records that this cluster has appended to a partition since its mirror topic was promoted. */
 class OwnRecords {
   readonly #clusters: LinkClusters;
   readonly #promoted: PromotedPartition;
   readonly #batches: AsyncGenerator<LogBatch>;
   /** Fingerprints of the records that were read ahead but not yet consumed by `take`. The key counts the records from 0, in log order. */
   readonly #ahead = new Map<number, Fingerprint>();
-  /** Maps the hash of a record's content to the key in `#ahead` of the last record with that hash. */
+  /** An index of `#ahead` by the hash of a record's content. If several records have the same hash, it points to the last one. */
   readonly #numbers = new Map<string, number>();
   #takenCount = 0;
 
@@ -150,7 +151,10 @@ class OwnRecords {
     this.#batches = readBatches(clusters, promoted, "copy", promoted.switchedAt);
   }
 
-  /** Returns how many unconsumed records come before the one with this digest, or undefined if that is more than `most`. */
+  /**
+   * Searches the records that `take` has not returned yet for one with this digest. Returns how many records come before it, or undefined
+   * if there is none within `most`.
+   */
   async find(digest: string, most: number): Promise<number | undefined> {
     await this.#readAhead(most + 1);
     if (this.#ahead.get(this.#takenCount + most)?.digest === digest) return most;

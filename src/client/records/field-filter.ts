@@ -29,7 +29,10 @@ const NO_STRING = -1;
 
 /** An open JSON object or array that lies on the searched path. */
 interface Level {
-  /** How many bytes of the searched path, such as "customer.city.", were matched by the field names that lead to this object or array. */
+  /**
+   * The field names that lead to this object or array match a prefix of the searched path, such as "customer.city.". This is the length of
+   * that prefix in bytes.
+   */
   readonly reached: number;
   readonly isArray: boolean;
   index: number;
@@ -40,7 +43,10 @@ interface Walk {
   readonly levels: Level[];
   /** The number of currently open JSON objects and arrays that are not on the searched path. Their contents are skipped. */
   offPathDepth: number;
-  /** How many bytes of the searched path were matched by the field names that lead to the next JSON value, or `OFF_PATH`. */
+  /**
+   * How far the search has come in the searched path, such as "user.name": the number of its bytes that the enclosing field names have
+   * matched. It is `OFF_PATH` if the next JSON value is not on that path.
+   */
   reached: number;
   /** The next string is the name of a field. */
   isName: boolean;

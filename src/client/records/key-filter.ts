@@ -7,8 +7,8 @@ import { SchemaError } from "../../schema/schema.ts";
 import { type DecoderChoice, encodePlain, type PlainDecoder } from "./plain-decoders.ts";
 
 /**
- * A record's key, decoded to JSON, is parsed and compared with the user's search key only if it is at most this many times as long. Longer
- * JSON could only be equal through extra spaces and escapes.
+ * A record's key is not compared with the search key if its JSON is more than this many times as long. It could then only match if it were
+ * padded with spaces and escapes.
  */
 const MAX_GROWTH = 8;
 

@@ -64,7 +64,10 @@ export interface SubjectChoice {
   readonly message: string | undefined;
 }
 
-/** The schema of a subject that the user has chosen. A decoding result has it if it was used instead of a schema id in the record. */
+/**
+ * A schema that the user has chosen by subject and version. A decoding result includes it if the record was decoded with this schema, and
+ * not by a schema id in the record.
+ */
 export interface ChosenSchema extends SubjectChoice {
   readonly version: number;
   readonly id: number;
@@ -88,8 +91,8 @@ interface Group {
 
 const PLAIN: Decoded = { kind: "plain" };
 /**
- * A JSON Schema that accepts everything. It replaces a record's own JSON Schema for decoding, because JSON is shown without validation. So
- * the real schema is never parsed, which could fail for an imported one.
+ * A JSON Schema that accepts everything. It is used for decoding in place of a record's own JSON Schema, because JSON is shown without
+ * validation anyway. This avoids parsing the real schema, which could fail if it was imported.
  */
 const ANY_JSON: SchemaSource = { type: "JSON", text: "true", references: [] };
 /**
@@ -97,7 +100,7 @@ const ANY_JSON: SchemaSource = { type: "JSON", text: "true", references: [] };
  * with an id, and then every record has a different one.
  */
 const MAX_MISSES_OF_A_CALL = 32;
-/** How long a schema that could not be read is not requested again. */
+/** After a schema could not be read from the registry, it is not requested again for this long. */
 const FAILURE_KEPT_MS = 10_000;
 /**
  * The most records and bytes that are sent to the decoder, the child process that converts records, in one call. They keep the call far
@@ -126,8 +129,9 @@ function toProblem(id: SchemaId, trouble: Trouble): Decoded {
 }
 
 /**
- * Returns whether this key or value probably has a schema but was not decoded, so that a search has missed its JSON. A failure alone does
- * not prove that, because numbers and other binary data can begin like a schema id.
+ * Returns whether this key or value probably has a schema but could not be decoded. A search through the records has then missed its
+ * content. A decoding failure alone does not prove that there is a schema, because numbers and other binary data can begin like a schema
+ * id.
  */
 export function isUndecoded(result: Decoded, bytes: Uint8Array | null): boolean {
   if (result.kind !== "problem" || bytes === null) return false;
@@ -234,8 +238,8 @@ export class RecordCodec {
       if (plain === undefined || byId.kind === "plain") return plain ?? byId;
       if (byId.kind === "decoded") return plain.kind === "decoded" ? toChosenProblem(chosen, describeAmbiguity(byId.id!)) : byId;
       if (byId.outage !== undefined) return byId;
-      // If the chosen schema does not fit and the record has a plausible schema id, both errors are reported. The user may lack the
-      // permission for that id's schema, or it is deleted.
+      // If the chosen schema does not fit and the record has a plausible schema id, both errors are reported. The schema with that id may
+      // be deleted, or the user may not be allowed to read it.
       if (plain.kind !== "problem" || !isLikelyId(byId.id)) return plain;
       return { ...byId, ...plain, problem: `${plain.problem} By its id, ${byId.problem}` };
     });
@@ -256,8 +260,8 @@ export class RecordCodec {
     const subject = `${topic}-${part}`;
     let misses = 0;
     /**
-     * The reason why this call sends no more requests to the registry: it is failing, or too many ids were unknown. The remaining ids get
-     * this error.
+     * Set once this call stops asking the schema registry, because the registry is failing or too many schema ids were unknown. The
+     * remaining ids get this error.
      */
     let refusal: Trouble | undefined;
     for (const [id, { indexes, payloads }] of [...groups].sort(([, left], [, right]) => right.indexes.length - left.indexes.length)) {

@@ -1,5 +1,6 @@
 /**
- * Confluent's REST API for schema registries. Each method rejects with a Trouble, which is a RegistryRefusal if the registry has answered.
+ * A client for Confluent's schema registry REST API. Methods reject with a `Trouble` error, or with a `RegistryRefusal` if the registry
+ * itself has responded with an error.
  * A *scope* is a subject, a context written as ":.NAME:", or "" for the whole registry.
  */
 import { z } from "zod";
@@ -27,7 +28,7 @@ export interface Verdict {
   readonly isCompatible: boolean;
   /** The reasons why the schema is incompatible, as sentences. */
   readonly messages: readonly string[];
-  /** The same reasons as structured fields, if the registry is Weir's. */
+  /** The reasons why the schema is incompatible, as structured fields. Only Weir's registry sends them. */
   readonly problems: readonly Problem[];
 }
 
@@ -194,25 +195,34 @@ export class RegistryClient {
     return config && Object.fromEntries(Object.entries(config).filter(([, value]) => value !== null));
   }
 
-  /** Changes a scope's configuration. It takes the fields that `readConfig` returns. Fields that are left out keep their values. */
+  /**
+   * Changes the configuration of a subject, a context or the whole registry. It takes the fields that `readConfig` returns. Fields that are
+   * left out keep their values.
+   */
   async setConfig(scope: string, { compatibilityLevel, ...rest }: JsonObject): Promise<void> {
     await this.#request("PUT", toScopePath("config", scope), {}, z.unknown(), { compatibility: compatibilityLevel, ...rest });
   }
 
-  /** Reads a scope's mode. Returns undefined if the scope has none of its own, or the registry does not support modes. */
+  /**
+   * Reads the mode of a subject, a context or the whole registry. Returns undefined if none is set on it, or if the registry does not
+   * support modes.
+   */
   async readMode(scope: string, inherited = false): Promise<string | undefined> {
     return (await unlessRefused(this.#request("GET", toScopePath("mode", scope), { defaultToGlobal: inherited }, ModeShape), 404))?.mode;
   }
 
   /**
-   * Sets the mode, such as READONLY, of a subject, a context or the whole registry. With `force`, the mode IMPORT is set even if it has
-   * schemas.
+   * Sets the mode, such as READONLY, of a subject, a context or the whole registry. With `force`, the mode IMPORT is set even where schemas
+   * already exist.
    */
   async setMode(scope: string, mode: string, force = false): Promise<void> {
     await this.#request("PUT", toScopePath("mode", scope), { force }, z.unknown(), { mode });
   }
 
-  /** Removes a scope's own configuration or mode, so that it inherits one. It is no error if it had none. */
+  /**
+   * Removes the configuration or mode that is set on a subject, a context or the whole registry, so that the inherited one applies. It is
+   * no error if none was set.
+   */
   async reset(kind: "config" | "mode", scope: string): Promise<void> {
     await unlessRefused(this.#request("DELETE", toScopePath(kind, scope), {}, z.unknown()), 404);
   }

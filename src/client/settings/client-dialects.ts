@@ -30,7 +30,10 @@ const LIBRDKAFKA_NAMES: ReadonlyMap<string, string> = new Map([
   ["sasl.oauthbearer.client.credentials.client.secret", "sasl.oauthbearer.client.secret"],
 ]);
 
-/** Wraps `take` so that it also finds a setting under its other names. The result throws Trouble "usage" or "config-bad-jaas". */
+/**
+ * Wraps the settings reader `take`, so that it also finds a setting under librdkafka's name or in Java's JAAS file. The returned function
+ * may throw an error with the code "usage" or "config-bad-jaas".
+ */
 export function withDialects(take: Take, world: ProviderWorld): Take {
   const takeEither: Take = (key) => {
     const other = LIBRDKAFKA_NAMES.get(key);

@@ -1,6 +1,6 @@
 /**
- * Gets a subcommand's token for OAUTHBEARER, as the settings of Kafka's clients say: from a file, or from an issuer with the client's
- * credentials (RFC 6749, 4.4).
+ * Gets the OAUTHBEARER token for a CLI command, using the same settings as Kafka's clients. The token is read from a file, or requested
+ * from an issuer with the client's credentials (RFC 6749, 4.4).
  */
 
 import type { Clock } from "../../base/clock.ts";
@@ -21,7 +21,7 @@ export interface TokenWorld {
   readonly getGssapi?: (() => Gssapi) | undefined;
 }
 
-/** What a login may need beside its settings. */
+/** What a CLI command may need to authenticate, besides its client settings. */
 export interface LoginContext extends TokenWorld, Pick<ProviderWorld, "environment"> {
   readonly readFile: ReadFile | undefined;
   readonly bootstrap: readonly Place[];

@@ -1,4 +1,7 @@
-/** The partition moves of one round of the balancer, and the requests by which the planning broker has them carried out. */
+/**
+ * The partition moves of one round of the balancer. One broker plans them, and uses the requests in this file to have the other brokers
+ * carry them out.
+ */
 import { peerCall } from "../../peer/peer-call.ts";
 import type { Held } from "./holdings.ts";
 
@@ -16,8 +19,9 @@ export interface Batch {
 }
 
 /**
- * The request by which the planning broker tells another broker to move sets of its partitions (`Batch`) to other brokers. The response
- * comes when every set has moved or was given up. It has the number of moved partitions for each set.
+ * The request by which the broker that plans partition moves tells another broker to hand over partitions. Each `Batch` is a set of
+ * partitions that move together. The response comes when every set has moved or was given up, and says how many partitions of each set have
+ * moved.
  */
 export const GIVE = peerCall<readonly Batch[], readonly number[]>("give");
 /**

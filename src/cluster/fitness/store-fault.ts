@@ -2,15 +2,15 @@
  * Tracks one failure of this broker to write to or read from the object store, from the first stall until the broker's cordon ends.
  *
  * 1. Requests are stalled, or a probe has failed. Every 2 s, this broker asks other brokers to try the same request.
- * 2. The probes of one other broker have succeeded `successes` times in a row over `aloneMs`, and the last 12 probes of this broker have
- * failed. Two are enough if they hang. The fault is then this broker's own, and it is cordoned. If the bucket also fails now and then for
- * all, no broker may succeed that often in a row. So after 24 failures of this broker, or 6 that hang, the other one may fail in a third of
- * its probes.
- * 3. The cordon ends when probes have succeeded at the start and the end of a waiting period without a stall. The period is 5 s for the
- * first cordon and 60 s for the second, and doubles with each further one.
+ * 2. This broker is cordoned if the fault proves to be its own. For that, its last 12 probes must have failed, or its last 2 if they hang.
+ * And one other broker must have passed `successes` probes in a row, over `aloneMs`. That may never happen if the bucket also fails now and
+ * then for all brokers. So once 24 probes of this broker have failed, or 6 have hung, the other broker may fail a third of its probes.
+ * 3. The cordon ends after a waiting period without a stall, if probes succeed at its start and its end. The period is 5 s for the first
+ * cordon and 60 s for the second, and doubles with each further one.
  *
- * A bucket that rejects a share of all requests must not pass step 2 by chance. For example, at 50 % a broker makes 24 requests without a
- * failure once in 17 million attempts. At a higher share that is rarer still. At a lower share, 12 failures in a row are rare instead.
+ * A bucket that fails some of all brokers' requests at random must not get a broker cordoned by chance. For example, if half of all
+ * requests fail, 24 successes in a row occur once in 17 million attempts. If more fail, that is rarer still. If fewer fail, 12 failures in
+ * a row are rare instead.
  */
 import type { Clock } from "../../base/clock.ts";
 import { HoldDown } from "../../base/hold-down.ts";
@@ -44,14 +44,14 @@ export interface StoreFaultOptions {
 }
 
 /**
- * This broker's object store requests may hang although its probes succeed. That counts as its own fault only after this long. A request
- * that hangs because of an outage for all brokers is abandoned and retried within this time.
+ * If this broker's object store requests hang while its probes succeed, it counts as at fault only after this long. A request may still
+ * hang from an outage for all brokers, but it is abandoned and retried within this time.
  */
 const EXCUSED_MS = 70_000;
 /**
- * Once another broker's probes have shown that only this broker cannot use the object store, that finding survives failed probes for this
- * long after the last successful one. Otherwise one failure would restart the wait for this broker's failover. The period is shorter than
- * that wait, so an outage for all brokers does cancel the failover.
+ * Suppose that another broker's probes have shown that only this broker cannot use the object store. If the other broker's probes then fail
+ * too, that conclusion still holds for this long after its last success. Otherwise one failed probe would restart the wait for this
+ * broker's failover. The period is shorter than that wait, so an outage for all brokers does cancel the failover.
  */
 const GRACE_MS = 7_500;
 /**
@@ -60,8 +60,8 @@ const GRACE_MS = 7_500;
  */
 const OWN_FAILURES = { count: 12, slowCount: 2, slowMs: 6_000 };
 /**
- * After this many failed probes of this broker in a row, some of the other broker's probes may fail too (`WITH_FAILURES`). That is weaker
- * proof that the fault is this broker's own, so more failures are required than in `OWN_FAILURES`.
+ * Once this broker has failed this many probes in a row, a weaker proof that it is at fault is enough: the other broker may fail some of
+ * its probes too (`WITH_FAILURES`). To make up for that, these counts are higher than those of `OWN_FAILURES`.
  */
 const LASTING_FAILURES = { count: 24, slowCount: 6, slowMs: 18_000 };
 const WITH_FAILURES = { successes: 24, failures: 12 };
@@ -74,11 +74,11 @@ const PROBE_WHILE_MARKED_MS = 5_000;
 const HOLD = { firstHoldMs: 5_000, relapse: { withinMs: 600_000, firstPauseMs: 60_000, maxPauseMs: 1_800_000 } };
 const UNMARK_WITHIN_MS = 5_000;
 
-/** The state while another broker's probes of the object store succeed, and this broker's requests fail. */
+/** The state that is kept while this broker alone fails to use the object store: its requests fail, and another broker's probes succeed. */
 interface Alone {
   readonly sinceMs: number;
   ableId: number;
-  /** The number of successful probes of `ableId` in a row. */
+  /** How many object store probes in a row have succeeded on the broker `ableId`. */
   successes: number;
   isProven: boolean;
   ableMs: number;
@@ -178,8 +178,8 @@ export class StoreFault {
       if (this.ableId === undefined) this.#alone = undefined;
       return;
     }
-    // Count the other broker's successful probes from zero if a different broker has succeeded this time. If the store fails at random, one
-    // of several brokers would succeed by chance more often than a single one.
+    // The successful probes must all come from the same broker, so start counting again if a different one has succeeded this time.
+    // Otherwise, in a store that fails at random, a series of successes would too easily occur by chance.
     if (this.#alone?.isProven === false && this.#alone.ableId !== ableId) this.#alone = undefined;
     this.#alone ??= { sinceMs: clock.monotonicMs(), ableId, successes: 0, isProven: false, ableMs: 0, hasMissed: false };
     const alone = this.#alone;
@@ -195,15 +195,16 @@ export class StoreFault {
   }
 
   /**
-   * Runs more probes on both brokers, to prove that the fault is this broker's own. It is called after the other broker has succeeded once
-   * more.
+   * Runs more object store probes on this broker and on the broker `alone.ableId`, to prove that this broker is at fault. It is called
+   * after each successful probe of that other broker.
    */
   async #gatherProof(alone: Alone): Promise<void> {
     const { checks, makeCheck, aloneMs, successes, clock } = this.#options;
     const forMs = clock.monotonicMs() - alone.sinceMs;
     const missing = Math.max(0, successes - alone.successes - 1);
-    // While this broker's probes hang, each call of `step` takes long. So once it has been failing alone for the required time (`aloneMs`),
-    // the other broker runs all the probes that it still has to pass at once.
+    // To prove that this broker is at fault, the other broker must pass a number of object store probes. They are normally spread over
+    // several calls of `step`, but each call is slow while this broker's own probes hang. So once this broker has been the only one to fail
+    // for `aloneMs`, the other broker runs all its remaining probes at once.
     const count = forMs >= aloneMs && this.#keepsFailing ? missing : Math.min(missing, PROBES_PER_STEP - 1);
     const [isAble] = await Promise.all([checks.isAble(alone.ableId, makeCheck(), count), this.#probeAgain()]);
     if (!isAble) {
@@ -218,14 +219,14 @@ export class StoreFault {
   async #proveDespiteFailures(alone: Alone): Promise<void> {
     const { checks, makeCheck } = this.#options;
     const isAble = await checks.isAble(alone.ableId, makeCheck(), WITH_FAILURES.successes, WITH_FAILURES.failures);
-    // Probe here once more, because an outage for all brokers may have ended while the other broker was probing.
+    // This broker probes the object store again. The outage may have affected all brokers, and ended while the other broker was probing.
     if (isAble) await this.#probe();
     alone.isProven = isAble && this.#hasFailed(LASTING_FAILURES);
   }
 
   /**
-   * Runs up to `PROBES_PER_STEP` probes of the object store on this broker, counting the one that `step` has already run if the last probe
-   * failed. It stops early if a probe succeeds, if the probes fail slowly, or if enough have failed to show a fault.
+   * Runs up to `PROBES_PER_STEP` probes of the object store on this broker. If the last probe has failed, that one counts as the first. It
+   * stops early if a probe succeeds, if the probes take long to fail, or if enough have failed to show a fault.
    */
   async #probeAgain(): Promise<void> {
     if (this.#failure === undefined) await this.#probe();

@@ -47,8 +47,8 @@ export class TakenAddress {
   }
 
   /**
-   * Cordons this broker while the address conflict lasts, and uncordons it afterwards. Rejects with a Trouble, and the next call tries
-   * again.
+   * Cordons this broker while another broker has the same advertised addresses, and uncordons it afterwards. Rejects if the metadata change
+   * fails. The next call then tries again.
    */
   async step(): Promise<void> {
     const { metadata, nodeId, logger } = this.#options;

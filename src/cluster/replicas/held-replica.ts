@@ -1,7 +1,9 @@
 /**
- * One replica of another broker's WAL in one region of this broker's device, from the write of its header until it is erased. A replica
- * accepts writes only over the connection that created it. So it is fenced (sealed) by just closing it, without any durable state. After a
- * restart it has no connection, and stays fenced.
+ * One replica of another broker's WAL, stored in a region of this broker's device. It exists from the write of its header until it is
+ * erased.
+ *
+ * A replica accepts writes only over the connection that created it. So closing it is enough to fence (seal) it, and no durable state is
+ * needed. After this broker restarts, the replica has no connection, and so stays fenced.
  */
 import { assert } from "../../base/assert.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
@@ -12,11 +14,16 @@ import { ReplicaWriter } from "../../storage/wal/regions/replica-writer.ts";
 import type { LogFields, Logger } from "../../telemetry/telemetry.ts";
 import { REPLICA_FAILURES } from "./replicas.ts";
 
-/** This broker's end of the replication connection from the WAL's broker (the owner), as the replica uses it. */
+/**
+ * The interface through which a stored replica talks to the broker whose WAL it copies (the owner). It is this broker's end of the
+ * replication connection.
+ */
 export interface ReplicaOwner {
   /** Called when the replica's header is durable. */
   begun(writer: ReplicaWriter): void;
-  /** Called when writes to the replica have finished, so that more of it may be durable and its writer may have room again. */
+  /**
+   * Called when writes to the replica have finished. More of the replica may now be durable, and its writer may have room for more data.
+   */
   progressed(): void;
   askToMove(): void;
   /** Sends an error to the WAL's broker, and stops the replication. Nothing is written or acknowledged after this call. */

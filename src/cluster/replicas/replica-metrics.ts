@@ -31,7 +31,7 @@ export class ReplicaMetrics {
     );
   }
 
-  /** Wraps the region so that its writes are measured. `onWrite` is called as each write begins. */
+  /** Wraps the device region that holds a WAL replica, so that its writes are measured. `onWrite` is called as each write begins. */
   watch(region: Region, onWrite: (bytes: number) => void): Region {
     const write = async (bytes: Uint8Array, offset: number): Promise<void> => {
       const startedMs = this.#clock.monotonicMs();

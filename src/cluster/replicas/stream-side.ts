@@ -36,8 +36,8 @@ export interface StreamSideOptions {
   readonly crc32c: Crc32c;
   readonly logger: Logger;
   /**
-   * A message that lists this WAL's abandoned replicas on the target broker, which may erase them. It is sent before `begin`. Otherwise
-   * they could occupy all regions of that broker's device, and the new replica would be rejected.
+   * A message that tells the target broker which old replicas of this WAL it may erase. It is sent before the new replica begins. Otherwise
+   * the old replicas could fill that broker's device, and the new one would be rejected.
    */
   readonly discarded: ReplicaMessage | undefined;
   readonly onDiscarded: () => void;
@@ -203,8 +203,8 @@ export class StreamSide implements WalSide {
   }
 
   /**
-   * Closes the replica, and asks the other broker to free its region. Call it only if the metadata log can never list this replica, because
-   * it was never proposed there or was certainly refused.
+   * Closes the replica, and asks the broker that stores it to free its space. Call it only if the metadata log can never list this replica:
+   * either no entry for it was ever submitted, or that entry was certainly rejected.
    */
   discard(): void {
     this.close();

@@ -17,7 +17,7 @@ export interface BetterPlace {
  * drawback, is better.
  */
 export interface Drawback {
-  /** The severity, from 1 upwards. */
+  /** How severe the drawback is. The lowest value is 1. */
   readonly rank: number;
   readonly reason: string;
   /** The write latency of the volume, if the problem is that the broker at this place has a slow volume. */
@@ -45,8 +45,9 @@ export interface SidePreference {
   /** Returns a message with the sizes if every broker that could store the WAL's replica has rejected it as too large. */
   findMisfit?(): string | undefined;
   /**
-   * Returns a better place for a WAL replica that works at `place`, with the reason, or undefined. It returns a place only if `mayMove` is
-   * true, and the caller must then try the move. It is called at each periodic check of the replica.
+   * Looks for a better place for the WAL's replica, which is healthy and now at `place`. It is called at each periodic check of the
+   * replica. Returns the better place and the reason, and the caller must then try to move the replica there. Returns undefined if there is
+   * no better place, or if `mayMove` is false.
    */
   takeBetter?(place: SidePlace, mayMove: boolean): BetterPlace | undefined;
   /** Returns why the WAL's replica is at `place` and not at another place that the setting `wal` allows. */

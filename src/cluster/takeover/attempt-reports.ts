@@ -1,6 +1,6 @@
 /**
- * Keeps the waits and errors that this broker's evacuators (the child processes that recover a failed broker's WAL) have reported. They are
- * only shown in the cluster's status.
+ * Keeps the reports of this broker's child processes that recover a failed broker's WAL: what they wait for, and their errors. The reports
+ * are only used for display in the cluster's status.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { TroubleReport } from "../../base/trouble.ts";
@@ -8,7 +8,10 @@ import type { EvacuationStatus, SideWait } from "../../machine/evacuator-process
 
 interface Attempts {
   sideWait?: (SideWait & { readonly atMs: number }) | undefined;
-  /** The error that the newest recovery process has reported. Its message may arrive after its exit code. */
+  /**
+   * The error that the most recent process for recovering the failed broker's WAL has reported. The report may arrive after that process
+   * has exited.
+   */
   said?: TroubleReport | undefined;
   /**
    * The error of the last failed attempt to recover the WAL. It comes from the recovery process, or from this broker if that process has
@@ -40,8 +43,8 @@ export class AttemptReports {
   }
 
   /**
-   * Records that an attempt to recover the WAL has failed, and returns the cause. That is the error which the recovery process has
-   * reported, or else `seen`.
+   * Records that an attempt to recover the WAL has failed, and returns the cause. The cause is the error that the recovery process has
+   * reported. If it has reported none, it is `seen`, the error that this broker has observed.
    */
   noteFailed(walId: string, seen: TroubleReport): TroubleReport {
     const attempts = this.#of(walId);

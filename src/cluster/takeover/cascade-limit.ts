@@ -1,9 +1,12 @@
 /**
- * Slows down a chain of broker failovers (takeovers). An overloaded broker stalls, and its partitions then overload the next one.
- * So a suspected broker gets more time to respond when a third of the brokers were failed over within a minute and are not replaced yet.
- * The loss of one zone is no such chain, so the rule applies only to a suspect in another zone.
+ * Slows down a cascade of broker failovers (takeovers), in which an overloaded broker stalls, and its partitions then overload the next
+ * one.
  *
- * For example, two of six brokers fail in zone a. A suspect in zone b then has 10 s to respond, if `takeover.wait.ms` is shorter.
+ * A cascade is assumed if a third of the brokers were failed over within a minute and are not replaced yet. An unresponsive broker then
+ * gets more time before its own failover. The loss of one zone is no cascade, so this applies only to a broker in another zone.
+ *
+ * For example, two of six brokers fail in zone a. An unresponsive broker in zone b then has 10 s to respond, even if `takeover.wait.ms` is
+ * shorter.
  */
 import type { Clock } from "../../base/clock.ts";
 import { isRunning } from "../../metadata/broker-status.ts";

@@ -1,8 +1,9 @@
 /**
  * Decides when this broker keeps a standby, a child process that is ready to recover the WAL of a failed broker.
  *
- * Of the brokers on one machine, the two with the lowest node ids each keep a standby. So one is left whichever broker fails.
- * A failover from a remote WAL replica needs no permanent standby. Its process starts while the suspected broker still has time to respond.
+ * Of the brokers on one machine, the two with the lowest node ids each keep a standby. So a standby survives the failure of any one broker.
+ * A failover from a remote WAL replica needs no permanent standby. Its recovery process is started while the cluster still waits for the
+ * suspected broker to respond.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
@@ -29,8 +30,8 @@ export interface StandbyManagerOptions {
 
 const STANDBY_BROKERS = 2;
 /**
- * The standby is an idle child process that is kept ready to run a failover. It is started only this long after the broker's start or after
- * a failover, because serving clients needs the CPU more at those times.
+ * The delay before the standby is started, after the broker's start or after a failover. At those times, the CPU is needed more for serving
+ * clients. The standby is an idle child process that is kept ready to run a failover.
  */
 const STANDBY_AFTER_MS = 2_000;
 const FAILING = "the standby process for takeovers keeps failing, so a takeover by this broker may be slower or fail";

@@ -7,14 +7,14 @@ import type { Config } from "../config.ts";
 type Settings = Pick<Config, "getNumber">;
 
 /**
- * The number of merge intervals (`merge.interval.ms`) until an object with deleted records has been rewritten without them. The next merge
- * check finds the deletion, the rewrite is due at a later check, and it then takes time.
+ * How many merge intervals (`merge.interval.ms`) it takes until an object with deleted records has been rewritten without them. The next
+ * merge check finds the deletion. A later check starts the rewrite, which takes time too.
  */
 export const INTERVALS_TO_REWRITE = 2;
 /**
- * The number of merge intervals (`merge.interval.ms`) from the moment when a deleted topic can no longer be undeleted until its objects
- * have been rewritten without its records. It is twice `INTERVALS_TO_REWRITE`, because that moment is noticed only at the next periodic
- * merge check, and a restart in between costs another interval.
+ * How many merge intervals (`merge.interval.ms`) it takes to rewrite the objects of a deleted topic without its records. They count from
+ * the end of the topic's undelete period. It is twice `INTERVALS_TO_REWRITE`, because that end is noticed only at the next periodic merge
+ * check, and a restart in between costs another interval.
  */
 const INTERVALS_AFTER_EXPIRY = 2 * INTERVALS_TO_REWRITE;
 
@@ -38,8 +38,8 @@ export function getUndeleteMs(config: Settings): number {
 }
 
 /**
- * Returns the warning that `deleted.records.removal.ms` shortens the time for undeleting a topic. If it does not, `names` is empty, and the
- * caller drops the warning.
+ * Returns a warning that `deleted.records.removal.ms` shortens the time in which a topic can be undeleted. If that time is not shortened,
+ * the warning's `names` are empty, and the caller drops it.
  */
 export function warnOfShortUndelete(config: Settings) {
   const undeleteMs = getUndeleteMs(config);

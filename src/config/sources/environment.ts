@@ -1,8 +1,9 @@
 /**
- * Settings in the environment. `WEIR_X_Y` sets x.y. `KAFKA_X_Y` does so as Apache Kafka's container image maps names (`_` is a dot, `__` an
- * underscore, `___` a dash), and `KAFKA_CFG_X_Y` as Bitnami's. WEIR_ wins over KAFKA_CFG_, which wins over KAFKA_.
+ * Reads settings from environment variables. `WEIR_X_Y` sets x.y. `KAFKA_X_Y` follows the naming of Apache Kafka's container image (`_` is
+ * a dot, `__` an underscore, `___` a dash), and `KAFKA_CFG_X_Y` that of Bitnami's image. WEIR_ wins over KAFKA_CFG_, which wins over
+ * KAFKA_.
  *
- * Other programs write variables with these prefixes too. Whether a name is a setting at all is decided in `sort-variables.ts`.
+ * Other programs use variables with these prefixes too. `sort-variables.ts` decides whether a variable is a setting at all.
  */
 import type { Environment } from "../../base/system/process-environment.ts";
 
@@ -33,8 +34,9 @@ const NOT_CONFIGURATION: ReadonlySet<string> = new Set([
 const NOT_CONFIGURATION_PREFIXES = ["KAFKA_JMX_", "KAFKA_LOG4J_", "KAFKA_TOOLS_LOG4J_", "KAFKA_JAVA_"];
 
 /**
- * Kubernetes gives every container these variables for each service of its namespace. Those of a service named kafka, kafka-ui or weir-console begin
- * with our prefixes: KAFKA_UI_SERVICE_HOST, KAFKA_UI_PORT, KAFKA_UI_PORT_80_TCP_ADDR. No setting's name ends like that.
+ * Matches the variables that Kubernetes gives a container for each service in its namespace. If a service is named kafka, kafka-ui or
+ * weir-console, they begin like Weir's settings: KAFKA_UI_SERVICE_HOST, KAFKA_UI_PORT, KAFKA_UI_PORT_80_TCP_ADDR. No setting's name ends
+ * like these.
  */
 const SERVICE_LINK = /^(KAFKA|WEIR)_(.+_)?(SERVICE_HOST|SERVICE_PORT(_.+)?|PORT(_\d+_(TCP|UDP|SCTP)(_.+)?)?)$/;
 

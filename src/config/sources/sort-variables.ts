@@ -42,8 +42,8 @@ export function sortVariables(
 
 /**
  * Lists the TLS variables with librdkafka's names, such as KAFKA_SSL_CA_LOCATION, that the broker must ignore. Applications use them for
- * their own files, often in an environment file that the broker shares. A broker takes them only for a store that it needs and does not get
- * by one of Kafka's names.
+ * their own files, often in an environment file that the broker reads too. The broker uses them only if it needs a keystore or truststore,
+ * and none is configured under Kafka's names.
  */
 function listStoreVariablesOfClients(variables: readonly EnvironmentSetting[], allKeys: readonly string[]): readonly string[] {
   const has = (pattern: RegExp): boolean => allKeys.some((key) => pattern.test(key));
@@ -72,18 +72,19 @@ const SETTINGS_OF_CLIENTS_TOO: ReadonlySet<string> = new Set([
 const SEGMENT_SETTINGS = /^log\.(segment\.bytes|roll\.(ms|hours)|index\.(interval|size\.max)\.bytes)$/;
 
 /**
- * Returns whether a KAFKA_ variable is probably meant for another program, and so is ignored. Apart from a few special cases, that is so if
- * its value is invalid and the setting is one that clients share, or has no effect in Weir. For all other settings an invalid value is an
+ * Returns whether a KAFKA_ variable is probably meant for another program, and so is ignored. Apart from a few special cases, two things
+ * must hold: the value is invalid, and the setting either exists for clients too or has no effect in Weir. Any other invalid value is an
  * error, because a setting such as retention must not be ignored.
  */
 function isOfAnotherProgram(setting: Setting, value: string, providers: ConfigProviders): boolean {
-  // KAFKA_BROKERS=host:9092 tells an application where Kafka is.
+  // KAFKA_BROKERS=host:9092 is meant for an application, and tells it where Kafka is.
   if (setting.name === "brokers") return true;
-  // KAFKA_CLOUD=aws or KAFKA_CLOUD=true tells an application which Kafka it uses.
+  // KAFKA_CLOUD=aws or KAFKA_CLOUD=true is meant for an application, and tells it which Kafka service to use.
   if (setting.name === "cloud") return true;
-  // KAFKA_CREATE_TOPICS=true tells an application to create its own topics.
+  // KAFKA_CREATE_TOPICS=true is meant for an application, and tells it to create its own topics.
   if (setting.name === "create.topics") return /^(true|false|yes|no|on|off|0|1)$/i.test(value.trim());
-  // Scripts use KAFKA_ADVERTISED_HOST to build KAFKA_ADVERTISED_LISTENERS. It is often an address that other brokers cannot reach.
+  // KAFKA_ADVERTISED_HOST is normally meant for a script that builds KAFKA_ADVERTISED_LISTENERS from it. Other brokers often cannot reach
+  // that address.
   if (setting.name === "advertised.host") return !/^(route|hostname)$/i.test(value.trim());
   if (providers.hasPlaceholder(value)) return false;
   const mayBeWrong = SETTINGS_OF_CLIENTS_TOO.has(setting.name) || setting.name.startsWith("ssl.") || SEGMENT_SETTINGS.test(setting.name);

@@ -5,16 +5,16 @@
 
 export interface FirstTopic {
   readonly name: string;
-  /** -1: the broker's default. */
+  /** The value -1 stands for the broker's default. */
   readonly partitionCount: number;
-  /** -1: the broker's default. */
+  /** The value -1 stands for the broker's default. */
   readonly replicationFactor: number;
   readonly configs: readonly { readonly name: string; readonly value: string }[];
 }
 
 export interface FirstTopics {
   readonly topics: readonly FirstTopic[];
-  /** A sentence for each wrong entry. */
+  /** An error message for each invalid entry of the setting `create.topics`. */
   readonly mistakes: readonly string[];
 }
 
@@ -23,8 +23,8 @@ const ENTRY = /^([^:\s]+)(?::(\d{0,9}|-1)(?::(\d{0,4}|-1)(?::([a-z,]*))?)?)?((?:
 const SHELL_NEWLINE = /^\$+'\\n'$|^\\n$/;
 
 /**
- * Parses the value of `create.topics`. Entries end at a comma, at a line break, and at each character of `separator`. If that is blank,
- * they also end at spaces.
+ * Parses the value of `create.topics`. An entry ends at a comma, a line break or any character of `separator`. If `separator` is blank, an
+ * entry also ends at a space.
  */
 export function parseFirstTopics(text: string, separator: string): FirstTopics {
   const topics = new Map<string, FirstTopic>();

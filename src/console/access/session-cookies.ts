@@ -4,10 +4,12 @@
  *   value    USER.SEALED, both in base64url
  *   sealed   nonce (12 bytes), then by AES-256-GCM: end in wall ms (8 bytes), SCRAM's ClientKey, tag (16 bytes)
  *
- * The cipher's key derives from the user's stored credentials, so a new password or a deletion ends the session. Whoever reads the bucket
- * knows that key, but only the hash of the ClientKey, and cannot make a cookie. Whoever has only a cookie cannot read or prolong it.
+ * The encryption key is derived from the user's stored credentials, so changing the password or deleting the user ends the session.
+ * Someone who can read the bucket knows that key, but still cannot forge a cookie, because the bucket has only the hash of the ClientKey.
+ * Someone who has only a cookie can neither decrypt it nor extend its lifetime.
  *
- * The tokens of the Iceberg catalog have the same form. Their purpose is the cipher's associated data, so neither passes for the other.
+ * The tokens of the Iceberg catalog have the same format. Their purpose is the cipher's associated data, so a token is not accepted as a
+ * cookie, nor a cookie as a token.
  */
 import { createCipheriv, createDecipheriv } from "node:crypto";
 import type { Clock } from "../../base/clock.ts";
@@ -28,7 +30,7 @@ export interface Session {
   readonly groups?: readonly string[] | undefined;
   readonly endsAtMs: number;
   isValid(): boolean;
-  /** Ends the session at the brokers that are running now. */
+  /** Logs the session out on all brokers that are currently running. */
   end(): Promise<void>;
 }
 
@@ -125,7 +127,7 @@ export function tryDecrypt(key: Uint8Array, sealed: Buffer, purpose?: string): B
   try {
     return Buffer.concat([content, decipher.final()]);
   } catch {
-    // The authentication tag does not match.
+    // Decryption has failed, because the authentication tag does not match.
     return undefined;
   }
 }

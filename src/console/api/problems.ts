@@ -80,7 +80,8 @@ function toUsualProblem(error: unknown, { logger, onBug }: Pick<ConsoleServices,
     return new ApiProblem(error.status, "invalid-request", error.message, remedy);
   }
   if (error instanceof Trouble && error.code === "broker-unreachable") {
-    // The message of the internal Kafka client is replaced. It blames the settings of a Kafka listener, which an HTTP user does not use.
+    // Replace the error message of the console's internal Kafka client. That message blames the settings of a Kafka listener, which an HTTP
+    // user does not use.
     const who = /\bbroker \d+/.exec(nameAddressedBrokers(error.message))?.[0] ?? "a broker";
     if (hasCause(error, CutOff))
       return new ApiProblem(503, error.code, `${who} ${CUT_OFF}`, { remedy: "the cluster's health has the object store's error" });

@@ -24,7 +24,7 @@ export interface ProxyMode {
   readonly misfitCode: number;
   /** The code for a schema that is unknown or incompatible. */
   readonly rejectedSchemaCode: number;
-  /** The `error_code` of one record in v2. */
+  /** Returns the `error_code` that the REST Proxy's v2 API reports for one failed record. */
   toRecordCode(error: ProxyError): number;
   /** Whether this error becomes the HTTP status of a v3 request in which all records have failed. */
   setsStatus(error: ProxyError): boolean;

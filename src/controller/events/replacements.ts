@@ -29,9 +29,9 @@ interface Entry {
 type FailureTime = Pick<Failure, "atMs" | "isWitnessed">;
 
 /**
- * Tells a restarting broker from a replacement for a failed one. Suppose that broker 1 fails, and broker 2 registers afterwards. If broker
- * 2 had left the cluster less than this long before the failure, or after it, it is only being restarted. It then does not count as the
- * replacement of broker 1.
+ * Distinguishes a restarted broker from a replacement. Suppose that broker 1 fails, and broker 2 registers afterwards. Broker 2 counts as
+ * restarted if it left the cluster after the failure, or less than this long before it. It then does not count as the replacement of broker
+ * 1.
  */
 const RESTART_MS = 600_000;
 /**

@@ -2,9 +2,9 @@
  * Brokers send records to other zones through temporary objects, called parcels. This class deletes the parcels that stopped brokers have
  * left in the buckets of `zone.buckets`. Parcels in the cluster's own bucket are deleted by `orphan-sweep.ts`.
  *
- * The parcels of each broker epoch are listed and deleted twice, because a fenced process that still runs may write more. The metadata log
- * records the first deletion (`metadata/maps/parcel-buckets.ts`), so any broker can make the second. After the second, the epoch's entry is
- * removed from the metadata.
+ * The parcels of each broker epoch are cleaned up in two passes, because a fenced process that still runs may write more. The metadata log
+ * records the first pass (`metadata/maps/parcel-buckets.ts`), so that any broker can run the second. After the second pass, the epoch's
+ * entry is removed from the metadata.
  *
  * The buckets are cleaned in parallel, because a request to a bucket that is down fails only after a timeout.
  */

@@ -1,13 +1,13 @@
 /**
- * Saves the records of a WAL replica (side) that a failover has missed, because the replica was unavailable then. It runs before a replica
- * of a former WAL is erased, on a device or in a bucket. For example:
+ * Saves the records that a failover has missed because a WAL replica (side) was unavailable at the time. This runs before a replica of a
+ * former WAL is erased, on a device or in a bucket. For example:
  * 1. A failover can read only one replica, which ends at offset 100 of a partition. The new leader assigns offsets from 100 on.
  * 2. The other replica returns, and has offsets 100 to 105 from the old leader.
  * 3. Those records cannot return to the partition, because their offsets are taken. They are saved below `rescued/` for the operator
  * (`storage/wal/sides/rescued-keys.ts`).
  *
- * Even if the failover knew where the WAL ended, a replica often has further WAL writes, which were in flight and never acknowledged. They
- * are saved only if a later write shows that one of them was acknowledged.
+ * Even if the failover knew where the WAL ended, a replica often has writes beyond that end. Normally they were in flight and never
+ * acknowledged. They are saved only if a later write shows that one of them was acknowledged.
  */
 import { copyBytes } from "../../base/copy-bytes.ts";
 import { Trouble } from "../../base/trouble.ts";
@@ -60,9 +60,9 @@ export class Rescue {
   }
 
   /**
-   * A failover may have missed the last records of a failed broker's WAL, because this replica of the WAL was unavailable then. This method
-   * saves those records under `rescued/` in the bucket for the operator, and returns whether there were any. Call it only if the metadata
-   * shows that the WAL will never be used again, or no longer lists it. It is safe to repeat after an error.
+   * Saves the records that a failover has missed because this WAL replica was unavailable at the time. They go below `rescued/` in the
+   * bucket, for the operator. Returns whether there were any. Call it only if the metadata no longer lists the WAL, or shows that it will
+   * never be used again. It is safe to repeat after an error.
    */
   async run(side: ReadableSide, image: RescueImage): Promise<boolean> {
     const { walId } = side.header;
@@ -77,9 +77,9 @@ export class Rescue {
   }
 
   /**
-   * Searches this bucket's replicas of a failed broker's WAL for records that the failover missed, and saves them under `rescued/` for the
-   * operator. There are none if the failover knew where the WAL ended. `bucket` must add the cluster's prefix to every key. The call is
-   * safe to repeat after an error.
+   * Searches `bucket` for replicas of a failed broker's WAL that have records which the failover missed. It saves those records under
+   * `rescued/` for the operator. No records were missed if the failover knew where the WAL ended. `bucket` must add the cluster's prefix to
+   * every key. The call is safe to repeat after an error.
    */
   async runInBucket(bucket: ObjectStore, walId: string, image: RescueImage): Promise<void> {
     const { store, crc32c } = this.#options;
@@ -101,8 +101,8 @@ export class Rescue {
         const device = await openUploadedReplica(replica, { ...this.#options, store });
         await this.run({ device, header: device.header }, image);
       } catch (error) {
-        // A copy of a WAL replica in the bucket is skipped if some of its objects are missing. That means that an earlier cleanup has
-        // already saved the records that the failover missed, and was interrupted while it deleted the copy.
+        // Skip this copy of the WAL replica if some of its objects are missing from the bucket. An earlier cleanup was then interrupted
+        // while it deleted the copy, and had already saved the records from it.
         if (!(error instanceof Trouble) || error.code !== "wal-not-reachable") throw error;
       }
     }
@@ -132,8 +132,8 @@ export class Rescue {
         const topic = image.getTopicOrHidden(stream.topicId)?.name;
         if (topic === undefined) continue;
         const [key, file] = [rescuedKey(walId, topic, stream.partition, baseOffset), Buffer.concat(batches.map(({ bytes }) => bytes))];
-        // Records that a failover missed are saved to an object in the bucket. An object with the same key may have been saved from another
-        // replica of the WAL, which may have had more records. So it is overwritten only by a longer one.
+        // Save the records that the failover missed. Another replica of the same WAL may already have been saved under this key, perhaps
+        // with more records. So an existing object is overwritten only by a longer one.
         if (((await store.head(key))?.sizeBytes ?? 0) < file.length) await store.put(key, file);
         ranges.getOrInsert(`${topic}-${stream.partition}`, { first: baseOffset, last: 0 }).last = batches.at(-1)!.lastOffset;
         count += batches.length;

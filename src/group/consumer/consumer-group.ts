@@ -8,8 +8,8 @@
  * - The state is the result of applying the records in order. Counts and owners are derived from the members.
  * - A partition has at most one owner. A member owns a partition that it must revoke until it reports the revocation.
  *
- * Neighbours: `consumer-heartbeat.ts` and `classic-members.ts` (which records a request makes), `shard-consumer-groups.ts` (writes and
- * applies them).
+ * `consumer-heartbeat.ts` and `classic-members.ts` decide which records a request produces. `shard-consumer-groups.ts` writes and applies
+ * those records.
  */
 
 import { SmallMap } from "../../base/collections/small-map.ts";

@@ -1,4 +1,7 @@
-/** The members of a group of any protocol as consumers: what each subscribes to, and which partitions it has. */
+/**
+ * Describes the members of a group as consumers, whatever the group's protocol: which topics each subscribes to, and which partitions it is
+ * assigned.
+ */
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
 import { readAssignment, readSubscribedTopics } from "../../protocol/consumer-protocol.ts";
 import type { GroupClientFields } from "../../protocol/lag/lag-report.ts";

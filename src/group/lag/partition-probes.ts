@@ -28,7 +28,7 @@ export type Place = readonly [topicId: string, partition: number];
 export type Bounds = readonly [start: number, stableEnd: number, end: number, gaps?: readonly Gap[]];
 export type Search = readonly [topicId: string, partition: number, from: number, end: number, isExact: boolean];
 
-/** The leader's node id for each query. */
+/** For each lag query, the node id of its partition's leader. */
 type Owners = readonly { readonly owner: number }[];
 
 /**
@@ -58,8 +58,8 @@ const QUERIES_MAX = 2_000;
  */
 const PEER_DEADLINE_MS = 3_000;
 /**
- * The limits for serving one request that searches for the first unread records of groups. COLD_READS_MAX counts the logs that are opened
- * and the reads from the object store. PARALLEL_SEARCHES searches run at a time, and all end after SEARCH_MS.
+ * The limits for serving one request that searches for the first unread records of groups. The request may open logs or read from the
+ * object store COLD_READS_MAX times in total. It runs PARALLEL_SEARCHES searches at a time, and ends them all after SEARCH_MS.
  */
 const COLD_READS_MAX = 32;
 const PARALLEL_SEARCHES = 4;
@@ -175,7 +175,10 @@ export class PartitionProbes {
     return mayBeNoRecord ? null : ["estimate", from, maxTimestampMs];
   }
 
-  /** Reads the log to find the first unread record. Returns undefined if the search has made no progress. */
+  /**
+   * Reads the log to find a group's first unread record. Returns undefined if it could not open the log, or could not get past the offset
+   * `from`.
+   */
   async #read([topicId, partition, from, end]: Search, budget: { coldReads: number }): Promise<Unread | undefined> {
     const { partitions, decompress } = this.#options;
     const takeColdRead = (): boolean => --budget.coldReads >= 0;

@@ -9,7 +9,7 @@ import type { WatchedPartition } from "./watched-partition.ts";
 export interface Loss {
   readonly from: number;
   to: number;
-  /** The monotonic time at which the group committed an offset beyond the lost ones. */
+  /** The monotonic time at which the group moved on, by committing an offset beyond the records that were deleted unread. */
   passedMs: number | undefined;
 }
 
@@ -122,8 +122,8 @@ export class Position {
     }
     const { start, gaps } = this.partition;
     if (this.#cursor >= start) return;
-    // A consumer that has read everything may have committed the offset of a final transaction marker. So if just one offset was deleted,
-    // and it is not known to have been a record, no loss is reported.
+    // Records that were deleted before the group read them count as lost. But a consumer that has read everything may still be one offset
+    // behind, if the log ends with a transaction marker. So one deleted offset is a loss only if it is known to have been a record.
     const hadRecords = this.#kind !== "none" || countRecords(this.#cursor, start, gaps) > 1;
     if (this.loss !== undefined && this.loss.passedMs === undefined) this.loss.to = start;
     else if (hadRecords && canLoseRecords) this.loss = { from: offset, to: start, passedMs: undefined };
@@ -131,9 +131,9 @@ export class Position {
   }
 
   /**
-   * Returns the query that asks the partition's leader for the group's first unread record and its timestamp, or undefined if the cached
-   * result is still good. An estimated timestamp is enough if the committed offset is advancing or is below the log start offset, unless
-   * `isWatched` asks for an exact one. The log is compacted below the offset `compactedEnd`.
+   * Returns a query for the partition's leader that finds the group's first unread record and its timestamp. Returns undefined if the
+   * cached result is still good. An estimated timestamp is enough if the committed offset is advancing or is below the log start offset.
+   * With `isWatched`, the query always asks for the exact one. `compactedEnd` is the offset up to which the log is compacted.
    */
   planSearch(isWatched: boolean, compactedEnd: number): Search | undefined {
     const { place, start, stableEnd, end, isSilent } = this.partition;

@@ -1,6 +1,6 @@
 /**
- * Computes consumer lag from the committed offsets and partition offsets that are in memory. Opens and reads nothing.
- * Neighbours: `group-metrics.ts` exposes it; bounds come from the partition module, and for logs that are not open from the metadata.
+ * Computes consumer lag from the committed offsets and partition offsets that are in memory. It opens no log and does no I/O. A partition's
+ * start and end offsets come from its log if that is open, and otherwise from the metadata. `group-metrics.ts` exposes the result.
  */
 import { type Gap, subtractGaps } from "../../base/collections/offset-gaps.ts";
 import type { ClusterMetadata, ImageView } from "../../metadata/cluster-metadata.ts";
@@ -14,7 +14,7 @@ export interface GroupLag {
   readonly groupId: string;
   readonly topic: string;
   readonly partition: number;
-  /** The number of records that can still be read. It is never negative. */
+  /** The number of records that the group has not consumed and that are still in the log. It is never negative. */
   readonly lag: number;
 }
 
@@ -26,12 +26,12 @@ export type GetSampled = (
 type GroupInShard = { readonly shard: { readonly offsets: Pick<OffsetStore, "entries"> }; readonly group: { readonly groupId: string } };
 
 /**
- * Yields the lag of each group in each partition, as the number of records that it can still read. Records that retention or DeleteRecords
- * has removed do not count. Those of open transactions count, as in Kafka's tools.
+ * Yields the lag of each group in each partition, which is the number of records that the group has yet to read. Records that retention or
+ * DeleteRecords has removed do not count. Records of open transactions count, as in Kafka's tools.
  *
- * Offsets of a topic that was deleted, or created again since, have no lag and are left out. So are negative offsets, which clients read as
- * "no offset". If a partition's log is not open on this broker, its end is the higher of two offsets: the end of its records in the bucket,
- * and the end that its leader has last reported.
+ * A committed offset is left out if its topic has since been deleted or recreated. It is also left out if it is negative, which clients
+ * read as "no offset". If a partition's log is not open on this broker, the higher of two offsets is taken as its end: the end of its
+ * records in the bucket, and the end that its leader has last reported.
  */
 export function* readLags(
   groups: Iterable<GroupInShard>,
@@ -60,7 +60,9 @@ export function* readLags(
   }
 }
 
-/** Subtracts from `lag` the ranges of offsets that have no records. `offset` is where the lag begins. */
+/**
+ * Returns `lag` without the ranges of offsets that were skipped and never had records. `offset` is the first offset that the lag counts.
+ */
 export function withoutGaps(
   lag: number,
   offset: number,

@@ -131,8 +131,8 @@ export class Promotion {
   }
 
   /**
-   * Checks the topics at the source, and lets the leaders catch up once without pausing producers. Returns the topics that passed. So
-   * producers are paused only for a promotion that is likely to succeed.
+   * Prepares a promotion without pausing producers: it checks the topics at the source cluster, and lets the leaders catch up once. Returns
+   * the topics that passed. This way, producers are paused only for a promotion that is likely to succeed.
    */
   async #prepare(source: KafkaClient, chosen: readonly NamedTopic[]): Promise<NamedTopic[]> {
     if (chosen.length === 0) return [];
@@ -201,8 +201,8 @@ export class Promotion {
   #findObstacle(topic: NamedTopic, all: ReadonlyMap<string, readonly PartitionCopy[]>): LinkProblem | undefined {
     const copies = all.get(topic.topicId) ?? [];
     const partitionCount = this.#parts.metadata.image.getTopicById(topic.topicId)?.partitionCount;
-    // Each partition must have been reported, and no other. A partition leader may already report a newly added partition that this
-    // broker's metadata lacks.
+    // The leaders must have reported exactly the partitions that this broker knows. A leader may already report a newly added partition
+    // that is not in this broker's metadata yet.
     if (copies.length !== partitionCount || copies.at(-1)!.partition >= partitionCount) {
       return { code: "link-not-following", message: "the copy has not reached the source's end in time", remedy: REPEAT };
     }

@@ -1,6 +1,6 @@
 /**
- * Handles a share group's dead-letter topic that is a copy of a cluster link. Its dead letters are forwarded to the source like any
- * produced batch. If that is not possible, they wait.
+ * Handles a share group's dead-letter topic that is a mirror topic of a cluster link. The dead letters are forwarded to the source cluster
+ * like any produced batch. If that is not possible, they wait.
  */
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
 import { findCopy, LINKS, type Link } from "../../metadata/links/link-maps.ts";
@@ -14,8 +14,8 @@ import { isFailure } from "./source-answers.ts";
 
 const FORWARD_MS = 10_000;
 /**
- * An abort signal that never fires. The forwarder uses a producer connection's abort signal as the key for its connections to the source
- * cluster. Dead letters have no producer connection, so they all use this signal, and share those connections.
+ * An abort signal that never fires. The forwarder keeps separate connections to the source cluster for each producer connection, and looks
+ * them up by that connection's abort signal. Dead letters come from no producer connection, so they all use this signal as their key.
  */
 const NEVER_CLOSED = new AbortController().signal;
 

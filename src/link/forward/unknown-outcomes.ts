@@ -1,14 +1,14 @@
 /**
- * Tracks the batches that were forwarded to a link's source cluster with an unknown outcome, and may still appear there. A topic with such
- * a batch is not promoted. Otherwise the source could append the batch beyond the end that was copied, and its producer would send it again
- * here.
+ * Tracks the batches that were forwarded to a link's source cluster with an unknown outcome, and may still be appended there. A mirror
+ * topic with such a batch is not promoted. Otherwise the source could append the batch after this cluster has stopped copying, while its
+ * producer sends it to this cluster again.
  */
 import type { BatchProducer } from "../../partition/batch/batch-validation.ts";
 import type { StreamId } from "../../storage/types.ts";
 
 /**
- * How long a batch with an unknown outcome may still appear at the source. By then the source has handled or dropped the requests that a
- * closed connection has left there.
+ * How long a forwarded batch with an unknown outcome may still be appended at the source cluster. Even if its connection has closed, the
+ * source has handled or dropped the request by then.
  */
 export const UNKNOWN_OUTCOME_MS = 15_000;
 
@@ -41,10 +41,12 @@ export class UnknownOutcomes {
   }
 
   /**
-   * Notes that the source has acknowledged a forwarded batch. That can resolve earlier batches of the partition whose outcome was unknown:
-   * - An earlier batch got an error response, and this one was sent later and newly appended (`isNew`). The earlier one is then either in
-   *   the source's log before this one, or lost for good.
-   * - This batch is the retry of an idempotent batch that got no response. The source would now drop the original as a duplicate.
+   * Notes that the link's source cluster has acknowledged a forwarded batch. In two cases, this settles an earlier batch of the same
+   * partition whose outcome was unknown:
+   * - The earlier batch got an error response. The acknowledged batch was sent after that, and was no duplicate (`isNew`). So the earlier
+   *   batch is either already in the source's log, or will never be.
+   * - The earlier batch was idempotent and got no response, and the acknowledged batch is its retry. If the original still arrives, the
+   *   source drops it as a duplicate.
    */
   noteWritten({ topicId, partition }: StreamId, batch: BatchProducer, sentMs: number, isNew: boolean): void {
     const entries = this.#topics.get(topicId);

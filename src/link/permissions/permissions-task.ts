@@ -4,8 +4,7 @@
  * transactional ids belong to no topic. The other is that a topic which is added to the link later must not be unprotected.
  * `tenants/narrow-permissions.ts` keeps them from affecting other tenants.
  *
- * An ACL or quota that was set in this cluster is never changed. To tell them apart, each copied one is written together with a note that
- * the link has added it.
+ * The link never changes an ACL or quota that a user has set in this cluster. To recognize its own copies, it stores a note with each one.
  */
 
 import { Trouble } from "../../base/trouble.ts";
@@ -35,8 +34,8 @@ export interface PermissionsTaskOptions {
 }
 
 /**
- * A change of one ACL or quota that a link copies. An undefined value removes it. With `isNoteOnly`, somebody else has changed the ACL or
- * quota in this cluster. It is then left as it is, and only the link's note that it has copied it is removed.
+ * A change of one ACL or quota that a cluster link copies. An undefined value removes it. `isNoteOnly` is set if somebody else has changed
+ * the ACL or quota in this cluster. The edit then leaves it as it is, and only removes the note that marks it as copied by the link.
  */
 interface Edit {
   readonly key: RightKey;
@@ -117,7 +116,8 @@ export class PermissionsTask implements LinkTask {
     const { image } = this.#options.metadata;
     const untouched = new Set(toRights(withheld).map(idOf));
     const edits = this.#planEdits(toRights(wanted), added).filter(({ key }) => !untouched.has(idOf(key)));
-    // If one of the source's DENY ACLs is not copied, no edit that grants more is made either. It could allow more here than at the source.
+    // If one of the source's DENY ACLs is not copied, skip all edits that grant more access. Without that DENY, they could allow more here
+    // than at the source.
     const lacksDenial = withheld.acls.some(
       (acl) => acl.permission === Permission.DENY && acl.resourceType !== AclResource.CLUSTER && ACLS.get(image, acl) === undefined,
     );

@@ -1,11 +1,12 @@
 /**
- * `weir link resync`, which makes a diverged topic a copy of its link's source again. It has three steps:
+ * Implements `weir link resync`, which makes a diverged mirror topic a copy of the source cluster's topic again. It has three steps:
  *
  * 1. An entry of the metadata log stops the topic.
  * 2. The partition leaders upload their records, and compare their logs with the source's (`resync-owner.ts`).
- * 3. A second entry replaces the topic by a copy (`controller/links/resync-rules.ts`).
+ * 3. A second entry replaces the topic by a fresh copy (`controller/links/resync-rules.ts`).
  *
- * A resync that fails between the two entries is cancelled at once. If its broker has crashed, the link controller cancels it later.
+ * A resync that fails between the two entries is cancelled at once. If the broker that runs it crashes, the link controller cancels it
+ * later.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -100,7 +101,10 @@ export class Resync implements LinkTask {
     }
   }
 
-  /** Cancels the resyncs that a broker began before it failed. */
+  /**
+   * Cancels the link's resyncs that have not finished within `ABANDONED_AFTER_MS`. This cleans up after a broker that failed during a
+   * resync.
+   */
   async poll({ name }: Link): Promise<TaskReport> {
     const { metadata, clock } = this.#parts;
     const before = this.#seenMs.get(name);

@@ -1,6 +1,6 @@
 /**
- * Limits the ACLs and quotas of a link's source to those that affect no other tenant of this cluster. The dry run and the running link use
- * the same result.
+ * Selects the ACLs and quotas that a cluster link may copy from its source cluster: those that affect no other tenant here. The link's dry
+ * run uses the same selection as the running link.
  */
 
 import { moveAclsIntoTenant } from "../../client/links/tenant-permissions.ts";
@@ -20,8 +20,8 @@ export interface Permissions {
 
 export interface NarrowedPermissions extends Permissions {
   /**
-   * The source's ACLs and quotas that the link must not copy, for example because they would affect other tenants. If the link has copied
-   * one of them earlier, it is kept, because applications rely on it.
+   * The source cluster's ACLs and quotas that the link must not copy, for example because they would affect other tenants. Any that the
+   * link has copied earlier stay in this cluster, because applications rely on them.
    */
   readonly withheld: Permissions;
   /** The reasons not to create the link. With any of them, the source's users would lack permissions here that they have at the source. */

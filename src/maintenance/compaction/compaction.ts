@@ -8,13 +8,13 @@
  * (`compaction-notes.ts`).
  *
  * The metadata of old offset ranges may have moved from memory to index objects in the bucket, called pages. A run reads those ranges too.
- * In such a log it rewrites only the ranges that change, and loads only their metadata back into memory.
+ * If a log has pages, a run rewrites only the ranges whose content changes, and loads only their metadata back into memory.
  *
- * A topic with an Iceberg table is compacted only below the offset up to which the table has copied it. It is not compacted at all while
- * that offset is inside the already compacted part. Otherwise a tombstone could expire after the table has copied the value that it
- * deletes. This restriction ends after `table.hold.ms` (`partition/record-hold.ts`).
+ * A topic with an Iceberg table is compacted only up to the offset that the table has reached. If that offset is inside the already
+ * compacted part, the topic is not compacted at all. Otherwise the table could copy a value, and then miss its tombstone because that has
+ * expired. This restriction ends after `table.hold.ms` (`partition/record-hold.ts`).
  *
- * The coordinators' internal topics are skipped, because the coordinators rewrite them (decision 0008).
+ * The coordinators' internal topics are skipped, because the coordinators compact them themselves (decision 0008).
  */
 
 import { assert } from "../../base/assert.ts";
@@ -78,8 +78,8 @@ const WORTHWHILE_BYTES = 16 * 1024 * 1024;
  */
 const WORTHWHILE_MS = 6 * 3_600_000;
 /**
- * An offset range below this size counts as small, and compaction waits for many such ranges to be merged first. Reading a range from the
- * bucket costs two or three requests, whatever its size.
+ * An offset range below this size counts as small. If a partition has many small ranges, compaction waits until they are merged, because
+ * reading a range from the bucket costs two or three requests, whatever its size.
  */
 const SMALL_RANGE_BYTES = 1024 * 1024;
 const FEW_RANGES = 16;
@@ -90,9 +90,9 @@ const FEW_RANGES = 16;
 const LIST_AGAIN_MS = 5_000;
 
 /**
- * Returns the first offset ranges of a log, up to the first one that may not be compacted. A range may be compacted if it ends at or below
- * `limit`, and is older than `minLagMs` (`min.compaction.lag.ms`). A range that ends at or below `agedEnd` counts as old enough, whatever
- * its timestamps. A `minLagMs` of 0 allows any age.
+ * Returns the offset ranges at the start of a log that are eligible for compaction. It stops at the first range that is not. A range is
+ * eligible if it ends at or below `limit`, and is older than `minLagMs` (`min.compaction.lag.ms`). A range that ends at or below `agedEnd`
+ * counts as old enough, whatever its timestamps. A `minLagMs` of 0 allows any age.
  */
 export function findCompactable(
   ranges: readonly CommittedRange[],
@@ -107,9 +107,9 @@ export function findCompactable(
 }
 
 /**
- * Shortens the list of offset ranges to compact if more than 16 of them are small and about to be merged. The list then ends before the
- * first of those. An hour of uploads leaves 360 small ranges for each of 1,000 partitions. Reading all of them separately costs a hundred
- * times as much as merging them first.
+ * Removes the end of the list of offset ranges to compact, if more than 16 of the ranges are small and about to be merged. The result ends
+ * before the first such range. This saves requests: with 1,000 partitions, an hour of uploads leaves 360 small ranges in each. Reading them
+ * all separately costs a hundred times as much as merging them first.
  */
 export function leaveToMerging(
   ranges: readonly CommittedRange[],
@@ -139,9 +139,9 @@ function findCompacted(ranges: readonly CommittedRange[], compactedEnd: number):
 }
 
 /**
- * Returns the last offset of the log, whose batch keeps its tombstones. Kafka never compacts a log's last batch, and many applications read
- * a compacted topic until they get the record at that offset. Returns Infinity, so that no batch is exempt, if the topic's
- * `max.compaction.lag.ms` demands removal within a limited time.
+ * Returns the offset whose batch is exempt from the removal of tombstones. That is the log's last offset: Kafka never compacts a log's last
+ * batch, and many applications read a compacted topic until they get the record at that offset. If the topic's `max.compaction.lag.ms`
+ * demands removal within a limited time, it returns Infinity, so that no batch is exempt.
  */
 function findKeptOffset(ranges: readonly CommittedRange[], { maxLagMs }: TopicRules["compaction"]): number {
   return maxLagMs < Number.MAX_SAFE_INTEGER ? Number.POSITIVE_INFINITY : (ranges.at(-1)?.endOffset ?? 0) - 1;
@@ -152,8 +152,9 @@ function sizeOf(ranges: readonly CommittedRange[]): number {
 }
 
 /**
- * Returns the age of the oldest of these offset ranges, by their newest timestamps. All ranges are checked, because the timestamps of the
- * first may lie in the future. `sinceMs` is a time at which the records are known to have existed, so the age counts at least from then.
+ * Returns the age of the oldest of these offset ranges. A range is as old as its newest timestamp. All ranges are checked, because the
+ * first one may have timestamps in the future. The records are known to have existed at `sinceMs`, so the age is at least the time since
+ * then.
  */
 function findAge(ranges: readonly CommittedRange[], nowMs: number, sinceMs = nowMs): number {
   return nowMs - ranges.reduce((oldest, { maxTimestampMs }) => Math.min(oldest, maxTimestampMs), sinceMs);
@@ -274,9 +275,9 @@ export class Compaction {
   }
 
   /**
-   * Lists the partitions that are due for compaction. If a short `max.compaction.lag.ms` requires it, the WAL is uploaded first. Only
-   * uploaded records can be compacted, so they would otherwise wait for the regular upload and then for the next check. `mayUpload` is true
-   * if no partition has been compacted in this round yet.
+   * Lists the partitions that are due for compaction. Only uploaded records can be compacted, so if a topic has a short
+   * `max.compaction.lag.ms`, it first uploads the WAL. The records would otherwise wait for the regular upload, and then for the next
+   * check. `mayUpload` is true if no partition has been compacted in this round yet.
    */
   async #listDueAfterUpload(mayUpload: boolean): Promise<readonly Candidate[]> {
     const { clock, config, upload } = this.#options;
@@ -359,8 +360,8 @@ export class Compaction {
   }
 
   /**
-   * Returns the partition's offset ranges from the in-memory metadata. A cloned topic shares ranges with its source. Those below its log
-   * start offset are left out, because merging may have removed their batches from the object.
+   * Returns the partition's offset ranges from the in-memory metadata. A cloned topic shares ranges with the topic that it was cloned from.
+   * Shared ranges below the clone's log start offset are left out, because a merge may have removed their batches from the object.
    */
   #getRanges(stream: StreamId): readonly CommittedRange[] {
     const { metadata, ranges } = this.#options;
@@ -383,8 +384,9 @@ export class Compaction {
     const compactedEnd = metadata.getCompactedEnd(stream);
     const dirty = findDirty(compactable, compactedEnd);
     const isOld = findAge(dirty, nowMs, notes.dirtySinceMs) > Math.min(compaction.maxLagMs, compaction.segmentMs);
-    // Compaction normally waits until many small offset ranges have been merged. It does not wait if a whole `segment.bytes` is
-    // uncompacted, but only if that setting is below 16 MiB. Kafka Streams sets 50 MiB for all its topics, and those should still wait.
+    // Compaction normally waits until many small offset ranges have been merged. It does not wait if `segment.bytes` is set below 16 MiB,
+    // and that many bytes are uncompacted. Larger values do not count, because Kafka Streams sets 50 MiB for all its topics, and those
+    // should still wait.
     const isSegmentFull = compaction.segmentBytes < WORTHWHILE_BYTES && sizeOf(dirty) >= compaction.segmentBytes;
     return isOld || isSegmentFull ? compactable : leaveToMerging(compactable, compactedEnd, isMergedSoon);
   }
@@ -461,9 +463,9 @@ export class Compaction {
     const limit = log.uploadedStableOffset;
     const compactedEnd = metadata.getCompactedEnd(stream);
     const allowed = dirtyRatio === undefined ? [] : this.#selectRanges(candidate, all, Math.min(limit, heldFrom), rules, nowMs);
-    // A topic with an Iceberg table may be compacted only as far as the table has copied it. The run is skipped until that part is large or
-    // old enough by the usual rules. Each run rewrites the whole compacted part, so a run after each small advance of the table would be
-    // costly.
+    // A topic with an Iceberg table may be compacted only up to the offset that the table has reached. Skip the run until the uncompacted
+    // records below that offset are many or old enough by the usual rules. Each run rewrites the whole compacted part, so a run after each
+    // small advance of the table would be costly.
     const isTooLittle = isHeld && getDirtyRatio(allowed, compactedEnd, rules.compaction, nowMs, candidate.notes.dirtySinceMs) === undefined;
     const selected = isTooLittle ? [] : allowed;
     const endOffset = Math.max(selected.at(-1)?.endOffset ?? 0, compactedEnd);
@@ -498,13 +500,13 @@ export class Compaction {
       limits: findRangeLimits(rules),
       keepsUnchanged: hasPages,
       uncover: (baseOffset, endOffset) => opener.uncover(stream, baseOffset, endOffset),
-      // Before the old objects are replaced, reads of these offsets are switched from the WAL to the bucket. The WAL may still have records
-      // that compaction removes. A consumer that reads such a record must also get its later tombstone, wherever the rest is read from,
-      // even if this run fails halfway.
+      // Before the old objects are replaced, make consumers read these offsets from the bucket instead of the WAL. The WAL may still have
+      // records that compaction removes. A consumer that read such a record could miss its later tombstone, if it read the rest from the
+      // compacted objects. Switching first prevents that, even if this run fails halfway.
       onReplacing: (endOffset) => noteCompacted(stream, endOffset),
-      // Tells whether this compaction run may continue. The controller rejects a run's result if the topic's own `cleanup.policy` has
-      // changed. But it does not see a change of the broker-wide default, so the effective policy is checked here. The run also stops if
-      // the topic has got an Iceberg table meanwhile.
+      // Returns whether this compaction run may continue. It stops if the topic is no longer compacted. The controller would reject the
+      // result after a change of the topic's own `cleanup.policy`, but it does not see a change of the broker-wide default. The run also
+      // stops if an Iceberg table was enabled for the topic meanwhile.
       isWanted: () => {
         const now = metadata.image.getTopicById(topicId);
         return now !== undefined && topicRules.get(now).isCompacted && (isHeld || hold?.covers(now) !== true);

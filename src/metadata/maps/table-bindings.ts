@@ -15,13 +15,13 @@ export interface TableBinding {
   readonly catalog: string;
   readonly boundAtMs: number;
   /**
-   * All partitions from this index on still had a log start offset of 0 when the topic's Iceberg table was set up. So the table must have
-   * their records from offset 0. For example, 2 means that this holds for partitions 2, 3, 4 and so on.
+   * When the topic's Iceberg table was set up, all partitions with this number or a higher one still had a log start offset of 0. So the
+   * table must have their records from offset 0. For example, 2 stands for the partitions 2, 3, 4 and so on.
    */
   readonly wholeFrom: number;
   /**
-   * All partitions from this index on had never been compacted when the topic's Iceberg table was set up. For example, 2 means that this
-   * holds for partitions 2, 3, 4 and so on.
+   * When the topic's Iceberg table was set up, no partition with this number or a higher one had ever been compacted. For example, 2 stands
+   * for the partitions 2, 3, 4 and so on.
    */
   readonly uncompactedFrom: number;
   /**
@@ -30,8 +30,8 @@ export interface TableBinding {
    */
   readonly schemaPurges?: number;
   /**
-   * With `weir table resume`, an operator accepts that the Iceberg table lacks some of the topic's records. These are the partitions' end
-   * offsets when that command last ran. Missing records are accepted only below them.
+   * The partitions' end offsets when `weir table resume` last ran. With that command, an operator accepts that the Iceberg table lacks some
+   * of the topic's records. Missing records are accepted only below these offsets.
    */
   readonly acceptedEnds?: readonly number[] | undefined;
   /**

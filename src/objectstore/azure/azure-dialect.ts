@@ -3,9 +3,9 @@
  *
  * - Azure verifies the CRC-64 of a write but does not keep it. So the CRC is also stored as blob metadata, and each read of a whole blob is
  *   verified against it.
- * - A storage account with a hierarchical namespace (Data Lake Storage) may only hold tables. It lists folders as empty blobs, and a WAL
- *   would mistake an empty blob for a fence that stops its writer. The responses to reads reveal such an account, so the check of the
- *   bucket at startup needs no further permission to detect it.
+ * - A storage account with a hierarchical namespace (Data Lake Storage) is allowed only for Iceberg tables. It lists folders as empty
+ *   blobs, and a WAL would mistake such a blob for the empty object with which a failover fences it. Such an account is recognized from its
+ *   responses to reads, so the check at startup needs no extra permission.
  */
 import { messageOf } from "../../base/trouble.ts";
 import { CRC64 } from "../http/checksums.ts";

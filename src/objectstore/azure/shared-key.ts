@@ -15,7 +15,7 @@ const STANDARD_HEADERS = [
   "range",
 ];
 
-/** Returns the value of `Authorization`. */
+/** Signs the request, and returns the value for its `Authorization` header. */
 export function signWithKey(account: string, key: Uint8Array, { method, url, headers }: HttpRequest): string {
   const { pathname, searchParams } = new URL(url);
   const length = headers["content-length"] ?? "0";

@@ -36,8 +36,8 @@ const LONG_LIFETIME_MS = 600_000;
 const ASK_EVERY_MS = 2_000;
 const MAX_FAILURE_PAUSE_MS = 30_000;
 /**
- * While there are no usable credentials, up to this many failed attempts in a row to get some are retried without a pause. So a short-lived
- * CLI command survives a single failure.
+ * While there are no usable credentials, a failed request for them is retried without a pause, up to this many times in a row. So a
+ * short-lived CLI command survives a single failure.
  */
 const QUICK_RETRIES = 3;
 /** The backoff for repeating a request for credentials that has received no response. */

@@ -22,7 +22,7 @@ export interface StoreKind {
   readonly form: string;
   /**
    * Parses a store URL of this kind. `rest` is the text after the scheme. On an error it throws `fail(expected)`, where `expected`
-   * describes the valid syntax. `form` is the text for that description which lists every syntax that the setting accepts.
+   * describes the valid syntax. `form` lists every syntax that the setting accepts, and can be passed as `expected`.
    */
   parse(rest: string, fail: (expected: string) => Error, form: string): StorePlace;
   /**
@@ -56,8 +56,8 @@ export interface StorePlace {
   /** The Iceberg properties, such as the endpoint, that other programs need besides `uri` and their credentials. They contain no secret. */
   readonly access: StorageAccess;
   /**
-   * Where the objects are kept, and so which failure loses them: that of the process, a directory, a zone or a region. "zone" and "region"
-   * imply that the store is a remote service.
+   * Where the objects are kept. They are lost if that place is lost: the process's memory, a directory, a zone or a region. "zone" and
+   * "region" imply that the store is a remote service.
    */
   readonly keptIn: "memory" | "directory" | "zone" | "region";
   /** The vendor's id of the bucket's zone, if the bucket's name contains it. Unlike a zone's name, it is the same in every account. */
@@ -106,8 +106,8 @@ export interface StoreUse {
   /** The number of brokers that write to the bucket, as far as it is known. It is at least 1. */
   readonly brokers: number;
   /**
-   * Whether the bucket receives WAL objects, or the temporary objects that carry records between zones. Each produced byte is then written
-   * to it and deleted once more.
+   * Whether the bucket receives WAL objects, or the temporary objects that carry records between zones. Each produced byte then causes an
+   * extra write to the bucket, and a deletion.
    */
   readonly hasShortLivedObjects: boolean;
   /** Whether the bucket holds only table files, which need no conditional writes. The default is false. */
@@ -128,7 +128,7 @@ export interface VendingSettings {
   readonly roles: RegExp;
   /** The syntax of the valid values of `table.credentials.role`, for error messages. */
   readonly roleForm: string;
-  /** Iceberg's property for the path at which a reader renews its credentials. */
+  /** The name of the Iceberg property that tells a table reader at which URL path it can renew its credentials. */
   readonly renewalProperty: string;
 }
 

@@ -10,10 +10,10 @@ import { type Checksum, MD5, makeCrc32cChecksum } from "../http/checksums.ts";
 
 /** The response headers of S3 that determine whether a downloaded object can be verified, and against which checksum. */
 export interface ObjectMarks {
-  /** From `x-amz-checksum-crc32c`. */
+  /** The value of the header `x-amz-checksum-crc32c`. */
   readonly checksum: string | undefined;
   readonly etag: string | undefined;
-  /** From any header that begins with `x-amz-server-side-encryption`. */
+  /** The value of any header whose name begins with `x-amz-server-side-encryption`. */
   readonly encryption: string | undefined;
 }
 

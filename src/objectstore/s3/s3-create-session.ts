@@ -21,9 +21,9 @@ export interface SessionRequest {
 }
 
 /**
- * Creates an S3 Express session. Returns undefined if a custom endpoint does not support sessions, so the ordinary credentials must be
- * used. Rejects with a Trouble instead of the SDK's error. Otherwise the PUT or GET that waits for the session could mistake the error for
- * S3's response to itself.
+ * Creates an S3 Express session. Returns undefined if a custom endpoint does not support sessions. The ordinary credentials must then be
+ * used. It rejects with Weir's own error type (`Trouble`), and never with the SDK's. Otherwise a PUT or GET that waits for the session
+ * could mistake the error for its own response from S3.
  */
 export async function createSession({ place, description, credentials, clock }: SessionRequest): Promise<Session | undefined> {
   let serverMs: number | undefined;

@@ -1,16 +1,17 @@
 /**
  * Validates the record batches that clients produce. The rules and their order are Kafka's (ProduceRequest.validateRecords,
- * UnifiedLog.analyzeAndValidateRecords, LogValidator), so a batch with several faults gets the same error. Rejections are values. `api/`
- * chooses their Kafka codes.
+ * UnifiedLog.analyzeAndValidateRecords, LogValidator), so a batch with several faults gets the same error. Rejections are returned, not
+ * thrown, and `api/` maps them to Kafka's error codes.
  *
- * After validation only the base offset and the leader epoch are missing. Both are outside the CRC, so the append can be synchronous. If the topic uses
- * LogAppendTime, or the batch has a wrong max timestamp, the header is patched here and the CRC is computed again.
+ * A validated batch lacks only its base offset and leader epoch. The CRC covers neither, so the append can be synchronous. If the topic
+ * uses LogAppendTime, or the batch has a wrong max timestamp, the header is patched here and the CRC is computed again.
  *
  * Weir is stricter than Kafka in three cases. It rejects timestamps and producer ids beyond 2^53. It rejects offset deltas that are not 0,
  * 1, 2, ... (Kafka rewrites such batches if they are compressed, and stores uncompressed ones unchanged). It rejects batches that
  * decompress to more than MAX_DECOMPRESSED_BATCH_BYTES.
  *
- * Neighbours: `record-walk.ts` reads one record at a time, the addon scans whole batches, `recompression.ts` applies a topic's `compression.type`.
+ * `record-walk.ts` reads one record at a time, and the native addon scans whole batches. `recompression.ts` applies a topic's
+ * `compression.type`.
  */
 
 import type { Crc32c } from "../../base/crc32c.ts";
@@ -47,8 +48,8 @@ export type { Decompress };
 export interface BatchRules {
   readonly maxMessageBytes: number;
   /**
-   * A description of `maxMessageBytes` for error messages. It is set only if that is the broker's own limit, which a higher
-   * `max.message.bytes` does not raise.
+   * Describes `maxMessageBytes` for error messages. It is set only if the limit comes from the broker, so that raising the topic's
+   * `max.message.bytes` would not help.
    */
   readonly brokerLimit?: string | undefined;
   readonly isLogAppendTime: boolean;
@@ -211,7 +212,10 @@ export function findFramingRefusal(
   return bytes === null ? refuse("invalid-record", "no records", "request") : checkFraming(bytes, context);
 }
 
-/** Returns whether a partition's first batch is transactional, or a rejection if the bytes are not a batch (RequestUtils.flag). */
+/**
+ * Returns whether the first batch that a request has for a partition is transactional. Returns a rejection if the bytes are not a batch. It
+ * follows Kafka's RequestUtils.flag.
+ */
 export function inspectFirstBatch(bytes: Uint8Array | null): "transactional" | "plain" | BatchRefusal {
   if (bytes === null) return "plain";
   const first = measureBatch(bytes, 0);
@@ -439,8 +443,9 @@ function describeTimestamp(bytes: Uint8Array, index: number, delta: number, rule
 }
 
 /**
- * Builds Kafka's error message for a record whose producer has set the timestamp type LogAppendTime. `isSkimmed` is true if Kafka would not
- * decode the key and value of this compressed record. It then prints a null key or value with the length -1, and otherwise with 0.
+ * Builds Kafka's error message for a record whose producer has set the timestamp type LogAppendTime. `isSkimmed` is true if the record is
+ * compressed and Kafka would not decode its key and value. Kafka prints the length of a null key or value as -1 in that case, and as 0
+ * otherwise.
  */
 function describeTimeType(record: WalkedRecord, timestamp: bigint, isSkimmed: boolean): string {
   const name = isSkimmed ? "PartialDefaultRecord" : "DefaultRecord";

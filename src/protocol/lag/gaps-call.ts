@@ -6,7 +6,7 @@ import type { Gap } from "../../base/collections/offset-gaps.ts";
 import { checked, json, ownCall } from "../own-tags.ts";
 
 export interface GapsRequest {
-  /** The topic is named by id, which is the same with and without a tenant's prefix. */
+  /** The request uses the topic's id, because the id, unlike the name, does not depend on a tenant's prefix. */
   readonly topicId: string;
   readonly partitions: readonly number[];
 }

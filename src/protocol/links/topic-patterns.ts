@@ -21,7 +21,9 @@ export function matchesAny(patterns: readonly string[], name: string): boolean {
   return patterns.some((pattern) => matchesPattern(pattern, name));
 }
 
-/** Matches the name of the fork in which `weir link resync` keeps a topic's former records. Links never copy such a topic. */
+/**
+ * Matches the name of the topic in which `weir link resync` keeps the former records of a resynced topic. Links never copy such a topic.
+ */
 const KEPT_NAME = /\.before-resync(-\d+)?$/;
 
 export interface TopicChoice {

@@ -30,9 +30,9 @@ export interface DeletedTopics {
 }
 
 /**
- * Returns the explanation for a topic that the user wants to undelete, but that is not among the deleted topics. `obstacle` is the reason
- * why the cluster retains no deleted topics at all. If it is set, it is the whole explanation. Otherwise the result is `limit`, which says
- * why deleted topics may be lost early, followed by `advice`, which says where to look.
+ * Explains why a topic that the user wants to undelete is not among the deleted topics. If the cluster keeps no deleted topics at all,
+ * `obstacle` says why, and is the whole result. Otherwise the result is `limit` (why deleted topics may be lost early) followed by `advice`
+ * (where to look).
  */
 export function explainMissingTopic(obstacle: string | null | undefined, limit: string | undefined, advice: string): string {
   return obstacle ?? (limit === undefined ? advice : `${limit} ${advice}`);

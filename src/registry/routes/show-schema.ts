@@ -1,4 +1,4 @@
-/** A stored schema as the REST API shows it, and the filters that its lists share. */
+/** Formats stored schemas for the registry's REST API, and builds the filters that its list routes share. */
 import type { SchemaForm, SchemaType } from "../../schema/schema.ts";
 import { getContext, qualify, splitSubject } from "../../schema/subject-names.ts";
 import type { Version } from "../state/registry-state.ts";
@@ -73,8 +73,8 @@ export function readDeletedFilter(request: RouteRequest): (isDeleted: boolean) =
 }
 
 /**
- * Returns a predicate for subject names from the query parameter `subjectPrefix`. A prefix that begins with ":*:" matches in all contexts.
- * Without the parameter, the subjects of all contexts match, unless the path names a context.
+ * Builds a filter for subject names from the query parameter `subjectPrefix`. A prefix that begins with ":*:" matches in all schema
+ * contexts. Without the parameter, the subjects of all contexts match, unless the URL path names a context.
  */
 export function readPrefixFilter(request: RouteRequest): (subject: string) => boolean {
   const prefix = request.query.get("subjectPrefix") ?? (request.subject === "" ? ":*:" : "");

@@ -62,7 +62,10 @@ export class BatchCheck {
   readonly #options: BatchCheckOptions;
   readonly #lookUps: IdLookups;
   #accepted = new AcceptedIds();
-  /** The topic id of `_schemas`, and the count of permanent deletions, for which the cache `#accepted` is valid. */
+  /**
+   * The cache `#accepted` is valid only while these two values stay the same: the topic id of `_schemas`, and the number of permanent
+   * schema deletions.
+   */
   #topicId: string | undefined;
   #purges = 0;
 
@@ -119,8 +122,8 @@ export class BatchCheck {
       if (verdict.kind === "accepted") continue;
       if (verdict.kind === "refused") return refuseRecords(openRecords(batch, decompress), demand, id, () => verdict.message);
       if (!wasAccepted()) return { kind: "unavailable", message: `Schema id ${id} cannot be checked now. ${verdict.message}` };
-      // The registry is unavailable, so an id that it has confirmed earlier stays accepted. It is cached as 30 s old. So later batches do
-      // not wait for the registry, but still start a look-up in the background.
+      // The registry is unavailable, so a schema id that it has confirmed earlier stays accepted. The cache records it as confirmed 30 s
+      // ago. Later batches then do not wait for the registry, but still start a look-up in the background.
       this.#accepted.set(demand, id, clock.monotonicMs() - REFRESH_MS);
     }
     if (unverified.length <= MAX_UNVERIFIED) return undefined;
@@ -177,8 +180,8 @@ function refuseRecords(
 }
 
 /**
- * Builds the rejection of a batch from the errors of its records, of which there must be at least one. `mismatched` is the id of the schema
- * that the first such record's value does not match. Null stands for the latest schema.
+ * Builds the rejection of a batch from the errors of its records. There must be at least one error. If the first error is a value that does
+ * not match its schema, `mismatched` is that schema's id, or null for the latest schema.
  */
 export function refuseBatch(recordErrors: readonly RecordError[], mismatched?: SchemaId | null): BatchRefusal {
   const { batchIndex, message } = recordErrors[0]!;

@@ -1,12 +1,14 @@
 /**
  * Implements `weir.schema.check`: fetches the schemas of a produced batch from the registry, and has a child process validate the values.
  *
- * - A batch is rejected only by a schema whose id it names, or by one that was read after the batch arrived. So a new latest version takes
- *   effect at once.
- * - A permanent deletion clears all cached schemas. For other changes, this cache and the child's each keep a schema for `REFRESH_MS`.
+ * - A schema can cause a batch to be rejected only if the batch names its id, or if the schema was fetched after the batch arrived. So a
+ *   newly registered latest version takes effect at once.
+ * - A permanent deletion of a schema clears the caches. Other changes may go unnoticed for a while, because this process and the child each
+ *   cache a schema for `REFRESH_MS`.
  * - A cached schema stays in use while the registry is unavailable.
  *
- * `api/produce/schema-demands.ts` calls it, `id-route.ts` responds at the leader of `_schemas`, and `check-runner.ts` is the child.
+ * `api/produce/schema-demands.ts` calls this file, `id-route.ts` serves the schemas at the leader of `_schemas`, and `check-runner.ts` is
+ * the child process.
  */
 import { LruCache } from "../../base/collections/lru-cache.ts";
 import { Trouble } from "../../base/trouble.ts";
@@ -122,8 +124,8 @@ export class ValueChecks {
   }
 
   /**
-   * Fetches the schemas that the child process needs, and adds them to `sent`. It stops at the first one that is missing, so a bad batch
-   * costs one look-up.
+   * Fetches the schemas that the child process needs, and adds them to `sent`. It stops at the first schema that does not exist, so a batch
+   * with bad ids costs only one failed look-up.
    */
   async #gather(
     demand: SchemaDemand,

@@ -16,9 +16,9 @@ export interface Asked extends RegistryStore {
   readonly clock: Clock;
   readonly getDecoder: () => SchemaDecoder;
   /**
-   * Whether the client needs the map fields of a Protobuf schema written as `map<K, V>`, and not as explicit `map_entry` messages. A client
-   * that compiles the schema's text does, because its compiler rejects such messages. It still counts each map as a nested message when it
-   * numbers them.
+   * Whether the client needs the map fields of a Protobuf schema written as `map<K, V>`, and not as explicit `map_entry` messages. Clients
+   * that compile the schema's text need that, because the compiler rejects such messages. Such a client still counts each map when it
+   * assigns indexes to the nested messages.
    */
   readonly wantsShortMaps: boolean;
   /**
@@ -59,8 +59,9 @@ export function expectWritable(state: RegistryState, subject: string): void {
 }
 
 /**
- * Returns the subject whose ACLs allow the caller to read one of `versions`, or undefined if there is none. It may be the subject of a
- * schema that refers to the version. Whoever may read a schema may also read its references, because it cannot be used without them.
+ * Returns a subject whose ACLs allow the caller to read one of `versions`, or undefined if there is none. It is either the version's own
+ * subject, or that of a schema which refers to the version. A user who may read a schema may also read its references, because the schema
+ * is unusable without them.
  */
 export function findReadingRight({ state, permissions }: Asked, versions: readonly Version[]): string | undefined {
   const reached = new Set(versions);

@@ -23,8 +23,8 @@ function open<Fields extends z.ZodRawShape>(fields: Fields) {
 }
 
 /**
- * A case-insensitive enum field of a rule. If it is absent, `fallback` is stored explicitly, because Python's client skips a rule without a
- * mode.
+ * Builds the validator for a case-insensitive enum field of a data contract's rule. If the field is absent, `fallback` is stored in its
+ * place, because Python's client skips a rule that has no mode.
  */
 function choice(values: readonly [string, ...string[]], fallback: string) {
   const toUpperCase = (value: unknown): unknown => (typeof value === "string" ? value.toUpperCase() : value);

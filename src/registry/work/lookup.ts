@@ -59,8 +59,8 @@ export async function findVersion(
 }
 
 /**
- * Returns the versions whose metadata and rule set (their data contract) match the request's, the best match first. If the request has no
- * metadata or no rule set, any matches.
+ * Returns the versions whose metadata and rule set (their data contract) match the request's, the best match first. If the request omits
+ * the metadata or the rule set, that part is not compared.
  */
 function filterByContract(candidate: Candidate, versions: readonly Version[], purpose: Purpose): Version[] {
   const { given, latest } = candidate;
@@ -74,7 +74,8 @@ function filterByContract(candidate: Candidate, versions: readonly Version[], pu
     if (given[part] === undefined) continue;
     const wanted = [describe(given[part]), describe(merged[part])];
     const fits = ({ content }: Version): boolean => wanted.includes(describe(content[part]));
-    // Registering empty metadata or rules removes those of the latest version. That needs a new version, even if an older one had none.
+    // A registration with empty metadata or rules asks to remove those of the latest version. That needs a new version, so an older version
+    // without them does not count as a match.
     if (purpose === "registration" && wanted[0] === "" && latest !== undefined && !fits(latest)) return [];
     fitting = fitting.filter(fits);
   }
@@ -87,9 +88,9 @@ function filterByContract(candidate: Candidate, versions: readonly Version[], pu
 }
 
 /**
- * Chooses among stored Protobuf versions (`twins`) that equal the requested schema, except for the position of their map fields among the
- * nested messages. A map may count as a nested message, and records name their message by its index. So that position decides whether the
- * client's records are decoded as the right message. Returns undefined if no version fits.
+ * Chooses the stored Protobuf version that fits the requested schema, or returns undefined. The candidates (`twins`) equal that schema,
+ * except for where their map fields are among the nested messages. That position matters: a map may count as a nested message, and a record
+ * identifies its message type by index. With the wrong version, the client's records would be decoded as another message.
  */
 async function chooseByMaps(asked: Asked, candidate: Candidate, twins: readonly Version[], purpose: Purpose): Promise<Version | undefined> {
   const locate = (content: SchemaContent) => askDecoder(asked.getDecoder().locateMaps(toSource(asked.state, candidate.subject, content)));
@@ -102,18 +103,19 @@ async function chooseByMaps(asked: Asked, candidate: Candidate, twins: readonly 
     if (text.counted === sent.counted && text.uncounted === sent.uncounted) return twin;
     if (asked.wantsShortMaps && !twin.isForeign && text.counted === sent.uncounted && text.uncounted === sent.counted) return twin;
     const countsAlike = text.counted === sent.counted;
-    // A stored version is also accepted if the client's schema counts its maps as nested messages, but the stored text writes them as
-    // `map<K, V>`. Earlier releases accepted that, and so do other registries when normalization is on.
+    // A Protobuf map can be written as `map<K, V>` or as a nested entry message. A stored version also matches if it has the first form and
+    // the client's schema has the second. Earlier releases accepted that, and so do other registries when normalization is on.
     const isAccepted = stored.isEarlier
       ? sent.counted === stored.counted
       : candidate.isNormalized && text.counted === "" && text.uncounted !== "";
     if (!countsAlike && !isAccepted) continue;
-    // Registering a new version would be pointless if both schemas give their nested messages the same indexes, and differ only in the
-    // position of maps that are not counted. That happens with Go's serializer, which prints maps first, wherever they are declared.
+    // Protobuf records refer to a nested message by its index. A new version is pointless if both schemas give their nested messages the
+    // same indexes, and differ only in the position of maps that take no index. That happens with Go's serializer, which prints maps first,
+    // wherever they are declared.
     const gainsNothing = countsAlike && (sent.uncounted !== "" || candidate.skipsMapEntries);
-    // This version matches except for the position of its Protobuf maps. The request becomes a new version only if this is the subject's
-    // latest version, and the subject is writable. Otherwise this near match is returned, because a producer must still be able to start,
-    // and must not make an old schema the latest one.
+    // This stored version matches the requested schema, except for the position of its Protobuf maps. A new version is registered only if
+    // the match is the subject's latest version, and the subject is writable. Otherwise the near match is returned, because a producer must
+    // still be able to start, and must not make an old schema the latest one.
     const mayAdd = purpose === "registration" && twin === candidate.latest && getMode(asked.state, candidate.subject) === "READWRITE";
     if (gainsNothing || !mayAdd) nearest ??= twin;
   }

@@ -26,8 +26,8 @@ import type { SchemaId } from "../wire-format.ts";
 export interface ChildLimits {
   readonly memoryBytes: number;
   /**
-   * The CPU time limit of one request, far above the limit that the parent enforces. It ends a runaway child whose parent can no longer do
-   * so, because the parent has stopped or has replaced its own executable.
+   * The CPU time after which the child process ends itself during one request. The parent normally enforces a far lower limit. This one
+   * stops a runaway child if the parent has stopped, or has replaced its own executable.
    */
   readonly requestMs: number;
 }
@@ -40,8 +40,8 @@ export interface CheckTask {
   readonly verb: "check";
   readonly topic: string;
   /**
-   * The cache key under which the checker process stores these schemas, together with their ids. The same schema id can name different
-   * schemas under different scopes.
+   * The child process caches each schema under this string together with the schema's id. The id alone is not enough, because it can name
+   * different schemas under different values of `scope`.
    */
   readonly scope: string;
   readonly ids: readonly SchemaId[];
@@ -65,7 +65,10 @@ export type AnswerKind = (typeof ANSWER_KINDS)[number];
 export type Answer = Message<AnswerKind>;
 
 export const MAX_VALUE_BYTES = MAX_DECODED_BYTES;
-/** The limit for lists of names and of incompatibilities. The parent parses these on its event loop. */
+/**
+ * The size limit for a list of names or incompatibilities that the schema decoder returns. The parent process parses such lists on its
+ * event loop.
+ */
 export const MAX_LIST_BYTES = 2 * 1024 ** 2;
 export const MAX_MESSAGE_BYTES = 4096;
 

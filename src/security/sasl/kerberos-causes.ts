@@ -5,7 +5,7 @@
 import type { Trouble } from "../../base/trouble.ts";
 
 export interface KerberosCause {
-  /** The reason is one of a few fixed texts. */
+  /** Why Kerberos has failed. It is one of a few fixed texts. */
   readonly reason: string;
   readonly remedy: string;
 }

@@ -46,7 +46,7 @@ interface Account {
 
 interface Begun {
   readonly name: string;
-  /** This is undefined if there is no such user or token. */
+  /** The user or delegation token that the client has named, or undefined if it does not exist. */
   readonly account: Account | undefined;
   readonly challenge: Challenge;
   readonly header: string;
@@ -124,8 +124,8 @@ export class ScramExchange implements SaslExchange {
     const match = CLIENT_FINAL.exec(text);
     if (match === null) return this.#fail("the last SCRAM message is malformed");
     const [, withoutProof = "", binding = "", sentNonce = "", proof = ""] = match;
-    // Only the end of the nonce is compared, because older releases of librdkafka (seen with 2.0.2) send their own nonce once more before
-    // the combined one.
+    // Only the end of the nonce is compared. Older releases of librdkafka (seen with 2.0.2) put the client's nonce in front of the combined
+    // client and server nonce.
     if (!sentNonce.endsWith(nonce)) return this.#fail("the nonce belongs to another authentication");
     if (Buffer.from(binding, "base64").toString() !== header) return this.#fail("the last SCRAM message is malformed");
     const signed = `${firstMessages},${withoutProof}`;

@@ -31,15 +31,18 @@ export function findGroupTenant<Found extends Assignee>(tenants: readonly Found[
   return tenants.find(({ groups }) => groups?.some((pattern) => matches(pattern, group)));
 }
 
-/** Returns the tenant that a principal belongs to: the one that it is assigned to as a group, or else the one whose prefix its name has. */
+/**
+ * Returns the tenant that a principal belongs to. A user group may be assigned to a tenant explicitly. Otherwise the tenant is taken from
+ * the prefix of the principal's name.
+ */
 export function findPrincipalTenant(tenants: readonly Assignee[], principal: string): string | undefined {
   return findGroupTenant(tenants, principal)?.name ?? tryReadPrincipalTenant(principal);
 }
 
 /**
  * Returns the tenant whose administrators may manage this ACL, or undefined. Both the ACL's resource and its principal must belong to that
- * tenant. A user group that an operator has assigned to the tenant belongs to it only in an ALLOW. A DENY for such a group stays with the
- * operators, because one of them may have added it before the assignment.
+ * tenant. If the principal is a user group that an operator has assigned to the tenant, only its ALLOW rules count as the tenant's. Only
+ * operators may manage its DENY rules, because an operator may have added one before the assignment.
  */
 export function findAclTenant(tenants: readonly Assignee[], acl: Acl): string | undefined {
   const tenant = acl.permission === Permission.ALLOW ? findGroupTenant(tenants, acl.principal) : undefined;

@@ -34,7 +34,7 @@ export interface LetterAppenderOptions {
   readonly topicRules: TopicRulesCache;
   readonly crc32c: Crc32c;
   readonly decompress: Decompress;
-  /** Without this function, letters stay uncompressed, whatever the topic's `compression.type` is. */
+  /** Compresses a batch of dead letters. If it is absent, they stay uncompressed, whatever the topic's `compression.type` is. */
   readonly compress?: Compress | undefined;
 }
 

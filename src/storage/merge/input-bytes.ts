@@ -29,8 +29,8 @@ const GAP_BYTES = 64 * 1024;
  */
 const WASTE_SHARE = 1 / 4;
 /**
- * Sets the number of parallel GET requests of a merge: one for each 16 MiB/s of its rate limit, so 10 at 160 MiB/s. A merged object needs a
- * piece of each of hundreds of uploaded objects, so the store's latency limits the speed. More parallel reads take no more memory.
+ * A merge gets one parallel GET request for each 16 MiB/s of its rate limit, so 10 at 160 MiB/s. It needs parallel requests because it
+ * reads small pieces of hundreds of objects, so the store's latency limits its speed. More parallel reads take no more memory.
  * MAX_PARALLEL_READS leaves half of the connections to the store for uploads and consumers.
  */
 const BYTES_PER_SECOND_PER_READ = 16 * 1024 * 1024;

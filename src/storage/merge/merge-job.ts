@@ -23,8 +23,8 @@ export interface JoinedBlock {
 export type JoinResult =
   | { readonly kind: "joined"; readonly block: JoinedBlock }
   /**
-   * The blocks to join were a single block, and all its records are needed. So no new block was built, and the caller copies the input
-   * block to the merged object unchanged.
+   * No new block was built, because there was only one input block, and all its records are needed. The caller copies that block to the
+   * merged object unchanged.
    */
   | { readonly kind: "copied" }
   | { readonly kind: "damaged"; readonly objectKey: string; readonly message: string };

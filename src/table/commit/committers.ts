@@ -1,4 +1,7 @@
-/** Starts and stops committing to Iceberg tables. A broker commits a table if it leads the topic's lowest online partition. */
+/**
+ * Starts and stops this broker's commits to Iceberg tables. A topic's table is committed to by the leader of the topic's lowest-numbered
+ * online partition.
+ */
 import { PeriodicTasks } from "../../base/periodic.ts";
 import { ignoreTrouble, Trouble } from "../../base/trouble.ts";
 import { readTopicTable } from "../../config/tables/topic-table.ts";
@@ -130,9 +133,9 @@ export class Committers {
   }
 
   /**
-   * Resumes an Iceberg table whose conversion has stopped for one of the reasons in `jobs/table-stops.ts`. It stores the current end
-   * offsets of the topic's partitions in the cluster metadata. Records below those offsets no longer stop the table. Rejects with a
-   * Trouble.
+   * Resumes writing to an Iceberg table that has stopped for one of the reasons in `jobs/table-stops.ts`. It stores the current end offsets
+   * of the topic's partitions in the cluster metadata. A record below those offsets can then no longer stop the table. Rejects if the
+   * metadata change fails.
    */
   async resume(topicId: string): Promise<void> {
     const { image } = this.#options.metadata;
@@ -196,7 +199,7 @@ export class Committers {
     entry.committer = undefined;
   }
 
-  /** Returns the ids of deleted topics that can no longer be undeleted, and still have a table binding in the cluster metadata. */
+  /** Returns the ids of topics that are deleted for good, but for which the cluster metadata still names an Iceberg table. */
   #listOrphans(): readonly string[] {
     const { image } = this.#options.metadata;
     const orphans = TABLE_BINDINGS.resources(image).filter((topicId) => image.getTopicOrHidden(topicId) === undefined);

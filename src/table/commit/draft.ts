@@ -1,16 +1,17 @@
 /**
- * A draft collects the uncommitted results of jobs for the next Iceberg commit, on top of one version of the table. Each Kafka record gets
- * into the table exactly once, because a draft is committed by compare-and-swap on that version, and accepts a result only by these rules:
+ * A draft collects the uncommitted results of jobs for the next Iceberg commit, on top of one version of the table. It ensures that each
+ * Kafka record gets into the table exactly once: the draft is committed by compare-and-swap on that version, and accepts a result only by
+ * these rules:
  *
  * - A1. The result is for this table, and each of its partitions begins at the offset that the draft has reached.
  * - A2. The files that the result replaces are still in the table. In an upsert table, the partition has exactly the files that the job has
  *   read.
- * - A3. The sequence numbers in the names of the new files are not below the table's floor. Below the floor, the periodic deletion of
- *   unused files may already have deleted them.
+ * - A3. The sequence numbers in the names of the new files are at least the table's `floor`. Files with lower numbers may already have been
+ *   deleted by the periodic cleanup of unused files.
  * - A4. If the result changes the table's `KeyHistory`, no other result has changed that history in another way since the job began.
  *
- * Each new version of the table gets a new draft, and the results of the former draft are checked against it in their order. So the rules
- * also drop a result that any broker has already committed, and every result that builds on a dropped one.
+ * Each new version of the table gets a new draft, and the results of the previous draft are checked against it, in order. So the rules also
+ * drop a result that any broker has already committed, and every result that builds on a dropped one.
  */
 import { assert } from "../../base/assert.ts";
 import type { DataFile } from "../files/data-file.ts";
@@ -19,7 +20,10 @@ import type { TableChange, TableVersion } from "../iceberg/tables.ts";
 import type { JobFile, JobResult, PartitionProgress, PartitionStart, TableJob } from "../jobs/table-job.ts";
 import type { KeyHistory } from "../rows/key-history.ts";
 
-/** The Kafka partition whose rows a table file holds (its `_kafka_partition`). It is undefined for all files of an append table. */
+/**
+ * The Kafka partition that the rows of an Iceberg table's file come from (`_kafka_partition`). It is undefined for all files of an
+ * append-only table.
+ */
 export type FilePartition = number | undefined;
 
 /**
@@ -47,7 +51,7 @@ export class Draft {
   readonly #version: TableVersion;
   readonly #committedFiles: ReadonlyMap<FilePartition, readonly JobFile[]>;
   readonly #accepted: EndedJob[] = [];
-  /** The next three fields hold only the changes that the accepted job results make on top of the table's version. */
+  /** The next three fields hold the uncommitted changes that the accepted job results make. What the table already has is not in them. */
   readonly #progress = new Map<number, PartitionProgress>();
   readonly #files = new Map<FilePartition, readonly JobFile[]>();
   #keys: KeyHistory | undefined;
@@ -73,7 +77,7 @@ export class Draft {
     return this.#progress.get(partition)?.to ?? this.#version.offsets.get(partition);
   }
 
-  /** Where the partition's next job begins. */
+  /** Returns the position in a Kafka partition at which the next job must begin to convert records for the table. */
   getStart(partition: number): PartitionStart {
     const mark = this.#progress.has(partition) ? this.#progress.get(partition)?.mark : this.#version.marks?.get(partition);
     return { partition, from: this.getOffset(partition), mark };
@@ -138,14 +142,20 @@ export class Draft {
     return result.partitions.every(({ partition, from }) => from === this.getOffset(partition));
   }
 
-  /** Checks rule A2: the replaced files are still in the table, and an upsert job has read exactly its partition's current files. */
+  /**
+   * Checks that the files that a job's result replaces are still in the table. In an upsert table, the job must also have read exactly its
+   * partition's current files. This is rule A2 in this file's header.
+   */
   #fitsFiles({ job, result }: EndedJob): boolean {
     const live = new Set(this.listFiles(getFilePartition(job)).map(({ path }) => path));
     if (!result.removed.every((path) => live.has(path))) return false;
     return job.table.mode === "append" || (job.files.length === live.size && job.files.every(({ path }) => live.has(path)));
   }
 
-  /** Checks rule A4: the result does not overwrite a change that another result has made to the table's `KeyHistory`. */
+  /**
+   * Checks that a job's result does not overwrite a change that another job has made to the table's `KeyHistory` (rule A4 in this file's
+   * header).
+   */
   #fitsKeys({ job, result }: EndedJob): boolean {
     return job.kind === "merge" || result.keys === undefined || [job.keys, result.keys].some((keys) => Bun.deepEquals(keys, this.keys));
   }

@@ -1,7 +1,7 @@
 /**
  * Expires the snapshots and deletes the unused files of one Iceberg table once an hour (`Tables.maintain`). The minute within the hour is a
- * hash of the topic's id. So the tables are spread over the hour, and a new committer keeps the schedule of the former one without storing
- * it.
+ * hash of the topic's id. That spreads the tables over the hour. It also lets a broker that takes over a table keep the same schedule,
+ * without the schedule being stored.
  */
 import type { TimerHandle } from "../../base/clock.ts";
 import { keepTrouble, type Trouble } from "../../base/trouble.ts";
@@ -64,7 +64,8 @@ export class TableSweeper {
     if (this.#signal.aborted) return;
     this.#table.onEnd(trouble);
     const [leftMs, periodMs] = [this.#findLeftMs(), this.#periodMs];
-    // The timer may have fired slightly before the scheduled wall time. The maintenance must not run again when that time comes.
+    // The timer may have fired slightly early, so that the scheduled time of this run is still ahead. Skip that time, or the table's
+    // maintenance would run twice in a row.
     const nextMs = leftMs < CATCH_UP * periodMs ? leftMs + periodMs : leftMs;
     this.#schedule(trouble?.retryable ? Math.min(RETRY * periodMs, nextMs) : nextMs);
   }

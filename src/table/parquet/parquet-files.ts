@@ -1,4 +1,7 @@
-/** The interface for writing, merging and scanning Parquet files. All calls block. A damaged file is the Trouble "table-file-damaged". */
+/**
+ * The interface for writing, merging and scanning Parquet files. All calls block. A damaged file causes an error with the code
+ * "table-file-damaged".
+ */
 import type { RowGroup } from "../../schema/columns/row-group.ts";
 import type { TableSchema } from "../../schema/columns/table-schema.ts";
 import type { FileStats } from "../files/data-file.ts";
@@ -39,7 +42,10 @@ export interface KeyChanges {
    * deleted.
    */
   note(bytes: Uint8Array, start: number, end: number, position: number): void;
-  /** Returns the rows of the job's file that a later record of the job has replaced, in ascending order. */
+  /**
+   * Returns the positions of the rows in the job's new data file that a later record with the same key has replaced. They are in ascending
+   * order.
+   */
   listReplaced(): Uint32Array;
   /**
    * Returns the positions, in ascending order, of those rows of an existing file whose `_kafka_key` was passed to `note`. It reads only

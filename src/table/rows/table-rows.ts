@@ -1,4 +1,4 @@
-/** The rows of one Parquet row group of an Iceberg table, and the `_kafka_*` columns of each. */
+/** Collects the rows of one Parquet row group of an Iceberg table, and fills in each row's `_kafka_*` columns. */
 import { assert } from "../../base/assert.ts";
 import { type Column, RowState } from "../../schema/columns/buffers/column.ts";
 import type { BytesColumn, FixedColumn, Source } from "../../schema/columns/buffers/leaves.ts";

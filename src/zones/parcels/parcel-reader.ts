@@ -30,16 +30,19 @@ export interface ParcelReaderOptions {
 
 interface Section {
   readonly memory: LentBytes;
-  /** Resolves to false if the section could not be read. */
+  /** Resolves to false if this part of the temporary object could not be read from the bucket. */
   readonly isRead: Promise<boolean>;
-  /** The reference count. The read or the cache holds one reference, and so does each caller that has yet to copy from the section. */
+  /**
+   * The reference count of these bytes. One reference belongs to the read in progress, and later to the cache. Each caller that has yet to
+   * copy from them holds another.
+   */
   holds: number;
 }
 
 const CACHE_BYTES = 32 * 1024 * 1024;
 /**
- * Each cached part (section) of a temporary relay object counts as at least this size. That limits the number of cache entries if the parts
- * are tiny.
+ * The cache counts each entry as at least this size, so that tiny entries cannot become too many. An entry is this broker's part (section)
+ * of a temporary object that relays records between zones.
  */
 const SECTION_BYTES_MIN = 16 * 1024;
 const CACHE_IDLE_MS = 10_000;
@@ -102,7 +105,8 @@ export class ParcelReader {
       return bucket.get(key, range, { ...call, ...(isSecond ? {} : { into }) });
     };
     const { answer, settled } = await this.#calls[isInZoneBucket ? "zone" : "cluster"].call(sectionBytes, get);
-    // The first GET may still write to `into` after the second has won, so wait until both have ended.
+    // A slow GET is raced by a second one. The first may still write to the buffer `into` after the second has won, so wait until both have
+    // ended.
     await settled;
     if (answer instanceof Trouble) return this.#fail(key, answer.message);
     if (answer === undefined) return this.#fail(key, "it does not exist");

@@ -87,8 +87,8 @@ function stopOnSignals(bench: Bench, clock: Clock): void {
   };
   onStopSignal(clock, stop);
   if (isHangUpIgnored()) return;
-  // SIGHUP counts only as the first request to stop, because a closing terminal can send it several times. A second or third request would
-  // skip the verification of the records or the removal of the topic.
+  // SIGHUP stops the benchmark only if it is not stopping already, because a closing terminal can send it several times. Further stop
+  // requests would skip the verification of the records or the removal of the topic.
   process.on("SIGHUP", () => {
     if (stopCount === 0) stop();
   });

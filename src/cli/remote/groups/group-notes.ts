@@ -30,8 +30,8 @@ export async function readGroupNotes({ client, warn }: BrokerSession, group: str
     readKnownFindings(client, { group }),
     readGroupHistory(client, group).catch((error: unknown) => warn(`the group's history cannot be read: ${keepTrouble(error).message}`)),
   ]);
-  // `unchecked` has a message for each kind of problem that could not be checked. They are not printed for a server that reports no
-  // applications, such as Apache Kafka, because it never diagnoses problems.
+  // Warn of each kind of problem that could not be checked. That is skipped for a server that reports no applications, such as Apache
+  // Kafka, because such a server never diagnoses problems.
   if (applications !== undefined) for (const sentence of unchecked) warn(sentence);
   return { applications: applications ?? [], findings, history: history ?? null };
 }

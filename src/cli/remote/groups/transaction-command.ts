@@ -67,7 +67,7 @@ export async function listTransactions(session: BrokerSession, topic: string | u
   ]);
   await print(output === "json" ? renderJson(rows) : renderTable(header, cells));
   const owners = output === "json" ? "" : renderOwners(found, getApplications);
-  // The applications go to stderr, because scripts read every line of stdout as a transaction.
+  // The lines that name each transaction's applications go to stderr, because scripts read every line of stdout as a transaction.
   if (owners !== "") writeLine(2, `\n${owners}`);
   return older.size > 0 || offlineCount > 0 ? 1 : exitCode;
 }

@@ -26,8 +26,8 @@ function incompatible(subject: string): Trouble {
 async function judge(registry: RegistryClient, subject: string, schema: Schema, version: VersionName | undefined, normalize: boolean) {
   if (version !== undefined) return registry.check(subject, schema, version, normalize);
   const verdict = await unlessRefused(registry.check(subject, schema, undefined, normalize), 404, 405);
-  // Older registries answer 404 or 405 to a check against all versions, so an existing subject is then checked against its latest version.
-  // A subject that does not exist yet accepts any schema.
+  // Older registries respond with 404 or 405 to a check against all versions. In that case, the schema is checked against the subject's
+  // latest version. A subject that does not exist yet accepts any schema.
   if (verdict !== undefined || (await registry.listSubjects()).includes(subject))
     return verdict ?? registry.check(subject, schema, "latest");
   return { isCompatible: true, messages: [], problems: [] };
@@ -43,8 +43,8 @@ export async function checkSchema(session: BrokerSession, name: string, file: Sc
 
 export async function registerSchema(session: BrokerSession, subject: string, file: SchemaFile, normalize: boolean): Promise<void> {
   const registry = openRegistry(session);
-  // SUBJECT:VERSION is rejected here, although `weir schema check` accepts it. It would create a new subject, whose first schema passes any
-  // compatibility check.
+  // An argument of the form SUBJECT:VERSION is rejected here, although `weir schema check` accepts it. Taken as a name, it would create a
+  // new subject, whose first schema passes any compatibility check.
   if (parseVersionName("<subject>", subject).version !== undefined && !(await unlessRefused(registry.listVersions(subject), 404))) {
     throw invalidValue("<subject>", subject, "leave the version out, because the registry assigns it");
   }
@@ -69,7 +69,8 @@ export async function deleteSchema(session: BrokerSession, name: string, { perma
   const { output, print } = session;
   const registry = openRegistry(session);
   const { subject, version } = parseVersionName("<subject>", name);
-  // "latest" is rejected, because a permanent deletion begins with a soft deletion, after which another version is the latest.
+  // "latest" is rejected, because a permanent deletion takes two requests. The first soft-deletes the version, so in the second "latest"
+  // would mean another version.
   if (permanent && version === "latest")
     throw usage("--permanent needs the number of the version", "`weir schema versions --deleted` shows it");
   if (permanent && !acceptDataLoss) {

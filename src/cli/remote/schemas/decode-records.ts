@@ -21,8 +21,8 @@ export type DecodeRecords = (
 ) => Promise<readonly (DecodedPart | undefined)[]>;
 
 /**
- * Returns a function that decodes records with `codec`. `isDemanded` is true if a program expects JSON. A failure of the registry or the
- * decoder then ends the command.
+ * Returns a function that decodes records with `codec`. Set `isDemanded` if the output goes to a program that expects JSON. The command
+ * then fails if the registry or the decoder process does.
  */
 export function decodeWith(
   codec: Pick<RecordCodec, "decode">,

@@ -1,4 +1,4 @@
-/** The pieces that the texts of findings share. */
+/** Helpers that format counts and names in the messages of findings (diagnosed problems). */
 
 const NAME_CHARACTERS = 200;
 

@@ -32,7 +32,7 @@ export interface GroupFacts {
   readonly errorCount: number | null;
   /** The most recent errors of the group's applications, with one entry for each application and kind of error. */
   readonly errors: { readonly application: NamedApplication; readonly error: Omit<ApplicationError, "steps"> }[];
-  /** The open connections of the group's applications, also those that they use for other work. */
+  /** The number of open connections of the group's applications, including those that they use for other work. */
   readonly connections: number | null;
   readonly subscriptions: Subscription[] | null;
   /** The group's topics that were created automatically, because one of its applications asked for them. */

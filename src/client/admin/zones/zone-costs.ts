@@ -74,8 +74,8 @@ export interface ZoneCosts {
   readonly uncountedBrokers: number;
   readonly pairs: readonly PairCost[];
   /**
-   * What relaying would cost and save for each topic. Each is priced as if it were the only relayed topic, so it shares no temporary
-   * objects with others.
+   * For each topic, what it would cost and save to relay its records between zones through temporary objects in the bucket. Each topic is
+   * priced as if it were the only relayed one, and so shared no objects with other topics.
    */
   readonly topics: readonly (Relaying & Pick<TopicZoneFields, "name" | "relay"> & { readonly advice: string })[];
   readonly allTopics: Relaying;
@@ -193,8 +193,8 @@ function addRelaying(left: Relaying, right: Relaying): Relaying {
 }
 
 /**
- * Returns the advice on whether relaying one topic's records through the object store would save money. `together` is set if a relay mode
- * saves more for all topics together than any topic saves alone. It is then that mode.
+ * Returns advice on whether it would save money to relay one topic's records through the object store. `together` is the relay mode, if
+ * any, that saves more when all topics use it than any one topic saves alone.
  */
 function advise(topic: Relaying & Pick<TopicZoneFields, "relay">, together: Mode | undefined): string {
   const { relay, savedDollarsPerMonth: saved } = topic;

@@ -90,15 +90,15 @@ export function keepWhole(source: RegistryCopy): ImportSource {
 }
 
 /**
- * Prepares an import with `--tenant`, by renaming the subjects of one schema context of the source registry into the tenant's context. If
- * the source has a context with the tenant's name, that one is used, and otherwise its default context.
+ * Prepares an import with `--tenant`: it moves the subjects of one schema context of the source registry into the tenant's context. It
+ * takes the source's context that has the tenant's name. If there is none, it takes the source's default context.
  */
 export function moveIntoTenant(source: RegistryCopy, target: readonly StoredVersion[], tenant: string): ImportSource {
   const root = toScope(tenant);
   const from = source.versions.some(({ subject }) => subject.startsWith(root)) ? root : "";
   const isAllowed = (subject: string): boolean => getContextScope(subject) === from;
-  // A tenant that took over existing topics has their subjects in the default context, such as `shop.orders-value`. Its members see those
-  // together with the subjects of the tenant's own context. So imported names and ids must not collide with them.
+  // A tenant may have taken over existing topics, whose subjects are in the default context, such as `shop.orders-value`. Its members see
+  // those subjects together with the ones in the tenant's own context. So the imported names and ids must not collide with them.
   const adopted = target.filter(({ subject }) => getContextScope(subject) === "" && findTenant(subject, [tenant]) !== undefined);
   const [adoptedNames, adoptedById] = [new Set(adopted.map(({ subject }) => subject)), Map.groupBy(adopted, ({ id }) => id)];
   const { versions, settings, ...rest } = select(source, isAllowed, (each) => {
@@ -109,8 +109,8 @@ export function moveIntoTenant(source: RegistryCopy, target: readonly StoredVers
     const twin = adoptedById.get(each.id)?.find(({ schema }) => schema !== each.schema);
     return twin && `its id belongs to another schema, version ${twin.version} of ${twin.subject}`;
   });
-  // The context is removed from the subject names in references and aliases. A name without a context refers to the context of the subject
-  // that contains it, which is now the tenant's.
+  // Remove the schema context from the subject names in references and aliases. Such a name is then resolved in the context of the
+  // referring subject, which is now the tenant's context.
   const toRelative = (name: string): string => toName(qualifyReference("", name));
   const moved = [...settings].map(([subject, { config, mode }]): [string, Settings] => [
     root + toName(subject),
@@ -129,9 +129,9 @@ export function moveIntoTenant(source: RegistryCopy, target: readonly StoredVers
 }
 
 /**
- * Prepares an import without `--tenant` into a registry that has tenants, by leaving out the subjects that belong to a tenant. The target's
- * global settings must not change, and the default context has no settings of its own. So the source's global settings are copied to each
- * imported subject of that context.
+ * Prepares an import without `--tenant` into a registry that has tenants. It leaves out the subjects that belong to a tenant. The source's
+ * global settings are copied to each imported subject of the default context. That is because the target's global settings must not change,
+ * and the default context has no settings of its own.
  */
 export function keepBesideTenants(source: RegistryCopy, tenants: readonly string[]): ImportSource {
   const isAllowed = (subject: string): boolean => findTenant(subject, tenants) === undefined;

@@ -63,7 +63,8 @@ export class LetterSources {
     this.#seen.add(source);
     const hasCopy = letter.key !== null || letter.value !== null;
     const found = await this.#tryReadOriginal(topic, partition, BigInt(offsetText), hasCopy);
-    // The record must match the dead letter's key and value. If the topic was deleted and created again, that offset has another record.
+    // The record counts as the dead letter's original only if their keys and values match. If the topic was deleted and created again, the
+    // same offset may hold a different record.
     const original =
       found !== undefined && (!hasCopy || (isSame(found.key, letter.key) && isSame(found.value, letter.value))) ? found : undefined;
     if (original === undefined && !hasCopy) return "gone";

@@ -44,8 +44,8 @@ export async function findStart(kafka: KafkaClient, name: string, query: ReadQue
   const isCommitted = query.isolation === "read_committed";
   const [starts, logEnds, ends, byTime] = await Promise.all([
     readOffsets(kafka, topic, EARLIEST),
-    // The log end offsets are requested before the stable offsets. Otherwise records that arrive in between would seem to wait for a
-    // transaction.
+    // Request the log end offsets before the last stable offsets. In the other order, records that arrive between the two requests would
+    // seem to be held back by an open transaction.
     isCommitted ? readOffsets(kafka, topic, LATEST) : undefined,
     readOffsets(kafka, topic, LATEST, isCommitted),
     cursor === undefined && query.time !== undefined ? readOffsets(kafka, topic, BigInt(query.time), isCommitted) : undefined,

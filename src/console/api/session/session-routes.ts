@@ -126,7 +126,7 @@ function addSingleSignOnRoutes(api: ApiRouter, logins: Logins): void {
   );
 }
 
-/** Returns the `security` of the OpenAPI document. */
+/** Registers the authentication schemes in the OpenAPI document, and returns the value for its `security` field. */
 export function addSecuritySchemes({ openAPIRegistry }: ApiRouter, logins: Logins): Record<string, string[]>[] {
   const schemes = {
     password: {

@@ -1,4 +1,4 @@
-/** The console's card for partition moves with their reasons, and the balancer's rules that prevent other moves. */
+/** The console's card that shows partition moves and their reasons. It also shows which rules keep the balancer from making other moves. */
 import type { BrokerList, PartitionMove } from "../../api/cluster/cluster-schemas.ts";
 import { Badge, Card, type Column, Empty, formatAgo, formatDuration, formatInteger, Table, toSentence, UserText } from "../kit/kit.ts";
 

@@ -41,8 +41,8 @@ function listChoices({ code, group, applications = [] }: Attention): Silence[] {
 }
 
 function SilenceDialog({ choices, onClose }: { choices: readonly Silence[]; onClose: () => void }) {
-  // The dialog keeps the options (consumer group or applications) that it was opened with, although the page keeps refreshing the finding
-  // behind it.
+  // The dialog offers to silence the finding for its consumer group or for one of its applications. These choices are fixed when the dialog
+  // opens, although the page behind it keeps refreshing.
   const [offered] = useState(choices);
   const [chosen, setChosen] = useState("0");
   const silence = offered[Number(chosen)]!;

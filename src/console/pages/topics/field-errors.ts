@@ -1,12 +1,12 @@
-/** Shows an error of the API at the field that it names. */
+/** Shows an error of the HTTP API next to the form field that the error is about. */
 import { useEffect, useState } from "preact/hooks";
 import { ApiError, toSentence, toVisibleText } from "../kit/kit.ts";
 
 export interface FieldErrors {
   readonly at: (field: string) => string | undefined;
   /**
-   * Runs `work` in a dialog's `onSubmit`, and returns false after an error about one of `fields`. Other errors are rethrown, so that the
-   * dialog shows them.
+   * Runs `work` from a dialog's `onSubmit`. If it fails with an error about one of `fields`, that error is shown at the field, and the
+   * result is false. Other errors are rethrown, so that the dialog shows them.
    */
   readonly submit: (fields: readonly string[], work: () => Promise<void>) => Promise<boolean>;
 }

@@ -95,8 +95,8 @@ function tryGetLong(cursor: Cursor, start: number): number | undefined {
   const sign = isNegative ? -1 : 1;
   if (isPlainInteger && digitCount <= SAFE_DIGITS) return multiply(sign * digits, 1, 0, cursor);
   if (isPlainInteger && digits < NEARLY_2_TO_63) {
-    // `digits` is a rounded double, which is off by a few thousand at most. So the last six digits are read again from the text. After
-    // subtracting them, rounding gives the exact number of millions.
+    // `digits` holds the number as a rounded double, which is off by a few thousand at most. To get the exact value, read the last six
+    // digits again from the text, subtract them, and round the rest to whole millions.
     const rest = readLastSixDigits(cursor);
     return multiply(sign * Math.round((digits - rest) / 1e6), 1e6, sign * rest, cursor);
   }

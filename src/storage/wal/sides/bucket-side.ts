@@ -3,12 +3,11 @@
  * `bucket-keys.ts`.
  *
  * After an idle time, the first commit is sent at once. From then on, the waiting commits are sent once in each interval, or earlier if
- * enough bytes wait. A broker that may have been fenced sends less often. A failover blocks the broker by creating its next object first.
- * That takes two requests for each object, so the failover could otherwise never catch up.
+ * enough bytes wait. A broker that suspects a failover sends less often. The failover fences the broker by creating the WAL's next object
+ * before the broker does. It needs two requests for each try, so it could never win that race against a broker at full speed.
  *
- * A key is only ever written with one content. No object crosses a WAL position at which an upload to segment objects ends (a cut). For
- * example, with a cut at LSN 20, commits 18 to 23 become the objects 18 and 20. So recovery always finds a key exactly at the uploaded
- * position.
+ * A key is only ever written with one content. A new object begins wherever an upload to segment objects ends (a cut). For example, with a
+ * cut at LSN 20, commits 18 to 23 become the objects 18 and 20. So recovery always finds a key exactly at the uploaded position.
  */
 import { assert } from "../../../base/assert.ts";
 import { BufferPool } from "../../../base/buffer-pool.ts";
@@ -44,9 +43,9 @@ export interface BucketSideOptions extends BucketWriterOptions, SideTiming {
   readonly walId: string;
   readonly listing: SideListing;
   /**
-   * Checks that no failover has taken over this broker's WAL, by reading the metadata log to its end. Rejects if one has. This is
-   * sufficient because a failover is recorded in the log before it blocks writes to the WAL's replica. It is the check that is used if the
-   * replica is in the cluster's main bucket.
+   * Reads the metadata log to its end, and rejects if a failover has taken over this broker's WAL. Reading the log is enough, because a
+   * failover is recorded there before it blocks writes to the WAL's replica. This check is used if the replica is in the cluster's main
+   * bucket.
    */
   readonly confirmByLog: () => Promise<void>;
   /** True if the WAL switches to another replica when this one fails. */
@@ -94,9 +93,8 @@ export class BucketSide implements WalSide {
   readonly #trimmer: BucketTrimmer;
   readonly #pool: BufferPool;
   /**
-   * The WAL positions (LSNs) at which this replica must begin a new object in the bucket. Each is a position up to which the WAL's records
-   * may get uploaded to long-term storage. Crash recovery starts reading at such a position, and needs an object whose key has exactly that
-   * LSN.
+   * The WAL positions (LSNs) at which this replica must begin a new object in the bucket. Each is a position at which an upload of the
+   * WAL's records to segment objects may end. Crash recovery starts reading there, and needs an object whose key has exactly that LSN.
    */
   readonly #cuts = new Set<Lsn>();
   readonly #waiting: Waiting[] = [];
@@ -189,9 +187,8 @@ export class BucketSide implements WalSide {
     const { store, walId, confirmByLog } = this.#options;
     const { description, listing } = this;
     if (this.#seal !== undefined) throw this.#seal;
-    // Whether a failover has fenced this broker can be checked in the replica's own bucket only while the replica is open. A closed replica
-    // has cancelled its PUTs, and no longer knows which keys exist. It uses the metadata log instead, as does a replica in the cluster's
-    // main bucket.
+    // An open replica in a separate bucket looks in that bucket for a failover's fence. Any other replica asks the metadata log instead. A
+    // closed one must, because it has cancelled its PUTs, and no longer knows which keys exist.
     if (!isInOtherBucket(listing.place) || this.#nextLsn === undefined || this.#hasEnded) return confirmByLog();
     try {
       await checkUnsealed({
@@ -206,7 +203,7 @@ export class BucketSide implements WalSide {
       if (error instanceof Trouble && error.code === SIDE_SEALED && !this.#hasEnded) this.#noteSealed(error, []);
       throw error;
     }
-    // The stored error is tested again. One of the WAL's PUTs may have discovered a failover's fence just before `checkUnsealed` began.
+    // Check again whether a failover has fenced the replica. A PUT of WAL data may have hit the fence just before `checkUnsealed` began.
     // That PUT was no longer pending, so `checkUnsealed` did not see its failure.
     if (this.#seal !== undefined) throw this.#seal;
   }

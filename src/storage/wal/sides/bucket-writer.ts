@@ -70,14 +70,14 @@ interface Creation extends NewObject, PromiseWithResolvers<CreatedObject> {
 }
 
 /**
- * A slow PUT of WAL data is duplicated (hedged) after a delay that follows the recent p95 latency. That delay applies to objects up to this
- * size. An object of twice the size waits twice as long.
+ * A slow PUT of WAL data is duplicated (hedged) after a delay that is based on the recent p95 latency. For objects above this size, the
+ * delay grows in proportion: an object of 8 MiB waits twice as long.
  */
 const TIMED_BYTES = 4 * 1024 * 1024;
 const OBJECTS_PER_HEDGE = 10;
 /**
- * A slow PUT of WAL data may be duplicated (hedged), for one in ten objects on average. Unused duplicates are saved up for a burst of slow
- * requests, and this is the most that can be saved.
+ * A slow PUT of WAL data may be duplicated (hedged), for one in ten objects on average. The allowance accumulates while it is unused, up to
+ * this many duplicates, which a burst of slow requests can then use.
  */
 const MAX_SAVED_HEDGES = 5;
 const NO_HEDGE_AFTER_503_MS = 2_000;

@@ -37,7 +37,7 @@ export class FileImport {
   /** The first warning of each kind from the dry run that checks the file. */
   warnings: Warnings = [];
   stored = 0;
-  /** All records before this line are stored. */
+  /** The line of the file at which the import continues. All records before it are stored. */
   nextLine = 1;
   /** The lines after `nextLine` that are already stored. They exist because a failure in one partition does not stop the others. */
   readonly storedLater = new Set<number>();
@@ -75,9 +75,9 @@ export class FileImport {
       }
       if (total === 0) throw new Error("the file has no records");
       this.total = total;
-      // The warning "keys-split" says that the file seems to come from a topic with fewer partitions. The broker judges each request alone,
-      // and one request may have only the first partitions of an export. So the warning is dropped if any record of the file goes to the
-      // topic's last partition.
+      // The warning "keys-split" says that the file seems to come from a topic with fewer partitions. It can be wrong, because the broker
+      // sees only one request at a time, and that may hold only the first partitions of an export. So drop the warning if any record of the
+      // file goes to the topic's last partition.
       if (hasLastPartition) this.warnings = this.warnings.filter(({ code }) => code !== "keys-split");
       if (this.warnings.length > 0) return false;
     }
