@@ -1,4 +1,4 @@
-/** argv -> one command, or a confined child process; nothing else. */
+/** The entry point. Depending on the arguments, it runs either a `weir` command or one of the sandboxed child processes. */
 import { runCommandLine } from "./cli/program.ts";
 import { CHECKER_SUBCOMMAND, DECODER_SUBCOMMAND } from "./schema/decoder/decoder-subcommand.ts";
 import { WORKER_SUBCOMMAND } from "./table/worker/worker-subcommand.ts";

@@ -110,8 +110,8 @@ async function reportDamage(
 }
 
 /**
- * Waits for uploaded objects to appear in the metadata log. Returns those that do not. They are orphans, are listed only in pages (index
- * objects), or are deleted by now.
+ * Waits for uploaded objects to appear in the metadata log, and returns those that do not. Such an object may be an orphan. It may also be
+ * listed only in an index object (a page), or have been deleted meanwhile.
  */
 async function awaitCommits(
   uncommitted: readonly ObjectInfo[],

@@ -40,13 +40,13 @@ export interface CreatedPoint {
   readonly point: Point;
   readonly copiedObjects: number;
   readonly copiedBytes: number;
-  /** Whether the previous point was made from another bucket. */
+  /** Whether the previous restore point was taken from a different cluster bucket than this one. */
   readonly hasMoved: boolean;
 }
 
 /**
- * Adds a restore point to the backup. Rejects with the Trouble "backup-other-bucket", "backup-source-damaged", "backup-set-back",
- * "backup-damaged" or "backup-too-slow", or with one of an object store. No point is added then.
+ * Adds a restore point to the backup. Rejects with the error "backup-other-bucket", "backup-source-damaged", "backup-set-back",
+ * "backup-damaged" or "backup-too-slow", or with an object store error. No point is added then.
  */
 export async function createPoint(options: CreateOptions, world: BackupWorld): Promise<CreatedPoint> {
   const { cluster, bucket, movedAfter, backup, keepMs, repairs } = options;
@@ -81,9 +81,9 @@ function expiringBackup({ store }: Backup): Trouble {
 }
 
 /**
- * Returns false if a bucket lifecycle rule seems to be deleting objects of the backup. It checks only the oldest objects that the previous
- * restore point has, because such a rule removes those first. The oldest may be listed only in an index object (a page), so pages are
- * searched too.
+ * Returns false if a bucket lifecycle rule seems to be deleting objects of the backup. It checks only the oldest objects of the previous
+ * restore point, because such a rule removes those first. It also looks in the index objects (pages), because old objects may be listed
+ * only there.
  */
 async function isIntact(
   { source }: Point,

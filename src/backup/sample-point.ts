@@ -12,22 +12,25 @@ import { listReferenced } from "./object-copier.ts";
 import type { Point } from "./point-format.ts";
 
 export interface Sample {
-  /** The number of objects that were checked, including pages. */
+  /** The number of objects that were checked, including index objects (pages). */
   readonly objects: number;
-  /** The first fault that a restore would meet, such as "KEY is missing". */
+  /** The first problem that would make a restore fail, such as "KEY is missing", where KEY is an object's key. */
   readonly fault: string | undefined;
 }
 
-/** An object, and the number of samples that are allotted to it. For a page (an index object), they cover the objects that it lists. */
+/**
+ * An object, and how many objects may be checked on its behalf. An index object (a page) passes that number on to the objects that it
+ * lists.
+ */
 type Share = readonly [SegmentObject, number];
 
 const MOST_SAMPLES = 2_000;
 const REQUESTS_AT_ONCE = 32;
 
 /**
- * Checks that a point's objects exist and have the right size. If it has more than `mostSamples` objects, that many are chosen evenly by
- * age. The oldest is among them, because a lifecycle rule deletes it first. Rejects with the Trouble "backup-point-pruned", or with one of
- * the object store.
+ * Checks that the objects of a backup's restore point exist and have the right size. If there are more than `mostSamples` objects, it
+ * checks only that many, spread evenly by age. The oldest is always checked, because a lifecycle rule would delete it first. Rejects with
+ * the error "backup-point-pruned", or with an object store error.
  */
 export async function samplePoint(backup: Backup, point: Point, { crc32c }: BackupWorld, mostSamples = MOST_SAMPLES): Promise<Sample> {
   const { store } = backup;

@@ -9,7 +9,7 @@ export interface Verified {
   readonly objects: number;
   readonly bytes: number;
   readonly faultCount: number;
-  /** The first faults, each with the offsets that a restore would lack. */
+  /** Descriptions of the first few missing or damaged objects. Each names the offsets that a restore would lack. */
   readonly faults: readonly string[];
 }
 

@@ -6,11 +6,11 @@ export interface TroubleOptions {
   readonly code: string;
   /** The error message, in one line. It names the setting or resource at fault, its current value, and what would be correct. */
   readonly message: string;
-  /** The same call may succeed later without anybody acting. */
+  /** True if the same call may succeed later without anybody's intervention. */
   readonly retryable: boolean;
-  /** What the operator can do, one sentence; part of the one-line error at start-up. */
+  /** What the operator can do, in one sentence. It is part of the error line that is printed at start-up. */
   readonly remedy?: string;
-  /** Process exit code when this ends a command: 1 failure, 2 bad usage or configuration, 70 fenced. */
+  /** The process's exit code if this error ends a command: 1 for a failure, 2 for bad usage or configuration, and 70 if it was fenced. */
   readonly exitCode?: 1 | 2 | 70;
   /**
    * True if the cause may be a volume or a secret that is not mounted yet. `weir start` then exits with code 1, so that it is restarted.
@@ -37,13 +37,13 @@ export class Trouble extends Error {
   }
 }
 
-/** For `catch`. A trouble becomes the result, and anything else is thrown again. */
+/** A handler for `catch`. It returns the error if it is a `Trouble`, and throws anything else again. */
 export function keepTrouble(error: unknown): Trouble {
   if (error instanceof Trouble) return error;
   throw error;
 }
 
-/** For `catch`. After a trouble the result is undefined, and anything else is thrown again. */
+/** A handler for `catch`. It turns a `Trouble` error into undefined, and throws anything else again. */
 export function ignoreTrouble(error: unknown): undefined {
   keepTrouble(error);
 }
@@ -56,7 +56,7 @@ export function unlessTrouble<Value>(work: Promise<Value>, code: string): Promis
   });
 }
 
-/** A failure that a retry does not fix: exit code 1. */
+/** Creates the error for a failure that a retry does not fix. The exit code is 1. */
 export function nonRetryable(code: string, message: string, remedy?: string): Trouble {
   return new Trouble({ code, message, ...(remedy === undefined ? {} : { remedy }), retryable: false });
 }
@@ -74,7 +74,7 @@ export function mayBeLate({ code, message, remedy, retryable, exitCode, cause }:
   return new Trouble({ code, message, ...(remedy === undefined ? {} : { remedy }), retryable, exitCode, cause, mayBeLate: true });
 }
 
-/** A command line or a client setting that is wrong. */
+/** Creates the error for a wrong command line or client setting. */
 export function usage(message: string, remedy: string): Trouble {
   return mistake("usage", message, remedy);
 }
@@ -113,16 +113,19 @@ export function escapeControls(text: string): string {
   return text.replace(/\p{Cc}/gu, (control) => `\\x${control.charCodeAt(0).toString(16).padStart(2, "0")}`);
 }
 
-/** A trouble as plain data, for another process. */
+/** A `Trouble` error as plain data, which can be sent to another process. */
 export interface TroubleReport {
   readonly code: string;
   readonly message: string;
   readonly remedy: string | null;
-  /** False: the same attempt fails again until somebody removes the cause. */
+  /** If false, a retry would fail in the same way until somebody removes the cause. */
   readonly isRetryable: boolean;
 }
 
-/** The maximum length of a reported message or remedy. A message may quote the response of a store. */
+/**
+ * The maximum length of an error's message or remedy when it is sent to another process. A message can be long, because it may quote the
+ * response of an object store.
+ */
 const TEXT_LENGTH_MAX = 1_000;
 
 export function reportTrouble({ code, message, remedy, retryable }: Trouble): TroubleReport {

@@ -1,6 +1,6 @@
 /**
- * Adds two kinds of client state to the broker's report of such state: the tracked applications, and the consumer lag series. They have a
- * maximum count and no memory budget. Fetch sessions are similar, but their handler reports them.
+ * Adds two entries to the broker's report of the state that it keeps for clients: the tracked applications, and the time series of consumer
+ * lag. Both are limited by count, and not by a memory budget. So are fetch sessions, but the Fetch handler reports those.
  */
 import { MAX_APPLICATIONS } from "../api/applications/applications.ts";
 import type { LagSources } from "../api/services.ts";

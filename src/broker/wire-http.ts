@@ -1,4 +1,7 @@
-/** Constructs a broker's HTTP listeners. They open first, so that /readyz responds during a long start. Users and ACLs come later. */
+/**
+ * Constructs a broker's HTTP listeners. They open early, so that /readyz responds during a long start. Their authentication and ACL checks
+ * are connected later.
+ */
 
 import type { Config } from "../config/config.ts";
 import { mayChooseHttpPort } from "../config/http-fallback.ts";
@@ -35,11 +38,11 @@ export interface HttpListeners {
 /** The broker's state that the HTTP listeners report. */
 export interface HttpStatus extends Record<"getReadinessProblems" | "getImpairments" | "getWarnings", () => readonly Condition[]> {
   getMissingTopics?(): readonly Condition[];
-  /** Undefined until the broker has registered. */
+  /** The cluster's metadata. It is undefined until the broker has registered. */
   readonly metadata?: Pick<BrokerMetadata, "image"> | undefined;
   /** Lists why the other brokers on this machine are not ready. */
   listNeighbourProblems?(): Promise<readonly string[]>;
-  /** Undefined until the broker serves. */
+  /** The handlers of the HTTP listeners. It is undefined until the broker serves clients. */
   readonly handlers?: HttpHandlers | undefined;
 }
 
@@ -64,7 +67,7 @@ export function makeAuthenticator(
   return new HttpAuthenticator({ ...options, toName, takesPasswords: config.getBoolean("http.passwords.enable") });
 }
 
-/** Returns undefined if the broker has no HTTP listener. If it throws a Trouble, no listener stays open. */
+/** Starts the broker's HTTP listeners, or returns undefined if it has none. If it throws a `Trouble` error, no listener stays open. */
 export function startHttp(
   config: Config,
   world: World,
@@ -109,8 +112,8 @@ export function startHttp(
 }
 
 /**
- * Starts the HTTP listeners of a process that runs no broker, such as one that delays its start. It knows no users, so with an authorizer
- * nobody can log in, as during a broker's start.
+ * Starts the HTTP listeners in a process that runs no broker yet, for example because its start is delayed. The process knows no users. So
+ * if an authorizer is configured, nobody can log in, just as while a broker is starting.
  */
 export function startHttpAlone(config: Config, world: World, getReadinessProblems: () => readonly string[]): { close(): Promise<void> } {
   // No certificate metrics are declared here, because the broker that this process starts later declares them.
@@ -143,8 +146,8 @@ export function enableHttpLogins(
   const takingTokens = config.listeners.filter(({ security }) => security?.sasl?.oauth !== undefined);
   authenticator.follow({
     authorizer,
-    // Anonymous HTTP callers are passed to the authorizer only if ACLs deny by default, or are not enforced.
-    // `allow.everyone.if.no.acl.found` is meant for clients that have authenticated, and must not give anonymous callers access.
+    // If ACLs are enforced and `allow.everyone.if.no.acl.found` is true, anonymous HTTP callers are not passed to the authorizer. That
+    // setting is meant for clients that have authenticated, and must not give anonymous callers access.
     takesAnonymous: settings?.isLogOnly === true || settings?.isAllowedWithoutAcl === false,
     startLogin: () => new PlainExchange({ store: credentials, hasher, listed: new Map() }),
     startTokenLogins: () =>

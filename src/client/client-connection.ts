@@ -36,9 +36,9 @@ export interface ConnectionOptions {
   readonly transport: Pick<Transport, "connect">;
   readonly clock: Clock;
   readonly random: Random;
-  /** Undefined for an unencrypted connection. */
+  /** The TLS settings, or undefined for an unencrypted connection. */
   readonly tls?: ClientTls | undefined;
-  /** Undefined for a connection without authentication. */
+  /** How to log in, or undefined for a connection without authentication. */
   readonly login?: ClientLogin | undefined;
   readonly clientId: string;
   readonly softwareVersion: string;
@@ -55,8 +55,8 @@ export interface ConnectionOptions {
    */
   readonly namePrefix?: string;
   /**
-   * Replaces the error with which `request` rejects. The usual texts name command-line options, which do not apply if the client runs
-   * inside a broker, as for a cluster link.
+   * Rewrites the error with which `request` rejects. The default messages mention command-line options, which make no sense when the client
+   * runs inside a broker, for example for a cluster link.
    */
   readonly reword?: (trouble: Trouble) => Trouble;
   /** Called for each request. The result is disposed when the request ends. */
@@ -132,7 +132,7 @@ export class ClientConnection {
   readonly #flushed: { readonly resolve: () => void; readonly reject: (error: Trouble) => void }[] = [];
   readonly #framePool: BufferPool;
   #socket: TransportConnection | undefined;
-  /** The bytes of the next response's 4-byte length prefix that have arrived, if a network chunk ended within that prefix. */
+  /** Holds the first bytes of a response's 4-byte length prefix, if a network chunk ended in the middle of that prefix. */
   #head: Uint8Array = NO_BYTES;
   /** The response that is being received. */
   #frame: Uint8Array | undefined;
@@ -159,7 +159,7 @@ export class ClientConnection {
     this.#framePool = new BufferPool({ clock: options.clock, ...FRAME_POOL });
   }
 
-  /** Connects and authenticates. Rejects with the retryable Trouble "broker-unreachable", or with a Trouble from `logIn`. */
+  /** Connects and authenticates. Rejects with the retryable error "broker-unreachable", or with the error of `logIn`. */
   static async open(place: Place, options: ConnectionOptions): Promise<ClientConnection> {
     const connection = new ClientConnection(place, options);
     await connection.#connect();
@@ -434,7 +434,7 @@ export class ClientConnection {
       if (bytes.length === 0) this.#socket?.recycle?.(chunk);
     }
     while (bytes.length >= 4) {
-      // A listener with TLS answers plain text with an alert, and closes the connection.
+      // If the broker's listener expects TLS and gets plain text, it sends a TLS alert and closes the connection.
       const isTlsAlert = bytes[0] === TLS_ALERT && bytes[1] === TLS_MAJOR_VERSION;
       const end = 4 + frameLength(bytes);
       if (end < 4 || end > MAX_ANSWER_BYTES) {

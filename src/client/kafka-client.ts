@@ -1,6 +1,7 @@
 /**
  * Routes Kafka requests to any broker, the controller, a partition's leader or a group's coordinator. Bootstrap addresses are tried in
- * order, and then the addresses from metadata. Only retryable Troubles are retried, a limited number of times, with backoff and jitter.
+ * order, and then the addresses from metadata. Only retryable `Trouble` errors are retried, a limited number of times, with backoff and
+ * jitter.
  */
 
 import { type Backoff, drawPauseMs } from "../base/backoff.ts";
@@ -34,11 +35,11 @@ export interface KafkaClientOptions extends ConnectionOptions {
    * For how many milliseconds after the first failure a request is retried on COORDINATOR_LOAD_IN_PROGRESS, even when `retries` is used up.
    */
   readonly loadWaitMs?: number;
-  /** This long after the first failure, the client gives up on a broker that does not respond, even if retries are left. */
+  /** The client gives up on an unresponsive broker this long after the first failure, even if retries are left. */
   readonly silenceMs?: number;
   /** The backoff before the second attempt. It doubles up to `MAX_PAUSE_MS`. */
   readonly retryBackoffMs: number;
-  /** When it aborts, the connections are closed and nothing is tried again. */
+  /** When this signal aborts, the client closes its connections and stops retrying. */
   readonly signal?: AbortSignal;
   /**
    * Lets the caller show that a request is being retried. It is called at the first retry, with a function that returns the latest error.
@@ -125,7 +126,7 @@ export class KafkaClient {
 
   /**
    * Returns a connection to any broker. It prefers the one that responded last, then the bootstrap servers, and then the brokers from
-   * metadata. If none responds, it rejects with Trouble "broker-unreachable", which names all of them.
+   * metadata. If none responds, it rejects with the error "broker-unreachable", which names all of them.
    */
   async any(): Promise<ClientConnection> {
     const { bootstrap, clock } = this.options;
@@ -190,7 +191,7 @@ export class KafkaClient {
     return answer;
   }
 
-  /** Works like `topics`, but returns each partition's real leader, and never a relay (a broker that forwards requests from its zone). */
+  /** Like `topics`, but returns each partition's real leader. It never returns a zone proxy, which only forwards requests to the leader. */
   owners(names: readonly string[] | null): Promise<readonly TopicInfo[]> {
     return this.topics(names, false, true);
   }

@@ -1,4 +1,7 @@
-/** Explains Kafka's error codes in plain words, with remedies, for the commands and the console. The code stays Kafka's error name. */
+/**
+ * Explains Kafka's error codes in plain words, with remedies, for the commands and the console. The `code` of the resulting error is still
+ * Kafka's name for it.
+ */
 import { findUnit } from "../base/units.ts";
 import { TOPIC_NAME_RULE } from "../config/topics/topic-names.ts";
 import type { ErrorCodeName } from "../protocol/error-codes.ts";
@@ -20,8 +23,9 @@ export interface WantedAccess {
   /** The text that follows "ask for", such as "READ on topic orders". */
   readonly grant: string;
   /**
-   * What a CLUSTER_AUTHORIZATION_FAILED error was about, so that a member of a tenant can get suitable advice. "topic" means that what is
-   * really missing is a permission on a topic. "tenant-rule" means that the broker has said that a rule for tenants forbids the request.
+   * What a CLUSTER_AUTHORIZATION_FAILED error was about. It selects the advice for a member of a tenant.
+   * - "topic": the missing permission is really one on a topic.
+   * - "tenant-rule": the broker has said that a rule for tenants forbids the request.
    */
   readonly area?: "topic" | "users-and-acls" | "costs" | "tenant-rule" | undefined;
 }
@@ -173,8 +177,8 @@ export interface Task {
 export const task = (failure: string, action: string, ...needs: Need[]): Task => ({ failure, action, needs });
 
 /**
- * Describes a request about users or ACLs, for its error messages. It needs a permission on the cluster, but inside a tenant the tenant's
- * administrators may send it too.
+ * Describes a request about users or ACLs, for its error messages. Such a request needs a permission on the cluster. Within a tenant, the
+ * tenant's administrators may send it too.
  */
 export const accessTask = (failure: string, action: string, operation: "ALTER" | "DESCRIBE"): Task => ({
   ...task(failure, action, [operation, "cluster"]),

@@ -1,7 +1,7 @@
 /**
- * Lets a client see another cluster with a prefix before each topic, group and transactional id. A cluster link into a tenant uses this, so
- * that all its code sees names with the tenant's prefix. ACLs and quotas are not renamed here, because more than their names must change
- * (`links/tenant-permissions.ts`).
+ * Lets a client see another cluster as if each topic, group and transactional id there had a prefix. A cluster link that copies into a
+ * tenant uses this, so that all of the link's code sees names with the tenant's prefix. ACLs and quotas are not renamed here, because they
+ * need other changes too (`links/tenant-permissions.ts`).
  */
 import { DecodeError } from "../protocol/codec-error.ts";
 import { ConfigResourceType } from "../protocol/config-resource.ts";
@@ -13,8 +13,9 @@ import { addPrefix, removePrefix } from "../protocol/tenants/name-prefix.ts";
 import { Writer } from "../protocol/writer.ts";
 
 /**
- * A protocol reader that adds the tenant's prefix to every topic, group and transactional id. The base class makes an exception for the
- * special names that refer to another tenant's shared topic. A name from a link's source cluster must never get that exception.
+ * A protocol reader that adds the tenant's prefix to every topic, group and transactional id. The base class does not add it to the special
+ * names that refer to another tenant's shared topic. This class always adds it, because a name from a link's source cluster must never
+ * refer to such a topic.
  */
 class PrefixingReader extends Reader {
   override toStoredName(name: string): string;
@@ -52,8 +53,8 @@ function renameTopics<Resource extends { readonly resourceType: number; readonly
 }
 
 /**
- * Removes the prefix from the topic names in a DescribeConfigs request. The codec cannot do that, because it does not know that these
- * strings are topic names.
+ * Removes `prefix` from the topic names in a DescribeConfigs request. The protocol codec cannot do that, because it does not know that
+ * these resource names are topic names.
  */
 export function shortenRequest<Request>(apiKey: number, request: Request, prefix: string): Request {
   if (prefix === "" || apiKey !== describeConfigsApi.key) return request;
@@ -61,8 +62,8 @@ export function shortenRequest<Request>(apiKey: number, request: Request, prefix
 }
 
 /**
- * Adds the prefix to the topic names in a response that the codec does not recognize as such. They are the resource names of
- * DescribeConfigs, and the names inside the binary assignments of DescribeGroups.
+ * Adds the prefix to those topic names in a response that the protocol codec treats as plain strings or bytes. These are the resource names
+ * of DescribeConfigs, and the names inside the binary assignments of DescribeGroups.
  */
 export function prefixResponse<Response>(apiKey: number, response: Response, prefix: string): Response {
   if (prefix === "") return response;

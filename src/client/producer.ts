@@ -66,7 +66,7 @@ export class Producer {
   /** Resolves when all records are acknowledged as `acks` requires. If it rejects with a Trouble, some records may have been written. */
   async send(partition: number, records: readonly RecordInput[]): Promise<void> {
     if (this.#options.isIdempotent) {
-      // Concurrent sends share one producer id, under which the sequences are counted.
+      // Concurrent sends must use the same producer id, because sequence numbers are counted per producer id.
       this.#initialising ??= this.#options.client.retrying(() => requestProducerId(this.#options.client));
       this.#identity = await this.#initialising;
     }
@@ -134,8 +134,8 @@ export class Producer {
 export async function requestProducerId(client: KafkaClient): Promise<ProducerIdentity> {
   const request = newInitProducerIdRequest({ transactionalId: null, transactionTimeoutMs: 60_000 });
   const answer = await (await client.any()).request(initProducerIdApi, request, { max: 5 });
-  // Kafka denies InitProducerId with CLUSTER_AUTHORIZATION_FAILED, although WRITE on any topic would be enough. So the error message asks
-  // for that permission instead of one on the cluster.
+  // Kafka denies InitProducerId with CLUSTER_AUTHORIZATION_FAILED, but the client needs no permission on the cluster. WRITE on any topic is
+  // enough, so the error message asks for that.
   if (answer.errorCode === ErrorCodes.CLUSTER_AUTHORIZATION_FAILED) {
     const facts = { code: "cluster-authorization-failed", message: "you may not write to any topic", retryable: false };
     throw denialTrouble(facts, { grant: "WRITE on the topic, which the role producer includes", area: "topic" });

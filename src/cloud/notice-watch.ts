@@ -1,9 +1,9 @@
 /**
- * Polls the cloud once a second for notices that this machine will be terminated. Each path is polled separately, so one that hangs delays
- * no other.
+ * Polls the cloud's metadata service once a second for notices that this machine will be terminated. Each URL path is polled separately, so
+ * one that hangs delays no other.
  *
- * A failed read neither adds nor withdraws a notice. While reads fail, a known notice stays in effect until a minute after the time that it
- * has announced.
+ * A failed read neither adds nor withdraws a notice. While reads fail, a known notice stays in effect until a minute after its announced
+ * time.
  */
 import { type Backoff, longestPauseMs } from "../base/backoff.ts";
 import type { Clock } from "../base/clock.ts";
@@ -27,8 +27,8 @@ export interface StandingNotice extends Omit<Notice, "leftMs"> {
 
 const READ_EVERY_MS = 1_000;
 /**
- * The backoff for polling a URL path for notices that the cloud's metadata service does not have. On Google Kubernetes Engine (GKE) the
- * path is hidden from pods permanently. Polling continues anyway, because elsewhere the path may be missing only for a moment.
+ * The cloud's metadata service may report that a URL path for termination notices does not exist. That path is then polled with this
+ * backoff. Google Kubernetes Engine (GKE) hides the path from pods permanently, but elsewhere it may be missing only for a moment.
  */
 const ABSENT_RETRY: Backoff = { firstPauseMs: 2_000, maxPauseMs: 600_000 };
 const FIRST_READ_WITHIN_MS = 1_000;

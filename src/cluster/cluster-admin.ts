@@ -12,7 +12,10 @@ import type { KnownWait } from "./takeover/wal-waits.ts";
 /** A partition and its new leader. If `toNodeId` is undefined, the current leader stays, so a move in progress is cancelled. */
 export interface MoveRequest extends StreamId {
   readonly toNodeId: number | undefined;
-  /** Set if the move is part of draining its broker. Unlike other requested moves, it does not pin the partition to the new leader. */
+  /**
+   * Set if the partition moves because its leader is being drained. Other requested moves pin the partition to its new leader, but this one
+   * does not.
+   */
   readonly isDrain?: true;
 }
 
@@ -28,10 +31,11 @@ export interface OngoingMove extends StreamId {
 }
 
 /**
+ * The state of a broker:
  * - "serving": the broker responds.
  * - "draining": it responds, and is about to stop.
  * - "silent": it is registered and does not respond.
- * - "stopped": it has stopped, and partitions may wait for its next start.
+ * - "stopped": it has stopped, and its partitions may be waiting for it to start again.
  * - "left": it has left the cluster, or it died and other brokers have its partitions.
  */
 export type BrokerCondition = "serving" | "draining" | "silent" | "stopped" | "left";
@@ -78,14 +82,14 @@ export interface BrokerReport {
 
 export interface ClusterAdmin {
   /**
-   * The broker that clients should ask to change the cluster. It is the controller while that is reachable, and otherwise this broker,
-   * which can do it too.
+   * The broker that clients should send administrative requests to. It is the controller if that is reachable. Otherwise it is this broker,
+   * which can serve such requests too.
    */
   readonly controllerNodeId: number;
   /**
-   * Returns true if the metadata log lists the broker as running, but clients must not be sent to it. There are two cases. The broker
-   * responds neither to this broker nor to the entry in the metadata log that suspects it of having failed. Or it is leaving, and has no
-   * partitions.
+   * Returns true if the metadata log lists the broker as running, but clients must not be sent to it. There are two cases:
+   * - It does not respond to this broker, and has not responded to a suspicion of failure in the metadata log either.
+   * - It is leaving the cluster, and has no partitions.
    */
   isDown(nodeId: number): boolean;
   /** Resolves when the leaders have accepted the moves, which continue after that. The outcomes are in the order of `requests`. */

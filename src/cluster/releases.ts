@@ -9,7 +9,7 @@
 export interface Release {
   readonly version: string;
   readonly commit: string;
-  /** The newest cluster format that it reads. */
+  /** The newest version of the cluster's metadata format that this release can read. */
   readonly formatLevel: number;
 }
 
@@ -24,8 +24,8 @@ export const RELEASES: readonly Release[] = [
 ];
 
 /**
- * Returns the version of an early release from the cluster format with which its broker has registered. Releases before 0.2.0 all report
- * version 0.1.0, but each has a different format. Later releases can share a format.
+ * Tells the releases before 0.2.0 apart. They all report version 0.1.0, but each registers with a different version of the cluster's
+ * metadata format (`formatLevel`). This does not work for later releases, which can share a format.
  */
 export function tryFindEarlyVersion(formatLevel: number | undefined): string | undefined {
   return RELEASES.find((release) => release.formatLevel === formatLevel)?.version;

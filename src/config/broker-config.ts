@@ -73,8 +73,8 @@ export class BrokerConfig implements Config {
   private readonly derived: Readonly<Record<string, number>>;
 
   /**
-   * Each of `values` must already have been validated and normalised by itself. Throws Trouble "config-bad-value" for an invalid
-   * combination of values.
+   * Each entry of `values` must already be validated and normalised. This checks only their combination, and throws the error
+   * "config-bad-value" if it is invalid.
    */
   constructor(values: ReadonlyMap<string, SetValue>, memoryLimitBytes: number, hostName: string, cores = 1) {
     this.values = new Map(values);

@@ -11,12 +11,13 @@ import { isMemoryMode } from "./memory-mode.ts";
  */
 export const FALLBACK_HTTP_PORTS = [18080, 0] as const;
 
-/** The settings that do not show that a broker is deployed for real. A broker with only these may still take another HTTP port. */
+/** Setting one of these is no sign of a real deployment. A broker with no other settings may still fall back to another HTTP port. */
 const INCIDENTAL: ReadonlySet<string> = new Set(["cloud", "logger.level", "logger.format"]);
 
 /**
- * Returns whether the broker may use another HTTP port if the default port is taken. That is so if it has no settings other than
- * `INCIDENTAL` ones, or if it runs with `--memory` and sets neither `http.listener` nor `console.url`.
+ * Returns whether the broker may use another HTTP port if the default port is taken. It may in two cases:
+ * - All settings that the user has given are in the list `INCIDENTAL`.
+ * - It runs with `--memory`, and neither `http.listener` nor `console.url` is set.
  */
 export function mayChooseHttpPort(config: Pick<Config, "listSources">): boolean {
   const keys = [...config.listSources().keys()];

@@ -29,7 +29,7 @@ export interface ParsedListeners {
   readonly skipped: readonly string[];
 }
 
-/** Throws Trouble "config-bad-value". */
+/** Parses the settings `listeners` and `advertised.listeners`. Throws the error "config-bad-value". */
 export function parseListeners(input: ListenerInput): ParsedListeners {
   const controllers = new Set(input.controllerNames.map((name) => name.toUpperCase()));
   const protocols = parseProtocolMap(input.protocolMap, input.sourceOf("listener.security.protocol.map"));

@@ -25,25 +25,25 @@ export interface BrokerShare {
   readonly choosesId: boolean;
   /** The broker's WAL file or device in the syntax of the setting `wal`, without the remote replica. */
   readonly wal: string;
-  /** Each entry is "KEY=VALUE". They override the configuration that they were derived from. */
+  /** The settings in which this broker differs from the shared configuration, each as "KEY=VALUE". */
   readonly overrides: readonly string[];
 }
 
 /**
- * The node id that is recorded in the header of each existing WAL on this machine. The keys are the devices that `wal` lists, or the first
+ * Maps each existing WAL on this machine to the node id in its header. A key is a device that the setting `wal` lists, or the first
  * broker's WAL file.
  */
 export type DeviceOwners = ReadonlyMap<string, number>;
 
 /**
- * With `brokers=auto`, at most one broker is started for this much memory. With less, a broker accepts only small batches (`limits.ts`).
+ * With `brokers=auto`, each broker must have at least this much memory. A broker with less would accept only small batches (`limits.ts`).
  */
 const BYTES_PER_BROKER = 1024 ** 3;
 const LARGEST_PORT = 65535;
 
 /**
- * Returns whether `weir start` runs its brokers as child processes of a supervisor. It does even for one broker with `brokers=auto` or a
- * list of devices, because the machine may have had more brokers before.
+ * Returns whether `weir start` runs its brokers as child processes of a supervisor. With `brokers=auto` or a list of devices, it does so
+ * even for a single broker, because the machine may have had more brokers before.
  */
 export function isSupervised(config: Config): boolean {
   return (
@@ -105,8 +105,8 @@ export function isNodeIdChosen(config: Config): boolean {
 }
 
 /**
- * Returns whether this machine's WALs belong to a broker that has chosen its own node id, such as 7, as a single broker with
- * `cluster.brokers=many` does. Brokers that are added to the machine must then choose their ids too.
+ * Returns whether an existing WAL on this machine belongs to a broker that chose its node id automatically. A single broker with
+ * `cluster.brokers=many` does that. Any brokers that are added to the machine must then choose their ids too.
  */
 function hasChosenBefore(config: Config, owners: DeviceOwners): boolean {
   const isShared = config.getStatic("cluster.brokers") === "many";
@@ -198,7 +198,10 @@ const renderListeners = (listeners: readonly ListenerConfig[], index: number): s
 const renderHttpListener = (http: HttpListenerConfig | undefined, index: number): string =>
   http === undefined ? "" : `${http.tls === undefined ? "" : "https://"}${renderPlace(http, index)}`;
 
-/** Returns HOST:PORT for the machine's broker number `index`, which is added to the port. Port 0, which means any free port, stays 0. */
+/**
+ * Returns HOST:PORT for the broker with the number `index` on this machine, by adding `index` to the port. Port 0, which means any free
+ * port, stays 0.
+ */
 function renderPlace({ host, port }: { readonly host: string; readonly port: number }, index: number): string {
   return formatHostAndPort(host, port === 0 ? 0 : port + index);
 }

@@ -95,7 +95,9 @@ export function listDevices(config: Pick<Config, "get">): readonly string[] {
   return splitWal(parseWalSides(config.get("wal"), "the configuration").local);
 }
 
-/** Parses the part of the setting `wal` that names the local device: `block:`, `file:` or `memory:`. Throws Trouble "config-bad-value". */
+/**
+ * Parses the part of the setting `wal` that names the local device: `block:`, `file:` or `memory:`. Throws the error "config-bad-value".
+ */
 export function parseWal(text: string, source: string): WalConfig {
   const value = text.trim();
   const fail = (expected: string) => badValue("wal", text, expected, source);
@@ -121,7 +123,7 @@ export function parseWal(text: string, source: string): WalConfig {
   throw fail(WAL_FORM);
 }
 
-/** Throws Trouble "config-bad-value". */
+/** Parses the URL of an object store. Throws the error "config-bad-value". */
 export function parseObjectStore(text: string, source: string, key = "object.store"): StorePlace {
   const fail = (expected: string) => badValue(key, text, expected, source);
   const place = tryParseStore(text.trim(), STORE_KINDS, fail);
@@ -148,14 +150,14 @@ function tryParseBucket(value: string, fail: (expected: string) => Error): Store
   return place;
 }
 
-/** Returns undefined if `value` is of none of these kinds. */
+/** Parses the URL of an object store. Returns undefined if its scheme belongs to none of `kinds`. */
 function tryParseStore(value: string, kinds: readonly StoreKind[], fail: (expected: string) => Error): StorePlace | undefined {
   const kind = kinds.find(({ scheme }) => value.startsWith(scheme));
   const rewritten = kind === undefined ? kinds.map((other) => other.rewrite?.(value)).find(Boolean) : undefined;
   if (rewritten !== undefined) throw fail(rewritten);
   const place = kind?.parse(value.slice(kind.scheme.length), fail, listForms(kinds));
-  // Credentials in any option are rejected, because the metadata log records the URL as it was written. That includes the first value of
-  // a repeated option, which the store's parser does not look at.
+  // Reject credentials in any option, because the metadata log stores the URL exactly as it was written. All values of a repeated option
+  // are checked, even the first, which the store's parser ignores.
   const options = new URLSearchParams(value.slice(splitOptions(value).path.length));
   if (place !== undefined && [...options.values()].some(hasCredentials)) throw fail("a URL without a password, a key or a signature");
   return place;

@@ -24,8 +24,8 @@ type NodeIdSource = Pick<ClusterImage, "formatLevel" | "wals">;
 const LAST_RISING_ID = 2 ** 31 - 2 ** 20;
 /**
  * A new broker reserves a node id by creating an object for it in the bucket, and tries the ids one by one. Brokers that crashed before
- * they registered leave such objects behind. After every this many ids that were taken, one LIST request is used to skip the following
- * taken ids.
+ * they registered leave such objects behind. Each time this many ids turn out to be taken, the broker sends one LIST request to skip the
+ * remaining taken ids.
  */
 const CLAIMS_BEFORE_LISTING = 16;
 

@@ -50,9 +50,9 @@ export function setSide(editor: RecordEditor, side: SideListing, { nodeId, walId
 }
 
 /**
- * Returns whether a failover is still allowed to fence a broker. The WAL replica from which the failover recovers must still be the
- * broker's current one. If the failover began because the broker did not respond to a liveness challenge in the metadata log, the challenge
- * must still be unanswered.
+ * Returns whether a failover is still allowed to fence a broker. That has two conditions:
+ * - The WAL replica that the failover reads is still the broker's current one.
+ * - If the failover began because the broker did not answer a liveness challenge in the metadata log, that challenge is still unanswered.
  */
 export function isClaimCurrent(draft: ImageDraft, { nodeId, walId }: BrokerState, { source, suspicionSlot }: TakeoverClaim): boolean {
   const remoteWal = draft.takeovers.remoteWals.get(walId);
@@ -63,8 +63,8 @@ export function isClaimCurrent(draft: ImageDraft, { nodeId, walId }: BrokerState
 }
 
 /**
- * In a failover, a helper process recovers the failed broker's WAL. If that process exits without finishing, this builds the request that
- * tells the controller so. Returns undefined if the process's failover attempt is no longer the current one.
+ * Builds the request that tells the controller that a failover's recovery process has exited without finishing. Returns undefined if that
+ * process's failover attempt is no longer the current one.
  */
 export function findSignOff(image: ClusterImage, nodeId: number, attemptEpoch: number | undefined): Request | undefined {
   const broker = image.getBroker(nodeId);

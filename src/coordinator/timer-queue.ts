@@ -12,9 +12,10 @@ import type { Clock, TimerHandle } from "../base/clock.ts";
  * Where the due time of a group member's timer comes from. It matters after the group has moved to another coordinator.
  *
  * - "own": this coordinator started the timer because of an event that it saw itself.
- * - "load": the timer restarted with its full timeout after a load, because the log does not say how much time was left.
+ * - "load": the group was loaded from the log, which does not say how much time was left. So the timer restarted with its full timeout.
  * - "move": the previous coordinator reported the time that was left.
- * - "hearsay": the timer restarted because of a member's request that was rejected during the move, and was reported here later.
+ * - "hearsay": a request of the member was rejected while the group was moving. This coordinator was told of it later, and restarted the
+ *   timer.
  */
 export type TimerOrigin = "own" | "load" | "move" | "hearsay";
 

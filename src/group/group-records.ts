@@ -1,7 +1,9 @@
 /**
- * Encodes and decodes the records of __consumer_offsets as Kafka 4.4 does: OffsetCommit (key type 1, value version 4, or 1 with an expiry)
- * and GroupMetadata (key type 2, value version 3). A null value is a tombstone. Older versions are read. Records of the other types of
- * groups are in their folders.
+ * Encodes and decodes two kinds of records of __consumer_offsets as Kafka 4.4 does:
+ * - OffsetCommit: key type 1, and value version 4, or version 1 if the offset has an expiry time.
+ * - GroupMetadata: key type 2, and value version 3.
+ *
+ * A null value is a tombstone. Older versions can be read too. The records of other group types are handled in those types' folders.
  */
 
 import { groupBySize } from "../base/collections/lists.ts";
@@ -119,10 +121,9 @@ function groupKey(group: string): Uint8Array {
 export const RECORD_HEADROOM_BYTES = 64;
 
 /**
- * The name of a record header that Weir adds when it compacts __consumer_offsets by appending the current state again
- * (`group-state-records.ts`). It marks a committed offset for which an open transaction has a newer, pending offset. Without it, a load
- * would take the repeated offset for the newer one, because it comes later in the log. The header has no value. Kafka's tools ignore
- * headers.
+ * The name of a record header without a value. Weir compacts __consumer_offsets by appending the current state again
+ * (`group-state-records.ts`). An old committed offset may then come after a newer offset that is pending in an open transaction. This
+ * header marks the old offset, so that a coordinator that loads the log does not take it for the newer one. Kafka's tools ignore headers.
  */
 const RESTATED_HEADER = "weir.restated";
 const RESTATED: readonly RecordHeader[] = [{ key: RESTATED_HEADER, value: null }];
@@ -186,7 +187,7 @@ export interface RecordVisitor {
   ): void;
   /** The producer's transaction has ended. */
   onMarker(producerId: number, isCommit: boolean): void;
-  /** `stored` is undefined if the group was deleted. `record` is the record that it was decoded from. */
+  /** Receives a group's stored state, or undefined if the group was deleted. `record` is the record that `stored` was decoded from. */
   onGroup(groupId: string, stored: StoredGroup | undefined, record: GroupRecord): void;
   /** Receives a record of another group type, or of a newer Kafka version. It may throw DecodeError. */
   onOther(recordType: number, key: Uint8Array, value: Uint8Array | null): void;

@@ -7,10 +7,10 @@ export const GROUP_BYTES: Readonly<Record<GroupType, number>> = { classic: 600, 
  * last record.
  */
 export const JOINED_GROUP_BYTES = 200;
-/** The bytes of one member, without its subscription and its assignment. */
+/** The estimated memory of one group member in bytes, without its subscription and its assignment. */
 export const MEMBER_BYTES = 1_200;
 export const OFFSET_BYTES = 140;
-/** The bytes for each topic in which a group has committed offsets. */
+/** The estimated memory, in bytes, for each topic in which a group has committed offsets. */
 export const OFFSET_TOPIC_BYTES = 250;
 export const PENDING_OFFSET_BYTES = 700;
 
@@ -30,8 +30,8 @@ export const FREE_METADATA_CHARS = 32;
 export const FREE_MEMBER_BYTES = 1_024;
 
 /**
- * Returns how much of a growth from the size `before` to the size `after` must fit into a memory budget. Growth up to the size `free` is
- * always allowed. For example, from 10 to 50 with `free` 32 the result is 18.
+ * Returns how much must be charged to a memory budget when something grows from the size `before` to the size `after`. Growth up to the
+ * size `free` is not charged. For example, growing from 10 to 50 with `free` 32 costs 18.
  */
 export function countGrowth(before: number, after: number, free: number): number {
   return Math.max(0, after - Math.max(before, free));

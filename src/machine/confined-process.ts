@@ -32,8 +32,8 @@ export interface ProcessListener {
 }
 
 /**
- * The child's whole environment. It shrinks the memory that the runtime's allocator reserves at its start, 1 GiB by default. RLIMIT_DATA
- * counts reserved memory, so a limit below that would otherwise have no effect.
+ * The only environment variable that the child gets. It makes the runtime's allocator reserve less memory at the start than its default of
+ * 1 GiB. RLIMIT_DATA counts reserved memory, so a limit below 1 GiB would otherwise have no effect.
  */
 const ENVIRONMENT = { MIMALLOC_ARENA_RESERVE: "32MiB" };
 /** The signals with which the runtime crashes when the kernel refuses it memory. */
@@ -44,8 +44,8 @@ const MAX_REUSED_BYTES = 2 * 1024 ** 2;
 
 /** Throws if the process cannot be started. */
 export function startConfinedProcess(command: readonly string[], listener: ProcessListener): ConfinedProcess & StreamingProcess {
-  // The child gets no stderr, with which it could forge log lines, and the runtime closes all other descriptors. The child stays in this
-  // process's session. With Linux autogroups, its higher nice value lowers its priority only against processes of the same session.
+  // The child gets no stderr, so that it cannot forge log lines. The runtime closes all other descriptors. The child stays in this
+  // process's session, so that its higher nice value has an effect: with Linux autogroups, nice values count only within a session.
   const child = Bun.spawn([...command], { argv0: "weir", cwd: "/", env: ENVIRONMENT, stdio: ["pipe", "pipe", "ignore"] });
   const kill = (): void => child.kill("SIGKILL");
   const follow = async (): Promise<void> => {

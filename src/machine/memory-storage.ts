@@ -42,8 +42,8 @@ interface Mount {
 
 const MEMORY_FILE_SYSTEMS = ["tmpfs", "ramfs", "devtmpfs", "hugetlbfs", "rootfs"];
 /**
- * The maximum number of stacked storage layers, such as overlays and loop devices, that are followed. The limit prevents an endless loop.
- * In a container, a path of the host can lead back to the layer that names it.
+ * The maximum number of stacked storage layers to follow, such as overlays and loop devices. It prevents an endless loop: a layer may name
+ * a path on the host, which inside a container can resolve to that same layer.
  */
 const MOST_LAYERS = 8;
 
@@ -112,7 +112,7 @@ function searchDevice(link: string, files: StorageFiles, layersLeft: number): st
     const device = backing.startsWith("/dev/") && files.tryResolve(backing) !== undefined ? files.findDevice(backing) : undefined;
     if (device !== undefined) return stack("a loop device", searchDevice(`/sys/dev/block/${device}`, files, layersLeft - 1));
     const below = searchPath(backing, files, layersLeft - 1);
-    // The result counts only if the backing file's folder exists here, because its path may be one of another mount namespace.
+    // The backing file's path may belong to another mount namespace. So the result counts only if this process can see the file's folder.
     return stack("a loop device", below && files.tryResolve(dirname(backing)) && below);
   }
   const parts = files.list(`${disk}/slaves`).map((name) => searchDevice(`${disk}/slaves/${name}`, files, layersLeft - 1));

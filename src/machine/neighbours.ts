@@ -10,7 +10,7 @@ import { PROCESS_SPACE, readMachineId, readProcess, readSwitchCount } from "./pr
 export type ProcessCondition = "running" | "stopped" | "gone" | "unknown";
 
 export interface Neighbours {
-  /** Whether that broker's WAL can be opened from this machine. */
+  /** Returns whether the WAL of the broker `member` can be opened from this machine. */
   isNear(member: MemberInfo): boolean;
   readCondition(member: MemberInfo): ProcessCondition;
   /** Returns the context switch count of a stopped process. It changes if the process has run since the last call. */
@@ -44,8 +44,8 @@ export class SystemNeighbours implements Neighbours {
     try {
       process.kill(member.processId, "SIGKILL");
     } catch {
-      // The process has ended meanwhile, or belongs to another user. The error is ignored, because a failover needs the lock on that
-      // broker's WAL anyway.
+      // The process has ended meanwhile, or belongs to another user. Ignoring the error is safe, because a failover cannot proceed without
+      // the lock on that broker's WAL.
     }
   }
 }

@@ -1,4 +1,7 @@
-/** Identifies a broker's process and WAL for the other processes of this machine. What the system does not report stays empty. */
+/**
+ * Describes a broker's process and WAL, so that other processes on this machine can identify them. A field stays empty if the operating
+ * system does not report it.
+ */
 
 import { readdirSync, readlinkSync } from "node:fs";
 import { getPriority, setPriority } from "node:os";
@@ -53,7 +56,10 @@ export function readProcess(processId: number): ProcessState | undefined {
   return state === undefined || startTime === undefined ? undefined : { state, start: `${startTime} ${PROCESS_SPACE}` };
 }
 
-/** Returns the main thread's number of voluntary context switches, which rises at each stop. Returns 0 if the system does not report it. */
+/**
+ * Returns how many voluntary context switches the process's main thread has made. The number rises each time the process is stopped.
+ * Returns 0 if the system does not report it.
+ */
 export function readSwitchCount(processId: number): number {
   return Number(/^voluntary_ctxt_switches:\s*(\d+)/m.exec(tryReadFile(`/proc/${processId}/status`) ?? "")?.[1] ?? 0);
 }

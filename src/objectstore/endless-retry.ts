@@ -16,7 +16,10 @@ const BACKOFF: Backoff = { firstPauseMs: 50, maxPauseMs: 2_000, shares: [0.5, 1]
 export interface RetryEvents {
   readonly failing: EventName;
   readonly working: EventName;
-  /** Failures are logged from this attempt on. With 3, the first two failures of a call are retried silently. The default is 1. */
+  /**
+   * The first attempt of a call whose failure is logged. For example, with 3, the first two failures are retried silently. The default is
+   * 1.
+   */
   readonly fromAttempt?: number;
   /** What the failure means for users. The log message begins with it. */
   readonly effect?: string;

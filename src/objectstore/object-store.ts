@@ -67,14 +67,14 @@ export interface StoreCallOptions {
   /** If this is true, a failed request is not retried, because the caller retries by its own rules. */
   readonly isSingleAttempt?: boolean;
   /**
-   * If this is true, a request that gets HTTP 429 is sent again after about a second, because some stores allow only one write a second to
-   * a key. By default, a throttled `createOnce` instead checks whether the object exists, and returns "exists" if so. The tests of a
-   * store's conditional PUT set this option, because that check would not show whether the store honours the condition.
+   * Some stores allow only one write a second to a key, and reject further ones with HTTP 429. By default, `createOnce` then checks whether
+   * the object exists, and returns "exists" if so. With this option, it sends the request again after about a second instead. Weir sets it
+   * when it tests a store's conditional PUT, where the store itself must reject the write.
    */
   readonly waitsForKey?: boolean;
   /**
    * Whether the request is latency-critical, because a producer's acknowledgement or the metadata log waits for it. Such a request is sent
-   * from the event loop, like those of a WAL replica, so that it does not queue on the worker thread for large transfers.
+   * from the event loop, as are the requests of a WAL replica. So it does not queue behind the large transfers on the worker thread.
    */
   readonly isAwaited?: boolean;
   /**
@@ -109,7 +109,7 @@ export interface ObjectTail {
 }
 
 export interface ObjectStore {
-  /** For logs: "s3://bucket/prefix (endpoint)", "file:DIR". No credentials. */
+  /** Names the store in logs, for example as "s3://bucket/prefix (endpoint)" or "file:DIR". It contains no credentials. */
   readonly description: string;
 
   /**
@@ -138,7 +138,10 @@ export interface ObjectStore {
 
   head(key: string, options?: StoreCallOptions): Promise<ObjectInfo | undefined>;
 
-  /** Keys that begin with `prefix`, in byte order, after `after`. At most 1,000 a page. Directory buckets cannot do this. */
+  /**
+   * Lists one page of the keys that begin with `prefix` and come after the key `after`, in byte order. A page has at most 1,000 keys. S3
+   * Express directory buckets do not support this.
+   */
   list(prefix: string, after?: string, options?: ListOptions): Promise<ListPage>;
 
   /**

@@ -5,16 +5,16 @@ import type { Flows } from "./flows.ts";
 export interface PartitionLogOptions {
   readonly topicId: string;
   readonly partition: number;
-  /** The leader epoch under which this broker owns it. */
+  /** The leader epoch in which this broker leads the partition. */
   readonly leaderEpoch: number;
   readonly logStartOffset: number;
   readonly crc32c: Crc32c;
   readonly flows?: Flows;
-  /** Called at the partition's first append or fetch since the balancer last collected its traffic. */
+  /** Called at the first append or fetch after each time that the balancer has collected the partition's traffic counters. */
   readonly onBusy?: () => void;
-  /** The number of batches after which a checkpoint is due. The default is CHECKPOINT_BATCHES. */
+  /** A checkpoint of the partition's producer state is due after this many batches. The default is CHECKPOINT_BATCHES. */
   readonly checkpointBatches?: number | undefined;
-  /** `transaction.partition.verification.enable`; default true. */
+  /** Returns the setting `transaction.partition.verification.enable`. The default is true. */
   readonly isVerificationEnabled?: () => boolean;
   /** Returns whether markers get the timestamp type LogAppendTime. The default is CreateTime. */
   readonly isLogAppendTime?: () => boolean;

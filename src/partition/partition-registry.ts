@@ -29,10 +29,10 @@ import { MARKER_BATCH_BYTES } from "./transaction-ports.ts";
 export type Unavailable = "unknown-partition" | "not-owner";
 export type Lookup = PartitionLog | Unavailable;
 
-/** A partition that is being handed over. Its appends wait until it is known which broker leads it next. */
+/** A partition that is being handed over to another broker. Its appends wait until it is known which broker leads it next. */
 export interface FrozenPartition {
   readonly id: StreamId;
-  /** This broker's leader epoch at the time of the freeze. */
+  /** This broker's leader epoch at the time when appends to the partition were blocked. */
   readonly leaderEpoch: number;
 }
 
@@ -44,7 +44,10 @@ export interface PartitionRegistryOptions extends PeriodicOptions, LogSources {
 }
 
 interface Hold {
-  /** Resolves when appends to the partition are no longer blocked for its hand-over, or after `HOLD_MS` at the latest. */
+  /**
+   * Appends to a partition are blocked while it moves to another broker. This resolves when the block ends, or after `HOLD_MS` at the
+   * latest.
+   */
   readonly ended: Promise<void>;
   readonly end: () => void;
   readonly timer: TimerHandle;
@@ -52,7 +55,7 @@ interface Hold {
 }
 
 /**
- * The maximum time for which a request waits for a partition whose appends are blocked by a hand-over. A hand-over normally takes less. The
+ * The maximum time that a request waits for a partition that is blocked while it moves to another broker. A move normally takes less. The
  * limit is short because the connection's requests for other partitions wait behind this one.
  */
 const HOLD_MS = 1_000;
@@ -66,7 +69,7 @@ export class PartitionRegistry {
   readonly #busy = new Set<PartitionLog>();
   readonly #loader: LogLoader;
   readonly #openings: RunningOpenings<Lookup>;
-  /** The partitions whose appends are blocked for a hand-over, by `streamKey`. */
+  /** The partitions whose appends are blocked while they move to another broker, by `streamKey`. */
   readonly #frozen = new Map<StreamKey, Hold>();
   readonly #arrivals: Arrivals;
   readonly #openedListeners: ((log: PartitionLog) => void)[] = [];
@@ -83,8 +86,8 @@ export class PartitionRegistry {
     this.#loader = new LogLoader({
       ...options,
       flows: this.flows,
-      // `#busy` lists the logs with recent traffic, and must not get a closed one. A read from the object store can end, and count as
-      // traffic, after its log was closed.
+      // A closed log must not be added to `#busy`, the logs with recent traffic. This callback can still be called for one, because a read
+      // from the object store can finish after its log was closed.
       onBusy: (log) => {
         if (log.isServing || this.isCurrent(log)) this.#busy.add(log);
       },
@@ -102,7 +105,8 @@ export class PartitionRegistry {
     this.#arrivals = new Arrivals(options);
     options.ownership.onChange(({ lost, newLeaderEpoch }) => {
       this.#closeAll([...lost, ...newLeaderEpoch]);
-      // Wakes the requests that wait for the hand-over of these partitions to end, so that they return the new leader now.
+      // These partitions have moved to other brokers. Wake the requests that wait for the move to end, so that they return the new leader
+      // now.
       for (const id of lost) this.#frozen.get(streamKey(id))?.end();
       for (const id of lost) this.#openings.forget(id);
     });
@@ -131,7 +135,10 @@ export class PartitionRegistry {
     for (const listener of this.#failureListeners) listener(id, offset);
   }
 
-  /** Keeps the log start offsets of a cluster link's copies from passing records that an Iceberg table still needs. */
+  /**
+   * Sets the check that protects records which an Iceberg table still needs, in partitions that a cluster link copies. The log start offset
+   * of such a partition does not advance past those records.
+   */
   holdCopies(hold: RecordHold): void {
     this.#copies.hold = hold;
   }
@@ -157,7 +164,10 @@ export class PartitionRegistry {
     return logs;
   }
 
-  /** Returns whether `log` is still the open log of its partition. That is also true while its appends are blocked for a hand-over. */
+  /**
+   * Returns whether `log` is still the open log of its partition. It is, even while its appends are blocked because the partition is moving
+   * to another broker.
+   */
   isCurrent(log: PartitionLog): boolean {
     return this.#byStream.get(log.stream) === log;
   }
@@ -202,8 +212,8 @@ export class PartitionRegistry {
   }
 
   /**
-   * Opens the log unless it is open. If it is frozen, it waits for the end of the freeze, for at most `HOLD_MS`. Rejects with a Trouble if
-   * the log's state cannot be read, and the next call tries again.
+   * Opens the partition's log unless it is open. If the partition is blocked because it is moving to another broker, this waits until the
+   * block ends, for at most `HOLD_MS`. Rejects with a `Trouble` error if the log's state cannot be read, and the next call tries again.
    */
   open(topicId: string, partition: number): Promise<Lookup> {
     return this.#open({ topicId, partition }, false);
@@ -229,8 +239,8 @@ export class PartitionRegistry {
     if (found !== undefined) return Promise.resolve(found);
     if (!isForClient) return this.#openings.join(id);
     const opening = this.#openings.joinForClient(id);
-    // The failure listeners are told here too. An opening that makes no progress rejects only the clients' requests, and may itself never
-    // fail.
+    // Report this failure to the listeners too. If opening the log makes no progress, only the clients' requests are rejected. The opening
+    // itself may never fail, so the listeners would not hear of it otherwise.
     opening.catch(() => this.#noteFailure(id));
     return opening;
   }
@@ -242,7 +252,10 @@ export class PartitionRegistry {
     return "not-owner";
   }
 
-  /** Blocks appends to those of the partitions that this broker leads, and returns them. Reads continue until `markHandedOver`. */
+  /**
+   * Blocks appends to the given partitions, and returns the blocked ones. Partitions that this broker does not lead are skipped. Reads
+   * continue until `markHandedOver`.
+   */
   freeze(ids: readonly StreamId[]): readonly FrozenPartition[] {
     const { ownership, clock } = this.#options;
     const { promise: ended, resolve: end } = Promise.withResolvers<void>();
@@ -265,8 +278,8 @@ export class PartitionRegistry {
   }
 
   /**
-   * Blocks reads of the partitions as well as appends, until `unfreeze`. Call it when the change of leaders is sent. From then on another
-   * broker may be the leader, whose new records and committed offsets are not known here.
+   * Blocks reads of the partitions as well as appends, until `unfreeze`. Call it when the request to change their leaders is sent. From
+   * then on another broker may lead them, and this broker would not know that leader's new records and committed offsets.
    */
   markHandedOver(partitions: readonly FrozenPartition[]): void {
     for (const { id } of partitions) {
@@ -306,8 +319,8 @@ export class PartitionRegistry {
       const leaderEpoch = ownership.leaderEpochOf(topicId, partition);
       if (leaderEpoch === undefined || this.#isClosed) return "not-owner";
       const log = await this.#loader.load({ topicId, partition }, view);
-      // In a forked topic, the transactions that were open at the fork point are aborted further below. A topic that a cluster link copies
-      // is an exception, because the source cluster or the failover ends its transactions.
+      // Find the transactions that were still open at the offset at which this topic was forked, in order to abort them. This is skipped
+      // for a topic that a cluster link copies, because the source cluster or the failover ends its transactions.
       const forkedEnd = this.#copies.isLinked(log) ? undefined : this.#options.ranges.getForkedEnd({ topicId, partition });
       const orphans = log.listOrphans(forkedEnd ?? 0);
       const room = orphans.length === 0 ? undefined : await this.#reserveMarkers(log, orphans.length);
@@ -316,8 +329,8 @@ export class PartitionRegistry {
         room?.release();
         this.#options.storage.closeStream({ topicId, partition });
         await hold.ended;
-        // `hold.ended` also resolves after HOLD_MS, even if the hand-over still blocks appends. The opening then gives up, because another
-        // pass of this loop would not wait at all.
+        // `hold.ended` resolves after HOLD_MS even if the partition is still blocked for its move to another broker. Give up in that case,
+        // because the next iteration of this loop would not wait at all.
         if (this.#frozen.get(streamKey({ topicId, partition })) === hold) return "not-owner";
         continue;
       }
@@ -370,7 +383,8 @@ export class PartitionRegistry {
     const logs = this.#logs.get(log.topicId) ?? new Map<number, PartitionLog>();
     this.#logs.set(log.topicId, logs.set(log.partition, log));
     this.#byStream.set(log.stream, log);
-    // A hand-over may have blocked the partition while its log was being opened. The new log must then be blocked too.
+    // The partition may have been blocked for a move to another broker while its log was being opened. The new log must then be blocked
+    // too.
     const hold = this.#frozen.get(streamKey(log));
     if (hold !== undefined) log.freeze();
     if (hold?.isHandedOver === true) log.markHandedOver();
@@ -433,9 +447,9 @@ export class PartitionRegistry {
 }
 
 /**
- * Returns whether the log start offset in the metadata is above the end of this log. That means that a newer process of this broker has
- * replaced this one, and has written and deleted further records. The leader epoch does not show that, because a restart keeps it. This
- * process will soon learn that it is fenced.
+ * Returns whether the log start offset in the metadata is above the end of this log. If so, a newer process with this node id has replaced
+ * this process, and has since written and deleted more records. The leader epoch does not reveal that, because it stays the same across a
+ * restart. This process will soon learn that it is fenced.
  */
 function hasSuccessor(log: PartitionLog, { logStartOffset }: PartitionView): boolean {
   return logStartOffset > log.logEndOffset;

@@ -1,9 +1,9 @@
 /**
  * Remembers the lowest rejected sequence number of each new idempotent producer, until that batch is retried.
- * `api/produce/first-batch-guard.ts` uses this to keep later batches from overtaking it.
+ * `api/produce/first-batch-guard.ts` uses this to keep later batches from overtaking the rejected one.
  *
- * This state is not persisted, because the batches in flight end with the connections of the process. It is not handed over with a
- * partition either. `PartitionLog.expectsFirstBatches` covers that case.
+ * This state is not persisted, because no batch stays in flight when the process ends and its connections close. Nor does it move with a
+ * partition to another broker. `PartitionLog.expectsFirstBatches` covers that case.
  */
 
 import { BoundedMap } from "../base/collections/bounded-map.ts";
@@ -49,8 +49,8 @@ export class RefusedSequences {
     const { producerEpoch: epoch, baseSequence } = place;
     const known = this.#refused.get(key);
     if (known !== undefined && known.epoch > epoch) return;
-    // If this batch follows one that is already recorded, that entry is kept with its original expiry. The earlier batch may be retried at
-    // another broker, so later batches must not prolong the wait for it.
+    // If an earlier rejected batch of this producer is already recorded, keep that entry and its expiry time. The client may retry the
+    // earlier batch at another broker, so later batches must not extend the time for which this broker waits for it.
     if (this.followsRefused(place, nowMs)) return;
     this.#refused.set(key, { epoch, lowestSequence: baseSequence, untilMs: nowMs + this.#rememberedMs });
   }
@@ -69,7 +69,10 @@ export class RefusedSequences {
     if (known !== undefined && known.untilMs - this.#rememberedMs < beforeMs) this.clear(place);
   }
 
-  /** Removes the entry, because a batch of the producer was appended, and the partition now knows the producer. */
+  /**
+   * Forgets the producer's rejected sequence number. Call it when a batch of the producer was appended, because the partition then knows
+   * the producer.
+   */
   clear(place: SequencePlace): void {
     if (this.#refused.size > 0) this.#refused.delete(keyOf(place));
   }

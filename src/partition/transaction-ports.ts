@@ -7,7 +7,7 @@
  */
 import type { Reservation } from "../storage/types.ts";
 
-/** The end of one producer's transaction in one partition; becomes a control batch. */
+/** Ends one producer's transaction in one partition. It is written to the log as a control batch. */
 export interface TransactionMarker {
   readonly producerId: number;
   readonly producerEpoch: number;
@@ -30,8 +30,8 @@ export interface TransactionMarker {
   /** If set, the marker ends only the transaction that began at this offset. A coordinator never sets it. */
   readonly onlyFirstOffset?: number;
   /**
-   * Set if an operator aborts the transaction. The marker is then rejected if records were lost with a WAL while the transaction was open,
-   * because its commit marker may be among them.
+   * Set if an operator aborts the transaction. Such an abort is rejected if a WAL was lost while the transaction was open, because the lost
+   * records may include its commit marker.
    */
   readonly waitsAtGap?: boolean;
 }
@@ -44,8 +44,8 @@ export interface OpenTransaction {
   readonly coordinatorEpoch: number;
   readonly firstOffset: number;
   /**
-   * True if the partition has lost a WAL while the transaction was open (`offset-gap.ts`). Its marker and some of its records may then be
-   * lost.
+   * True if a WAL with records of this partition was lost while the transaction was open (`offset-gap.ts`). The transaction's marker and
+   * some of its records may then be lost.
    */
   readonly isAtGap: boolean;
   readonly hasRecordsBehindGap: boolean;
@@ -85,7 +85,10 @@ export interface VerificationRequest {
    * it.
    */
   readonly mode: "verify" | "add";
-  /** The transaction version for the mode "add". The default is 2. It is 0 for a client's own AddPartitionsToTxn or AddOffsetsToTxn. */
+  /**
+   * The transaction version with which partitions are added if `mode` is "add". The default is 2. It is 0 if the client itself has sent
+   * AddPartitionsToTxn or AddOffsetsToTxn.
+   */
   readonly transactionVersion?: 0 | 2;
 }
 
@@ -95,8 +98,8 @@ export interface VerificationRequest {
  */
 export interface TransactionGate {
   /**
-   * Returns Kafka's error code for each partition, in the order of the request. The code 0 means that the append may proceed. In the mode
-   * "add", it waits while the producer's previous transaction is ending. It never rejects.
+   * Returns Kafka's error code for each partition, in the order of the request. The code 0 means that the append may proceed. If the
+   * request's mode is "add", the call waits until the producer's previous transaction has ended. It never rejects.
    */
   verify(request: VerificationRequest): Promise<readonly number[]>;
 }

@@ -11,13 +11,13 @@ const REQUEST_BYTES_MAX = 256 * 1024;
  * be added.
  */
 export const STEP_MS = 10_000;
-/** The number of steps in an hour. */
+/** The number of 10 s steps of the stats history in an hour. */
 export const HISTORY_STEPS = 360;
 export const DAY_STEPS = 24 * HISTORY_STEPS;
 
 /**
- * The time range of a history: `steps` steps that end before `endStep`. The client chooses it, so that all brokers divide their history
- * into the same intervals (cells).
+ * The time range of a stats history, counted in steps of 10 s. It covers the `steps` steps before the step with the number `endStep`. The
+ * client chooses it, so that all brokers divide their history into the same intervals.
  */
 export interface HistorySpan {
   readonly endStep: number;
@@ -47,7 +47,7 @@ export interface TopicRowFields {
   readonly rates: RateFields;
   /** The bytes of all the topic's partitions in the object store. */
   readonly uploadedBytes: number;
-  /** The bytes that are only in this broker's WAL. */
+  /** The topic's bytes that are in this broker's WAL, and are not uploaded yet. */
   readonly tailBytes: number;
 }
 
@@ -123,14 +123,20 @@ export interface VitalFields {
   readonly commit?: string;
   /** The problems that /readyz?strict reports. Each makes the cluster unhealthy. */
   readonly problems: readonly string[];
-  /** Whether the broker is ready. Brokers before version 0.4.0 do not send it, and there any problem means that the broker is not ready. */
+  /**
+   * Whether the broker is ready. Brokers before version 0.4.0 do not send this field. Such a broker counts as not ready if it reports any
+   * problem.
+   */
   readonly isReady?: boolean;
   readonly warnings: readonly string[];
-  /** `problems` and `warnings` with their causes. It is missing before version 0.4.0, so use `readConditions`. */
+  /**
+   * The entries of `problems` and `warnings`, with their causes. Brokers before version 0.4.0 do not send this field, so read it through
+   * `readConditions`.
+   */
   readonly conditions?: Conditions;
   /**
-   * Counts the partitions that have records from before the broker's start, and do not serve them yet. `unopened` are not open yet, and
-   * `held` are blocked because their data is damaged. Missing before version 0.4.0.
+   * Counts the partitions that cannot yet serve the records which they had before the broker started. `unopened` counts those that are not
+   * open yet, and `held` those that are blocked because their data is damaged. Brokers before version 0.4.0 do not send it.
    */
   readonly recovered?: { readonly unopened: number; readonly held: number };
   readonly connections: number;
@@ -138,7 +144,7 @@ export interface VitalFields {
   readonly clientState?: readonly ClientStateFields[];
   readonly walUsedBytes: number;
   readonly walCapacityBytes: number;
-  /** Upper bounds of the latency buckets. One more bucket has no bound. */
+  /** The upper bounds of the latency buckets. There is one more bucket, for latencies above the last bound. */
   readonly latencyBoundsMs: readonly number[];
   /** The number of recent Produce requests in each latency bucket. */
   readonly latencies: readonly number[];
@@ -161,8 +167,8 @@ export interface VitalFields {
 }
 
 /**
- * How the partitions that a broker leads changed within one 10 s step of the stats history. `step` is the step's number. `gained` is the
- * change in the number of partitions that the broker leads. `created` is how many of those were newly created in that step.
+ * The change in a broker's partitions within one 10 s step of the stats history. `step` is the step's number. `gained` is the net change in
+ * the number of partitions that the broker leads. `created` counts the gained partitions that were newly created.
  */
 export type OwnershipStep = readonly [step: number, gained: number, created: number];
 

@@ -64,8 +64,8 @@ export interface ActAsBrokerOptions {
   /** Tells the caller about each new metadata log entry while this process is registered in place of a failed broker to recover its WAL. */
   readonly onSlot?: (news: EvacuationNews) => void;
   /**
-   * The process that recovers a failed broker's WAL calls this when it shuts down. The returned options say whether the process records its
-   * stop in the metadata log. Without this callback, the stop is not recorded.
+   * Called when the process that recovers a failed broker's WAL shuts down. The result says whether to record that shutdown in the metadata
+   * log. Without this callback, it is not recorded.
    */
   readonly getSignOff?: () => Parameters<BrokerMetadata["close"]>[0];
 }
@@ -125,9 +125,8 @@ export async function actAsBroker(options: ActAsBrokerOptions, undo: Undo): Prom
 
   const leave = async (): Promise<string | undefined> => {
     const refusal = await metadata.leave("evacuated");
-    // This process has recovered a failed broker's WAL and unregistered that broker, so no partition may still use the WAL. No partition
-    // can have been added to the WAL meanwhile, because no broker could register with it. This process either holds the WAL's lock or has
-    // marked the WAL as permanently out of use.
+    // Once the failed broker is unregistered, no partition may still use its WAL. None can have been added during the recovery, because no
+    // broker could register with that WAL. This process either holds the WAL's lock, or has marked the WAL as permanently out of use.
     if (refusal === undefined) assert(!metadata.image.hasPartitionsOf(walId), `broker ${nodeId} has left, but WAL ${walId} has partitions`);
     return refusal;
   };
@@ -135,9 +134,9 @@ export async function actAsBroker(options: ActAsBrokerOptions, undo: Undo): Prom
 }
 
 /**
- * Asserts that the controller has recorded a failover attempt for the WAL, and that the replica to be read is the one in the metadata log.
- * Both stay true after the registration, because a WAL cannot switch replicas once its failover has begun. `remoteWal` is undefined if this
- * process was paused until another one had finished the failover, and the WAL was removed.
+ * Asserts that the metadata log records a failover attempt for the WAL, and lists the replica that is about to be read. Neither can change
+ * after this recovery process has registered, because a WAL cannot switch replicas once its failover has begun. `remoteWal` can be
+ * undefined if this process was paused, and another one finished the failover and removed the WAL meanwhile.
  */
 function assertClaimAccepted(remoteWal: RemoteWal | undefined, { source }: TakeoverClaim): void {
   if (remoteWal === undefined) return;

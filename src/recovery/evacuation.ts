@@ -60,9 +60,8 @@ export interface EvacuationOptions {
    */
   readonly standby?: Standby;
   /**
-   * A broker starts a child process to recover a failed broker's WAL. With this function, the child sends its requests to the controller
-   * through the broker that started it. It is used only for a failover from a remote WAL replica. Controllers of older releases reject such
-   * forwarded requests, but a cluster with remote WAL replicas never has such a controller.
+   * Forwards a request to the controller through the broker that started this recovery process. It is used only when the failover reads a
+   * remote WAL replica. Controllers of older releases reject forwarded requests, but they never run in a cluster with remote WAL replicas.
    */
   readonly relay?: Relay;
 }
@@ -78,9 +77,8 @@ interface Attempts {
  */
 const ATTEMPT_PAUSE_MS = 1_000;
 /**
- * A failover that fails is retried. From the attempt with this number on, it works around likely causes of the earlier failures. It
- * recovers the partitions that have records in the WAL one by one. It also skips a temporarily unreadable WAL replica if another one can be
- * read.
+ * From the attempt with this number on, a failover that keeps failing becomes more careful. It recovers the partitions that have records in
+ * the WAL one by one. It also skips a temporarily unreadable WAL replica if another one can be read.
  */
 const CAREFUL_FROM_ATTEMPT = 3;
 const INCOMPLETE = "evacuation-incomplete";
@@ -138,8 +136,8 @@ async function attempt(step: AttemptStep): Promise<EvacuationResult> {
     const isDeviceOnly = image.getWal(broker.walId) !== undefined && image.getRemoteWal(broker.walId) === undefined;
     if (order.doubtsDevice === true && !isDeviceOnly) await saveRemains(order.devicePlace ?? "", cluster, world);
     if (isDone(image, broker)) return { movedCount: 0, tookMs: 0, steps: steps.fields };
-    // A broker was found dead in one broker epoch, and may be failed over only in that epoch. If it has restarted since, it has a new epoch
-    // and may be running with another WAL.
+    // The failover may proceed only if the broker still has the broker epoch in which it was found dead. If it has restarted since, it has
+    // a new epoch and may be running with another WAL.
     const expectedEpoch = broker.brokerEpoch;
     if (verdict !== undefined && expectedEpoch !== verdict.brokerEpoch && expectedEpoch !== attempts.ownEpoch) throw overtaken(nodeId);
     steps.done("readLogMs");
@@ -186,8 +184,8 @@ async function takeOver(step: TakeOverStep): Promise<number> {
     place: order.devicePlace ?? member?.walPlace ?? "",
     machineId: order.devicePlace === undefined ? member?.machineId : undefined,
     async seal(from: WalPosition): Promise<WalDevice> {
-      // The failed broker must be fenced in the metadata log first. If it is still running and finds its replica in a bucket closed to
-      // writes, it exits without checking the metadata log.
+      // The failed broker must be fenced in the metadata log before its replica is closed to writes. The broker may still be running. If it
+      // finds its replica in a bucket closed, it exits at once, without checking the metadata log.
       assert((attempts.ownEpoch ?? -1) > expectedEpoch, "a side is sealed before its owner is fenced", walId);
       const announcing = plan.unlocked && announceTakeover({ world, image: cluster.image }, plan.unlocked).catch(world.onBug);
       undo.push(() => announcing);
@@ -215,9 +213,9 @@ async function takeOver(step: TakeOverStep): Promise<number> {
   const hasRecords = claim !== undefined && claim.source.kind !== "none";
   const noteEnd = () => noteWalEnd(cluster.clusterStore, walId, { position: acting.end, isKnown });
   const noting = hasRecords ? getStartRetry(world).run("noting the end of the WAL", noteEnd) : Promise.resolve();
-  // The WAL replica that was recovered may lack the failed broker's last records (`isKnown` is false). The partitions' new leaders will
-  // then reuse the offsets of those records. So the position at which recovery ended is stored in the bucket before any partition is
-  // reassigned. If a more complete replica turns up later, that position shows which records were missed.
+  // If `isKnown` is false, the recovered WAL replica may lack the failed broker's last records, and the partitions' new leaders would reuse
+  // their offsets. So the position at which recovery ended must be stored in the bucket before any partition is reassigned. If a more
+  // complete replica turns up later, that position shows which records were missed.
   if (!isKnown) await unlessEnded(noting);
   const [movedCount] = await unlessEnded(Promise.all([handOverAll(acting, world), noting]));
   steps.done("handOverMs");
@@ -277,8 +275,8 @@ async function leaveUnassigned({ storage, ownership, metadata }: ActingBroker): 
 }
 
 /**
- * Returns whether a partition could not be handed over because its records in the WAL are damaged. The hand-over only logs that cause, so
- * this tries to open those partitions again.
+ * Returns whether a partition failed to move to another broker because its records in the WAL are damaged. The move only logs its cause of
+ * failure, so this function tries to open such partitions again to get the error.
  */
 async function findDamage({ storage, ownership, partitions }: ActingBroker): Promise<boolean> {
   const unopened = [...ownership.list()].filter((id) => storage.isRecovering(id));

@@ -6,7 +6,7 @@
  *   "" (nobody)     decoy-key       key of the salts that unknown users are shown, in base64
  *   "" (nobody)     MECHANISM:user  a credential of the user's password-file as it was last seen (`password-files.ts`). Nobody logs in with it
  *
- * A user without any credential does not exist. Other brokers see a change with the next image.
+ * A user without any credential does not exist. Other brokers see a change when they next read the metadata log.
  */
 import { createHmac } from "node:crypto";
 import type { Random } from "../base/random.ts";
@@ -119,9 +119,9 @@ export class CredentialStore {
   }
 
   /**
-   * Stores a SCRAM credential for the password that a user's `--add-scram` password-file had when it was last read. It serves only to
-   * detect changes of that file, and nobody can log in with it. Returns "conflict" if a concurrent change came first. Rejects with a
-   * Trouble.
+   * Remembers the password that was last read from a user's `--add-scram` password-file, in the form of a SCRAM credential. It serves only
+   * to detect changes of that file, and nobody can log in with it. Returns "conflict" if a concurrent change came first. Rejects with a
+   * `Trouble` error.
    */
   async setOfFile({ user, mechanism, credential }: CredentialChange, deadlineMs: number): Promise<"done" | "conflict"> {
     const change = FILE_CREDENTIALS.change(this.#metadata.image, NOBODY, [[[user, mechanism], credential]]);

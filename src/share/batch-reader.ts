@@ -2,8 +2,8 @@
  * Reads the batches of a share-partition synchronously: from the WAL's memory buffer, or from batches that were loaded before. So records
  * are read and acquired in one step. If a read from the bucket fails, nothing has been acquired, and no delivery count has risen.
  *
- * Loaded batches are copied, and storage's buffer is released at once. So records that wait because the limit of in-flight records is
- * reached hold none of storage's memory.
+ * Loaded batches are copied, and the storage layer's buffer is released at once. Records may have to wait because the limit of in-flight
+ * records is reached, and they must not hold that buffer meanwhile.
  */
 import { assert } from "../base/assert.ts";
 import type { ByteSource } from "../base/byte-source.ts";
@@ -91,8 +91,8 @@ export class BatchReader {
   }
 
   /**
-   * Loads batches from `offset` on into memory, and returns their bytes. `tryGet` may still fail, if the log has changed meanwhile. Rejects
-   * if the batch cannot be read.
+   * Loads batches from `offset` on into memory, and returns their size in bytes. If the log changes meanwhile, they are discarded, so
+   * `tryGet` may still not find them. Rejects if the batch at `offset` cannot be read.
    */
   async load(offset: number, maxBytes: number, signal: AbortSignal): Promise<number> {
     const log = this.#log;
@@ -101,9 +101,9 @@ export class BatchReader {
     const limits = { endOffset: this.endOffset, maxBytes, atLeastOneBatch: true, emptyBatchBytes: BATCH_HEADER_BYTES };
     const slice = await log.read(offset, limits, signal);
     const bytes = await copySlice(slice).finally(() => slice.release());
-    // The loaded batches are discarded if it may no longer be possible to tell which of them were aborted. The log forgets aborted
-    // transactions below its start offset, and where log compaction has purged them. Either may have happened during the read. A
-    // closed log is not told of such changes, so its batches are discarded too.
+    // Discard the loaded batches if the log may no longer know which of them were aborted. The log forgets an aborted transaction when its
+    // start offset passes it, or when log compaction purges it. Either may have happened during the read. A closed log is not told of such
+    // changes, so its batches are discarded too.
     const isPurged = log.purgedEndOffset !== purgedEndOffset && offset < log.purgedEndOffset;
     if (signal.aborted || !log.isServing || offset < log.logStartOffset || isPurged || isReadCommitted !== this.#isReadCommitted) return 0;
     // A read that returns nothing is treated as an error. It does not prove that these offsets have no records, so they must not be

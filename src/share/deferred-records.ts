@@ -4,8 +4,8 @@
  */
 
 /**
- * The most records of a share-partition that may wait for their delayed delivery. The finished offsets between two such records need one
- * range in the stored state, so this limit keeps a snapshot of that state near 2 MB.
+ * The most records of a share-partition that may wait for their delayed delivery. Each run of finished offsets between two waiting records
+ * takes one entry in the stored state. So this limit keeps a snapshot of that state at about 2 MB.
  */
 export const MAX_DEFERRED = 100_000;
 /** The most records that may wait for their delayed delivery, over all share-partitions of a broker. Tracking them takes about 60 MB. */
@@ -107,7 +107,7 @@ export class DeferredRecords {
     if (this.firstOffset >= offset) return 0;
     this.#keep(offset);
     const dropped = this.size - this.#byOffset.length;
-    // A sorted array is a heap.
+    // Rebuild the heap by sorting, because a sorted array is a valid heap.
     this.#byTime = this.#byOffset.toSorted((a, b) => a.dueMs - b.dueMs);
     this.#ofBroker.count -= dropped;
     return dropped;

@@ -12,7 +12,7 @@ import { MAX_LOADED_BYTES } from "./loaded-memory.ts";
 import type { ShareParts } from "./share-parts.ts";
 import type { Window } from "./window.ts";
 
-/** The number of records or bytes after which the read-ahead yields to other requests. */
+/** Delayed delivery reads ahead in the log. It yields to other requests after this many records or bytes. */
 const STRETCH = { records: 4_096, bytes: 2 * 1024 * 1024 };
 /**
  * Delayed delivery reads the delivery times of a batch only if the limit on held-back records leaves room for all its remaining records, or
@@ -113,7 +113,10 @@ export class DelayedDelivery {
     return lastOffset - baseOffset + 1;
   }
 
-  /** Loads the batches of records that are available or due soon, because only a batch in memory is delivered on time. */
+  /**
+   * Loads batches into memory ahead of time, so that their records can be delivered on time. It loads those whose records are available now
+   * or will be due soon.
+   */
   async #preload(wallMs: number): Promise<void> {
     const { window, deferred, batches, signal, parts } = this.#options;
     this.#nextPreloadMs = Number.POSITIVE_INFINITY;

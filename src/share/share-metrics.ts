@@ -1,7 +1,7 @@
 /**
  * The share group metrics of a partition leader. The lag metric is in `state/stored-lag.ts`.
  *
- * A share-partition without members is unloaded from memory. So that the age of its oldest unfinished record can still be reported, that
+ * A share-partition without members is unloaded from memory, but the age of its oldest unfinished record must still be reported. So that
  * record's offset is remembered here. It is forgotten when the partition moves or the broker stops, and `Shares.watch` then looks it up
  * again.
  */
@@ -22,7 +22,10 @@ const MAX_SERIES = 5_000;
 const OUTCOMES: readonly Outcome[] = ["accepted", "released", "rejected", "expired", "abandoned", "gap"];
 const LOSSES: readonly Loss[] = ["delivery_limit", "retention"];
 const MAX_COUNTED = Math.floor(MAX_SERIES / OUTCOMES.length);
-/** The most concurrent log reads that fetch the timestamp of a share group's oldest unfinished record for the age metric. */
+/**
+ * The metric for the age of a share group's oldest unfinished record needs that record's timestamp from the log. At most this many such
+ * reads run at once.
+ */
 const MAX_OPEN_READS = 8;
 
 type Counted = Outcome | Loss | "malformed";
@@ -36,7 +39,10 @@ interface Position {
   readonly key: SharePartitionKey;
   readonly log: PartitionLog;
   readonly oldest: { readonly offset: number; readonly dueMs: number };
-  /** False if the oldest unfinished record has not been read yet. With delayed delivery, it may then not be due. */
+  /**
+   * Whether `oldest.dueMs`, the delivery time of the oldest unfinished record, is known. It is false until that record has been read. With
+   * delayed delivery, such a record may not be due yet.
+   */
   readonly hasDue: boolean;
 }
 
@@ -53,12 +59,12 @@ export class ShareMetrics {
   readonly #parts: ShareParts;
   readonly #sources: ShareMetricsSources;
   /**
-   * The counts of delivery outcomes for each topic and share group. If there are too many pairs, the one whose share-partitions were loaded
-   * longest ago is evicted.
+   * The counts of delivery outcomes for each pair of a topic and a share group. If there are too many pairs, the least recently loaded one
+   * is evicted.
    */
   readonly #counts = new BoundedMap<string, Counts>(MAX_COUNTED);
   readonly #unloaded = new Map<string, Position>();
-  /** The time of each partition's oldest record, as last read. */
+  /** The offset and timestamp of each share-partition's oldest unfinished record, as they were last read from the log. */
   readonly #times = new Map<string, { readonly offset: number; readonly timestampMs: number }>();
   #openReads = 0;
 
@@ -121,8 +127,8 @@ export class ShareMetrics {
   }
 
   /**
-   * Returns whether a share-partition should be loaded to find the age of its oldest unfinished record, because that age is not known. It
-   * is false if MAX_SERIES unloaded share-partitions are already tracked, because the result could not be kept.
+   * Returns true if the age of a share-partition's oldest unfinished record is unknown, so that the share-partition should be loaded to
+   * find it. Returns false if the age could not be remembered, because `MAX_SERIES` unloaded share-partitions are already tracked.
    */
   lacksAge(key: SharePartitionKey, log: PartitionLog, isDelayed: boolean): boolean {
     const position = this.#unloaded.get(nameOf(key));

@@ -13,8 +13,8 @@ export interface LogRateLimit {
   readonly windowMs: number;
   readonly isBySubject: boolean;
   /**
-   * The most distinct subjects (such as clients or topics) or messages of one log event that each get their own limit in one window. All
-   * further ones share a single limit.
+   * A log event has a separate rate limit for each subject (such as a client or topic) or message. This is the maximum number of those
+   * limits in one time window. Any further subjects or messages share a single limit.
    */
   readonly maxKinds: number;
 }
@@ -27,14 +27,14 @@ const USUAL: LogRateLimit = { lines: 5, windowMs: 10_000, isBySubject: false, ma
  */
 const ONCE_AN_HOUR: LogRateLimit = { lines: 1, windowMs: HOUR_MS, isBySubject: true, maxKinds: 100 };
 /**
- * The log rate limit for failures of a partition: one line an hour for each of up to 1,000 partitions. That is more subjects than for other
- * events, because operators need the name of each partition, and clients cannot invent partitions to flood the log.
+ * The log rate limit for failures of a partition: one line an hour for each of up to 1,000 partitions. Other events track fewer subjects.
+ * Here operators need the name of every partition, and clients cannot invent partitions to flood the log.
  */
 const EACH_PARTITION: LogRateLimit = { ...ONCE_AN_HOUR, maxKinds: 1_000 };
-/** The limit for events where each line has new information, but a client can cause them at will. */
+/** The rate limit for log events that a client can cause at will, but whose lines each have new information. */
 const OFTEN_AN_HOUR: LogRateLimit = { ...ONCE_AN_HOUR, lines: 20 };
 
-/** The limit for events where each line has new information, and many partitions log at the same time. */
+/** The rate limit for log events that many partitions may log at the same time, and whose lines each have new information. */
 const OFTEN_EACH_PARTITION: LogRateLimit = { ...OFTEN_AN_HOUR, maxKinds: 1_000 };
 
 /**

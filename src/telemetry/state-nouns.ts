@@ -1,4 +1,4 @@
-/** The words for the kinds of client state. A broker's rejections and the findings of `weir cluster` share them. */
+/** The plural noun for each kind of client state. They are used in a broker's error messages and in the findings of `weir cluster`. */
 
 const NOUNS: Readonly<Record<string, string>> = {
   producers: "producer entries",
@@ -9,5 +9,8 @@ const NOUNS: Readonly<Record<string, string>> = {
   total: "items of client state",
 };
 
-/** Returns a plural noun. `kind` is a label of `weir_application_state_*`, and may come from a newer broker. */
+/**
+ * Returns the plural noun for a kind of client state. `kind` is a label value of the metrics `weir_application_state_*`. It may come from a
+ * newer broker, and so be unknown here.
+ */
 export const getStateNoun = (kind: string): string => NOUNS[kind] ?? kind.replaceAll("_", " ");

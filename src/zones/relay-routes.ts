@@ -58,7 +58,7 @@ export class RelayRoutes {
   #mapBasis = "";
   /** For each leader's node id, the monotonic time at which one of its zone proxies last changed. */
   readonly #routeChangedMs = new Map<number, number>();
-  /** For each leader's node id, the monotonic time at which this broker stopped being its zone proxy. */
+  /** Maps a leader's node id to the monotonic time at which this broker stopped being a zone proxy for that leader. */
   readonly #replacedMs = new Map<number, number>();
 
   constructor(options: RelayRoutesOptions) {
@@ -102,8 +102,8 @@ export class RelayRoutes {
   }
 
   /**
-   * Returns whether, in the last two minutes, the topic's relaying was turned on or off for producers, or a zone proxy of the leader
-   * `owner` has changed. A producer's earlier batch may then still be under way on the old route.
+   * Returns whether the route of Produce requests has changed in the last two minutes. It has if relaying was turned on or off for the
+   * topic, or if a zone proxy of the leader `owner` has changed. A producer's earlier batch may then still be in flight on the old route.
    */
   hasChangedLately(topic: TopicView, owner: number): boolean {
     if (this.#isWithin(this.#modeChangedMs.get(topic.topicId), FIRST_BATCHES_MS)) return true;
@@ -150,8 +150,8 @@ export class RelayRoutes {
     const basis = JSON.stringify(brokers);
     if (basis !== this.#mapBasis) this.#replaceMap(mapRelays(brokers));
     this.#mapBasis = basis;
-    // If a zone proxy is suspected of having failed, that already counts as a change of route. Other brokers may consider it down, and
-    // redirect its clients, before this broker does.
+    // The routes through a zone proxy count as changed as soon as the proxy is suspected of having failed. Other brokers may consider it
+    // down and redirect its clients before this broker does.
     for (const [owner, relays] of this.#map) {
       if (relays.values().some((relay) => image.getSuspicion(relay) !== undefined)) this.#noteNow(this.#routeChangedMs, owner);
     }

@@ -353,8 +353,8 @@ export class Application {
 }
 
 /**
- * Returns whether Metadata reported an unknown topic that exists now. That is routine, because Kafka Streams and Kafka Connect ask for a
- * topic before they create it.
+ * Returns whether this error is a Metadata response about an unknown topic, and the topic exists now. Such an error is routine, because
+ * Kafka Streams and Kafka Connect ask for a topic before they create it.
  */
 function wasCreatedSince({ api, error, topic }: ErrorKey, findTopicName: (key: string) => string | undefined): boolean {
   return api === "Metadata" && error === "UNKNOWN_TOPIC_OR_PARTITION" && topic !== null && findTopicName(topic) === topic;

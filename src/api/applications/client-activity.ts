@@ -45,8 +45,8 @@ import { WrittenRecords } from "./written-records.ts";
 const MAX_ERRORS_OF_RESPONSE = 10;
 
 /**
- * When the table of applications is full, new clients are counted together in one shared entry. After this time, such a connection tries
- * again to get an entry of its own.
+ * When the table of applications is full, new clients are counted together in one shared entry. A connection in that entry waits this long
+ * before it tries again to get an entry of its own.
  */
 const SHARED_MS = 1_000;
 
@@ -82,7 +82,7 @@ export class ClientActivity {
   readonly #applications: Applications;
   readonly #client: ObservedClient;
   #application: Application | undefined;
-  /** The principal and client id that the connection had when it joined `#application`. */
+  /** The connection's principal and client id at the time when it was assigned to `#application`. */
   #principal = "";
   #clientId: string | null = null;
   #joinsAgainMs = Number.POSITIVE_INFINITY;
@@ -91,7 +91,10 @@ export class ClientActivity {
   #denial: Denial | undefined;
   #produceCount = 0;
   #hasAskedForProducerId = false;
-  /** The producer id of the connection's last sampled batch with sequence number 0, or -1. It is used to count how often the id changes. */
+  /**
+   * The producer id from the last batch with sequence number 0 that was sampled on this connection, or -1. It is kept to count how often
+   * the client gets a new producer id.
+   */
   #producerId = -1;
   readonly #group = new LastName();
   readonly #transactionalId = new LastName();
@@ -409,7 +412,7 @@ export class ClientActivity {
     const applications = this.#applications;
     for (const error of findErrorSubjects(request, response, errors, MAX_ERRORS_OF_RESPONSE)) {
       const { subject, code } = error;
-      // `noteFailedLogin` has already recorded a failed authentication, with its reason.
+      // Skip a failed authentication, because `noteFailedLogin` has already recorded it with its reason.
       if (code === ErrorCodes.SASL_AUTHENTICATION_FAILED) continue;
       const image = applications.topics?.metadata.image;
       const view = subject.topic === undefined ? image?.getTopicById(subject.topicId ?? "") : image?.getTopic(subject.topic);

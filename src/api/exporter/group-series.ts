@@ -77,7 +77,7 @@ async function collectGroups(series: ExporterSeries, { listShards, clock }: Grou
   const commits: Commits[] = [];
   const topics = new Map<string, TopicView | undefined>();
   const shards = [...listShards()].filter(({ isServing, state }) => isServing && state === "active");
-  // Running groups come first, because the last series are left out if there are too many.
+  // Running groups are added first. If there are too many metric series, those that were added last are left out.
   for (const { shard, group } of [...listRunningFirst(shards, clock.wallMs())]) {
     const consumergroup = group.groupId;
     series.add("kafka_consumergroup_members", { consumergroup }, group.kind === "classic" ? group.roster.size : group.size);

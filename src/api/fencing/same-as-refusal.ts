@@ -1,6 +1,6 @@
 /**
- * Recognizes a response that only has a retriable "not leader" or "not coordinator" error. A broker may send it without confirming that it
- * was not taken over (`answer-rules.ts`).
+ * Recognizes a response that has nothing but a retriable "not leader" or "not coordinator" error. A broker may send such a response without
+ * first confirming that no failover has fenced it (`answer-rules.ts`).
  */
 import type { Clock } from "../../base/clock.ts";
 import type { AnyApiDefinition } from "../../protocol/api-definition.ts";

@@ -4,8 +4,8 @@
  * It creates a token with which clients can authenticate as the token's owner. The HMAC is returned here and by DescribeDelegationToken,
  * and is stored nowhere. The response is sent when the other brokers know the token.
  *
- * Unlike Kafka, Weir has limits, because all brokers keep the tokens in memory. One user, or all users of a tenant together, can have
- * requested at most `MAX_TOKENS` tokens. The total length of the owner's and renewers' names is limited too.
+ * Unlike Kafka, Weir has limits, because all brokers keep the tokens in memory. At most `MAX_TOKENS` tokens may exist for one requesting
+ * user, or for all users of a tenant together. The total length of the owner's and renewers' names is limited too.
  */
 import { randomUuid } from "../../base/random.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";

@@ -16,8 +16,8 @@ export class LargeResponses {
   #count = 0;
 
   /**
-   * Returns the object through which one response acquires and releases its permit to be encoded as a large response. If its `enter` has
-   * returned a promise, `leave` must be called at the end.
+   * Returns the gate that one response must pass when it becomes large. Its `enter` acquires a permit, and its `leave` releases it. If
+   * `enter` has returned a promise, `leave` must be called at the end.
    */
   open(): PieceGate {
     let hasPlace = false;

@@ -85,8 +85,8 @@ function pickOwn(services: Services, context: RequestContext, all: readonly Appl
 }
 
 /**
- * Reduces an application of another tenant to what the owner of shared topics may see. That is who reads those topics and how much, and
- * nothing else that the application does.
+ * Describes another tenant's application to the owner of the shared topics that it reads. The owner sees only who reads those topics and
+ * how much, and nothing else that the application does.
  */
 function showReader(
   { principal, clientId, software, firstMs, connections }: ApplicationFields,

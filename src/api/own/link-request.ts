@@ -1,4 +1,7 @@
-/** Serves the `weir link` commands, which manage cluster links. A status needs DESCRIBE on the cluster, and everything else ALTER. */
+/**
+ * Serves the `weir link` commands, which manage cluster links. Reading a link's status needs the DESCRIBE permission on the cluster. All
+ * other commands need ALTER.
+ */
 
 import { checkQuestion } from "../../link/admin/link-questions.ts";
 import { toProblem } from "../../link/link-problems.ts";

@@ -1,8 +1,8 @@
 /**
- * Takes a CPU profile of this broker for `weir cluster profile`. The response comes when the time is over. The profile has the names and
- * lines of functions, and no values.
+ * Takes a CPU profile of this broker for `weir cluster profile`. The response is sent when the requested duration has passed. The profile
+ * has only function names and line numbers, and no data.
  *
- * Only one profile is taken at a time. The profiler stops when the client disconnects, and when the broker begins to drain.
+ * Only one profile is taken at a time. The profiler stops early if the client disconnects, or if the broker begins to drain.
  */
 
 import { noteWork } from "../../base/work/loop-work.ts";

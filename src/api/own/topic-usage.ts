@@ -74,11 +74,14 @@ function countsHere({ metadata: { image }, partitions, config }: Services, topic
 }
 
 /**
- * Adds a topic's stored ranges to its usage, both as the size of their record batches and as the compressed size in the bucket. The
- * compressed size is exact for objects that hold only this topic, and for pages, which are objects that list old ranges. Neither a restart
- * nor another topic changes that size. Ranges in objects that are shared with other topics are assumed to compress by the same ratio. If no
- * size is exact, the ratio of this broker's uploads is used. A range never counts for more than its batches, because the rest of its object
- * may be another topic's deleted data.
+ * Adds a topic's stored offset ranges to its usage. Each counts twice: as the size of its record batches, and as its compressed size in the
+ * bucket.
+ * - The compressed size is known exactly for an object that holds only this topic, and for the old ranges that an index object (a page)
+ *   lists. Restarts and other topics do not affect it.
+ * - Ranges in objects that are shared with other topics are assumed to compress by the same ratio as those.
+ * - If no size is known exactly, the compression ratio of this broker's uploads is used.
+ *
+ * A compressed size is capped at the size of the batches, because the rest of the object may be another topic's deleted data.
  */
 function addStored({ ranges, storeUsage }: Services, usage: TopicUsage, stored: Iterable<Stored>): void {
   let [allBytes, knownBytes, knownObjectBytes] = [0, 0, 0];
@@ -109,7 +112,7 @@ class Sharing {
     this.#services = services;
   }
 
-  /** Registers a topic's fork lineage. Call it for all topics before `listPaid` or `listKept`. */
+  /** Records which topics this topic was forked from. Call it for all topics before `listPaid` or `listKept`. */
   add(topic: TopicView): void {
     const sources = listSources(topic);
     if (sources.length > 0) this.#sources.set(topic.topicId, sources);
@@ -143,8 +146,9 @@ class Sharing {
   }
 
   /**
-   * Returns whether one of the topics also refers to this stored range. Old ranges are listed in separate objects, called pages, which are
-   * not read here. A topic's page is assumed to list the range if the range was originally stored for that topic.
+   * Returns whether any of the topics `topicIds` also refers to this stored range. A topic's old ranges are listed in index objects
+   * (pages), which are not read here. Instead, a page is assumed to list the range if the range was originally stored for that page's
+   * topic.
    */
   #isHeld(topicIds: readonly string[], partition: number, range: Stored & Pick<CommittedRange, "storedAs">): boolean {
     return topicIds.some((topicId) => {

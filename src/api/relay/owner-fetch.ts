@@ -30,9 +30,9 @@ export class OwnerFetch {
   /** Whether the leader has had no records for the client's whole wait time. */
   #isExhausted = false;
   /**
-   * Whether this proxy has asked the leader again for the partitions' end offsets, because those that it knew were too old
-   * (`renewOldEnds`). It asks at most once during a client's Fetch. Otherwise, while it waits for one slow leader, another leader's offsets
-   * could become too old again and again.
+   * Tracks this zone proxy's request for fresh end offsets, which it sends to the leader if the known ones are too old (`renewOldEnds`). It
+   * sends at most one during a client's Fetch. Without that limit, one leader's offsets could expire again and again while the proxy waits
+   * for another, slow leader.
    */
   #renewal: "none" | "asked" | "answered" = "none";
 
@@ -55,7 +55,7 @@ export class OwnerFetch {
     return this.#isExhausted || this.hasNews;
   }
 
-  /** Whether the response must wait for this leader, whatever the other leaders have returned. */
+  /** Whether the client's Fetch must wait for this leader's response, even if other leaders have already returned data. */
   get isAwaited(): boolean {
     if (this.#hasFailed || this.#isFresh) return false;
     if (this.#client?.isOwed === true && !this.hasNews) return true;
@@ -63,9 +63,9 @@ export class OwnerFetch {
   }
 
   /**
-   * Forwards a fetch to the leader if one is needed. If a fetch from an earlier request of the client is still waiting at the leader, and
-   * does not fit this request, it is told to return at once. `onAnswered` is called when the leader has responded, and the caller should
-   * then call this again.
+   * Forwards a fetch to the leader if one is needed. A fetch for an earlier request of the client may still be pending at the leader. If it
+   * does not fit this request, the leader is told to answer it at once. `onAnswered` is called when the leader has responded, and the
+   * caller should then call this method again.
    */
   advance(leftMs: number, onAnswered: () => void): void {
     const client = this.#client;
@@ -73,7 +73,8 @@ export class OwnerFetch {
     const { isAwaited } = this;
     if (client.isPolling) {
       if (this.#pollCount > 0) return;
-      // The fetch that is waiting at the leader was sent for an earlier Fetch request of the client.
+      // A fetch that this proxy sent for an earlier request of the client is still pending at the leader. The current request takes it
+      // over.
       client.onAnswered = onAnswered;
       if (isAwaited || leftMs <= 0 || this.#wanted.entries().some(([partition, wanted]) => !isAsked(partition, wanted))) client.endWait();
     } else if (isAwaited || !this.isDone) {
@@ -121,8 +122,8 @@ export class OwnerFetch {
   }
 
   /**
-   * Called when the client's Fetch request is complete. A fetch that is still waiting at the leader continues, and may serve the next
-   * request.
+   * Called when the client's Fetch request is complete. If this proxy's own fetch to the leader is still pending, it is not cancelled. Its
+   * result may serve the client's next request.
    */
   end(): void {
     if (this.#client === undefined) return;

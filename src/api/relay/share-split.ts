@@ -13,7 +13,7 @@ export interface NamedPartition extends PartitionPlace {
 
 /** The part of a client's share request and session that goes to one broker. */
 export interface SharePart {
-  /** The partitions that the broker's session should have after this request. */
+  /** The partitions that the share session at that broker should have after this request. */
   readonly wanted: Places;
   /** The partitions that the request names, with their acknowledgements. */
   readonly named: NamedPartition[];

@@ -1,4 +1,4 @@
-/** Reports this broker's share of the traffic history of topics, for the web console's charts. */
+/** Reports this broker's part of the topics' traffic history, for the web console's charts. */
 
 import { forEachInSlices } from "../../base/collections/in-slices.ts";
 import { HISTORY_STEPS, type HistoryFields, type HistorySpan, STEP_MS } from "../../protocol/stats-report.ts";
@@ -22,7 +22,7 @@ export async function reportTopicHistory(
   // kept at that resolution.
   const span = asked ?? { endStep: Math.floor(clock.wallMs() / STEP_MS), steps: isTotal ? HISTORY_STEPS : FINE_STEPS };
   const { borders, rows } = isTotal ? sampler.readTotals(span) : sampler.readTopics(topicIds, span);
-  // The list of gained and lost partitions must match `image`, so it is read before the first await.
+  // Read the list of gained and lost partitions before the first await, so that it matches the metadata snapshot `image`.
   const changes = ownershipLog.list(new Set(topicIds));
   let [partitions, owned] = [0, 0];
   await forEachInSlices(startReport({ clock }), topicIds, (topicId) => {

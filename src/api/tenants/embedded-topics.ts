@@ -26,8 +26,8 @@ import type { ApiServices } from "../services.ts";
 type Services = Pick<ApiServices, "authorizer" | "metadata">;
 
 /**
- * Returns a function that says whether the client's tenant owns a topic, or has it shared with it. Returns undefined if the client belongs
- * to no tenant, and so may name every topic.
+ * Returns a function that says whether a topic is owned by the client's tenant, or is shared with that tenant. Returns undefined if the
+ * client belongs to no tenant, and so may name every topic.
  */
 function findTopicFilter({ authorizer, metadata }: Services, { connection }: RequestContext): ((topic: string) => boolean) | undefined {
   const tenant = authorizer.findTenant(connection)?.name;
@@ -53,7 +53,10 @@ export function namesForeignTopic(services: Services, context: RequestContext, r
 
 const FILTERS = { subscription: filterSubscription, assignment: filterAssignment };
 
-/** Returns a filter that removes the topics that a member's tenant neither owns nor reads from a subscription or an assignment. */
+/**
+ * Returns a function that removes foreign topics from a group member's subscription or assignment. A topic is foreign if the client's
+ * tenant neither owns nor reads it.
+ */
 export function hideForeignTopics(
   services: Services,
   context: RequestContext,

@@ -1,6 +1,7 @@
 /**
- * Finds the brokers that do not serve now, and that the cluster expects back. Replica lists keep them (decision 0062).
- * They are derived from the cluster's events, so all brokers find the same ones. A wrong clock changes only how long one is listed.
+ * Finds the brokers that do not serve now, but that the cluster expects back. They stay in the partitions' replica lists (decision 0062).
+ * The result is derived from the cluster's event history, so every broker gets the same one. A wrong clock changes only how long an absent
+ * broker is listed.
  */
 import { isRunning } from "../../metadata/broker-status.ts";
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
@@ -12,8 +13,8 @@ const RESTART_WITHIN_MS = 3_600_000;
 interface Departure {
   readonly atMs: number;
   /**
-   * How long after its departure the broker is expected back. It is 0 if another broker has replaced it, or if it was removed from the list
-   * of brokers.
+   * For how long after it left the broker is expected to return. It is 0 if another broker has replaced it, or if it was removed from the
+   * list of brokers.
    */
   readonly expectedMs: number;
 }
@@ -57,8 +58,8 @@ function applyEvent(departures: Map<number, Departure>, nodeId: number, event: S
     case "joined":
     case "started":
     case "returned": {
-      // A starting broker that is not itself expected back replaces the expected broker that left last. For example, broker 3 stops, and
-      // its machine starts again without a `node.id`, as broker 4. Broker 3 is then no longer expected.
+      // If the starting broker is not one of those that are expected back, it is taken to replace the one of them that left last. For
+      // example, broker 3 stops, and its machine starts again without a `node.id`, as broker 4. Broker 3 is then no longer expected.
       const free = [...departures].flatMap(([id, departure]) => (isExpected(departure, atMs) ? [id] : []));
       const replaced = event.replaces ?? (free.includes(nodeId) ? undefined : free.at(-1));
       if (replaced !== undefined) depart(replaced, 0);
@@ -76,11 +77,12 @@ export function listAbsentBrokers(image: ImageView, serving: ReadonlySet<number>
   const brokers = new Map(image.brokers().map((broker) => [broker.nodeId, broker]));
   const isAbsent = (nodeId: number): boolean => {
     const [broker, departure] = [brokers.get(nodeId), departures.get(nodeId)];
-    // A running broker that is not serving is about to leave. It counts as absent, although no event says so yet.
+    // A broker that is registered as running, but is not listed to clients, is about to leave. It counts as absent, although the cluster's
+    // event history has no departure for it yet.
     if (departure === undefined) return broker !== undefined && isRunning(broker);
     const status = checkFailure(FAILURES.get(image, nodeId), broker)?.status;
-    // The registration of a failed broker that has not returned ("lost") can be removed automatically. It is still expected back after
-    // that, until `weir cluster forget` removes the record of its failure.
+    // A failed broker that has not returned has the status "lost". Its registration may be removed automatically. The broker is still
+    // expected back after that, until `weir cluster forget` removes the record of its failure.
     return isExpected(departure, nowMs) && status !== "replaced" && (broker !== undefined || status === "lost");
   };
   const known = new Set([...brokers.keys(), ...departures.keys()]);

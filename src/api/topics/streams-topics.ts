@@ -69,7 +69,7 @@ export class StreamsTopics {
     const plans: NewTopic[] = [];
     let total = 0;
     for (const { name, partitions, replicationFactor, topicConfigs } of topics) {
-      // Topics beyond the limit of 10,000 new partitions for one request are left for the next heartbeat.
+      // One request may create at most 10,000 partitions. The topics that do not fit are left for the next heartbeat.
       if (total > 0 && findCountError(total + partitions) !== undefined) break;
       const configs = topicConfigs.map(({ key, value }) => ({ name: key, value }));
       const wanted = { name, partitionCount: partitions, replicationFactor: replicationFactor || -1, assignments: [], configs };

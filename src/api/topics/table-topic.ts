@@ -69,8 +69,8 @@ export function findTableChangeError(
   const schemaError = findSchemaChoiceError(image, wanted, changed, permissions);
   if (schemaError !== undefined) return schemaError;
   const isNewName = readTableMode(current) === undefined || readTableName({ name, configs: current }) !== readTableName(wanted);
-  // A new table name must be one that the topic's tenant may use. That is checked even while the table is turned off, because an undelete
-  // of the topic would use the name. An existing table may keep its current name, for example if its topic is older than the tenant.
+  // A new table name must be one that the topic's tenant may use. That is checked even while the table is turned off, because undeleting
+  // the topic would use the name. An existing table may always keep its name, which matters if its topic is older than the tenant.
   const isBound = TABLE_BINDINGS.get(image, image.getTopic(name)?.topicId ?? "")?.name === readTableName(wanted);
   const isNamed = isOn ? isNewName : changed.includes(TABLE_NAME_SETTING) && configs.has(TABLE_NAME_SETTING);
   const foreign = isNamed && !isBound ? findForeignTableName(image, name, readTableName(wanted)) : undefined;
@@ -80,8 +80,8 @@ export function findTableChangeError(
 }
 
 /**
- * Validates the configs that choose a schema subject for a table. The client must be allowed to read that subject, because a broker reads
- * it for the table, and the table's columns reveal it.
+ * Validates the topic configs that choose a schema registry subject for the topic's Iceberg table. The client must be allowed to read that
+ * subject, because the table's columns will reveal the schema.
  */
 function findSchemaChoiceError(
   image: ImageView,
@@ -106,8 +106,8 @@ function findSchemaChoiceError(
 }
 
 /**
- * Returns the name of another topic whose Iceberg table already has the name that `wanted` asks for. A table that is turned off keeps its
- * name. If two concurrent requests both pass this check, the later table is stopped.
+ * Finds another topic whose Iceberg table already has the table name that `wanted` asks for, and returns that topic's name. A table that is
+ * turned off keeps its name. Two concurrent requests can both pass this check, and the later table is then stopped.
  */
 export function findNameHolder(image: ImageView, wanted: ConfiguredTopic): string | undefined {
   const name = readTableName(wanted);

@@ -6,9 +6,9 @@
  * This broker uploads its own partitions, and waits for the other leaders to upload theirs. A dry run (`validateOnly`) uploads but does not
  * wait, so a client can use dry runs to make all leaders upload at once.
  *
- * The fork inherits the source's replication factor and configs, except those of its table. The request's own configs take precedence. A
- * client that may describe the fork's configs but not the source's would learn them in this way. So its fork inherits none, and keeps every
- * record until it is given other configs.
+ * The fork inherits the source's replication factor and configs, except those of its Iceberg table. The request's own configs take
+ * precedence. Inheritance would reveal the source's configs to a client that may describe only the fork's. So such a client's fork inherits
+ * none, and keeps every record until it is given other configs.
  */
 
 import { messageOf } from "../../base/trouble.ts";
@@ -30,8 +30,9 @@ type Services = Pick<ApiServices, "clock" | "logger" | "metadata" | "partitions"
 const CHECK_INTERVAL_MS = 50;
 const FORK_SETTINGS: ReadonlySet<string> = new Set([FORK_SOURCE, FORK_AT, FORK_UNCLEANED]);
 /**
- * The configs of a fork that must keep all records, such as one that restores compacted records. With the source's configs, compaction
- * would remove those records again. The source's retention, which it may never have applied, would delete the old ones at once.
+ * The configs of a fork that must keep all records, such as a fork that brings back records which compaction has removed. Such a fork
+ * cannot inherit its source's configs. Compaction would remove those records again. And a retention time that never took effect in the
+ * source would delete the old records at once.
  */
 const KEEP_EVERYTHING = [
   ["cleanup.policy", "delete"],
@@ -56,8 +57,8 @@ export interface PlannedFork {
    */
   readonly settings: "shown" | "hidden" | "withheld";
   /**
-   * Set if the source topic has an Iceberg table that the fork does not inherit. The value is that table's mode. It is left out if the
-   * client may not see the source's configs.
+   * The mode of the source topic's Iceberg table, if it has a table that the new topic does not inherit. It is undefined if the client may
+   * not see the source topic's configs.
    */
   readonly leftTable: string | undefined;
 }
@@ -119,7 +120,7 @@ export function inheritSettings(
   const inherits = !isSourceHidden || !mayDescribeConfigs(request.name);
   const inherited = inherits ? source.configs : KEEP_EVERYTHING;
   const configs = new Map<string, string | null>([...inherited, ...(keepsEverything ? KEEP_EVERYTHING : [])]);
-  // A fork that is named _schemas must not become the registry's topic unless the request says so.
+  // This setting is not inherited. A fork that is named _schemas must become the schema registry's topic only if the request asks for that.
   configs.delete(REGISTRY_SETTING);
   // Table configs are not inherited. The fork's table would store every record again, perhaps under the name of the source's table.
   for (const name of configs.keys()) if (isTableSetting(name)) configs.delete(name);
@@ -139,7 +140,7 @@ export function describeFork(
   { endOffsets, isUncleaned, hiddenSource }: TopicFork,
   created: TopicView | undefined,
 ): ReadonlyMap<string, string> {
-  // The response to an undelete has no end offsets. For a topic with many partitions, they might not fit into a protocol string.
+  // A fork that undeletes a topic does not report its end offsets. With many partitions, they might not fit into a protocol string.
   if (hiddenSource !== undefined) return new Map(hiddenSource === "kept" ? [[UNDELETE_PAST_RETENTION, "true"]] : []);
   const settings = new Map([[FORK_AT, endOffsets.join(",")]]);
   if (isUncleaned !== true || created === undefined) return settings;
@@ -187,8 +188,8 @@ async function findEndOffsets(
       timer.cancel();
     }
   }
-  // Waits only for partitions that other brokers lead. This broker has just uploaded its own. If one of those still ends below the
-  // requested offset, the offset does not exist, and the controller rejects the fork.
+  // Wait only for the partitions that other brokers lead, because this broker has just uploaded its own. If one of its own still ends below
+  // the requested offset, that offset does not exist, and the controller will reject the fork.
   while (!isDryRun && listMissing().some((partition) => !isOwn(partition))) {
     if (clock.monotonicMs() >= endMs) return undefined;
     await clock.sleep(CHECK_INTERVAL_MS);
@@ -204,9 +205,9 @@ async function findEndOffsets(
 }
 
 /**
- * Returns an error if a fork offset lies inside a partition's first batch, and that batch begins below the log start. A fork offset is
- * rounded down to the start of its batch, which is then out of range. The controller would reject it too, but sees only the rounded offset.
- * Its message would suggest the log start as the offset, which fails in the same way.
+ * Returns an error if a fork would end inside a partition's first batch, and that batch begins below the log start offset. A fork's end
+ * offset is rounded down to the start of its batch, so it would be out of range. The controller rejects that too, but with misleading
+ * advice. It sees only the rounded offset, and suggests the log start offset, which would be rounded down in the same way.
  */
 function checkFirstBatches(
   image: ImageView,

@@ -34,8 +34,8 @@ interface FilledRange extends LostRange {
 }
 
 /**
- * Returns the image without the lost objects. `store` is that of the new cluster, and already has all other objects. The image keeps its
- * position in the metadata log, so a repeated restore writes its snapshot at the same position.
+ * Returns the metadata image without the lost objects. `store` is the new cluster's object store, which already has all other objects. The
+ * image keeps its position in the metadata log, so a repeated restore writes its snapshot at the same position.
  */
 export async function dropLostObjects(
   image: ClusterImage,
@@ -71,8 +71,8 @@ export async function dropLostObjects(
 }
 
 /**
- * Replaces an index object (a page) that lists a lost object, directly or through other pages, with its entries in the metadata image.
- * Pages are immutable, so the lost object's entry can only be edited once it is in the image.
+ * If an index object (a page) lists a lost object, directly or through other pages, this replaces the page in the metadata image by the
+ * entries that it lists. Pages are immutable, so the lost object's entry can be edited only once it is in the image.
  */
 async function pageIn(page: SegmentObject, faults: readonly Fault[], repair: Repair): Promise<void> {
   const { draft, store, world, lostKeys } = repair;
@@ -108,8 +108,8 @@ function listLostRanges({ draft, lostKeys }: Repair): readonly (readonly LostRan
  */
 async function writeFillers(lost: readonly (readonly LostRange[])[], repair: Repair): Promise<readonly FilledRange[]> {
   const { draft, store, world, lostKeys } = repair;
-  // The keys include a hash of the lost objects' keys. So a repeated restore that finds different objects lost does not overwrite the
-  // objects written here.
+  // The keys of the new objects include a hash of the lost objects' keys. So if the restore is repeated and finds other objects lost, it
+  // does not overwrite these new objects.
   const nonce = Bun.hash
     .xxHash64([...lostKeys].sort().join())
     .toString(16)
@@ -123,8 +123,8 @@ async function writeFillers(lost: readonly (readonly LostRange[])[], repair: Rep
       open.set(`${each.topicId} ${each.partition}`, { ...each, fillers: [] });
       for (let baseOffset = first; baseOffset < endOffset; baseOffset += MAX_EMPTY_OFFSETS) {
         const offsets = Math.min(MAX_EMPTY_OFFSETS, endOffset - baseOffset);
-        // The leader epoch of the lost batches is unknown, so the empty batch gets epoch 0. That is harmless, because an epoch below that
-        // of the previous batch is not taken for a new epoch.
+        // The leader epoch of the lost batches is unknown, so the empty batch gets epoch 0. That is harmless, because only a higher epoch
+        // than the previous batch's counts as the start of a new epoch.
         const bytes = makeEmptyBatch({ baseOffset, offsets, leaderEpoch: 0 }, world.crc32c);
         await builder.add(each, 0, { bytes, baseOffset, lastOffset: baseOffset + offsets - 1, maxTimestampMs });
       }
@@ -143,8 +143,8 @@ async function writeFillers(lost: readonly (readonly LostRange[])[], repair: Rep
 }
 
 /**
- * Drops the undo history of log compaction where it needs a lost object. A partition keeps its ranges from before recent compactions. The
- * newest such state with a lost object is dropped, together with all older ones.
+ * Drops the parts of log compaction's undo history that need a lost object. That history has a partition's offset ranges as they were
+ * before each recent compaction. The newest entry that refers to a lost object is dropped, together with all older ones.
  */
 function releaseLostSteps({ draft, lostKeys }: Repair): void {
   for (const { topicId, partition, state } of listPartitions(draft)) {

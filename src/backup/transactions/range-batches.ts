@@ -34,8 +34,8 @@ export function groupByObject(ranges: readonly PartitionRange[]): readonly (read
 
 /**
  * Reads the batches of some offset ranges from one segment object, and yields them one block at a time. All `ranges` must lie in `object`.
- * Bytes that were damaged in transit are read again. Rejects with the Trouble `OBJECT_GONE` or "segment-damaged", or with one of the object
- * store.
+ * Bytes that were damaged in transit are read again. Rejects with the error `OBJECT_GONE` or "segment-damaged", or with an object store
+ * error.
  */
 export async function* readBatches(
   store: ObjectStore,

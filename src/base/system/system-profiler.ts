@@ -4,9 +4,9 @@ import { assert } from "../assert.ts";
 import type { Profiler } from "../work/profiler.ts";
 
 /**
- * The sampling interval that is set while no profile is being taken. The sampler's thread then takes no samples, but keeps waking up at its
- * last interval. At 1 ms that would cost about 4 % of a core until the process ends. So `stop` takes an empty profile, only to set this
- * long interval. The first sample of the next profile can be late by that much.
+ * The sampling interval for the time between profiles. The runtime's sampler thread takes no samples then, but keeps waking up at the last
+ * interval that was set. At 1 ms, that would cost about 4 % of a core until the process ends. So `stop` takes an empty profile, only to set
+ * this long interval. In return, the first sample of the next profile can be late by up to this interval.
  */
 const RESTING_INTERVAL_MICROS = 200_000;
 

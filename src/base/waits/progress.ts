@@ -1,9 +1,9 @@
 /**
- * Distinguishes a slow request from a dead one, by how long none of its bytes has been transferred. Timeouts count this time, and not the
- * request's age.
+ * Distinguishes a slow request from a dead one, by the time since any of its bytes were last transferred. Timeouts count that time, and not
+ * the request's age.
  *
- * Bytes that an earlier attempt has already sent are not progress. So a server that accepts every attempt and answers none counts as
- * silent.
+ * Bytes that an earlier attempt has already sent do not count as progress when they are sent again. So a server that accepts every attempt
+ * and answers none counts as silent.
  */
 import type { Clock } from "../clock.ts";
 

@@ -1,6 +1,6 @@
 /**
- * Work that is mostly short and sometimes long, written once as a generator. Short work ends synchronously, without a promise. Long work
- * continues in time slices (`TimeSlices`).
+ * Runs work that is usually short but sometimes long. The work is written once, as a generator. Short work ends synchronously, without a
+ * promise. Long work continues in time slices (`TimeSlices`).
  */
 import type { Clock } from "../clock.ts";
 import { TimeSlices } from "../time-slices.ts";
@@ -102,7 +102,7 @@ export function* everyInSteps<Element>(elements: Iterable<Element>, test: (eleme
   return true;
 }
 
-/** Maps elements whose conversion itself takes several steps. */
+/** Like `Array.map`, but for a conversion (`make`) that is itself split into steps. */
 export function* collectSteps<Element, Result>(elements: Iterable<Element>, make: (element: Element) => Steps<Result>): Steps<Result[]> {
   const results: Result[] = [];
   for (const element of elements) {

@@ -40,7 +40,8 @@ export class TaskQueue<Task> {
       this.#tasks = [];
       for (const task of tasks) {
         if (count > 0 && count % TASKS_AT_ONCE === 0) {
-          // Most tasks resolve a promise. Its continuations run here, so that their time counts for the current time slice.
+          // Most tasks resolve a promise. Yield once, so that the code that awaits those promises runs now, and its time counts towards the
+          // current time slice.
           await undefined;
           if (slices.isOver) await slices.next();
         }

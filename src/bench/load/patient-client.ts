@@ -30,8 +30,8 @@ export class PatientClient {
   }
 
   /**
-   * Runs `body`, and retries it with a new client after each retryable failure. Rejects with a Trouble that is not retryable, or with any
-   * Trouble once the signal has aborted.
+   * Runs `body`, and retries it with a new client after each retryable failure. Rejects at the first error that is not retryable. Once the
+   * signal has aborted, it rejects at any error.
    */
   async call<Result>(body: (client: KafkaClient) => Promise<Result>): Promise<Result> {
     const { options } = this.#leaders;

@@ -1,4 +1,4 @@
-/** Collects this broker's parts of a bug report. It is loaded at the first request. */
+/** Collects this broker's parts of a bug report. This module is loaded only when a report is first requested. */
 import { findFailureSigns } from "../../base/text/failure-signs.ts";
 import { keepTrouble } from "../../base/trouble.ts";
 import type { Config } from "../../config/config.ts";

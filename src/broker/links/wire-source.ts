@@ -1,6 +1,8 @@
 /**
- * Constructs three parts of cluster links: the clients that connect to source clusters, the planning of a link, and the hook by which the
- * schema registry waits for its copied topic to catch up.
+ * Constructs three parts of cluster links:
+ * - the clients that connect to source clusters.
+ * - the function that plans a new link.
+ * - a hook that lets the schema registry wait until the copy of its topic has caught up with the source.
  */
 import { ignoreTrouble } from "../../base/trouble.ts";
 import { shareNextRun } from "../../base/waits/share-next-run.ts";

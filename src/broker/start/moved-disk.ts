@@ -1,9 +1,12 @@
 /**
- * Checks a WAL disk whose last broker did not stop cleanly, and ran on another machine or before a reboot. In that case, holding the disk's
- * lock does not prove that the former broker is gone. It may be alive even if its address does not answer. The check only reads, and runs
- * before this broker registers. So a refused start fences nobody, and the next start is refused again.
+ * Checks that no other broker still uses a WAL disk. The check is needed if the disk's last broker did not stop cleanly, and ran on another
+ * machine or before a reboot. Holding the disk's lock then does not prove that the former broker is gone. It may be alive even if its
+ * address does not answer.
  *
- * The check cannot detect a shared disk whose other broker writes nothing during the check, or a copy of the disk that was made after the
+ * The check only reads, and runs before this broker registers. So if it refuses the start, nobody has been fenced, and the next start is
+ * refused too.
+ *
+ * It misses two cases: a shared disk whose other broker writes nothing during the check, and a copy of the disk that was made after the
  * last upload.
  */
 import { mistake, nonRetryable } from "../../base/trouble.ts";
@@ -25,8 +28,8 @@ interface MoveStep extends Pick<ClusterStep, "config" | "world" | "header"> {
 }
 
 /**
- * Rejects with Trouble "wal-shared" if another machine writes to the disk, or "wal-behind" if the disk is an old copy. A WAL with a remote
- * replica needs no check, because its failover fences the former broker.
+ * Rejects with the error "wal-shared" if another machine writes to the disk, or "wal-behind" if the disk is an old copy. A WAL with a
+ * remote replica needs no check, because its failover fences the former broker.
  */
 export async function checkMovedDisk({ config, world, cluster, header }: MoveStep, device: WalDevice): Promise<void> {
   const { image, previous, nodeId } = cluster;
@@ -38,8 +41,10 @@ export async function checkMovedDisk({ config, world, cluster, header }: MoveSte
 }
 
 /**
- * Scans the WAL twice, `WATCH_MS` apart, and compares it with its state in the metadata log (`known`). Rejects with Trouble "wal-shared" if
- * another machine has written to it meanwhile, with "wal-behind" if it is an old copy, or with the device's error.
+ * Scans the WAL twice, `WATCH_MS` apart, and compares it with `known`, its state in the metadata log. Rejects with:
+ * - the error "wal-shared" if another machine wrote to the WAL between the scans.
+ * - the error "wal-behind" if the disk holds an old copy of the WAL.
+ * - the device's own error.
  */
 async function checkDisk(options: ScanOptions, known: WalState): Promise<void> {
   const { device, header, clock, crc32c } = options;

@@ -2,9 +2,11 @@
  * Checks whether a broker is alive at its registered addresses. Each listener gets an ApiVersions v5 request with the cluster id and node
  * id (KIP-1242), which only that node accepts. The request needs no login.
  *
- * A starting broker checks the previous process with its node id before it registers, which would fence that process. Otherwise two
- * machines with the same configuration would fence each other for ever. The recovery commands check before they abandon a WAL
- * (`liveness.ts`). Running brokers check whether a new broker's address works (`cluster/moves/arrival.ts`).
+ * It has three uses:
+ * - Before a starting broker registers, it checks the process that last had its node id, because registering would fence that process.
+ *   Otherwise two machines with the same configuration would fence each other for ever.
+ * - The recovery commands check a broker before they abandon its WAL (`liveness.ts`).
+ * - Running brokers check whether a new broker's address works (`cluster/moves/arrival.ts`).
  */
 import { IDENTITY_CHECK_CLIENT_ID } from "../../api/handlers/18-api-versions.ts";
 import type { Clock } from "../../base/clock.ts";
@@ -33,11 +35,11 @@ type Listener = PeerIdentity["listeners"][number];
 export type AddressState =
   | "same-node"
   | "other-node"
-  /** No connection was made. */
+  /** The connection attempt has failed. */
   | "unreachable"
-  /** A TLS server has ended the connection, as a broker does that requires a client certificate. */
+  /** A TLS server has ended the connection. A broker does that if it requires a client certificate. */
   | "tls-rejected"
-  /** Something accepts connections and does not say what it is, for example a stopped process or a proxy. */
+  /** The address accepts connections, but whatever listens there does not identify itself. It may be a stopped process or a proxy. */
   | "unidentified";
 
 export interface AddressFinding extends PeerAddress {
@@ -57,15 +59,16 @@ const START_WAITS_MS = 1500;
 const API_VERSIONS_VERSION = 5;
 const CORRELATION_ID = 1;
 const MAX_ANSWER_BYTES = 64 * 1024;
-/** How the runtime reports a handshake that the server has refused. */
+/** Matches the runtime's error message for a TLS handshake that the server has refused. */
 const TLS_ALERT = /alert/i;
 
 /**
- * Rejects with Trouble "broker-alive" if the previous process with this node id still responds at its registered address. Otherwise the
- * starting broker may replace it, which leaves that process's WAL untouched.
+ * Rejects with the error "broker-alive" if the previous process with this node id still responds at its registered address. Otherwise the
+ * starting broker may replace that process, and leaves its WAL untouched.
  *
- * A TLS server that rejects the check for lack of a client certificate counts as that process, unless `holdsWal` is true. `holdsWal` means
- * that this process has locked the previous process's WAL, so the server is assumed to be another program.
+ * A TLS server at that address may reject the check because it has no client certificate. That server is taken for the previous process,
+ * unless `holdsWal` is true. In that case this process has locked the previous process's WAL, so the server is assumed to be another
+ * program.
  */
 export async function refuseLivingPeer(peer: PeerIdentity, asker: Asker, holdsWal: boolean): Promise<void> {
   for (const { host, port, state } of await askListeners(peer, asker, START_WAITS_MS)) {
@@ -110,7 +113,8 @@ export async function respondsAt(
   };
   const resolving = { clock: asker.clock, transport: { connect } };
   const states = await Promise.all(peer.listeners.map((listener) => ask(peer, toPlace(listener), resolving, withinMs)));
-  // A listener that requires a client certificate rejects the request without identifying itself, so that counts as a response.
+  // A listener that requires a client certificate rejects this check before it can identify itself. Such a rejection counts as a response
+  // too.
   return states.every((state) => state === "same-node" || state === "tls-rejected");
 }
 

@@ -1,6 +1,6 @@
 /**
- * `weir doctor`: checks the Iceberg settings, which are a separate `table.store`, the role for table readers, and an external catalog. The
- * probe object is deleted.
+ * The checks of `weir doctor` for Iceberg tables. They test a separate `table.store`, the IAM role for table readers, and an external
+ * catalog. The test object that they write is deleted again.
  */
 import type { World } from "../../broker/world.ts";
 import type { Config } from "../../config/config.ts";
@@ -20,7 +20,10 @@ type TableWorld = Pick<World, "openTableStore" | "sendHttp" | "s3Access" | "cloc
  */
 const PROBE_NAME = "doctor_probe";
 
-/** Returns the rows about Iceberg tables. The default table store has no row, because the checks of `object.store` cover it. */
+/**
+ * Returns the results of the checks for Iceberg tables. The default table store is not checked here, because the checks of `object.store`
+ * cover it.
+ */
 export async function checkTables(config: Pick<Config, "table" | "getStatic">, world: TableWorld): Promise<readonly Check[]> {
   const { store, credentialsRole, catalog } = config.table;
   return [

@@ -1,4 +1,7 @@
-/** `weir doctor`: whether the WAL's volume limits the broker. A running broker is asked. Otherwise the volume's rate of small writes is measured. */
+/**
+ * The check of `weir doctor` for whether the WAL's volume limits the broker's throughput. If the broker is running, the check asks it.
+ * Otherwise it measures how many small writes a second the volume takes.
+ */
 
 import type { Clock } from "../../base/clock.ts";
 import { formatHostAndPort } from "../../base/ip-address.ts";
@@ -24,7 +27,7 @@ const MOST_WRITES = 3_000;
 const TOLERATED_SHARE = 0.9;
 
 export interface VolumeProbe {
-  /** One durable write of a block. */
+  /** Writes one block to the volume, and resolves when it is durable. */
   readonly write: () => Promise<void>;
   readonly depth: number;
   readonly clock: Clock;

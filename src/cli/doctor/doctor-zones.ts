@@ -1,7 +1,7 @@
 /**
- * `weir doctor`: whether a WAL's bucket is really in another zone than this machine. A broker trusts the names in `zone.buckets`, but
- * zone names differ between AWS accounts. So this compares the zone ids in the names of directory buckets with that of the machine.
- * Without both ids, the verdict about the loss of a zone is never "ok".
+ * The check of `weir doctor` that a WAL's bucket is really in another zone than this machine. A broker trusts the zone names in
+ * `zone.buckets`, but such names differ between AWS accounts. So this check uses zone ids. It compares the machine's zone id with the one
+ * in the name of the S3 Express directory bucket. If either id is unknown, the check "loss of a zone" never passes.
  */
 import { messageOf } from "../../base/trouble.ts";
 import type { World } from "../../broker/world.ts";
@@ -113,8 +113,8 @@ function judgeExpress(sides: readonly PlacedBucket[], rack: string | undefined, 
 }
 
 /**
- * Checks whether the WAL survives the loss of a zone if the `wal` setting names one S3 Express directory bucket. If it does not, that is
- * only a warning, because the cluster may be in one zone on purpose.
+ * Checks whether the WAL survives the loss of a zone, for a `wal` setting that names a single S3 Express directory bucket. A WAL that would
+ * not survive is only a warning, because the cluster may be in one zone on purpose.
  */
 function judgeNamedBucket({ name, zoneId }: StorePlace, machine: Machine, hasDevice: boolean): Check {
   const remedy = "to survive that, use wal=mirror:DEVICE,auto:, or express: with zone.buckets";

@@ -31,7 +31,10 @@ export interface BackupSession {
   /** Opens the backup's store. */
   readonly openBackup: (isReadOnly: boolean) => Promise<ObjectStore>;
   readonly open: OpenStore;
-  /** Rewrites an error of the backup's store so that it names the backup. The errors of every store otherwise name `object.store`. */
+  /**
+   * Rewrites an error of the backup's object store so that it names the backup. By default, all object store errors name the setting
+   * `object.store`.
+   */
   readonly blame: (trouble: Trouble) => Trouble;
 }
 
@@ -71,8 +74,8 @@ export function withBackup<T>({ url, profile, bufferBytes }: BackupPlace, body: 
 }
 
 /**
- * Throws if the backup lies inside the cluster's store, or the reverse. The objects of one would be unknown keys in the other, and deleting
- * one would remove both.
+ * Throws if the backup's folder lies inside the cluster's object store, or the reverse. The inner one's objects would be unknown keys to
+ * the outer one, and deleting the outer one would remove both.
  */
 export function refuseOverlap(backup: StorePlace, cluster: StorePlace): void {
   const isBelow = (inner: StorePlace, outer: StorePlace): boolean => `${inner.uri}/`.startsWith(`${outer.uri}/`);

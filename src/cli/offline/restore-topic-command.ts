@@ -121,8 +121,8 @@ function parseSetting(text: string): readonly [string, string] {
 }
 
 function refuseTarget({ topicId, source }: RestoreAnswer, { name, isOffsetsOnly, isSchemasOnly }: RestoreTopicArguments): void {
-  // Internal topics are rejected here although the brokers would reject them too. Otherwise the error below would advise deleting the
-  // topic.
+  // Reject internal topics here, although the brokers would reject them too. Otherwise the "topic exists" error below would advise the user
+  // to delete an internal topic.
   if (isInternalTopicName(name) || name === SCHEMAS_TOPIC)
     throw mistake("invalid-topic", `topic ${name} belongs to the whole cluster`, "choose another name with --as, or restore the cluster");
   const isWhole = topicId !== undefined && source === undefined;
@@ -164,8 +164,8 @@ async function restoreRecords(
   const { name } = restore;
   const inherited = [...topic.configs].filter(([setting]) => !isTableSetting(setting) && setting !== REGISTRY_SETTING);
   const settings: Record<string, string> = { ...Object.fromEntries(inherited), ...given };
-  // The restored topic's leader epoch is the highest one of the backed-up partitions plus 2. For example, epoch 5 in the backup gives epoch
-  // 7. The epoch in between stays unused, as it does after the failover of a cluster link.
+  // The restored topic's leader epoch is the highest leader epoch in the backup plus 2. For example, epoch 5 in the backup gives epoch 7.
+  // The epoch in between stays unused, as it does after the failover of a cluster link.
   const leaderEpoch = topic.partitions.reduce((most, each) => Math.max(most, each.leaderEpoch), 0) + 2;
   const shape = { partitionCount: partitions.length, replicationFactor: topic.replicationFactor };
   const retention = await restore.begin({ source: describeSource(source), leaderEpoch, ...shape, settings });

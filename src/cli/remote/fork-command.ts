@@ -1,4 +1,7 @@
-/** `weir topic fork` and `restore-uncleaned`: a new topic that begins with the log of another one and shares its objects. The fork itself is made by `client/admin/fork.ts`. */
+/**
+ * The commands `weir topic fork` and `restore-uncleaned`. Both create a topic that begins with the log of another topic, and shares that
+ * topic's objects in the bucket. `client/admin/fork.ts` creates the fork itself.
+ */
 
 import { invalidValue, nonRetryable, Trouble } from "../../base/trouble.ts";
 import { createFork, type Fork, type Offsets } from "../../client/admin/fork.ts";
@@ -43,8 +46,8 @@ export async function forkTopic({ client, output, print, warn }: BrokerSession, 
   }
   if (fork.tableWarning !== undefined) warn(fork.tableWarning);
   for (const warning of await findCopyWarnings(client, { source, name })) warn(warning);
-  // `forkedAt` has, for each partition, the offset at which the fork branches off from its source. It is read from the fork's settings,
-  // which the user may not be allowed to describe. The new topic's end offsets are then used instead.
+  // `forkedAt` has, for each partition, the offset at which the fork branches off from its source. It normally comes from the fork's
+  // settings. If the user may not describe those, the new topic's end offsets are used instead.
   const forkedAt = fork.forkedAt ?? (await client.retrying(async () => readOffsets(client, (await client.topics([name]))[0]!, LATEST)));
   const { completeFrom } = fork;
   for (const group of groups) await client.retrying(() => copyOffsets(client, group, source, name, forkedAt));

@@ -1,4 +1,7 @@
-/** Finds the brokers' versions during a rolling upgrade, when the broker that reports them is too old to know them. */
+/**
+ * Fills in the brokers' versions in a report during a rolling upgrade. The broker that sent the report may be too old to know them, so an
+ * upgraded broker is asked.
+ */
 import { ignoreTrouble } from "../../base/trouble.ts";
 import { BROKERS_CALL, type BrokerReportFields, SOME_EARLY_VERSION } from "../../protocol/broker-report.ts";
 import type { KafkaClient } from "../kafka-client.ts";

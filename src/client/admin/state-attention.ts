@@ -7,8 +7,8 @@ import type { ClientStateFields } from "../../protocol/stats-report.ts";
 import { getStateNoun } from "../../telemetry/state-nouns.ts";
 
 /**
- * A broker's client state, such as its fetch sessions, is reported as nearly full from this share of its limit. The alert
- * WeirApplicationStateFull has the same threshold.
+ * A kind of client state at a broker, such as its fetch sessions, is reported as nearly full once it reaches this fraction of its limit.
+ * The alert WeirApplicationStateFull has the same threshold.
  */
 const NEARLY_FULL_SHARE = 0.8;
 
@@ -44,8 +44,8 @@ export function judgeClientState(broker: number, kinds: readonly ClientStateFiel
     const { kind, items, bytes = 0, limitItems, limitBytes, application } = usage;
     const remedy = limitBytes === undefined ? OUTLOOKS[kind] : MEMORY_OUTLOOK;
     if (remedy === undefined || (kind === "total" && isTotalExplained)) return [];
-    // It is normal that the broker's list of known client applications is nearly full. So that is reported only if a single application is
-    // named as the cause.
+    // A broker's list of known client applications is often nearly full, which is harmless. So it is reported only if the broker names one
+    // application as the cause.
     if (kind === "applications" && application === undefined) return [];
     const limit = limitBytes === undefined ? `and its limit is ${limitItems}` : `in ${renderBytes(bytes)} of ${renderBytes(limitBytes)}`;
     const shared = getShare(usage) < NEARLY_FULL_SHARE ? " All kinds of client state together have reached their limit." : "";

@@ -1,7 +1,7 @@
 /**
- * Tells the user what happens to a topic's Iceberg table when the topic is deleted. Normally the table is kept while the topic can be
- * undeleted. But a controller of a release before 0.2.0 drops it at once, and any broker can become the controller. Only from cluster
- * format 16 on can no such broker join.
+ * Tells the user what happens to a topic's Iceberg table when the topic is deleted. Normally the table is kept for as long as the topic can
+ * be undeleted. But a controller of a release before 0.2.0 drops it at once, and any broker can become the controller. Such old brokers can
+ * join any cluster whose format is below 16.
  */
 import { FORMAT_CALL } from "../../protocol/broker-report.ts";
 import type { ClientConnection } from "../client-connection.ts";
@@ -11,8 +11,8 @@ import { tryInTime } from "./ask-brokers.ts";
 import { listTables } from "./tables.ts";
 
 /**
- * The lowest cluster format in which a deleted topic's table is certainly kept. Releases before 0.2.0 cannot run in such a cluster. They
- * also do not know the request that reports the format.
+ * From this version of the cluster's metadata format on, a deleted topic's Iceberg table is certain to be kept. Releases before 0.2.0 drop
+ * such tables, but cannot run in a cluster of this format. They also do not support the request that reports the format.
  */
 const KEEPING_FORMAT = 16;
 const EARLY_RELEASE = "a release before 0.2.0, which drops the tables of deleted topics";
@@ -44,8 +44,8 @@ export async function findTableRisk(client: KafkaClient): Promise<TableRisk | un
 }
 
 /**
- * Maps each topic that has a table to a sentence about what its deletion does to that table. The result is empty if the brokers do not list
- * their tables, because a deletion must not fail for that.
+ * Maps each topic that has an Iceberg table to a sentence about what deleting the topic does to that table. If the brokers fail to list
+ * their tables, the result is empty, so that the deletion can still go ahead.
  */
 export async function describeTableFates(client: KafkaClient, topics: readonly string[]): Promise<ReadonlyMap<string, string>> {
   const answer = await tryInTime(client.options.clock, listTables(client, { topics, hasDetail: true }));

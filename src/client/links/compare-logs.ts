@@ -1,6 +1,7 @@
 /**
- * Compares a linked partition with its source, and finds the first difference. Batches must be equal byte for byte. Two kinds are compared
- * record by record instead, because a cluster may have rewritten them: those of a compacted topic, and the one that contains a log start.
+ * Compares a partition that a cluster link copies with its source, and finds the first difference. Batches must be equal byte for byte. The
+ * exceptions are the batches of a compacted topic, and the batch that contains a log start offset. A cluster may have rewritten those, so
+ * they are compared record by record.
  */
 import { createHash } from "node:crypto";
 import { keepTrouble } from "../../base/trouble.ts";
@@ -19,8 +20,8 @@ export interface LogComparison {
   readonly start: number;
   readonly end: number;
   /**
-   * The topic's state in the link. After a promotion or failover, the copy has its own retention. After a failover, it has also aborted the
-   * transactions that were open.
+   * The topic's state in the cluster link. Once the topic is promoted or failed over, the copied topic applies its own retention. A
+   * failover also aborts the transactions that were open.
    */
   readonly state: "linked" | "promoted" | "failed-over";
   /**
@@ -80,8 +81,8 @@ export async function compareLogs(comparison: LogComparison): Promise<ComparedLo
 }
 
 /**
- * Returns an upper bound for the offset at which the records that a link has copied end, in a partition that was failed over. The failover
- * has skipped 2^32 offsets after them, and newer records follow that gap.
+ * Estimates where the copied records end in a partition that was failed over. The failover has skipped 2^32 offsets after them, and newer
+ * records follow that gap. The result is an upper bound.
  */
 export async function findGap(copy: ClusterView, topic: string, partition: number, bounds: Both<LogBounds>): Promise<number> {
   const probe = Math.max(bounds.source.end, bounds.copy.start);
@@ -96,8 +97,9 @@ class Pass {
   readonly #missing: MissingKeys;
   readonly #hash = createHash("sha256");
   /**
-   * Maps a producer id to the difference to report if its transaction is aborted only in the copy. That is expected after a failover, which
-   * aborts open transactions. So the difference is reported only if the transaction's marker turns out to have been copied from the source.
+   * Holds, by producer id, the transactions that are aborted in the copied log but not in the source's, each as a difference to report. A
+   * failover aborts open transactions, so such a mismatch can be harmless. It is reported only if the transaction's marker turns out to
+   * have been copied from the source.
    */
   readonly #abortedHere = new Map<bigint, LogDifference>();
   #isHashed = true;
@@ -149,8 +151,8 @@ class Pass {
     }) as [Head, Head];
     for (;;) {
       [source.batch, copy.batch] = await Promise.all([source.batch ?? source.cursor.next(), copy.batch ?? copy.cursor.next()]);
-      // After a failover, the copy of a compacted topic may end before the source does, and that is no difference. The exact offset at
-      // which copying stopped is unknown, because log compaction may have removed the last copied records.
+      // After a failover, the copy of a compacted topic may end before the source does. That is not reported as a difference. The exact
+      // offset at which copying stopped is unknown, because log compaction may have removed the last copied records.
       const isAtGap = state === "failed-over" && compaction !== undefined;
       if (copy.batch === undefined && (source.batch === undefined || isAtGap)) break;
       const isWhole = source.records === undefined && copy.records === undefined;
@@ -245,9 +247,9 @@ class Pass {
     if (compaction === undefined)
       return { code: "record-missing", offset: missing.offset, message: `the ${missing.lacking} lacks the record` };
     this.#supersede(batch!, [record]);
-    // One cluster lacks this record of a compacted topic. That is suspicious only for a committed record with a key, which a later record
-    // with the same key must then have replaced. Log compaction may remove markers, aborted records and records without a key, and an open
-    // transaction may have been aborted since.
+    // One cluster lacks this record of a compacted topic. That is harmless for a marker, an aborted record or a record without a key, all
+    // of which log compaction may remove. It is also harmless in an open transaction, which may have been aborted since. But a committed
+    // record with a key must have been replaced by a later record with the same key.
     if (batch!.kind !== "committed" || record.key === null) return undefined;
     if (record.value !== null || record.timestamp >= compaction.expiredBeforeMs) this.#missing.add(record.key, missing);
     return undefined;
@@ -258,9 +260,9 @@ class Pass {
   }
 
   /**
-   * Checks that log compaction explains the records that only one cluster has, because each was replaced by a later record with the same
-   * key. That record may lie beyond the compared range, so both logs are read to their current end. Returns a difference for the first
-   * missing record that was not replaced.
+   * Checks that log compaction explains each record that only one cluster has. It does if a later record has the same key. That later
+   * record may lie beyond the compared range, so both logs are read to their current end. Returns a difference for the first missing record
+   * that has no such successor.
    */
   async #explainMissing(): Promise<LogDifference | undefined> {
     const { views, topic, partition, end, codecs } = this.#task;

@@ -17,8 +17,8 @@ import type { WriteWarning } from "./write-warnings.ts";
  */
 const MIN_ODDS = 10_000;
 /**
- * The share of a topic's sampled keys that must be in the partition that a partitioner would choose. Only then are new records produced
- * with that partitioner instead of Java's default, murmur2.
+ * A partitioner is used for new records only if it matches at least this fraction of the topic's sampled keys. Otherwise Java's default,
+ * murmur2, is used.
  */
 const MIN_SHARE = 0.9;
 /** The maximum size of a sampled key. Longer keys would take too long to hash. */
@@ -57,7 +57,9 @@ export type KeyPlace =
 
 const CLIENTS: Readonly<Record<PartitionerName, string>> = { murmur2: "Java", crc32: "librdkafka", fnv1a: "Sarama" };
 
-/** Returns whether a sampled key can show the partitioner. An empty key cannot, because librdkafka sends it to any partition. */
+/**
+ * Returns whether a sampled key can reveal which partitioner was used. An empty key cannot, because librdkafka sends it to any partition.
+ */
 const isTelling = ({ key }: SampledKey): boolean => key.length > 0 && key.length <= MAX_KEY_BYTES;
 
 const listFitting = (sample: readonly SampledKey[], count: number): PartitionerName[] =>
@@ -75,8 +77,9 @@ export function placeKey(forms: readonly KeyForm[], sampled: readonly SampledKey
 }
 
 /**
- * Returns those byte encodings (`forms`) of a user's search key that resemble the topic's sampled `keys`, or all if none does. For example,
- * 42 can be text or an integer of several sizes. If the sampled keys are 8-byte integers, only that form is kept.
+ * Narrows down how a user's search key is encoded. For example, 42 can be text or an integer of several sizes. Returns the encodings in
+ * `forms` that resemble the topic's sampled `keys`, or all if none does. So if the sampled keys are 8-byte integers, only that encoding is
+ * kept.
  */
 function keepLikely(forms: readonly KeyForm[], keys: readonly Uint8Array[]): readonly KeyForm[] {
   if (forms.length === 1) return forms;
@@ -137,9 +140,9 @@ export function listKeyWarnings(topic: string, { doubt, binary }: TopicKeys, key
 }
 
 /**
- * Checks imported records that name their partitions. Returns a warning if their keys and partitions match a topic with fewer partitions
- * than this one, so that later records of the same keys would go to other partitions. Returns undefined if they match this topic, or no
- * known partitioner at all.
+ * Checks imported records that name their partitions. Their keys may have been partitioned for a topic with fewer partitions than this one.
+ * Later records with the same keys would then go to other partitions, so a warning is returned. Returns undefined if the partitioning fits
+ * this topic, or fits no known partitioner at all.
  */
 export function findSplitKeys(topic: string, named: readonly SampledKey[], partitionCount: number): WriteWarning | undefined {
   const sample = named.slice(0, NAMED_KEYS).filter(isTelling);

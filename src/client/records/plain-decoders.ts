@@ -17,7 +17,7 @@ export interface PlainText {
 interface Codec {
   /** The size of every encoded value, if it is fixed. */
   readonly bytes?: number;
-  /** Describes valid text for error messages. It follows the words "must be". */
+  /** Describes the text that is valid for this encoding. In an error message, it follows the words "must be". */
   readonly expects: string;
   tryDecode(bytes: Uint8Array): string | undefined;
   tryEncode(text: string): Uint8Array | undefined;
@@ -138,8 +138,8 @@ function isReadable(bytes: Uint8Array): boolean {
 }
 
 /**
- * Returns whether 8 bytes, read as a double, have an ordinary magnitude between 1e-6 and 1e13. They are then unlikely to be an int64, which
- * would be above 4 * 10^18.
+ * Returns whether 8 bytes, read as a double, have an ordinary magnitude between 1e-6 and 1e13. Such bytes are unlikely to be meant as an
+ * int64, because its value would be above 4 * 10^18.
  */
 function isEverydayDouble(bytes: Uint8Array): boolean {
   const size = Math.abs(viewOf(bytes).getFloat64(0));

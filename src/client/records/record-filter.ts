@@ -38,7 +38,7 @@ export interface RecordSearch {
 
 export type SearchedRecord = Pick<DecodedRecord, "key" | "value" | "headers">;
 
-/** The JSON of the parts that were decoded by their schemas. */
+/** A record's key and value as JSON, if they were decoded with their schemas. */
 export interface DecodedJson {
   readonly key?: string | undefined;
   readonly value?: string | undefined;

@@ -1,6 +1,6 @@
 /**
  * Warnings about produced records that are valid but probably a mistake, such as timestamps in seconds. The commands, the HTTP API and the
- * console each add their own remedy for a code. `key-partitions.ts` has the warnings about keys.
+ * console each add their own remedy for each warning code. `key-partitions.ts` has the warnings about keys.
  */
 import { showAmount } from "../../base/units.ts";
 import { findDescribedValue } from "../../config/topic-settings.ts";

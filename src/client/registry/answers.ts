@@ -108,7 +108,7 @@ const tryParse = (body: Uint8Array): unknown => tryParseJson(new TextDecoder().d
 
 /**
  * Parses the JSON body of a schema registry's response, and validates it against the zod schema `shape`. Throws a RegistryRefusal for a
- * status other than 2xx, and the Trouble "registry-bad-answer" for an invalid body.
+ * status other than 2xx, and the error "registry-bad-answer" for an invalid body.
  */
 export function readAnswer<Shape extends z.ZodType>(registry: string, answer: RegistryAnswer, shape: Shape): z.output<Shape> {
   if (!(answer.status >= 200 && answer.status < 300)) throw new RegistryRefusal(registry, answer);

@@ -50,13 +50,13 @@ export interface StoreFitnessOptions {
 const WRITES: readonly Work[] = ["wal", "uploads", "log"];
 const STEP_MS = { calm: 1_000, troubled: 2_000 };
 /**
- * The minimum time for which this broker's object store requests must fail while another broker's succeed, before this broker is cordoned.
- * The time is longer for reads, because a broker that cannot read then hands over all its partitions at once.
+ * A broker is cordoned once its object store requests have failed for this long while another broker's have succeeded. The time is longer
+ * for reads, because a broker that cannot read then hands over all its partitions at once.
  */
 const ALONE_MS = { writes: 4_000, reads: 10_000 };
 /**
- * The number of object store probes that another broker must pass in a row before a failure counts as this broker's own fault. Both values
- * amount to at least 24 requests, because a write probe makes at least two.
+ * A failure of object store requests counts as this broker's own fault only after another broker has passed this many tests in a row. A
+ * write test makes at least two requests, so both values mean at least 24 requests.
  */
 const SUCCESSES = { writes: 12, reads: 24 };
 /**
@@ -73,13 +73,14 @@ export class StoreFitness {
   readonly #writes: StoreFault;
   readonly #reads: StoreFault;
   /**
-   * The size of the last stalled write, and below it the key and size of the last stalled read. Probes of the object store imitate these
-   * requests, even after this broker's partitions have moved away.
+   * `#writtenBytes` is the size of the last stalled write. `#read` has the key and size of the last stalled read. Test requests to the
+   * object store imitate these two, even after this broker's partitions have moved away.
    */
   #writtenBytes: number;
   #read: StoreRequest = { key: "", bytes: 0 };
   /**
-   * The time at which the WAL last stopped being full. The WAL also leaves the state "full" when the producers that wait for space give up.
+   * The time at which the WAL last left the state "full". That need not mean that it has room again. The state also ends when the waiting
+   * producers give up.
    */
   #fullMs = Number.NEGATIVE_INFINITY;
   #wasYielding = false;
@@ -124,8 +125,9 @@ export class StoreFitness {
   }
 
   /**
-   * True if this broker asks for a failover of its partitions, because it cannot write to the object store. If its WAL replica is on
-   * another broker, only that broker can run the failover. So that broker must be the one whose write probes have succeeded.
+   * True if this broker asks for a failover of its partitions, because it cannot write to the object store. It asks only once another
+   * broker has shown by test writes that it can. If the WAL's replica is on another broker, the test must come from that one, because no
+   * other can run the failover.
    */
   get isYielding(): boolean {
     const { ableId, isMarked } = this.#writes;
@@ -153,8 +155,8 @@ export class StoreFitness {
   /** Starts the periodic checks. Call it when the broker begins to serve. */
   start(): void {
     const { metadata } = this.#options;
-    // Probe writes at once, before partitions move here. A broker that cannot upload cannot hand partitions back, so the first upload
-    // would reveal the fault too late.
+    // Test writes to the object store at once, before partitions move here. The first real upload would reveal a fault too late, because a
+    // broker that cannot upload cannot hand its partitions back.
     if (listServing(metadata.image).length > 1) this.#writes.probeSoon();
     const run = (fault: StoreFault, step: () => Promise<void>): void =>
       void this.#tasks.nowAndEvery(

@@ -1,6 +1,7 @@
 /**
- * Probes a bucket with requests like a broker's own, in the same folders and with the same size. Policies and request limits go by prefix,
- * and some proxies and networks lose only large requests. A healthy broker probes once, when it joins others.
+ * Tests a bucket with requests (probes) that resemble the broker's real ones. They go to the same folders, because bucket policies and
+ * request limits apply by key prefix. They have the same size, because some proxies and networks lose only large requests. A healthy broker
+ * probes only once, when it joins other brokers.
  */
 import type { Clock } from "../../base/clock.ts";
 import { keepTrouble, Trouble } from "../../base/trouble.ts";
@@ -28,9 +29,9 @@ export interface ProbeFailure {
 
 const MAX_BYTES = 8 * 1024 * 1024;
 /**
- * The timeouts of an object store probe: `own` when a broker tests itself, and `forOther` when it probes for comparison with another
- * broker. A broker is blamed only if its own probe fails and the other's succeeds. If the bucket takes 1 to 4 s for everybody, the reverse
- * happens, so nobody is blamed.
+ * The timeouts for a test request (probe) to the object store. A broker uses `own` to test itself, and `forOther` when another broker asks
+ * it for a comparison. A broker counts as faulty only if its own probe fails while the comparison succeeds. `forOther` is shorter, so a
+ * bucket that is slow for everybody fails the comparison first, and no broker is blamed.
  */
 export const PROBE_MS = { own: 4_000, forOther: 1_000 };
 const SLOWEST_BYTES_PER_MS = 1_000;
@@ -81,7 +82,8 @@ export class StoreProbe {
     const progress = bandwidth.watch("metadata", limitSize(bytes));
     const timeout = new CallTimeout(clock, withinMs, undefined, () => noAnswer(withinMs), progress);
     try {
-      // A probe is not retried. Retries would favour an idle broker, because a busy one has used up its retry budget.
+      // A probe is not retried, so that the probes of different brokers are comparable. An idle broker could retry, while a busy one has
+      // used up its retry budget.
       await call(await getFolder(place), { signal: timeout.signal, priority: "metadata", progress, isSingleAttempt: true });
       return undefined;
     } catch (error) {

@@ -16,10 +16,10 @@ export interface HealthWatchOptions extends Omit<SaturationOptions, "leastCapaci
   readonly bandwidth: Pick<Bandwidth, "isCongested">;
   readonly volume: Pick<VolumeWatch, "isSlow" | "onDelay"> | undefined;
   readonly walKind: string;
-  /** Returns undefined if the WAL has no remote replica. */
+  /** Returns the kind of place that stores the WAL's remote replica, or undefined if the WAL has none. */
   readonly getSideKind: () => SidePlace["kind"] | undefined;
   readonly isUploadFailing: () => boolean;
-  /** Returns true if the object store slows down the cluster, so that no single broker is to blame. */
+  /** Returns true if the object store is slowing down the whole cluster. No single broker is to blame then. */
   readonly isStoreTroubled: () => boolean;
 }
 
@@ -53,8 +53,9 @@ export class HealthWatch {
     const sideKind = getSideKind() ?? "alone";
     return {
       ...this.#describeCapacity(),
-      // The balancer compares the WAL latency of brokers with the same `walKind`. With the replica on another broker, report "device"
-      // instead of "peer". Earlier releases report "peer" with a latency that includes the wait for the replica, which is not comparable.
+      // The balancer compares the WAL latency only of brokers with the same `walKind`. If the replica is on another broker, this release
+      // measures just the local device, and so reports the kind "device". Earlier releases report "peer", and their latency includes the
+      // wait for the replica.
       walKind: `${walKind} ${sideKind === "peer" ? "device" : sideKind}`,
       ...(volume?.isSlow === true ? { isVolumeSlow: true } : {}),
       commitP99Ms: this.#commitP99Ms,

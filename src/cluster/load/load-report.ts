@@ -11,7 +11,7 @@ import { peerCall } from "../../peer/peer-call.ts";
 export const IDLE_WORK = 10_000;
 /** The utilization at which autoscalers aim. */
 export const TARGET_USE = 0.6;
-/** The age from which a broker's load report, or the cluster's stats, count as missing. */
+/** A broker's load report, or the cluster's stats, count as missing once they are this old. */
 export const FRESH_MS = 6_000;
 export const SURVEY_EVERY_MS = 2_000;
 
@@ -25,7 +25,7 @@ export const NO_WORK: Averages = { short: 0, long: 0 };
 
 export interface WorkTotals {
   readonly work: Averages;
-  /** The load of its busiest partition. */
+  /** The load of the broker's busiest partition. */
   readonly hottest: Averages;
   /**
    * The broker's load in bytes a second, averaged over 10 s. Each partition counts with at most `TARGET_USE` of the broker's capacity. A
@@ -70,20 +70,25 @@ export interface Health {
 }
 
 export interface LoadReport extends WorkTotals, Health {
-  /** The newest slot of the metadata log that the broker has read. */
+  /** The number of the newest metadata log entry that the broker has read. */
   readonly slot: number;
   /** The broker's setting `auto.leader.rebalance.enable`. */
   readonly isBalanced: boolean;
   /**
-   * How far a new broker is in receiving its fair share of the partitions. With "wanted", it has joined and received none yet. With
-   * "begun", it has received some. With "taken", it needs no more.
+   * The progress of a new broker in receiving its fair share of the partitions:
+   * - "wanted": it has joined, and has received none yet.
+   * - "begun": it has received some.
+   * - "taken": it needs no more.
    */
   readonly share: "wanted" | "begun" | "taken";
   /** True if the broker is draining, or has partitions to move. */
   readonly isMoving: boolean;
   /** The share of the broker's event loop that requests without records take, from 0 to 1. Earlier releases do not report it. */
   readonly overhead?: number | undefined;
-  /** The reason why the broker wants no partitions now, although it may not be cordoned. Earlier releases do not report it. */
+  /**
+   * The reason why the broker wants no more partitions for now. It can be set even if the broker is not cordoned. Earlier releases do not
+   * report it.
+   */
   readonly doubt?: string | undefined;
 }
 
@@ -91,8 +96,8 @@ export interface ScalingStats {
   readonly use: number;
   readonly brokersWanted: number;
   /**
-   * The time since the load last required `brokersWanted` brokers. That number is the peak within `scaling.window.ms`. If another broker
-   * takes over computing these stats, this field tells it when the peak expires.
+   * How long ago the load last required `brokersWanted` brokers. `brokersWanted` is the peak within `scaling.window.ms`. So if another
+   * broker takes over computing these stats, this field tells it when that peak expires.
    */
   readonly wantedAgoMs: number;
 }
@@ -102,7 +107,7 @@ export interface ClusterStats {
   /** The figures for autoscalers, for the cluster and for each zone. They are absent while the load report of a broker is missing. */
   readonly scaling?: { readonly cluster: ScalingStats; readonly zones: ReadonlyMap<string, ScalingStats> } | undefined;
   readonly loads: readonly { readonly nodeId: number; readonly work: number; readonly capacity: number }[];
-  /** True if the object store holds brokers back, so that no single broker is to blame. */
+  /** True if the object store is slowing down the brokers. No single broker is to blame then. */
   readonly isStoreTroubled: boolean;
 }
 
@@ -116,13 +121,16 @@ export interface Activity {
 }
 
 /**
- * The measured load of one partition. It does not include `IDLE_WORK`, the base load that the balancer adds to every partition. Earlier
- * releases omit the fields of `Activity`.
+ * The measured load of one partition. It does not include `IDLE_WORK`, the base load that the balancer adds to every partition. Brokers of
+ * earlier releases do not send `writes` and `reads`.
  */
 export interface PartitionWork extends Averages, Partial<Activity> {
   readonly topicId: string;
   readonly partition: number;
-  /** True if a producer has sent records that it had held back, which shows that it has waited for a leader. See `Traffic.hasWaited`. */
+  /**
+   * True if a producer has evidently had to wait for the partition's leader, because it has sent records that it had held back. See
+   * `Traffic.hasWaited`.
+   */
   readonly hasWaited?: boolean;
 }
 
@@ -134,19 +142,25 @@ export interface TopicInflow {
   readonly all: number;
 }
 
-/** The planner's request for a broker's load. The reply is null while the broker is still opening its partitions. */
+/**
+ * The request with which the partition balancer asks a broker for its load. The reply is null while the broker is still opening its
+ * partitions.
+ */
 export const SURVEY = peerCall<ClusterStats, LoadReport | null>("survey");
-/** The planner's request for a broker's busiest partitions. It is sent to brokers that partitions may move away from. */
+/**
+ * The request with which the partition balancer asks a broker for its busiest partitions. It is sent to brokers that may have to give up
+ * partitions.
+ */
 export const WORK = peerCall<null, readonly PartitionWork[]>("work");
 /**
- * The planner's request for a broker's busiest topics, and how much of their traffic comes from its own zone. It is sent to every broker
- * before a plan, if the cluster has several zones.
+ * The request with which the partition balancer asks a broker for its busiest topics, and for how much of their traffic comes from its own
+ * zone. In a cluster with several zones, it is sent to every broker before moves are planned.
  */
 export const INFLOW = peerCall<null, readonly TopicInflow[]>("inflow");
 /**
- * The request by which the former leader of moved partitions sends their measured load to the new leader. `slot` is a position in the
- * metadata log at which the move has taken effect. `listeners` names the listeners that the former leader's clients use. Earlier releases
- * omit `listeners`.
+ * After partitions have moved, their former leader sends their measured load to the new leader with this request. `slot` is the number of a
+ * metadata log entry by which the move has taken effect. `listeners` names the listeners that the former leader's clients use. Earlier
+ * releases omit `listeners`.
  */
 export const AVERAGES = peerCall<
   { readonly slot: number; readonly partitions: readonly PartitionWork[]; readonly listeners?: readonly string[] },

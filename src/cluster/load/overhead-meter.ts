@@ -27,8 +27,8 @@ export interface OverheadMeterOptions {
 }
 
 /**
- * The length of the period over which the event loop's share for requests without records is estimated. It is longer than the 5 s at which
- * consumers commit offsets by default, because they may all commit at once.
+ * The broker estimates how much of its event loop goes to requests without records, over periods of this length. A period must be longer
+ * than the consumers' default commit interval of 5 s, because they may all commit at once.
  */
 const PERIOD_MS = 10_000;
 const PERIODS = 6;
@@ -38,8 +38,8 @@ const PERIODS = 6;
  */
 const MOST_REQUEST_MS = 0.25;
 /**
- * The share of the event loop for requests without records that `broker.capacity` already allows for. Only an estimate above it is reported
- * as overhead. For example, an estimate of 0.1 is reported as 0, one of 0.15 as 0.1, and one of 0.2 or more unchanged.
+ * `broker.capacity` already assumes that this fraction of the event loop's time goes to requests without records. Only an estimate above it
+ * is reported as overhead. For example, an estimate of 0.1 is reported as 0, one of 0.15 as 0.1, and one of 0.2 or more unchanged.
  */
 const ORDINARY_SHARE = 0.1;
 
@@ -54,8 +54,8 @@ export class OverheadMeter {
   }
 
   /**
-   * The share of the event loop, from 0 to 1, that requests without records have taken throughout the last minute. It is undefined if the
-   * event loop's busy time is unknown.
+   * The fraction of the event loop's time, from 0 to 1, that goes to requests without records, such as heartbeats. It is based on the
+   * lowest estimate of the last minute. It is undefined if the event loop's busy time is unknown.
    */
   get share(): number | undefined {
     const lasting = Math.min(...this.#estimates);

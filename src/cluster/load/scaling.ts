@@ -12,8 +12,8 @@ export interface ScaledBroker {
   readonly capacity: number;
   readonly isMarked: boolean;
   /**
-   * `isSaturated` means that the broker's capacity is lowered because it could not keep up. `wasStrainHiccup` means that such a period has
-   * just ended, and its cause was brief or has gone.
+   * `isSaturated` means that the broker reports a lowered capacity because it could not keep up. `wasStrainHiccup` means that it has just
+   * stopped doing so, because the overload was brief or its cause has gone.
    */
   readonly isSaturated?: boolean | undefined;
   readonly wasStrainHiccup?: boolean | undefined;
@@ -28,8 +28,8 @@ export class Scaling {
   #windows = new Map<string | undefined, Window>();
 
   /**
-   * `inherited` has the stats of the broker that computed them before this one. Without them, the number of wanted brokers starts at the
-   * present number of brokers.
+   * `inherited` has the last autoscaling stats from the broker that computed them before this one. If it is undefined, the number of wanted
+   * brokers starts at the present number of brokers.
    */
   constructor(windowMs: number, inherited: Scaled | undefined) {
     this.#windowMs = windowMs;
@@ -77,7 +77,7 @@ function findWanted(brokers: readonly ScaledBroker[]): number {
  */
 class Window {
   readonly #lengthMs: number;
-  /** The time at which each number of brokers was last wanted. */
+  /** Maps a number of brokers to the last time at which the load called for that many. */
   readonly #seenMs = new Map<number, number>();
   /**
    * Like `#seenMs`, but for the times at which some broker was overloaded and therefore reported a lower capacity. These entries are kept

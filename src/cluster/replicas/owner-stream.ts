@@ -3,7 +3,7 @@
  * replica's writer, and acknowledges them. While the writer's buffer is full, the connection is not read, so further writes wait in the
  * owner's memory.
  *
- * Invariant: nothing is written, answered as durable or confirmed after `refuse`.
+ * Invariant: once the method `refuse` was called, nothing more is written, acknowledged as durable or confirmed.
  */
 import { assert } from "../../base/assert.ts";
 import type { Clock, TimerHandle } from "../../base/clock.ts";

@@ -1,7 +1,7 @@
 /**
- * Chooses the bucket for the WAL's remote replica, with `wal=mirror:DEVICE,s3:` and with `express:`. A bucket other than the cluster's is
- * used only after a test write (a probe) has succeeded. After a failure, a bucket is avoided for a short pause (`failure-series.ts`), and
- * until a probe succeeds quickly again. A bucket that works is not probed.
+ * Chooses the bucket for the WAL's remote replica, if the setting `wal` is `mirror:DEVICE,s3:` or uses `express:`. A bucket other than the
+ * cluster's is used only after a test write (a probe) has succeeded. A bucket that has failed is used again only after a short pause
+ * (`failure-series.ts`), and once a probe has succeeded quickly. A bucket that works is not probed.
  */
 import type { Clock } from "../../base/clock.ts";
 import { type PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
@@ -25,7 +25,10 @@ export interface BucketPreferenceOptions {
   readonly whyNone?: string;
   /** Returns a reason why the bucket must not be used even if it works, or undefined if there is none. It is called before each probe. */
   readonly findObstacle?: (store: string) => Promise<string | undefined>;
-  /** Returns true while the results of `findObstacle` rest on a guess, and may change. It is then also called for the buckets that work. */
+  /**
+   * Returns true while the results of `findObstacle` are only guesses, and may change. Meanwhile `findObstacle` is called even for the
+   * buckets that work.
+   */
   readonly isProvisional?: () => boolean;
   /** Proves that the bucket takes conditional writes. Rejects with a Trouble, or with the reason of `signal`. */
   readonly probe: (store: string, signal: AbortSignal) => Promise<unknown>;
@@ -38,7 +41,7 @@ interface Candidate extends WantedBucket {
   obstacle: string | undefined;
   /** The last result of `findObstacle`. */
   ban?: string | undefined;
-  /** True if `ban`, the last result of `findObstacle`, rests on a guess and may still change. */
+  /** True if the reason not to use this bucket (`ban`) is only a guess, and may still change. */
   isProvisional?: boolean | undefined;
   readonly failures: FailureSeries;
   /** The duration of this bucket's quickest successful probe. */
@@ -79,8 +82,9 @@ export class BucketPreference implements SidePreference {
   }
 
   /**
-   * Returns the most preferred bucket that is usable, or the reason why there is none. If a more preferred bucket has not responded to its
-   * first probe yet, no bucket is returned. The choice waits for that probe, because a replica that works never moves to a better bucket.
+   * Returns the most preferred bucket that is usable, or the reason why there is none. No bucket is returned while a more preferred one has
+   * not responded to its first test write yet. It is worth waiting for that, because a WAL replica that works never moves to a better
+   * bucket later.
    */
   choose(isUrgent = false): SidePlace | string {
     const nowMs = this.#options.clock.monotonicMs();
@@ -119,8 +123,8 @@ export class BucketPreference implements SidePreference {
   async #probe(candidate: Candidate, closing: AbortSignal): Promise<void> {
     const { clock, probe, findObstacle, isProvisional } = this.#options;
     if (candidate.failures.isPaused(clock.monotonicMs())) return;
-    // Record whether the result of `findObstacle` rests on a guess, and so must be checked again later. Ask both before and after the call,
-    // because the guess may be replaced during it.
+    // If the result of `findObstacle` is only a guess, it must be checked again later. `isProvisional` is called both before and after
+    // `findObstacle`, because the guess may be replaced in between.
     const wasProvisional = isProvisional?.();
     candidate.ban = findObstacle && (await findObstacle(candidate.store));
     candidate.isProvisional = wasProvisional || isProvisional?.();

@@ -36,8 +36,8 @@ export interface SideManagerOptions {
   /** Returns true if the metadata log says that all records of this WAL are in segment objects. The WAL then needs no replica any more. */
   readonly isRetired: () => boolean;
   /**
-   * Returns true if this broker asks to be failed over. The broker that stores its WAL replica fences that replica for the failover, and
-   * switching to a new replica would cancel the failover.
+   * Returns true if this broker has asked to be failed over. Its WAL replica is then not replaced, although the broker that stores the
+   * replica fences it. Switching to a new replica would cancel the failover.
    */
   readonly isYielding: () => boolean;
   /** Returns true if the metadata log was read a moment ago. */
@@ -54,26 +54,27 @@ const FALLBACK: SidePlace = { kind: "bucket", store: CLUSTER_STORE };
 const CHECK_INTERVAL_MS = 50;
 const STALL_LIMIT_MS = 1_000;
 /**
- * The time without a response after which a new WAL replica is abandoned, as long as no producer waits for it. It is longer than
- * `STALL_LIMIT_MS`, because the first request may need a new connection and credentials.
+ * A new WAL replica that no producer waits for yet is abandoned if it does not respond for this long. This is longer than `STALL_LIMIT_MS`,
+ * because the first request may need a new connection and credentials.
  */
 const UNAWAITED_STALL_LIMIT_MS = 5_000;
 /** The pause after a failed attempt to move the WAL's replica to the cluster's bucket, before the next attempt. */
 const FALLBACK_PAUSE_MS = 1_000;
 /**
- * The limits for moving a replica that works, which is not worth pausing producers or filling the WAL. No WAL space is freed while a new
- * replica catches up. So a move begins only while the WAL is less than half full, and is given up at three quarters.
+ * The limits for moving a WAL replica that still works. Such a move is optional, so it must not pause producers for long or fill the WAL.
+ * No WAL space is freed while a new replica catches up. So a move begins only while the WAL is less than half full, and is given up at
+ * three quarters.
  */
 const OPTIONAL_CHANGE = { beginsBelowShare: 1 / 2, endsAtShare: 3 / 4, longestPauseMs: 200 };
 /**
- * The write latencies at which another broker's volume counts as slower than the cluster's bucket, where a WAL write takes 50 to 200 ms.
- * From `surelyMs` on, a WAL replica on that broker moves to the bucket. From `perhapsMs` on, a replica in the bucket does not move to that
- * broker.
+ * Write latencies at which another broker's volume counts as slower than the cluster's bucket. A WAL write to the bucket takes 50 to 200
+ * ms. At `surelyMs` or more, a WAL replica on that broker moves to the bucket. At `perhapsMs` or more, a replica in the bucket does not
+ * move to that broker.
  */
 const SLOWER_THAN_FALLBACK = { surelyMs: 200, perhapsMs: 100 };
 /**
- * A warning is logged once the WAL's replica has been faulty or outside its configured place for this long. A starting broker gets its
- * configured replica sooner, and so logs no warning.
+ * A warning is logged once the WAL's remote replica has been faulty, or outside its configured place, for this long. A starting broker
+ * needs less time than this to set up its replica, so a normal start logs no warning.
  */
 const WARN_AFTER_MS = 2_000;
 
@@ -128,8 +129,8 @@ export class SideManager {
   }
 
   /**
-   * The reason why the WAL's replica stays on a slow or cordoned broker. It is undefined if that is not the case, or if a better place
-   * exists.
+   * Says why the WAL's remote replica stays on a broker that is slow or cordoned. It is undefined if the replica is not on such a broker,
+   * or if it can move to a better place.
    */
   get obstacle(): string | undefined {
     const drawback = this.#isDegraded ? undefined : this.#findDrawback(this.#options.sides.listed.side.listing.place);
@@ -192,9 +193,9 @@ export class SideManager {
       this.#changeIfBetter();
       return;
     }
-    // If the WAL replica has a fault, producers are waiting. Then choose urgently, which skips brokers and buckets that have recently
-    // failed, and falls back to the cluster's bucket. If the faulty replica is already in that bucket, there is no fallback, so do not skip
-    // them.
+    // If the WAL replica is faulty, producers are waiting, so the choice is urgent. An urgent choice skips the brokers and buckets that
+    // have failed recently, and falls back to the cluster's bucket instead. That does not help if the faulty replica is already in that
+    // bucket, so the choice is then not urgent.
     const choice = this.#choose(this.#fault !== undefined && !isFallback(side.listing.place));
     const place = typeof choice === "string" ? FALLBACK : choice;
     // Do not replace a replica in the cluster's bucket with another one there, unless it has failed outright. If it is only stalled, the
@@ -206,8 +207,8 @@ export class SideManager {
   }
 
   /**
-   * Returns the best place for a new replica, or the reason why there is none. A place that may be slower than the cluster's bucket is
-   * rejected, unless the replica in that bucket is failing.
+   * Returns the best place for a new WAL replica, or the reason why there is none. A place that may be slower than the cluster's bucket is
+   * rejected, unless the current replica is in that bucket and is failing.
    */
   #choose(isUrgent: boolean): SidePlace | string {
     const { sides, preference } = this.#options;
@@ -236,8 +237,8 @@ export class SideManager {
     const drawback = this.#findDrawback(place);
     const refuge = drawback && mayMove && !this.#failedEscapes.isPaused(clock.monotonicMs()) ? this.#findEscape(drawback) : undefined;
     if (drawback !== undefined && refuge !== undefined) {
-      // Allow the move to pause producers for longer than usual, by the time of one write on the slow broker. They already wait that long
-      // for each acknowledgement.
+      // The move may pause producers for longer than usual, by the duration of one write on the slow broker. Producers already wait that
+      // long for each acknowledgement.
       const longestPauseMs = OPTIONAL_CHANGE.longestPauseMs + (drawback.slowWriteMs ?? 0);
       this.#change(refuge, drawback.reason, longestPauseMs, this.#failedEscapes).catch(onBug);
       return;
@@ -251,9 +252,10 @@ export class SideManager {
   }
 
   /**
-   * Returns a reason not to move a WAL replica that works, or undefined if there is none. One reason is that `fullShare` of the WAL is in
-   * use. The other is that the metadata log is unavailable. The move must be recorded there, and until that is decided, acknowledgements
-   * depend on both replicas.
+   * Returns a reason not to move a WAL replica that works, or undefined if there is none. There are two reasons:
+   * - The used fraction of the WAL has reached `fullShare`.
+   * - The metadata log is unavailable. The move must be recorded there, and until it is, acknowledgements depend on both the old and the
+   *   new replica.
    */
   #findReasonToStay(fullShare: number): string | undefined {
     const { getUsedShare, isLogAvailable } = this.#options;
@@ -262,9 +264,9 @@ export class SideManager {
   }
 
   /**
-   * Checks a move of the WAL replica that is in progress. It abandons the move if the new replica stalls, unless that replica is the last
-   * resort for a faulty one. It also abandons the move of a working replica if the slow broker has recovered, the WAL is filling up, or the
-   * metadata log is unavailable.
+   * Checks an ongoing move of the WAL's remote replica, and abandons it in these cases:
+   * - The new replica stalls, unless the old one is faulty and there is no other place to go.
+   * - The old replica still works, and its slow broker has recovered, the WAL is filling up, or the metadata log is unavailable.
    */
   #watchChange({ to, step }: ChangeStatus, stallMs: number): void {
     const { sides } = this.#options;
@@ -306,8 +308,8 @@ export class SideManager {
       trouble = await sides.changeTo(side, () => setSide(side.listing), longestPauseMs);
     } catch (error) {
       if (!(error instanceof Trouble)) throw error;
-      // A Trouble here means that this broker's registration has ended. That fails the WAL, unless a drain has just finished and the WAL is
-      // no longer needed (is retired).
+      // An error here means that this broker's registration has ended. The WAL is then marked as failed, unless a drain has just finished
+      // and the WAL is no longer needed.
       if (!isRetired()) sides.fail(error);
       return;
     }

@@ -24,7 +24,10 @@ export type Contact =
   | "silent"
   /** The connection to the broker has closed, and the attempt to reconnect has failed. */
   | "lost"
-  /** This broker has had no connection to the other broker since that one registered in the cluster. Either may still be starting. */
+  /**
+   * This broker has never connected to the other broker since the other one registered in the cluster. Either of them may still be
+   * starting.
+   */
   | "unreached"
   /** The other broker cannot be pinged: the metadata log records it as stopped, or it has no listener for connections between brokers. */
   | "none";

@@ -1,6 +1,6 @@
 /**
- * A clock for failure detection. It counts only the time in which this broker would have seen another broker's response in the metadata
- * log. It stands still while this broker's event loop or its polls of the log are late.
+ * A clock for failure detection. A broker that is suspected of having failed responds through the metadata log. This clock runs only while
+ * this broker could see such a response. It stands still while this broker's event loop is stalled or its polls of the log are late.
  *
  * For example, a suspected broker has 2 s left to respond, and the bucket is then unavailable for a minute. The clock stops within 1 s, so
  * the suspect still has time when the bucket returns. A pause of this process does not count against the suspect either.
@@ -18,9 +18,8 @@ const MAX_POLL_AGE_MS = 1_000;
 /** A broker that has not been able to read the metadata log for this long counts as cut off from the bucket. */
 const CUT_OFF_MS = 5_000;
 /**
- * If the metadata log has not been polled successfully for this long, that counts as a short outage of the bucket (a gap). A healthy bucket
- * responds within `MAX_POLL_AGE_MS`, and two successful polls are then always closer together than this. So a gap means that several polls
- * in a row have failed.
+ * If no poll of the metadata log has succeeded for this long, that counts as a short outage of the bucket. A healthy bucket responds within
+ * `MAX_POLL_AGE_MS`, so this time is reached only if several polls in a row have failed.
  */
 const GAP_MS = 2_500;
 
@@ -65,8 +64,8 @@ export class ObserverClock {
   }
 
   /**
-   * The time since this broker's polls of the metadata log last failed for `GAP_MS` or longer. `sinceOutageMs` is the same for the longer
-   * outages of `CUT_OFF_MS`.
+   * The time since the end of the last short outage, in which no poll of the metadata log succeeded for at least `GAP_MS`. `sinceOutageMs`
+   * measures the same for outages of at least `CUT_OFF_MS`.
    */
   get sinceGapMs(): number {
     return this.#nowMs - this.#gapEndMs;
@@ -81,8 +80,9 @@ export class ObserverClock {
     this.#tickedAtMs += stepMs;
     this.#isOnTime = stepMs <= MAX_STEP_MS && this.#pollAgeMs <= MAX_POLL_AGE_MS;
     if (this.#isOnTime) this.#nowMs += stepMs;
-    // If the metadata log has long gone unread, that counts as an outage of the bucket, but only if this periodic method ran on time. If it
-    // ran late, the bucket may be fine: this broker may have been paused, or may have been the only broker and so polled the log rarely.
+    // If no poll of the metadata log has succeeded for a long time, record an outage of the bucket. Do so only if this periodic method was
+    // called on time. Otherwise the bucket may be fine: this broker may have been paused, or it may have been the only broker, which polls
+    // the log rarely.
     if (this.isCutOff && stepMs <= MAX_STEP_MS) this.#outageEndMs = this.#nowMs;
     if (this.#pollAgeMs >= GAP_MS && stepMs <= MAX_STEP_MS) this.#gapEndMs = this.#nowMs;
   }

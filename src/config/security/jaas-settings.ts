@@ -31,8 +31,8 @@ export const IDLE_JAAS_WARNING =
 const sectionsOf = (listener: string): readonly string[] => [`${listener}.${SERVER_SECTION}`, SERVER_SECTION];
 
 /**
- * Adds entries from the JAAS file to `given`, for the mechanisms that have no `sasl.jaas.config` of their own. Returns the parts of the
- * file that have no effect. Throws Trouble "config-bad-jaas" or "config-security-ignored".
+ * Adds entries from the JAAS file to the settings (`given`), for the mechanisms that have no `sasl.jaas.config` of their own. Returns the
+ * parts of the file that have no effect. Throws the error "config-bad-jaas" or "config-security-ignored".
  */
 export function addJaasFile(given: Map<string, SetValue>, listeners: readonly SaslListener[], openFile: () => JaasFile): readonly string[] {
   const known = listeners.flatMap(({ name }) => sectionsOf(name));
@@ -50,8 +50,8 @@ export function addJaasFile(given: Map<string, SetValue>, listeners: readonly Sa
 }
 
 /**
- * Adds the JAAS file's section for one listener to `given`, and returns its parts that have no effect. `known` names the sections that any
- * listener looks for.
+ * Copies one listener's section of the JAAS file into the settings (`given`). Returns descriptions of the entries that have no effect.
+ * `known` lists the section names of all listeners.
  */
 function addSection(given: Map<string, SetValue>, { name, mechanisms }: SaslListener, file: JaasFile, known: readonly string[]): string[] {
   const section = file.findSection(...sectionsOf(name));
@@ -74,8 +74,8 @@ function addSection(given: Map<string, SetValue>, { name, mechanisms }: SaslList
 }
 
 /**
- * Validates all `sasl.jaas.config` settings. Returns the keys of those that Weir ignores wholly or in part, where that is harmless. Throws
- * Trouble "config-bad-jaas" for an invalid entry, and "config-security-ignored" if ignoring one would weaken security.
+ * Validates all `sasl.jaas.config` settings, and returns the keys of those that Weir can safely ignore in whole or in part. Throws the
+ * error "config-bad-jaas" for an invalid entry, and "config-security-ignored" if ignoring an entry would weaken security.
  */
 export function checkJaasEntries(given: ReadonlyMap<string, SetValue>, listeners: readonly SaslListener[]): readonly string[] {
   const idle: string[] = [];
@@ -126,8 +126,8 @@ function refuseUnknownModule(entry: JaasEntry, where: string): void {
 }
 
 /**
- * Rejects a `sasl.jaas.config` that lacks the prefix of a listener and a mechanism, if a listener needs its users or OAuth options and has
- * no entry of its own. Kafka would ignore such an entry.
+ * Rejects a `sasl.jaas.config` that is set without the prefix `listener.name.NAME.MECHANISM.`, because Kafka would ignore it. It is
+ * rejected only if it has users or OAuth options, and a listener with that mechanism has no entry of its own.
  */
 function refuseMisplacedEntry(where: string, text: string, listeners: readonly SaslListener[], given: ReadonlyMap<string, SetValue>): void {
   const entry = parseJaasEntry(text);
@@ -139,7 +139,9 @@ function refuseMisplacedEntry(where: string, text: string, listeners: readonly S
   throw ignoredSecurity(`${where} is not the entry of one mechanism of one listener`, `set it as ${jaasKeyOf(lacking.name, meant)}`);
 }
 
-/** Matches the options with which a broker would get its own token, under the names of Kafka and of Strimzi. */
+/**
+ * Matches the JAAS options with which a broker would obtain an OAuth token for itself. It covers both Kafka's and Strimzi's names for them.
+ */
 const LOGIN_OPTION =
   /^(clientId|clientSecret|scope|debug|serviceName|extension_.+|unsecuredLogin.+|oauth\.(client\..+|token\.endpoint\.uri|scope|audience))$/;
 

@@ -48,7 +48,7 @@ const LOOSE = dialect(
 const FLAGS: ReadonlySet<string> = new Set(["required", "requisite", "sufficient", "optional"]);
 const ESCAPES: Readonly<Record<string, string>> = { a: "\x07", b: "\b", f: "\f", n: "\n", r: "\r", t: "\t", v: "\v" };
 
-/** The value of `sasl.jaas.config`, which is exactly one entry. */
+/** Parses the value of `sasl.jaas.config`, which must be exactly one JAAS entry. */
 export function parseJaasEntry(text: string): JaasEntry | JaasMistake {
   return parse(text, (tokens) => {
     const entry = readEntry(tokens);
@@ -74,7 +74,7 @@ export function parseJaasFile(text: string): ReadonlyMap<string, readonly JaasEn
   });
 }
 
-/** The text that `parseJaasEntry` reads back as these options. */
+/** Formats a JAAS entry with this login module and these options. It is the inverse of `parseJaasEntry`. */
 export function renderJaasEntry(className: string, options: Iterable<readonly [string, string]>): string {
   const quote = (text: string): string => `"${text.replace(/["\\]/g, "\\$&").replaceAll("\n", "\\n").replaceAll("\r", "\\r")}"`;
   return `${className} required${[...options].map(([name, value]) => ` ${quote(name)}=${quote(value)}`).join("")};`;

@@ -1,6 +1,6 @@
 /**
- * What Kafka's scripts would pass to Java from the environment: system properties (`-DNAME=VALUE`), and the JAAS file that one of them
- * names.
+ * Reads what Kafka's start scripts would pass to Java from the environment. That is the system properties (`-DNAME=VALUE`), and the JAAS
+ * file that one of them names.
  */
 
 import type { Environment } from "../../base/system/process-environment.ts";
@@ -31,7 +31,8 @@ export function readSystemProperties(environment: Environment): SystemProperties
   const properties = new Map<string, SetValue>();
   if (environment.HOME !== undefined) properties.set("user.home", { value: environment.HOME, source: "environment variable HOME" });
   for (const variable of VARIABLES) {
-    // Compose files and unit files often leave quotes around all options, or around one value.
+    // The pattern tolerates quotes around all options or around one value, because Docker Compose files and systemd units often leave them
+    // in.
     for (const [, name = "", double, single, bare = ""] of (environment[variable] ?? "").matchAll(SYSTEM_PROPERTY)) {
       properties.set(name, { value: double ?? single ?? bare, source: `environment variable ${variable}` });
     }
@@ -50,7 +51,7 @@ export class JaasFile {
 
   /**
    * Reads and parses a JAAS file. `location.value` is its path or `file:` URL, and `location.source` says where that was configured. Throws
-   * Trouble "config-bad-jaas".
+   * the error "config-bad-jaas".
    */
   constructor(location: SetValue, properties: SystemProperties, files: ConfigFiles) {
     this.#path = location.value.replace(/^file:(\/\/(?=\/))?/, "");
@@ -71,7 +72,10 @@ export class JaasFile {
     this.#sections = parsed;
   }
 
-  /** The first of these sections that the file has, with `${NAME}` replaced by system properties. Throws Trouble "config-bad-jaas". */
+  /**
+   * Returns the first of the sections `names` that the file has, with each `${NAME}` replaced by that system property. Throws the error
+   * "config-bad-jaas".
+   */
   findSection(...names: readonly string[]): { readonly entries: readonly JaasEntry[]; readonly source: string } | undefined {
     const name = names.find((each) => this.#sections.has(each));
     if (name === undefined) return undefined;
@@ -82,12 +86,12 @@ export class JaasFile {
     return { entries, source: `section ${name} of ${this.#path}` };
   }
 
-  /** Whether a section that is not among `names` has an entry for which `isMeant` holds. */
+  /** Returns whether an entry that passes the test `isMeant` exists in any section other than those in `names`. */
   hasElsewhere(names: readonly string[], isMeant: (section: string, entry: JaasEntry) => boolean): boolean {
     return [...this.#sections].some(([name, entries]) => !names.includes(name) && entries.some((entry) => isMeant(name, entry)));
   }
 
-  /** The Trouble for a file that has none of these sections. */
+  /** Creates the error for a JAAS file that has none of the sections `names`. */
   lacks(...names: readonly string[]): Trouble {
     return this.#fail(`has no section ${names.join(" or ")}`, "add it or correct its name, which is case-sensitive");
   }

@@ -13,7 +13,10 @@ export const ZONE_BUCKET_TIMING = { intervalMs: 5, sendBytes: 512 * 1024 } as co
 
 const FORM = "a list of ZONE=URL, such as a=s3://BUCKET-A/weir,b=s3://BUCKET-B/weir";
 
-/** Returns the buckets sorted by zone name. `clusterBucket` is the name of `object.store`. Throws Trouble "config-bad-value". */
+/**
+ * Parses the setting `zone.buckets`, and returns the buckets sorted by zone name. `clusterBucket` is the name of the bucket in
+ * `object.store`. Throws the error "config-bad-value".
+ */
 export function parseZoneBuckets(text: string, source: string, clusterBucket: string): readonly ZoneBucket[] {
   const fail = (why: string) => badValue("zone.buckets", text, `${FORM}; ${why}`, source);
   const buckets: ZoneBucket[] = [];

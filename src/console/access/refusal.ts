@@ -14,7 +14,7 @@ export interface Refusal {
   readonly remedy: string;
 }
 
-/** A rejection for programs, without an HTML page. */
+/** The status and message of a rejected HTTP request, for clients that get no HTML page. */
 type PlainRefusal = Pick<Refusal, "status" | "message"> & { readonly remedy?: string | undefined; readonly headers?: HeaderValues };
 
 export type Refuse = (request: Request, refusal: Refusal) => Response;

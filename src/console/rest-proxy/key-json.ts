@@ -13,7 +13,7 @@ import { toJavaNumber } from "../../schema/numbers.ts";
 const MAX_REWRITTEN_CHARACTERS = 1024 ** 2;
 /**
  * Matches what must be written as an upper-case \u escape: existing \u escapes, and surrogates. It also matches an escaped backslash, so
- * that the text after that is not mistaken for an escape.
+ * that a "u" after it is not mistaken for an escape.
  */
 const SPECIAL = /\\\\|\\u[\da-f]{4}|[\ud800-\udfff]/g;
 

@@ -100,7 +100,8 @@ export async function produceBatch(call: ProxyCall, target: Target, body: Buffer
   const { items } = await splitBody(clock, body, "entries", [], MAX_RECORDS);
   const maxJsonBytes = getMaxJsonBytes(call, target.storedName, true);
   const slices = new TimeSlices(clock, "an import");
-  // Only each entry's draft record is kept, because its parsed JSON takes up to a hundred times the size of the text.
+  // Each entry is turned into a draft record at once. Its parsed JSON is not kept, because that can be a hundred times as large as the
+  // text.
   const entries = new Map<string, Draft | ProxyError>();
   for (const json of items) {
     if (slices.isOver) await slices.next();
@@ -192,7 +193,7 @@ async function encodeParts(call: ProxyCall, topic: NamedTopic, part: RecordPart,
   }
 }
 
-/** A number is read as seconds. Returns NaN if the value is not a time. */
+/** Parses a time into milliseconds. A JSON number counts as seconds. Returns NaN if the value is not a time. */
 function parseTimeMs(time: ExactJson): number {
   const seconds = time instanceof ExactNumber && time.text.length < 64 ? trySplitDecimal(time.text) : undefined;
   // The decimal point is shifted in the text, because 1.001 * 1000 as a double would round down to 1000 ms.

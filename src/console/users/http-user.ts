@@ -15,7 +15,7 @@ export interface HttpUser {
   readonly groups?: Who["groups"];
   /** For example "127.0.0.1:51234". */
   readonly remoteAddress: string;
-  /** False once the login has expired or its user has changed. Long-running requests check it repeatedly. */
+  /** Returns false once the login has expired, or its user account has changed. Long-running requests check it repeatedly. */
   isValid(): boolean;
 }
 

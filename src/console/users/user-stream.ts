@@ -53,8 +53,8 @@ export class UserStream extends FramedStream<UserStreamMessage> {
   #lastNumber = 0;
 
   /**
-   * `accept` is called for each Kafka connection that the other broker opens over this stream. It is undefined at the broker that opened
-   * the stream, because only that broker opens connections.
+   * Only the broker that opened the stream opens Kafka connections over it. The broker at the receiving end passes `accept`, which is
+   * called for each such connection.
    */
   constructor(clock: Clock, accept?: AcceptHttpUser) {
     super(PROTOCOL, { message: (message) => this.#receive(message), closed: () => this.#endPipes() }, accept ? "accepting" : "opening");

@@ -30,8 +30,8 @@ export interface SweepDependencies {
 
 export const DEFAULT_SWEEP_INTERVAL_MS = 3_600_000;
 /**
- * The time from a broker's stop to the first deletion of the objects that it has left behind in the bucket. It is long enough for a
- * failover to finish. It is kept short because the broker that deletes the objects may itself run for only a minute.
+ * How long after a broker has stopped the objects that it left behind in the bucket are first deleted. It is long enough for a failover to
+ * finish. It is no longer, because the broker that deletes them may itself run for only a minute.
  */
 const FIRST_SWEEP_AFTER_MS = 5_000;
 

@@ -1,6 +1,6 @@
 /**
- * Gives a small number to each application that makes this broker keep state. An item stores that number, and so knows whom to credit when
- * it is deleted.
+ * Gives a small number to each client application for which this broker keeps state. Each piece of state stores the number of its
+ * application, so that its deletion lowers that application's usage.
  *
  * An application is a principal, a host and a client id without its variable parts. So `producer-17` and `producer-18` are one application.
  * The table is bounded, and names that do not fit share an entry:
@@ -15,7 +15,7 @@ import { cutText } from "../../base/text/cut-text.ts";
 
 /** The number of an application, below `MAX_OWNERS`. It means nothing to another process, so it must not be stored. */
 export type StateOwner = number;
-/** The owner of state that was loaded from a log, whose application is not known. It is never rejected, and never named in reports. */
+/** Stands for the unknown application behind state that was loaded from a log. Its state is never rejected, and reports never name it. */
 export const UNKNOWN_OWNER: StateOwner = 0;
 const FURTHER_OWNERS: StateOwner = 1;
 export const MAX_OWNERS = 2_000;
@@ -28,7 +28,7 @@ const IDLE_MS = 60_000;
 const SWEEP_INTERVAL_MS = 1_000;
 const ANY = "*";
 
-/** A connection. The same object should be passed for each of its requests. */
+/** A client's connection. Pass the same object for all requests of one connection. */
 export interface StateClient {
   readonly principal: string;
   readonly host: string;
@@ -64,8 +64,8 @@ export function toFamily({ principal, clientId }: OwnerName): string {
 }
 
 /**
- * Returns the application name of a client without entering it in the table of numbered applications. It is for small kinds of client
- * state, which store the name itself.
+ * Builds the application name of a client: its principal, host and client id. The application gets no number. This is for the small kinds
+ * of client state, which store the name instead of a number.
  */
 export function toOwnerName({ principal, host }: StateClient, clientId: string | null): OwnerName {
   return { principal, host, clientId: cutText(clientId ?? "", MAX_NAME_CHARS) };

@@ -11,8 +11,8 @@ export type ReadPurpose = "upload" | "catch-up";
 
 const PURPOSES: readonly ReadPurpose[] = ["upload", "catch-up"];
 /**
- * Reads of the WAL have a small reserved share of the disk's throughput. After a read, the next one waits in proportion to that read's size
- * before it can use the share. This constant caps the wait. Only the read of a very large batch reaches the cap.
+ * Reads of the WAL have a small reserved share of the disk's throughput. To stay within it, each read delays the next one in proportion to
+ * its own size. This is the longest such delay. Only the read of a very large batch reaches it.
  */
 const LONGEST_WAIT_MS = 1_000;
 

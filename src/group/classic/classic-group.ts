@@ -102,7 +102,7 @@ export class ClassicGroup implements GroupView, HistoryGroup {
     return this.#generation;
   }
 
-  /** Undefined for a group that has only ever stored offsets. */
+  /** The group's protocol type, such as "consumer". It is undefined for a group that has only ever stored offsets. */
   get protocolType(): string | undefined {
     return this.#protocolType;
   }
@@ -246,8 +246,8 @@ export class ClassicGroup implements GroupView, HistoryGroup {
     const isUnchanged = hasSameProtocols(member, request.protocols);
     const keepsGeneration = isUnchanged && (this.#state === "CompletingRebalance" || (this.#state === "Stable" && !isLeader));
     if (keepsGeneration) {
-      // The member has lost its JoinGroup response, or repeats its request unchanged. So it gets the current generation, without a
-      // rebalance. The leader of a stable group is the exception, because it rejoins in order to start a rebalance.
+      // The member repeats its JoinGroup request unchanged, perhaps because the response was lost. It gets the current generation, without
+      // a rebalance. This does not apply to the leader of a stable group, which rejoins in order to start a rebalance.
       answer(this.#describeGeneration(member, isLeader && this.#state === "CompletingRebalance"));
       return;
     }
@@ -317,8 +317,8 @@ export class ClassicGroup implements GroupView, HistoryGroup {
       const isLeader = this.roster.leaderId === member.memberId;
       const skipAssignment = request.supportsSkippingAssignment && isLeader;
       const told = this.#describeGeneration(member, skipAssignment);
-      // A client that does not support SkipAssignment would compute a new assignment if it learned that it is the group leader. So its
-      // response names the leader id from before its restart, which is not its new member id (KIP-345).
+      // If the restarted static member is the group leader, it must not compute a new assignment. A client without support for
+      // SkipAssignment would do so. So its response names its old member id as the leader, and it takes itself for a follower (KIP-345).
       this.roster.answerJoin(member, {
         ...told,
         skipAssignment,
@@ -429,8 +429,8 @@ export class ClassicGroup implements GroupView, HistoryGroup {
     this.#moveTo("Empty");
     this.#subscribedTopics = readGroupTopics(this);
     this.#host.history.noteSettled(this, undefined);
-    // A failure to store the empty group is ignored. The next load would restore the previous generation, and the sessions of its members
-    // would then expire.
+    // A failure to store the empty group is ignored, because it is harmless. The next coordinator to load the group would restore its
+    // previous generation, and those members' sessions would then expire.
     this.#host.store(this, new Map(), () => {});
   }
 
@@ -479,7 +479,7 @@ export class ClassicGroup implements GroupView, HistoryGroup {
     for (const { memberId } of this.roster.all()) assignments.set(memberId, copyBytes(request.assignments.get(memberId) ?? NO_BYTES));
     const generation = this.#generation;
     this.#host.store(this, assignments, (failure) => {
-      // If a member has joined meanwhile, this assignment is obsolete, and the next generation gets a new one.
+      // If a member has joined while the assignment was being stored, the assignment is obsolete. The next generation gets a new one.
       if (this.#state !== "CompletingRebalance" || this.#generation !== generation) return;
       if (failure !== undefined) {
         this.#failSyncs(failure);
@@ -549,7 +549,7 @@ export class ClassicGroup implements GroupView, HistoryGroup {
     // A member that waits for a response cannot send heartbeats, so it does not expire. Only a first join has a time limit.
     const isExcused = !member.isNew && (member.answerJoin !== undefined || member.answerSync !== undefined);
     if (isExcused || this.roster.get(member.memberId) !== member) return;
-    // A new member cannot send heartbeats while its first JoinGroup waits. So it is removed without recording a session timeout in the
+    // A new member cannot send heartbeats while its first JoinGroup waits. So its removal is not recorded as a session timeout in the
     // group's rebalance history.
     if (member.isNew) this.#drop(member);
     else this.#remove(member, "session-timeout");

@@ -1,4 +1,7 @@
-/** Reads the reason that a client sends with JoinGroup or LeaveGroup (KIP-800), and recognizes a poll timeout without one. */
+/**
+ * Reads the reason that a client sends with JoinGroup or LeaveGroup (KIP-800). If a client sends no reason, a poll timeout is recognized
+ * from its timing.
+ */
 import { cutText } from "../../base/text/cut-text.ts";
 import { type HistoryMember, MAX_TEXT_CHARS } from "./history-types.ts";
 
@@ -7,21 +10,23 @@ const MEMBER_ID_REQUIRED = /^need to re-join with the given member-id|MemberIdRe
 const POLL_TIMEOUT = /poll timeout|max\.poll\.interval/i;
 
 /**
- * The tolerance for recognizing a poll timeout from its timing. A member is expected to drop out `max.poll.interval.ms` after its last
- * offset commit, and may do so this much earlier. That is because an automatic commit can come up to `auto.commit.interval.ms`, by default
- * 5 s, after the last poll.
+ * A poll timeout is recognized by its timing: the member drops out `max.poll.interval.ms` after its last offset commit. This is how much
+ * earlier it may drop out and still count. An automatic commit can come up to `auto.commit.interval.ms` (5 s by default) after the last
+ * poll.
  */
 const EARLY_MS = 6_000;
 /**
- * The tolerance for recognizing a poll timeout from its timing. A member may drop out this much later than `max.poll.interval.ms` after its
- * join, assignment or last offset commit. It needs some seconds from its assignment to its first records, and then to notice the timeout.
+ * A poll timeout is recognized by its timing: the member drops out `max.poll.interval.ms` after its join, assignment or last offset commit.
+ * This is how much later it may drop out and still count. A member needs some seconds to get its first records after an assignment, and
+ * some more to notice the timeout.
  */
 const LATE_MS = 10_000;
 /** The default time between two heartbeats of the consumer protocol. The classic protocol's default is shorter. */
 const HEARTBEAT_MS = 5_000;
 /**
- * An offset commit that comes within this time before a member leaves is ignored when a poll timeout is recognized. It is probably the
- * commit for the records whose processing took too long. So the time since the last poll is estimated from the commit before it.
+ * To recognize a poll timeout, the time of a member's last poll is estimated from its last offset commit. A commit within this time before
+ * the member leaves is skipped, and the one before it is used. Such a late commit is probably for the records whose processing took too
+ * long.
  */
 const FINAL_COMMIT_MS = 500;
 
@@ -41,8 +46,8 @@ export const namesPollTimeout = (reason: string | null): boolean => reason !== n
  * join, assignment or last offset commit. A much later departure proves nothing, because a consumer that gets no records polls without
  * committing.
  *
- * At a poll timeout most clients leave the group. A static member only stops its heartbeats. So does librdkafka in the consumer protocol,
- * which then leaves at its next poll, unless its session has ended before.
+ * At a poll timeout most clients leave the group, but a static member only stops its heartbeats. With the consumer protocol, librdkafka
+ * also stops its heartbeats. It then leaves at its next poll, if its session has not expired by then.
  */
 export function isAtPollTimeout(member: HistoryMember, hasLeft: boolean, nowMs: number): boolean {
   const { membership, rebalanceTimeoutMs, sessionTimeoutMs, session } = member;

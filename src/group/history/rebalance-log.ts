@@ -34,20 +34,23 @@ interface Rebalance {
 }
 
 interface KeptDeparture extends Departure {
-  /** The rebalance that the departure began or happened in. It is undefined if a static member has left without causing one. */
+  /**
+   * The rebalance that this member's departure caused, or during which it happened. It is undefined if a static member left without causing
+   * a rebalance.
+   */
   rebalance: Rebalance | undefined;
   /** The departed member's connection. A join on this connection, or with the same member id, means that the same process has returned. */
   readonly connectionId: number | undefined;
   /**
-   * True if a new join on the departed member's connection may be taken as proof that the departure was a poll timeout. It is false after
-   * the session timeout of a dynamic member, because of KafkaJS. That client has no poll timeout, but after a lost session it also rejoins
-   * on the same connection with another member id.
+   * True if a new join on the departed member's connection proves that the member left because of a poll timeout. It is false if a dynamic
+   * member's session has timed out. KafkaJS also rejoins on the same connection after that, with another member id, although it has no poll
+   * timeout.
    */
   readonly mayTimeOutHere: boolean;
   /**
-   * What is suspected about the departure, and would be confirmed by a later request of the same process. "poll-timeout" is confirmed if
-   * the process joins again. "still-running" is for a static member that was replaced, and is confirmed if the old process sends a request
-   * and is fenced.
+   * A suspicion about why the member has left, which a later request of the same process can confirm.
+   * - "poll-timeout" is confirmed if the process joins again.
+   * - "still-running" applies to a static member that was replaced. It is confirmed if the old process sends a request and is fenced.
    */
   suspicion: "poll-timeout" | "still-running" | undefined;
 }
@@ -72,8 +75,8 @@ export class RebalanceLog {
   }
 
   /**
-   * How many entries this group's history counts towards MAX_ENTRIES, the limit for the histories of all groups. Each rebalance, each
-   * member that it removed and each departure is one entry. One more stands for the memory of `RebalanceRules`.
+   * The size of this group's history in entries. `MAX_ENTRIES` limits the total over all groups. Each rebalance counts as one entry, and so
+   * does each member that a rebalance removed, and each departure. One extra entry accounts for the memory of `RebalanceRules`.
    */
   get entryCount(): number {
     return this.#rebalances.reduce((sum, { removed }) => sum + 1 + removed.length, 1 + this.#departures.length);

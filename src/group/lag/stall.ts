@@ -1,6 +1,6 @@
 /**
- * A partition in which a record waits and the group's committed offset does not move. What the assigned member fetches tells the causes
- * apart. With the offset 100 committed and 200 at the end:
+ * Tracks a stalled partition, in which records are waiting but the group's committed offset does not move. The fetch offsets of the
+ * assigned member show the cause. For example, with the committed offset 100 and the end offset 200:
  *
  * | The member's fetches | Usual cause |
  * |---|---|
@@ -16,8 +16,8 @@ import type { Fetcher } from "./fetch-probes.ts";
 /** A consumer that waits at the end of a partition is expected to repeat its fetch within this time. */
 const FETCHING_MS = 60_000;
 /**
- * How often a consumer must seek back to the same offset before that counts as retrying a record. Rebalances also take a consumer back to
- * its committed offset, but less often.
+ * A consumer counts as retrying a record once it has sought back to the same offset this many times. Rebalances also take a consumer back
+ * to its committed offset, but fewer times.
  */
 const RETRIES_MIN = 5;
 /** A consumer that keeps seeking back to the same record is reported when that has lasted this long. */
@@ -69,8 +69,8 @@ export class Stall {
   }
 
   /**
-   * Records where the member fetches. `fetchers` is null if that is not known. `end` is the partition's last stable offset, read before the
-   * fetches were.
+   * Records the offsets from which the member fetches. `fetchers` is null if they are not known. `end` is the partition's last stable
+   * offset. It must have been read before `fetchers` was collected.
    */
   note(client: GroupClientFields | undefined, fetchers: readonly Fetcher[] | null, committed: number, end: number, nowMs: number): void {
     this.probedMs = nowMs;

@@ -19,7 +19,7 @@ export type Unread = readonly [kind: "exact" | "estimate" | "none", offset: numb
 /** The size limits in bytes of the first read of a search for an unread record, and of each later read. */
 const FIRST_READ_BYTES = 1024;
 const LATER_READ_BYTES = 256 * 1024;
-/** The most reads of one search. A longer run of aborted records is searched in several calls. */
+/** The maximum number of log reads in one search for an unread record. A longer run of aborted records takes several searches. */
 const READS_MAX = 16;
 /** If the timestamps in a batch span at most this time, the batch is not decompressed, and a timestamp from its header is used. */
 const SHORT_SPAN_MS = 1_000;

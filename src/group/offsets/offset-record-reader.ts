@@ -1,8 +1,9 @@
 /**
- * A fast path for decoding offset commits while __consumer_offsets is loaded, which can have millions. It knows the layouts that Kafka 4.4
- * and Weir write (OffsetCommit key, values 3 and 4). Everything else, also every error, is left to the generated reader.
+ * A fast decoder for offset commits. It is used to load __consumer_offsets, which can have millions of them. It knows only the layouts that
+ * Kafka 4.4 and Weir write (the OffsetCommit key, and value versions 3 and 4). Every other record, including a malformed one, is left to
+ * the general decoder, which is generated from Kafka's definitions.
  *
- * Invariant: it returns the same values as the generated reader would.
+ * Invariant: both decoders return the same values.
  */
 import { ZERO_UUID } from "../../protocol/reader.ts";
 import type { CommittedOffset } from "../group-types.ts";
@@ -50,7 +51,7 @@ export class OffsetRecordReader {
   group = "";
   topic = "";
   partition = 0;
-  /** Undefined if the record is a tombstone. */
+  /** The committed offset, or undefined if the record is a tombstone. */
   committed: CommittedOffset | undefined;
 
   /** Returns false if the record has none of the known layouts. `valueLength` is -1 for a tombstone. */

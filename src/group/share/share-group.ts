@@ -1,6 +1,6 @@
 /**
- * The state of one share group, built from the log's records: its members, their partitions, and which partitions have state. A share group
- * has no committed offsets, and never expires.
+ * The state of one share group, built from its records in the log. It has the members, their partitions, and the list of partitions that
+ * have delivery state. A share group has no committed offsets, and never expires.
  */
 import { SmallMap } from "../../base/collections/small-map.ts";
 import { NO_ASSIGNMENT } from "../consumer/consumer-group-types.ts";

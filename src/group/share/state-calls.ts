@@ -1,4 +1,4 @@
-/** The group coordinator's requests to share coordinators and partition leaders, in parallel and with retries. */
+/** Sends the group coordinator's requests to share coordinators and partition leaders, in parallel and with retries. */
 import type { Clock } from "../../base/clock.ts";
 import {
   NO_START,
@@ -16,14 +16,14 @@ export interface StateCallsOptions {
   readonly shareOwners: ShareOwnersPort;
   /** How long a request is retried while its result is "not-now", which means temporarily unavailable. */
   readonly patienceMs: number;
-  /** Returns true once the caller has shut down or has lost the group. No further request is then sent. */
+  /** Returns true once the group coordinator has shut down, or no longer coordinates the group. No further request is then sent. */
   isClosed(): boolean;
 }
 
 export interface ShareOffset {
   readonly startOffset: number;
   readonly leaderEpoch: number;
-  /** Undefined if the partition's leader was not reached. */
+  /** The group's lag in the partition, or undefined if the partition's leader could not be reached. */
   readonly lag: number | undefined;
 }
 

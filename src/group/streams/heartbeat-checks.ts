@@ -1,4 +1,7 @@
-/** Validates the member, epoch, topology and tasks of a StreamsGroupHeartbeat, with Kafka's messages. Pure. */
+/**
+ * Validates the member, epoch, topology and tasks of a StreamsGroupHeartbeat, with Kafka's error messages. The functions have no side
+ * effects.
+ */
 import { refuseEpoch, refuseFenced, refuseUnknown } from "../members/member-plans.ts";
 import { LEFT_STATIC_EPOCH, type Refusal, refuse } from "../members/member-types.ts";
 import type { ConfiguredTopology } from "./configured-topology.ts";
@@ -14,7 +17,8 @@ import { isSameTopology, MAX_SUBTOPOLOGY_ID_LENGTH, MAX_TASKS, type Topology } f
 export function findSizeError({ owned, taskOffsets = [], taskEndOffsets = [] }: StreamsHeartbeat): string | undefined {
   const lists = owned === undefined ? [] : [...owned.active, ...owned.standby, ...owned.warmup];
   const ownedCount = lists.reduce((sum, { partitions }) => sum + partitions.length, 0);
-  // The count is halved, because a task that changes its role may be in two lists.
+  // The number of owned tasks is halved, because a task that is changing its role may be listed twice, for example as active and as
+  // standby.
   if (Math.max(ownedCount / 2, taskOffsets.length, taskEndOffsets.length) > MAX_TASKS)
     return `A member can report at most ${MAX_TASKS} tasks.`;
   const isLong = [...lists, ...taskOffsets, ...taskEndOffsets].some(
@@ -23,7 +27,10 @@ export function findSizeError({ owned, taskOffsets = [], taskEndOffsets = [] }: 
   return isLong ? `A subtopology id can have at most ${MAX_SUBTOPOLOGY_ID_LENGTH} characters.` : undefined;
 }
 
-/** Returns the member as the group knows it. For a static member that returns, this is the member that it replaces. */
+/**
+ * Finds the member that has sent the heartbeat. If a static member rejoins under a new member id, the result is the old member that it
+ * replaces.
+ */
 export function findMember(group: StreamsGroup, request: StreamsHeartbeat, owned: Tasks | undefined): StreamsMember | Refusal {
   const { memberId, memberEpoch, instanceId } = request;
   const ofInstance = group.getStaticMember(instanceId);
@@ -48,8 +55,8 @@ export function findMember(group: StreamsGroup, request: StreamsHeartbeat, owned
       "The streams group member is in a unknown state. The member must abandon all its tasks and rejoin.",
     );
   if (memberEpoch === epoch) return member;
-  // The previous epoch is accepted, because the response with the new one may have been lost. The member must then run only tasks that are
-  // still assigned to it.
+  // The previous member epoch is accepted too, because the response with the new one may have been lost. But only if all tasks that the
+  // member runs are still assigned to it.
   const isHarmless = owned?.active.isSubsetOf(assigned.active) === true && owned.standby.isSubsetOf(assigned.standby);
   return memberEpoch < epoch && memberEpoch === previousEpoch && isHarmless ? member : refuseEpoch("streams", memberEpoch, epoch);
 }

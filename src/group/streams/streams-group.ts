@@ -37,13 +37,16 @@ export class StreamsGroup extends MemberGroup<StreamsWords> {
   readonly protocolType = "streams";
 
   // The following fields are not stored, so a load resets them.
-  /** This timer starts with the first join of an empty group. No target is computed while it runs. */
+  /**
+   * The timer of the initial rebalance delay, which starts with the first join of an empty group. No target assignment is computed while it
+   * runs.
+   */
   initialDelay: Timer | undefined;
   /** The member that asked all others to stop. It is remembered until the group is empty. */
   shutdownBy: string | undefined;
   /**
-   * The version of the group's list of interactive query endpoints. It changes when a member's endpoint changes, or the tasks of a member
-   * with an endpoint.
+   * The version of the group's list of interactive query endpoints. It changes when a member's endpoint changes, or when a member that has
+   * an endpoint gets different tasks.
    */
   endpointsEpoch = 0;
   #description: TopologyDescription | undefined;
@@ -104,8 +107,8 @@ export class StreamsGroup extends MemberGroup<StreamsWords> {
   }
 
   /**
-   * Returns lookups that tell whether a task is held by a member other than `memberIds`: as an active task anywhere, or in any role in the
-   * process `processId`.
+   * Returns two tests for a task, which both ignore the members in `memberIds`. One says whether any member runs it as an active task. The
+   * other says whether a member in the process `processId` holds it in any role.
    */
   viewOthers(memberIds: readonly string[], processId: string): OtherMembers {
     const holders = (task: TaskId) =>

@@ -48,9 +48,12 @@ export interface FetcherBudget {
 export interface FetcherOwner {
   retry(copy: CopiedPartition, problem?: LinkProblem): void;
   refuse(copy: CopiedPartition, stop: LinkStop): void;
-  /** Adds the partition to the fetcher for its leader and its kind. */
+  /**
+   * Hands the partition to the right fetcher. That depends on its leader at the source, and on whether it is copying a backlog
+   * (`isBackfill`).
+   */
   assignFetcher(copy: CopiedPartition, isBackfill: boolean): void;
-  /** Says that the source has no batch below this offset, so the copy must continue there. */
+  /** Tells the copier that the source has no batch below this offset, so that copying must continue there. */
   skip(copy: CopiedPartition, offset: number): void;
   /**
    * Fetches some batches of the partition from the source, from `offset` on. It uses another connection than the fetcher's. Rejects with a
@@ -258,9 +261,9 @@ export class Fetcher {
     const nowMs = this.#options.clock.monotonicMs();
     for (const fetchState of this.#fetchStates.values()) {
       const { copy, highWatermark, askedOffset, position } = fetchState;
-      // This records the source's end offset for the lag. Within a fetch session, a partition that the response omits is unchanged, so its
-      // last high watermark still holds. A high watermark below the fetch offset is ignored, because a newly elected source leader may
-      // briefly report one that is too low.
+      // Record the source's end offset, from which the lag is computed. Within a fetch session, a partition that the response omits is
+      // unchanged, so its last high watermark still holds. A high watermark below the fetch offset is ignored, because a newly elected
+      // source leader may briefly report one that is too low.
       if (highWatermark === undefined || highWatermark < askedOffset || (isFull && !loads.has(fetchState))) continue;
       copy.noteSourceEnd(highWatermark, askedAtMs);
       fetchState.stableEnds.advance(copy.log!, highWatermark);
@@ -281,8 +284,8 @@ export class Fetcher {
       this.#retry(fetchState, toProblem(trouble));
       return undefined;
     }
-    // The source wants this fetcher to read from a follower. But only the leader's end offset shows how much a failover could lose. So the
-    // fetcher falls back to an older Fetch version, which is never redirected to followers.
+    // The source cluster redirects this fetcher to a follower. But the fetcher needs the leader's end offset, which shows how much a
+    // failover could lose. So it falls back to an older Fetch version, which is never redirected.
     if (row.preferredReadReplica >= 0) {
       this.#maxVersion = VERSIONS.withoutReplicas;
       this.#session.reset();
@@ -368,8 +371,8 @@ export class Fetcher {
       return this.#owner.refuse(copy, outcome);
     }
     if (outcome === "not-owner" || log.logEndOffset !== nextOffset) return this.#retry(fetchState);
-    // The source always returns the first batch of a Fetch response in full, whatever its size (KIP-74). So the response is invalid if only
-    // this partition has bytes in it, and they contain no complete new batch.
+    // A Fetch response always has its first batch in full, whatever its size (KIP-74). So if this is the only partition with data in the
+    // response (`isAlone`), that data must contain a complete new batch. Otherwise the response is invalid.
     if (isAlone && nextOffset === fromOffset) return this.#retry(fetchState, toProblem(invalidAnswer(`no new batch for ${copy.name}`)));
     fetchState.appendedOffset = nextOffset;
     copy.problem = null;

@@ -1,6 +1,7 @@
 /**
- * Copies this broker's partitions of one cluster link from the source. Before a partition is fetched, and after each failure, its leader at
- * the source is looked up, and its log is compared with the source's. The partition then joins a fetcher for that leader (`fetcher.ts`).
+ * Copies this broker's partitions of one cluster link from the source cluster. Each partition is first checked: its leader at the source is
+ * looked up, and its log is compared with the source's. It is then handed to a fetcher for that leader (`fetcher.ts`). The check is
+ * repeated after each failure.
  */
 
 import { type Backoff, drawPauseMs } from "../../base/backoff.ts";
@@ -25,8 +26,8 @@ const BACKOFF: Backoff = { firstPauseMs: 20, maxPauseMs: 2_000, shares: [0.8, 1.
 /** Partitions whose comparison with the source is due within this time are compared together, so that they share requests. */
 const GATHER_MS = 10;
 /**
- * The number of consecutive failures of a partition above which its problem counts as lasting, and is logged. A leader change at the source
- * takes fewer retries.
+ * If copying a partition fails more often than this in a row, the problem counts as lasting and is logged. An ordinary leader change in the
+ * source cluster causes fewer failures.
  */
 const LASTING_FAILURES = 5;
 const OPENED_AT_ONCE = 32;
@@ -219,8 +220,8 @@ export class LinkCopier implements FetcherOwner {
     this.#checkAtMs = Number.POSITIVE_INFINITY;
     const takesFailing = [...this.#due].some(({ dueAtMs, failures }) => dueAtMs <= untilMs && failures > LASTING_FAILURES);
     for (const copy of this.#due) {
-      // All partitions that keep failing are retried together as soon as the backoff of one has ended. So an outage of the source costs one
-      // request per backoff, and not one per partition.
+      // When the backoff of one repeatedly failing partition ends, all such partitions are retried together. So during an outage of the
+      // source cluster, each retry costs one request, and not one per partition.
       if (copy.dueAtMs <= untilMs || (takesFailing && copy.failures > LASTING_FAILURES)) copies.push(copy);
       else this.#checkAtMs = Math.min(this.#checkAtMs, copy.dueAtMs);
     }
@@ -300,9 +301,9 @@ export class LinkCopier implements FetcherOwner {
     const { start, end, epoch, epochEnd, askedAtMs } = source;
     const log = copy.log!;
     const { logEndOffset } = log;
-    // `epochEnd` is where the leader epoch of the copy's last batch ends at the source (OffsetForLeaderEpoch). If that is below the copy's
-    // log end, the source has lost records that were copied. That is ignored if the source's log starts at or after the copy's end, because
-    // the two logs then have no offsets in common.
+    // Check whether the source has lost records that were already copied. The source was asked (OffsetForLeaderEpoch) where the leader
+    // epoch of the last copied batch ends, and `epochEnd` is its answer. An answer below the local log end means a loss. It is ignored if
+    // the source's log starts at or after the local log end, because the two logs then have no offsets in common.
     if (epochEnd >= 0 && epochEnd < logEndOffset && start < logEndOffset) return this.#stop(copy, truncated(copy, epochEnd));
     if (epochEnd < 0 && copy.leader.epoch >= 0 && copy.leader.epoch < epoch) return this.#stop(copy, truncated(copy, undefined));
     if (copy.wasOutOfRange && end < logEndOffset) return this.#stop(copy, truncated(copy, end));
@@ -319,8 +320,8 @@ export class LinkCopier implements FetcherOwner {
   }
 
   /**
-   * Moves the copy's log end offset forward to `offset`, because the source has no records below it any more. Open transactions are aborted
-   * first. Returns false if the skip failed. The partition is then already scheduled for a retry, or no longer copied by this broker.
+   * Advances the copied log's end offset to `offset`, because the source no longer has any records below it. Open transactions are aborted
+   * first. Returns false if that fails. In that case either a retry is already scheduled, or this broker no longer copies the partition.
    */
   async #skipTo(copy: CopiedPartition, offset: number, isLoss = false): Promise<boolean> {
     const { storage, onBug } = this.#options;

@@ -44,8 +44,8 @@ export function sourceTrouble(errorCode: number, copy: CopiedPartition): Trouble
 }
 
 /**
- * Sends Metadata, ListOffsets and similar short requests to a link's source cluster. A method rejects with a Trouble if its whole request
- * fails. An error of one partition is returned in the result instead.
+ * Sends Metadata, ListOffsets and similar short requests to a cluster link's source cluster. A method rejects with a `Trouble` error if its
+ * whole request fails. An error of one partition is returned in the result instead.
  */
 export class SourceQuestions {
   readonly #client: KafkaClient;

@@ -1,5 +1,6 @@
 /**
- * The peer call by which the link controller has group coordinators copy the offsets of a link's consumer groups, or move the groups here.
+ * The request that the link controller sends to group coordinators. It tells them to copy the offsets of a cluster link's consumer groups,
+ * or to move those groups from the source cluster to this one.
  */
 import type { GroupPresence } from "../../group/group-gate.ts";
 import { peerCall } from "../../peer/peer-call.ts";
@@ -8,8 +9,8 @@ import type { SourceOffset } from "./source-groups.ts";
 
 export interface CopiedOffset extends SourceOffset {
   /**
-   * Whether this committed offset from the source may replace a higher one in this cluster. It may if the link controller saw the offset go
-   * down at the source, as after a reset, or does not know its previous value.
+   * Whether this offset from the source cluster may overwrite a higher committed offset in this cluster. It may in two cases: the link
+   * controller saw the source's offset go down, as after a reset, or it does not know the source's previous offset.
    */
   readonly mayLower?: true;
 }
@@ -28,8 +29,8 @@ export interface CopiedOffset extends SourceOffset {
 export type GroupOrder = { readonly groupId: string } & (
   | { readonly op: "inspect"; readonly topics?: readonly string[]; readonly isShare?: boolean; readonly offsets?: readonly SourceOffset[] }
   /**
-   * Commits offsets that were read from the source cluster. `revision` is the revision that the group's link state in the metadata had
-   * before that read. It reveals offsets that are outdated because the group has moved here since.
+   * Commits offsets that were read from the source cluster. `revision` is the version number that the group's entry in the link's metadata
+   * had before that read. It lets the coordinator reject outdated offsets, for example if the group has moved to this cluster since.
    */
   | { readonly op: "copy"; readonly revision: number; readonly isShare: boolean; readonly offsets: readonly CopiedOffset[] }
   /**
@@ -38,8 +39,8 @@ export type GroupOrder = { readonly groupId: string } & (
    */
   | { readonly op: "give-back"; readonly isShare: boolean; readonly offsets: readonly SourceOffset[]; readonly topics?: readonly string[] }
   /**
-   * Deletes the group's copied offsets of these topics. If nothing is left, the group and its metadata entry are deleted too. Without
-   * `topics`, it deletes all copied offsets, provided that the source no longer has the group.
+   * Deletes the offsets that the cluster link has copied for this group in `topics`. If the group then has no offsets, it is deleted too,
+   * with its metadata entry. Without `topics`, all copied offsets are deleted, but only if the group no longer exists at the source.
    */
   | { readonly op: "forget"; readonly topics?: readonly string[] }
   /** Moves the group to this cluster for its topics that were promoted or failed over. Only release 0.1.3 sends it. */
@@ -51,8 +52,8 @@ export interface OrderResult {
   readonly refusal?: string;
   readonly presence?: GroupPresence;
   /**
-   * True if the link does not copy the group's offsets in some topic. That happens if a group with the same id already consumes the topic
-   * in this cluster, independently of the link.
+   * True if the cluster link skips this group's offsets for at least one topic. It skips a topic if an unrelated group with the same id
+   * already consumes that topic in this cluster.
    */
   readonly isTaken?: true;
 }
@@ -66,8 +67,8 @@ export interface GroupResults {
   /** The results, in the order of the request. */
   readonly results: readonly OrderResult[];
   /**
-   * One problem for each consumer group whose clients this coordinator has made wait in the last 10 s, because the group could not move
-   * here from the source cluster. The normal reason, that it still has members at the source, is not reported.
+   * Reports each consumer group that could not move here from the source cluster in the last 10 s, so that this coordinator made its
+   * clients wait. A group is left out if it only waits for its members at the source to stop, which is normal.
    */
   readonly holds: readonly LinkProblem[];
 }

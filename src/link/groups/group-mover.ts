@@ -72,9 +72,12 @@ export class GroupMover {
     const rest = open.filter((name) => !hasFailedOver(name));
     if (rest.length === 0 && named.length > 0) return true;
 
-    // Normally a group moves here only after its last offsets have been read from the source. The source's response is optional in two
-    // cases: all topics that still have to move are promoted, or one of the group's topics has failed over, so the source may be lost.
-    // Without a response, the group continues from the offsets that were copied earlier.
+    // Normally a group moves here only after its last offsets have been read from the source cluster. It may move without a response from
+    // the source in two cases:
+    // - All topics that still have to move are promoted.
+    // - One of the group's topics has failed over, so the source may be lost, and the link has been copying the offsets of the other
+    //   topics.
+    // The group then continues from the offsets that were copied earlier.
     const isSourceOptional = rest.length > 0 && (named.some(hasFailedOver) ? rest.map(getState).every(isFollowed) : rest.every(isPromoted));
     const reading = pool.use(link, (source) => readSourceGroup(source, groupId));
     const group = await (isSourceOptional ? withDeadline(clock, LAST_COPY_MS, reading.catch(ignoreTrouble)) : reading);
@@ -95,8 +98,9 @@ export class GroupMover {
   }
 
   /**
-   * Checks that the group can move: it has no members and no open transaction at the source, and its topics are copied up to the source's
-   * end. Otherwise it throws why the group must wait. Returns the topics that have caught up.
+   * Checks that the group can move to this cluster. It must have no members and no open transaction at the source, and its topics must be
+   * copied up to the source's end. Otherwise this throws an error that says why the group must wait. Returns the topics that have caught
+   * up.
    */
   async #awaitReady(link: Link, group: SourceGroup, names: readonly string[]): Promise<ReadonlySet<string>> {
     const { metadata, pool, clusterCopies } = this.#options;

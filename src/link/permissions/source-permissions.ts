@@ -26,7 +26,10 @@ export interface Quota {
   readonly value: number;
 }
 
-/** "absent" means that the source has no authorizer, or no API for quotas. "denied" means that the link may not read them. */
+/**
+ * The ACLs or quotas that a cluster link has read from its source cluster. "absent" means that the source has no authorizer, or no API for
+ * quotas. "denied" means that the link may not read them.
+ */
 export type Listing<Item> = { readonly items: readonly Item[]; readonly unusable: readonly string[] } | "absent" | "denied";
 
 const MAX_NAME_LENGTH = 4_096;

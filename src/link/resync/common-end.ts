@@ -1,8 +1,10 @@
 /**
- * For the resync of a linked topic: finds the *common end*, the offset up to which a partition's log equals that of the source cluster.
- * Leader epochs give a candidate, as they do between Kafka's replicas. Two clusters can use the same epoch for different records, so the
- * last batch before that offset must be equal too. If that cannot be proved, a lower offset is used, which only means that more is copied
- * again.
+ * Finds the offset up to which a partition's log equals that of the source cluster (the *common end*). It is needed for a resync, which
+ * turns a writable topic back into a cluster link's copy.
+ *
+ * Leader epochs give a candidate offset, as they do between Kafka's replicas. But two clusters can use the same epoch for different
+ * records, so the last batch before that offset must be equal too. If that cannot be proved, a lower offset is used. That is safe, and only
+ * means that more is copied again.
  */
 import { expectNone } from "../../client/client-troubles.ts";
 import { fetchFrom } from "../../client/consumer.ts";
@@ -74,9 +76,10 @@ async function checkEnd(log: PartitionLog, source: SourcePartition, end: number)
     const stableEnd = Number(decided.lastStableOffset);
     const first = firstOffsets.reduce((lowest, offset) => Math.min(lowest, offset), Math.min(cut, stableEnd));
     if (first <= log.logStartOffset) return first === 0 ? 0 : undefined;
-    // The source's Fetch response lists aborted transactions only below its last stable offset. So if that offset is below `cut`, the loop
-    // checks again from the lower offset. A final result is accepted only if a local batch ends exactly there. A copied log can have
-    // offsets without any batch just before the transaction, and the kept part of the log must not end in such a gap.
+    // A Fetch response lists aborted transactions only below the source's last stable offset. So if that offset is below `cut`, the loop
+    // lowers `cut` and checks again.
+    // The log will be kept up to the resulting offset. If that is below `end`, a local batch must end exactly there. A copied log can have
+    // offsets without batches just before a transaction, and the kept part must not end in such a gap.
     if (stableEnd >= cut) return first === end || (await readBatchAt(log, first)) !== undefined ? first : undefined;
     cut = first;
   }

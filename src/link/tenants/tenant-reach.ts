@@ -7,8 +7,8 @@ import { AclResource } from "../../security/authorizer.ts";
 import type { QuotaEntity } from "../../security/quota-entity.ts";
 
 /**
- * Whether the ACL would affect one of the tenants. For example, the prefixed pattern `pa` affects the tenant `pay`. So does ALTER on the
- * cluster, with which a user can give itself any ACL.
+ * Returns whether the ACL would affect one of the tenants. For example, an ACL on the prefix `pa` affects the tenant `pay`. An ACL for
+ * ALTER on the cluster affects it too, because it lets a user give itself any ACL.
  */
 export function aclReaches(acl: Acl, tenants: readonly string[]): boolean {
   const { resourceType, resourceName, patternType } = acl;

@@ -69,8 +69,9 @@ export class KeyMap {
   }
 
   /**
-   * Stores the key and offset of each of a batch's `count` uncompressed records in the map. The offsets must increase. Returns false if the
-   * map has become full. At least as many records were then added as `room` showed before the call.
+   * Adds the key and offset of each record of a batch to the map. `records` holds the `count` uncompressed records, whose offsets must
+   * increase. Returns false if the map became full. In that case at least the first N records were added, where N is the value of `room`
+   * before the call.
    */
   note(records: Uint8Array, count: number, baseOffset: number): boolean {
     const added = this.#tables.noteKeys(this.#table, this.#secret, records, count, baseOffset, this.room);

@@ -33,8 +33,8 @@ export interface PartitionCompactionOptions {
 export interface CompactionPlan extends BatchPlan, Pick<RewriteRules, "keepsUnchanged" | "uncover"> {
   readonly stream: StreamId;
   /**
-   * The partition's offset ranges, from the start of its log. All point to segment objects. Old ranges that are listed in index objects in
-   * the bucket (pages) have been read from there.
+   * The partition's offset ranges, from the start of its log. Each points directly to a segment object. Old ranges are normally listed only
+   * in index objects in the bucket (pages), and those have already been read.
    */
   readonly ranges: readonly CommittedRange[];
   readonly policy: string | undefined;
@@ -84,7 +84,7 @@ function toBatchPlan(plan: BatchPlan): BatchPlan {
 
 /**
  * Reads the given offset ranges of a compacted log, and returns the earliest time at which one of their tombstones may be removed. Returns
- * Infinity if there is none. Rejects with a Trouble.
+ * Infinity if they have no such tombstone. Rejects with a `Trouble` error.
  */
 export async function scanHorizons(
   { stream, ranges, keptOffset }: Pick<CompactionPlan, "stream" | "ranges" | "keptOffset">,

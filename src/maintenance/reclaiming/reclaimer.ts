@@ -107,9 +107,9 @@ export class Reclaimer {
   }
 
   /**
-   * Writes new checkpoints of producer state for the partitions whose old checkpoint would block the freeing of space. That happens in two
-   * ways. A cloned partition may use its source's checkpoint in one of the `chosen` objects. Or deleted batches in an `overdue` object may
-   * be needed to rebuild the producer state after the checkpoint.
+   * Writes a new checkpoint of producer state for each partition whose old checkpoint prevents space from being freed. There are two cases:
+   * - The partition is a clone, and still uses its source's checkpoint, which lies in one of the objects to rewrite (`chosen`).
+   * - An `overdue` object has deleted batches that come after the checkpoint, and so are needed to rebuild the producer state.
    *
    * Returns the partitions to rewrite. Each has `keepFrom`, the offset below which its batches can now be dropped.
    */
@@ -142,9 +142,9 @@ export class Reclaimer {
       const keepFrom = starts.get(streamKey(each.stream));
       if (keepFrom !== undefined) return [{ ...each, keepFrom }];
       if (!replaying.has(each)) return [each];
-      // This partition needs some deleted batches to rebuild its producer state, and no new checkpoint of that state could be written. If
-      // it has no checkpoint at all, the batches are dropped anyway, which loses only their producers' sequence numbers. Otherwise the
-      // partition is not rewritten until its next checkpoint.
+      // The partition needs some deleted batches to rebuild its producer state, and writing a new checkpoint of that state has failed. If
+      // the partition has an older checkpoint, it is not rewritten until it gets a new one. If it has none, the batches are dropped anyway.
+      // That loses only the sequence numbers of their producers.
       return ranges.getCheckpoint(each.stream) === undefined ? [{ ...each, keepFrom: this.#getLogStart(each.stream) }] : [];
     });
   }
@@ -171,8 +171,8 @@ export class Reclaimer {
 }
 
 /**
- * Returns the first segment objects of the list, until the bytes that their rewrite would write reach `maxBytes`. At least one is returned
- * if the list is not empty.
+ * Takes segment objects from the start of the list, until rewriting them would write `maxBytes`. It returns at least one if the list is not
+ * empty.
  */
 function takeBytes(objects: readonly SurveyedObject[], maxBytes: number): readonly SurveyedObject[] {
   let bytes = 0;

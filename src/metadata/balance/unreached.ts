@@ -1,7 +1,7 @@
 /**
- * A broker can act as a zone proxy (relay), which forwards the requests of its zone's clients to leaders in other zones. This file stores
- * the leaders that such a broker cannot reach. Each proxy writes its own list, which is valid only for its current broker epoch. The stored
- * value is `BROKER_EPOCH;NODE_ID,NODE_ID`. The list needs version 8 of the cluster's metadata format.
+ * Stores, for each zone proxy, the leaders that it cannot reach. A zone proxy is a broker that forwards the requests of its zone's clients
+ * to leaders in other zones. Each proxy writes its own list, which is valid only for its current broker epoch. The stored value is
+ * `BROKER_EPOCH;NODE_ID,NODE_ID`. The list needs version 8 of the cluster's metadata format.
  */
 import type { BrokerView, ConfigChange } from "../cluster-metadata.ts";
 import { type ConfigSource, MetadataMap } from "../maps/metadata-map.ts";

@@ -1,6 +1,6 @@
 /**
- * Some client operations are rejected while a cluster link copies a topic from another cluster. This maps each of them to the advice in its
- * error message. To promote a topic is to stop copying it and make it writable.
+ * The error messages for client operations that are rejected while a cluster link copies the topic from another cluster. They advise
+ * promoting the topic, which stops the copying and makes it writable.
  */
 import type { TopicView } from "../cluster-metadata.ts";
 import type { ConfigSource } from "../maps/metadata-map.ts";

@@ -32,8 +32,8 @@ export interface Link {
    */
   readonly tenant?: string;
   /**
-   * For a cluster link that is not confined to one tenant, this lists the tenants whose topics, consumer groups and users the link may
-   * change. A tenant is listed if it also exists in the source cluster, or if it has taken over topics that the link was already copying.
+   * The tenants whose topics, consumer groups and users this cluster link may change. It applies only to a link that is not confined to one
+   * tenant. A tenant is listed if it also exists in the source cluster, or if it has taken over topics that the link was already copying.
    */
   readonly tenants?: readonly string[];
   readonly createdAtMs: number;
@@ -108,8 +108,8 @@ export interface LinkedTopic {
    */
   readonly startOffsets?: readonly number[];
   /**
-   * This field is set during a resync, which turns a writable topic back into a copy of a topic in another cluster. Meanwhile the topic's
-   * link state is "stopped" and producers are blocked. `before` is the earlier link state, which is restored if the resync is cancelled.
+   * Set during a resync, which turns a writable topic back into a copy of a topic in another cluster. Meanwhile the topic's `state` is
+   * "stopped", and producers are blocked. `before` is this entry as it was before the resync, and is restored if the resync is cancelled.
    */
   readonly resync?: { readonly attemptId: string; readonly before: LinkedTopic | null };
 }
@@ -138,9 +138,9 @@ export interface LinkedGroup {
    */
   readonly topics?: Readonly<Record<string, GroupTopicState>>;
   /**
-   * A version number that protects a consumer group from stale offsets which a cluster link has read from the source cluster. Offsets that
-   * were read under an older version are rejected. The number rises when one of the group's topics is replaced by a new copy of its source,
-   * and when the group returns to consuming from the source cluster. If it is absent, it counts as 0.
+   * A version number for rejecting stale offsets that a cluster link has read from the source cluster. Offsets are rejected if they were
+   * read under an older version. The number rises when one of the group's topics is replaced by a new copy of its source, and when the
+   * group goes back to the source cluster. If it is absent, it counts as 0.
    */
   readonly revision?: number;
   /**
@@ -159,9 +159,9 @@ export interface LinkedGroup {
 export const LEADER_EPOCH_DISTANCE = 2 ** 20;
 
 /**
- * A cluster link stores the end offset of each source partition rounded down to a multiple of this number, so that the stored value rarely
- * changes. After a failover to this cluster, new records must get offsets above the source's true end. The rounding does not endanger that,
- * because the failover skips about four times this many offsets.
+ * A cluster link stores each source partition's end offset rounded down to a multiple of this number, so that the stored value rarely
+ * changes. After a failover to this cluster, new records must get offsets above the source's true end offset. They still do, because a
+ * failover skips about four times this many offsets.
  */
 export const SOURCE_END_STEP = 2 ** 30;
 
@@ -181,9 +181,9 @@ export const LINKED_TOPICS = jsonMap<LinkedTopic>(OwnResourceType.LINKED_TOPIC);
 export const LINKED_GROUPS = jsonMap<LinkedGroup>(OwnResourceType.LINKED_GROUP);
 
 /**
- * When the first cluster link is created, this cluster's producer id counter jumps to a high value, which is stored here. That keeps new
- * ids apart from the lower ids in batches copied from a source cluster. The entry is stored under the empty link name, which no real link
- * can have.
+ * Stores the high value to which this cluster's producer id counter jumped when its first cluster link was created. The jump keeps new
+ * producer ids apart from the lower ids in batches that are copied from a source cluster. The entry is stored under the empty link name,
+ * which no real link can have.
  */
 export const PRODUCER_ID_FLOOR = new MetadataMap<null, number>({
   type: OwnResourceType.LINK,
@@ -197,9 +197,8 @@ export function toDeletedResource(link: string): string {
 }
 
 /**
- * A user may delete a topic after it has stopped being a cluster link's copy, by promotion or failover. This map lists those topics, so
- * that the link does not copy them again. The list is stored under the link's name plus `/deleted`, which cannot clash with a link because
- * link names have no slash.
+ * Lists the topics that a user has deleted after a promotion or failover, so that the cluster link does not copy them again. The list is
+ * stored under the link's name plus `/deleted`. That cannot clash with another link, because link names have no slash.
  */
 export const DELETED_AFTER_SWITCH = new MetadataMap<{ readonly link: string; readonly topic: string }, true>({
   type: OwnResourceType.LINK,
@@ -209,8 +208,8 @@ export const DELETED_AFTER_SWITCH = new MetadataMap<{ readonly link: string; rea
 });
 
 /**
- * When a cluster link's topic has been made writable by promotion or failover, a user may delete it. This map keeps the link's metadata of
- * such topics, so that `weir topic undelete` can restore it with the topic. The entries are removed when the link is deleted.
+ * Keeps the cluster link's metadata of deleted topics, so that `weir topic undelete` can restore it with the topic. It applies to topics
+ * that were deleted after a promotion or failover had made them writable. The entries are removed when the link is deleted.
  */
 export const DELETED_ENTRIES = new MetadataMap<
   { readonly link: string; readonly topic: string },

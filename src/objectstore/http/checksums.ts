@@ -26,7 +26,7 @@ export const MD5: Checksum = {
   },
 };
 
-/** CRC-64/NVME. The eight bytes, little-endian, in base64. */
+/** The CRC-64/NVME checksum. Its eight bytes are little-endian, and encoded in base64. */
 export const CRC64: Checksum = {
   name: "CRC-64",
   begin() {

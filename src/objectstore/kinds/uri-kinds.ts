@@ -20,8 +20,8 @@ const DIRECTORY_URIS: UriKind = {
 
 const URI_KINDS: readonly UriKind[] = [S3_URIS, GCS_URIS, AZURE_URIS, OSS_URIS, DIRECTORY_URIS];
 /**
- * The maximum length of the path in a table's location. With a file's key of up to 700 bytes, it stays within S3's limit of 1,024 bytes for
- * a key.
+ * The maximum length of the path in a table's location. A file's key below that path can have up to 700 bytes, and together they must stay
+ * within S3's key limit of 1,024 bytes.
  */
 const MAX_PATH_BYTES = 320;
 

@@ -34,7 +34,10 @@ const DEFINED_ATTRIBUTES = 0x7f;
 
 const TWO_32 = 4_294_967_296;
 
-/** A signed 64-bit integer as a number: exact within +-2^53, the nearest double outside (check with Number.isSafeInteger). */
+/**
+ * Reads a signed 64-bit integer as a number. The result is exact within +-2^53, and the nearest double outside that range. Check it with
+ * Number.isSafeInteger.
+ */
 export function readInt64(view: DataView, at: number): number {
   return view.getInt32(at) * TWO_32 + view.getUint32(at + 4);
 }
@@ -73,8 +76,8 @@ export function patchOffsetAndEpoch(batch: Uint8Array, baseOffset: number, leade
 }
 
 /**
- * Sets the timestamp type and the max timestamp, and recomputes the CRC. Unused attribute bits are cleared
- * (DefaultRecordBatch.setMaxTimestamp).
+ * Sets the timestamp type and the max timestamp, and recomputes the CRC. Unused attribute bits are cleared, as in Kafka's
+ * DefaultRecordBatch.setMaxTimestamp.
  */
 export function patchTimestamp(batch: Uint8Array, maxTimestampMs: number, isLogAppendTime: boolean, crc32c: Crc32c): void {
   const attributes = getInt16(batch, ATTRIBUTES_AT) & DEFINED_ATTRIBUTES;

@@ -13,8 +13,8 @@ export const MAX_EMPTY_OFFSETS = 2 ** 31;
 export const NO_TIMESTAMP = -1;
 
 /**
- * This base sequence marks an empty batch that stands for records which a cluster link could not copy, because the source had already
- * deleted them. The field can be used for that, because nothing else reads the sequence of a batch without a producer id.
+ * A cluster link stores an empty batch in place of records that its source deleted before they were copied. This base sequence marks such a
+ * batch. The field is free for that, because nothing else reads the sequence of a batch without a producer id.
  */
 const LOSS_SEQUENCE = -2;
 
@@ -23,7 +23,10 @@ export interface EmptyBatch {
   /** The number of offsets that the batch covers, from 1 to MAX_EMPTY_OFFSETS. */
   readonly offsets: number;
   readonly leaderEpoch: number;
-  /** True if a link's source deleted the records between the previous batch and this batch's end before they were copied. */
+  /**
+   * True if the batch stands for lost records: a cluster link's source deleted them before they were copied. The loss reaches from the
+   * previous batch to the end of this one.
+   */
   readonly isLoss?: boolean;
 }
 

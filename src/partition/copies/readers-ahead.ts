@@ -1,21 +1,27 @@
 /**
  * Tracks consumers that fetch beyond the end of a partition that a cluster link copies. A consumer that has switched over from the source
- * cluster may be ahead of the copy, and should wait for it. But it cannot be ahead of an end offset that the source has reported after the
- * consumer's fetch. Such an offset is out of range, as it would be at the source.
+ * cluster may be ahead of the copy. It should then wait until the copy catches up. But if the source later reports an end offset below the
+ * consumer's fetch offset, that fetch offset is out of range, as it would be at the source.
  */
 
 /**
- * How long a consumer's fetch offset may be beyond the end offset of the link's source, before it is out of range. The high watermark of a
- * new leader at the source can be too low for a moment.
+ * A consumer's fetch offset becomes out of range once it has been beyond the end offset of a cluster link's source for this long. The delay
+ * is needed because a new leader at the source can briefly report too low a high watermark.
  */
 const PATIENCE_MS = 2_000;
 const MAX_OFFSETS = 256;
 
 export class ReadersAhead {
-  /** The waiting consumers by fetch offset. `sinceMs` is a monotonic time after the consumer's first fetch. */
+  /**
+   * The fetch offsets at which consumers wait beyond the end of the copied log. `sinceMs` is the monotonic time at which the source first
+   * reported its end offset after such a fetch.
+   */
   #waiting: Map<number, { sinceMs?: number; isBeyond?: boolean }> | undefined;
 
-  /** Returns whether a fetch offset beyond the copy's end is known to be beyond the source's end too. */
+  /**
+   * A consumer has fetched at `offset`, beyond the end of a partition that a cluster link copies. Returns true if that offset is known to
+   * be beyond the end of the source partition too.
+   */
   isBeyondSource(offset: number): boolean {
     this.#waiting ??= new Map();
     const known = this.#waiting.get(offset);

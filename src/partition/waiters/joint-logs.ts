@@ -1,6 +1,5 @@
 /**
- * Combines several logs into one, for fetches that wait for the same logs. Each fetch then joins one waiter list, and not that of every
- * log.
+ * Lets fetches that wait for the same set of partition logs share one waiter list. Each fetch then registers once, and not with every log.
  */
 import { type FetchWaiter, WaiterList, type WaiterPlace } from "./fetch-waiter.ts";
 import type { Awaitable } from "./fetch-waiters.ts";

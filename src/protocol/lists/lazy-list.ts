@@ -2,8 +2,8 @@
 import { whenDone } from "../../base/work/steps.ts";
 
 /**
- * The type of a response message in which any array of structs may instead be a lazy list, whose entries are built during encoding. The
- * entries of a plain array never contain a lazy list. So a look at the top-level fields shows whether a message has any.
+ * The type of a response message in which any array of structs may instead be a lazy list, whose entries are built during encoding. A lazy
+ * list is never nested inside a plain array. So the top-level fields are enough to tell whether a message has any lazy list.
  */
 export type Lazy<Message> = {
   [Field in keyof Message]: Field extends "unknownTaggedFields" ? Message[Field] : Message[Field] | LazyForms<Message[Field]>;

@@ -1,4 +1,4 @@
-/** What Weir adds to Kafka's protocol for `weir tenant` and the console. */
+/** The requests and responses with which `weir tenant` and the console manage tenants. They are Weir's extension of Kafka's protocol. */
 import { checked, json, ownCall } from "../own-tags.ts";
 import type { TenantFields } from "../report-schemas.ts";
 import type { AdoptionPlan } from "./adoption.ts";
@@ -37,8 +37,8 @@ export type TenantRequest =
 
 export type TenantAnswer =
   /**
-   * The response to "list" or to a change. An operator's list has all tenants, and any other client's has those that it belongs to or
-   * administers. A change returns the changed tenant. `member` names the client's own tenant.
+   * The response to "list" or to a change. An operator's list has all tenants. Any other client sees only the tenants that it belongs to or
+   * administers. A change returns the changed tenant. `member` is the name of the client's own tenant.
    */
   | { readonly kind: "tenants"; readonly tenants: readonly TenantReport[]; readonly member?: string | undefined }
   /** The response to a dry run of "create". */

@@ -33,8 +33,9 @@ const LOAD_BUFFER_BYTES = 2 * 1024 ** 2;
 const BATCH_BYTES = 1024 ** 2;
 const MAX_WAITING_CHANGES = 256;
 /**
- * Once a read of the `_schemas` topic has been running for this long, new registry requests are rejected, and retried by their brokers,
- * instead of waiting for it. The read has no timeout while the bucket is unavailable, so waiting requests would pile up in memory.
+ * While the `_schemas` topic is being read, new registry requests wait for that read. Once it has run for this long, they are rejected
+ * instead, and their brokers retry them. The read has no timeout while the bucket is unavailable, so waiting requests would otherwise pile
+ * up in memory.
  */
 const JOIN_READ_WITHIN_MS = 5_000;
 
@@ -54,7 +55,10 @@ export class RegistryShard implements LogShard {
   readonly #log: ShardLog;
   readonly #setAside: SetAside;
   readonly #ids: SchemaIds;
-  /** The end offset of `_schemas` when this broker became its leader. An earlier leader may have served everything below it. */
+  /**
+   * The end offset of `_schemas` when this broker became its leader. An earlier leader may have shown clients all records below this
+   * offset.
+   */
   readonly #endAtOpen: number;
   #registry = new RegistryState();
   /** The offset below which the records have been replayed. */
@@ -82,7 +86,8 @@ export class RegistryShard implements LogShard {
   }
 
   /**
-   * The number of permanent schema deletions so far, all of which the state in memory reflects. It is undefined while one is in progress.
+   * The number of permanent schema deletions that have been applied to the registry's state in memory. It is undefined while such a
+   * deletion is in progress.
    */
   get purges(): number | undefined {
     return this.#isPurging ? undefined : getRegistryNote(this.#options.metadata.image, "purges");
@@ -96,7 +101,10 @@ export class RegistryShard implements LogShard {
     this.#log.close();
   }
 
-  /** Opens the registry for one request. No change begins after `deadlineMs`, which is by the monotonic clock. */
+  /**
+   * Returns the registry's current state for one request, and a function to change it. That function starts no change after `deadlineMs`, a
+   * monotonic time.
+   */
   async open(deadlineMs: number): Promise<RegistryStore> {
     if (this.#reading !== undefined && this.#options.clock.monotonicMs() - this.#readingSinceMs > JOIN_READ_WITHIN_MS) {
       throw notNow(`${SCHEMAS_TOPIC} is still being read. If that has failed, its leader's log has the reason at registry.load-waits`);
@@ -139,9 +147,9 @@ export class RegistryShard implements LogShard {
       onProblem: ({ message, offset }) =>
         logger.warn("registry.load-waits", `the schema registry cannot read its topic yet: ${message}`, { offset }),
       isClosed: () => {
-        // If the `_schemas` partition stops serving during the read, as when its leadership begins to move, this registry object is closed
-        // for good. If the move fails, the partition serves again, but the interrupted read would have left records out of the state in
-        // memory.
+        // Close this object for good if the `_schemas` partition stops serving during the read, for example because its leadership begins
+        // to move. The partition may serve again if the move fails. But the interrupted read would have left the state in memory
+        // incomplete.
         if (!this.isServing) this.close();
         return this.state === "closed";
       },

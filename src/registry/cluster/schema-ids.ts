@@ -1,6 +1,6 @@
 /**
- * Assigns schema ids. Each id is reserved in the metadata log first, so that it is never reused. `_schemas` forgets a schema that is
- * deleted or lost with a WAL, while records in other topics still carry its id.
+ * Assigns schema ids. Each id is reserved in the metadata log first, so that it is never reused. The topic `_schemas` alone cannot ensure
+ * that. It forgets a schema that is deleted or lost with a WAL, although records in other topics may still carry its id.
  */
 import { Trouble } from "../../base/trouble.ts";
 import { SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";
@@ -20,7 +20,7 @@ const MAX_RESERVED = 1000;
 
 export class SchemaIds {
   readonly #metadata: Pick<ClusterMetadata, "image" | "alterConfigs">;
-  /** This broker has reserved the ids above `#lastId` and up to `#reservedId`, and has not assigned them yet. */
+  /** This broker has reserved the schema ids from `#lastId + 1` to `#reservedId`, and has not assigned them yet. */
   #lastId = 0;
   #reservedId = 0;
   #assignedCount = 0;
@@ -29,7 +29,7 @@ export class SchemaIds {
     this.#metadata = metadata;
   }
 
-  /** Assigns the next id. Calls must not overlap. `highestId` is the highest id in the topic. */
+  /** Assigns the next schema id. Calls must not overlap. `highestId` is the highest id in the topic `_schemas`. */
   async assign(highestId: number): Promise<number> {
     const noted = getRegistryNote(this.#metadata.image, "reserved-id");
     const skipped = getRegistryNote(this.#metadata.image, "ids-to-skip");
@@ -46,9 +46,9 @@ export class SchemaIds {
   }
 
   /**
-   * Increments the count of permanent schema deletions in the metadata log, which makes all brokers clear their schema caches. Call it
-   * before the deletion. It also reserves all ids up to `highestId`, so that a deleted id is never reused. An import does not reserve its
-   * ids.
+   * Call this before a schema is deleted permanently. It increments a counter of such deletions in the metadata log, which makes all
+   * brokers clear their schema caches. It also reserves all ids up to `highestId`, so that a deleted id is never reused. That is needed
+   * because imported schemas do not reserve their ids.
    */
   notePurge(highestId: number): Promise<void> {
     const { image } = this.#metadata;

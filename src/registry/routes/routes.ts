@@ -79,8 +79,8 @@ function findRoute(method: string, path: string, home: string) {
 }
 
 /**
- * Runs one request of the REST API. For a look-up by id, the result's `subject` is the one whose permissions allowed the read. Rejects with
- * a RegistryError or a Trouble.
+ * Runs one request of the schema registry's REST API. For a lookup by schema id, the result's `subject` is the subject that the caller was
+ * allowed to read. Rejects with a RegistryError or a `Trouble` error.
  */
 export async function answerRequest(
   { method, target, body, caller, roomBytes, hasStoredNames }: RegistryCall,

@@ -123,8 +123,7 @@ function planDeletion(
         `Delete those ${isPermanent ? "permanently " : ""}first.`,
     );
   }
-  // The deletions are written newest version first. A crash may leave only the first of them, and a remaining version must not refer to an
-  // older one that is deleted.
+  // Delete the newest version first. A crash may interrupt the writes, and must not leave a version that refers to an older, deleted one.
   return versions.toReversed().map((each) => ({
     kind: "SCHEMA",
     subject: each.subject,

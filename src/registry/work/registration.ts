@@ -63,8 +63,8 @@ export async function register(asked: Asked, registration: Registration): Promis
 }
 
 /**
- * Checks a new schema's compatibility and stores it. With `isNumbered`, the version's number goes into its metadata, so it gets an id of
- * its own.
+ * Checks a new schema's compatibility and stores it. With `isNumbered`, the version number is written into the schema's metadata. That
+ * makes the schema unique, so it gets a new id.
  */
 async function addVersion(asked: Asked, change: Change, candidate: Candidate, version: number, isNumbered: boolean): Promise<Version> {
   const { state } = asked;
@@ -109,8 +109,8 @@ function importVersion(asked: Asked, registration: Registration, id: number): Pr
     if (twins.length > 0 && !twins.some((each) => each.digest === digest)) {
       throw notPermitted(`Overwrite new schema with id ${id} is not permitted. That id belongs to another schema.`);
     }
-    // Chooses the GUID to store. It may be undefined. The version then counts as one from another registry, and its GUID is computed as
-    // Confluent's registry does.
+    // Choose the GUID to store with the imported version. If it is undefined, the version is treated as coming from another registry, and
+    // its GUID is computed the way Confluent's registry does it.
     const guid = twins.length === 0 || given === digest ? given : twins.find((each) => each.hasStoredGuid && each.guid !== digest)?.guid;
     if (twins.length === 0 && given !== undefined && state.findByGuid(given).some(({ content: { text } }) => text !== content.text)) {
       throw notPermitted(`The GUID ${given} belongs to another schema.`);

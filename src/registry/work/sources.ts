@@ -11,7 +11,7 @@ import type { Asked } from "./asked.ts";
 export const invalidSchema = (reason: string): RegistryError => new RegistryError("INVALID_SCHEMA", `Invalid schema: ${reason}`);
 
 /**
- * Returns a stored schema together with all that it refers to, as input for the schema parser, which parses it leniently. Throws a
+ * Builds the schema parser's input from a stored schema and all schemas that it refers to. The parser will parse them leniently. Throws a
  * RegistryError.
  */
 export function toSource(state: RegistryState, subject: string, { type, text, references }: SchemaContent): SchemaSource {

@@ -8,8 +8,8 @@ import { clip, quote } from "./wording.ts";
 export const MAX_NAME_LENGTH = 500;
 
 /**
- * A valid name matches `NAME` and not `SURROGATE`. `SURROGATE` lacks the flag `u`, so it finds characters above U+FFFF. Avro's Java library
- * does not treat those as letters.
+ * A valid name matches `NAME` and does not match `SURROGATE`. The second pattern rules out characters above U+FFFF, which Avro's Java
+ * library does not treat as letters. It has no `u` flag, so that it sees their surrogates.
  */
 const NAME = /^[\p{L}_][\p{L}\p{Nd}_]*$/u;
 const SURROGATE = /[\ud800-\udfff]/;
@@ -52,7 +52,7 @@ export function toName(written: string, defaultNamespace: string, place: string)
 export class NameTable {
   readonly types = new Map<string, NamedType>();
   /**
-   * The types that were referred to before their definition was complete, by full name. `type` is a placeholder that has only its full name
+   * The types that the schema refers to before their definition is complete, by full name. `type` is a placeholder with only the full name,
    * until `define` fills it in.
    */
   readonly #awaited = new Map<string, { readonly type: NamedType; readonly written: string; readonly place: string }>();

@@ -68,7 +68,10 @@ export class Cursor {
     return this.view.getFloat64(this.advance(8), true);
   }
 
-  /** Skips the bytes whose length was just read. `low` is the lower half of that length. Returns the position of the first skipped byte. */
+  /**
+   * Skips a field whose 64-bit length was just read. `low` has the lower 32 bits of that length. Returns the position of the first skipped
+   * byte.
+   */
   advanceByLength(low: number): number {
     if (this.high !== 0 || low < 0) throw new BadRecord("A length is negative or too large.");
     return this.advance(low);

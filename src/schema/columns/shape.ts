@@ -135,8 +135,8 @@ export class ShapeScope {
 }
 
 /**
- * Remembers the last position at which a column could not hold its value and got a null. Neither a Protobuf default nor a later occurrence
- * of the same message field may then overwrite that null.
+ * Remembers the last position (row or list element) at which a null was stored because the column could not hold the value. That null must
+ * not be overwritten by a Protobuf default, or by a later occurrence of the same field.
  */
 export class NulledMark {
   #serial = -1;
@@ -153,9 +153,9 @@ export class NulledMark {
 }
 
 /**
- * Creates the reader for a primitive column whose value the record encodes as a struct, such as a timestamp with seconds and nanos. The
- * struct's fields are read into temporary columns, and `put` converts them. If the position has a value already, the struct is merged with
- * the earlier one, as in Protobuf.
+ * Creates the reader for a primitive column whose value is a struct in the record, such as a timestamp with seconds and nanos. The struct's
+ * fields are read into temporary columns, and `put` converts them to one value. If the field occurs twice in a record, the two structs are
+ * merged, as in Protobuf.
  */
 export function deriveShape<Target extends Column>(
   type: PrimitiveType,

@@ -40,13 +40,13 @@ const KEYWORDS = new Set([
 export interface Layout {
   readonly isSorted?: boolean;
   /**
-   * Prints a text that is only for comparisons. It leaves out the details that clients lose or reorder when they process a .proto file, and
-   * the positions of maps.
+   * If true, the text is meant only for comparing schemas. It leaves out the details that clients lose or reorder when they process a
+   * .proto file. It also does not show the positions of maps.
    */
   readonly isComparable?: boolean;
   /**
-   * How to print a map whose entry type was written as an explicit message with `option map_entry = true`. Both values print it as `map<K,
-   * V>`. "short" keeps its position among the nested messages, and "last" moves it behind them.
+   * How to print a map whose entry type was written as an explicit message with `option map_entry = true`. If this is set, the map is
+   * printed as `map<K, V>`. With "short", the entry type keeps its position among the nested messages. With "last", it comes after them.
    */
   readonly entries?: "short" | "last";
   readonly dropsExtensions?: boolean;
@@ -62,8 +62,8 @@ class Printer {
   readonly #schema: LinkedSchema;
   readonly #layout: Layout;
   /**
-   * The map entry types that must be printed as explicit `message` blocks, and not as `map<K, V>`. Records name a nested message by its
-   * position, and these entries take up a position.
+   * The map entry types that must be printed as explicit `message` blocks, and not as `map<K, V>`. Kafka records identify a nested message
+   * type by its position, and these entry types occupy positions too.
    */
   readonly #blocks = new Set<MessageType | undefined>();
   readonly #lines: string[] = [];
@@ -110,8 +110,8 @@ class Printer {
   #listMembers(scope: Scope): Member[] {
     const { isSorted = false, isComparable, entries } = this.#layout;
     if (isComparable) {
-      // This prints a comment that lists the nested messages in order, because records name a message by its position. Without it, two
-      // schemas that differ only in the position of a proto2 group's message would compare as equal.
+      // Print a comment that lists the nested messages in order, because Kafka records identify a message type by its position. Without the
+      // comment, two schemas would compare as equal if only the message of a proto2 group had moved.
       this.#line(`// ${scope.messages.flatMap((message) => (isMapEntry(message) ? [] : message.proto.name)).join()}`);
       return listComparableMembers(scope, isSorted);
     }

@@ -1,10 +1,10 @@
-/** What a key store or a trust store holds, whatever its format, and why one cannot be used. */
+/** The contents of a key store or trust store, independent of its file format, and the errors that make a store unusable. */
 import { Trouble } from "../../base/trouble.ts";
 
 export interface KeyEntry {
   /**
-   * The key's certificate chain as PEM, with its own certificate first. A PKCS12 file does not store chains, so there all the file's other
-   * certificates follow.
+   * The key's certificate chain as PEM, with its own certificate first. A PKCS12 file does not store chains, so for such a file the chain
+   * continues with all its other certificates.
    */
   readonly certificates: readonly string[];
   /** Returns the private key as PEM, or undefined if the password is wrong. Throws UnsupportedEncryption. */

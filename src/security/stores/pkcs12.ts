@@ -1,4 +1,4 @@
-/** PKCS12 files (RFC 7292) of OpenSSL and of Java's keytool, read into the entries that Java sees in them. */
+/** Reads PKCS12 files (RFC 7292), as written by OpenSSL or Java's keytool. It returns the same entries that Java finds in them. */
 import { createHmac, hash } from "node:crypto";
 import { Asn1 } from "./asn1.ts";
 import { type KeyEntry, type KeyStore, listSpellings, UnsupportedEncryption } from "./key-store.ts";
@@ -56,7 +56,10 @@ function isIntact(content: Buffer, mac: Asn1, password: string): boolean {
   });
 }
 
-/** Returns the bags of one ContentInfo, or undefined if the password is wrong. */
+/**
+ * Opens one part (ContentInfo) of a PKCS12 file, and returns its bags, which hold keys or certificates. Returns undefined if the password
+ * is wrong.
+ */
 function openPart(part: Asn1, password: string): Asn1 | undefined {
   const { oid } = part.at(0);
   const content = part.at(1).at(0);
@@ -74,8 +77,8 @@ function toEntries(bags: readonly Bag[]): KeyStore {
   const certificates = bags.filter(({ type }) => type === CERTIFICATE_BAG);
   const keys = bags.filter(({ type }) => type === KEY_BAG || type === ENCRYPTED_KEY_BAG).map((key) => toKeyEntry(key, certificates));
   const marked = certificates.filter(({ attributes }) => attributes.has(TRUSTED_KEY_USAGE));
-  // If a file has no keys and marks no certificate as trusted, all its certificates are trusted. `openssl pkcs12 -export -nokeys` writes
-  // such files as trust stores, although Java finds no entry in them.
+  // If a file has no keys and marks no certificate as trusted, Weir trusts all its certificates. `openssl pkcs12 -export -nokeys` writes
+  // such trust stores. Java would treat them as empty.
   return { keys, trusted: (keys.length === 0 && marked.length === 0 ? certificates : marked).map(toCertificate) };
 }
 

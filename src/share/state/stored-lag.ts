@@ -28,8 +28,8 @@ export function exposeLag(options: StoredLagOptions, listStates: () => readonly 
       const series = measure(options, state);
       return series === undefined ? [] : [{ series, hour: Math.floor(state.writtenMs / HOUR_MS) }];
     });
-    // Groups that were active most recently come first, and only then the largest lags. Abandoned groups have the largest lags, and must
-    // not crowd out the running ones.
+    // Sort the groups by the hour of their last activity, newest first, and within an hour by lag. Sorting by lag alone would let abandoned
+    // groups crowd out the running ones.
     found.sort((a, b) => b.hour - a.hour || b.series.value - a.series.value);
     return found.slice(0, MAX_SERIES).map(({ series }) => series);
   });

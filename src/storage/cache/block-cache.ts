@@ -51,8 +51,8 @@ export class BlockCache {
     if (kept !== undefined) return kept.held;
     const passed = this.#passed.take(key);
     if (passed === undefined) return undefined;
-    // A block that a consumer had already read to its end is requested again, so it moves back to the main list. If that list evicts it at
-    // once, its memory is released and it must not be returned.
+    // The block is in the list of blocks that a consumer has read to the end. It is needed again, so it moves back to the main list. The
+    // main list may evict it at once and release its memory. In that case it must not be returned.
     const { held } = passed;
     this.#kept.set(key, passed, held.sizeBytes);
     return this.#kept.has(key) ? held : undefined;

@@ -2,8 +2,8 @@
  * The I/O of log compaction. It reads a partition's uploaded records, writes new objects with the remaining batches, and records those
  * objects in the metadata log. The caller's job decides which records are kept (`rewrite-job.ts`).
  *
- * The partition's offset ranges are replaced in offset order, each time that a new object is full. The run ends at the first object that
- * the controller rejects, because later ranges were compacted on the assumption that this one is replaced.
+ * Each new object replaces its input ranges as soon as it is full, in offset order. If the controller rejects an object, the run ends,
+ * because the later ranges were compacted on the assumption that this replacement succeeds.
  *
  * The last batch of a new range is always kept, if necessary as an empty batch, so that no range ends with a gap in its offsets.
  */
@@ -21,7 +21,7 @@ import type { RewriteJob, RewriteProgress } from "./rewrite-job.ts";
 import type { ScanJob } from "./scan-job.ts";
 
 /**
- * How much unused rate log compaction may save up in the rate limiter, in milliseconds at the full rate. It needs this allowance because
+ * Log compaction may save up unused bandwidth in the rate limiter, for up to this many milliseconds at the full rate. It needs that because
  * blocks are prefetched, and so arrive in bursts.
  */
 const CREDIT_MS = 1_000;
@@ -68,8 +68,8 @@ export interface RewriteResult {
 }
 
 /**
- * Log compaction holds the data of a new segment object in memory this many times. One copy is the separately compressed blocks, and the
- * other is the finished object that they are copied into.
+ * How many copies of a new segment object's data log compaction holds in memory. The first copy is the compressed blocks. The second is the
+ * finished object, into which the blocks are copied.
  */
 const COPIES = 2;
 
@@ -167,8 +167,9 @@ export class Rewriter {
           objectKeys: output.ranges.map((old) => old.objectKey),
           checkpointKey: undefined,
         };
-        // Every new object advances the offset up to which the partition counts as compacted, not only the last object of the run.
-        // Otherwise a long run could lose all its progress, if the broker restarts or a merge replaces the run's last input ranges.
+        // Progress is saved with every new object, by advancing the offset up to which the partition counts as compacted. If only the last
+        // object did that, a long run could lose all its progress through a restart, or through a merge that replaces the run's last input
+        // ranges.
         const told = next === undefined ? compaction : { ...compaction, endOffset: range.endOffset };
         const request = { objectKey, objectSizeBytes, replacements: [replacement], compaction: told };
         rules.onReplacing();
@@ -207,8 +208,8 @@ class Output {
    */
   hasRoom(next: CommittedRange, { limits, keepsUnchanged }: RewriteRules, objectBytes: number): boolean {
     const { storedBytes, payloadBytes } = this.progress;
-    // The new object is already too large to be merged later, so nothing more is added. If compaction then removes nothing from `next`,
-    // that range can stay in its old object.
+    // Once the new object is so large that it will not be merged later, add nothing more to it. That gives `next` the chance to stay in its
+    // old object, if compaction removes nothing from it.
     if (keepsUnchanged === true && payloadBytes >= findLargeBytes(objectBytes)) return false;
     const leftShare = storedBytes / Math.max(this.#readBytes, 1);
     return storedBytes + leftShare * next.sizeBytes <= objectBytes && this.span.hasRoom(next, limits);

@@ -44,7 +44,10 @@ export class DamagedSource extends Error {
   }
 }
 
-/** Returns whether these input blocks of a merge may be uncompressed only because their upload was short of CPU time. */
+/**
+ * Returns true if the input blocks of a merge are all uncompressed, and at least one comes from an upload that was short of CPU time for
+ * compression.
+ */
 export function hasYielded(join: PlannedJoin): boolean {
   return join.every(({ entry }) => entry.codec !== CODEC_ZSTD) && join.some(({ index }) => isYieldedKey(index.objectKey));
 }

@@ -34,8 +34,8 @@ export class MemoryRing {
   /** The position of the oldest block in the ring that must not be overwritten yet. */
   #tail = 0;
   /**
-   * The position of the first block of the ring buffer whose memory pages have not been faulted in ahead of use. It starts at 2 MiB, so
-   * that nothing is faulted in early on a broker that has written little.
+   * The ring buffer's memory pages are faulted in ahead of their use, and this is the first block for which that has not been done. It
+   * starts at 2 MiB, so that a broker that has written little faults nothing in ahead.
    */
   #populatedEnd = STEP_BLOCKS;
 

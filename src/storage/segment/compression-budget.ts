@@ -31,7 +31,7 @@ interface Sample {
 
 /**
  * The zstd level that uploads use when CPU time is scarce. zstd's negative levels would save a third of the time, but nearly double the
- * size. Merging also could not recognize their blocks to compress them better later.
+ * size. Their blocks also could not be recognized later, when merging recompresses weakly compressed blocks.
  */
 const FAST_LEVEL = 1;
 /** The shortest interval between two samples of CPU usage. It must be well above 10 ms, the step in which the kernel counts idle time. */
@@ -44,7 +44,8 @@ const RESERVE_SHARE = 0.3;
  */
 const MIN_CORES = 0.1;
 /**
- * The most CPU time, in cores, that compression may use. Uploads compress on four threads, and would fall behind if they needed all four.
+ * The most CPU time, in cores, that compression may use. It is one less than the four threads that compress uploads, because uploads would
+ * fall behind if all four were always busy.
  */
 const MAX_CORES = 3;
 /**

@@ -56,8 +56,8 @@ export class StreamLog {
   trackedLsn = -1;
   trackedSlot = 0;
   /**
-   * `ReleaseTracker.release` lists the partitions whose appends have become durable, and its calls are numbered. This is the number of the
-   * last call that listed this partition. It keeps a call from listing the partition twice.
+   * The number of the last `ReleaseTracker.release` call that listed this partition. Each such call lists the partitions whose appends have
+   * become durable, and uses this field to list each of them only once.
    */
   listedRelease = 0;
 

@@ -90,8 +90,8 @@ export interface DamageReport {
   readonly gaps: readonly { readonly fromLsn: Lsn; readonly toLsn: Lsn; readonly reason: string }[];
   /**
    * The partitions that are known to have lost records in a damaged part of the WAL. For example, a partition ends at offset 99 before the
-   * damage and continues at offset 120 after it. A partition that is not listed may have lost records too, if its last ones were in that
-   * part.
+   * damage and continues at offset 120 after it. The list can be incomplete. A loss goes unnoticed if the partition has no records after
+   * the damage.
    */
   readonly streams: readonly { readonly stream: StreamId; readonly expectedOffset: number; readonly foundOffset: number }[];
 }
@@ -156,7 +156,7 @@ export interface Wal {
   tryReserve(bytes: number, entries: number): Reservation | undefined;
   /**
    * Waits until space for the entries is reserved. Callers are served in order of arrival. Rejects with `signal.reason` after an abort,
-   * with the WAL's error if the WAL has failed, and with Trouble "batch-too-large" if the entries could never fit.
+   * with the WAL's error if the WAL has failed, and with the error "batch-too-large" if the entries could never fit.
    */
   reserve(bytes: number, entries: number, signal?: AbortSignal): Promise<Reservation>;
 
@@ -220,7 +220,7 @@ export interface Wal {
    *
    * `take` is called once for each payload, in any order. The bytes are valid only during that call.
    *
-   * Rejects with Trouble "wal-damaged" if a check fails, and with "wal-range-gone" if a payload was trimmed and overwritten. No read is
+   * Rejects with the error "wal-damaged" if a check fails, and with "wal-range-gone" if a payload was trimmed and overwritten. No read is
    * still running when the promise rejects.
    */
   readAll(places: readonly PayloadPlace[], take: TakePayload, purpose?: ReadPurpose): Promise<void>;
@@ -282,13 +282,13 @@ export interface OpenWalOptions {
   readonly clusterId: string;
   readonly nodeId: number;
   /**
-   * Returns the position up to which this WAL's records are in the bucket, according to the metadata log. It returns undefined if the log
-   * does not know the WAL, and the WAL then opens only if it was never written to. It is called once, after the header was accepted.
+   * Looks up in the metadata log how far this WAL has been uploaded to the bucket. Returns undefined if the metadata log does not know the
+   * WAL. Such a WAL can be opened only if it was never written to. This function is called once, after the WAL's header has been validated.
    */
   readonly getCommittedPosition: (walId: string) => WalPosition | undefined;
   /**
-   * The number (slot) of the newest metadata log entry that this broker has read. If the WAL's header names a later entry, the bucket is
-   * outdated, and opening fails with Trouble "bucket-behind".
+   * The number of the newest metadata log entry that this broker has read. If the WAL's header names a later entry, the bucket is outdated,
+   * and opening fails with the error "bucket-behind".
    */
   readonly metadataSlot: number;
   readonly metadataSlotHash: string;

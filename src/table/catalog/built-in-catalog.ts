@@ -45,8 +45,8 @@ interface Reservation {
 }
 
 /**
- * How long a folder that was reserved for a new table may be reused by another attempt to create the table. This is far less than the day
- * after which the controller empties the folder of an unfinished table.
+ * If the creation of a table fails, further attempts may reuse its reserved folder for this long. This must stay far below one day, after
+ * which the controller empties the folder of an unfinished table.
  */
 export const RESERVED_MS = 3_600_000;
 const MAX_RESERVATIONS = 10_000;
@@ -59,9 +59,9 @@ export class BuiltInCatalog implements Catalog {
   readonly #options: BuiltInCatalogOptions;
   readonly #files: MetadataFiles;
   /**
-   * Maps the name of a table to the folder that was reserved for it, after the write of its first metadata file has failed. The next
-   * attempt reuses that folder. Otherwise each attempt during an outage of the object store would record another folder in the metadata
-   * log.
+   * Maps a table's name to the folder that is reserved for it. An entry is added when the write of the table's first metadata file fails,
+   * and the next attempt reuses that folder. Otherwise each attempt during an outage of the object store would record another folder in the
+   * metadata log.
    */
   readonly #reservations = new BoundedMap<string, Reservation>(MAX_RESERVATIONS);
 
@@ -83,7 +83,8 @@ export class BuiltInCatalog implements Catalog {
       try {
         return toLoaded(name, await this.#read(pointer));
       } catch (error) {
-        // This broker's pointer may be outdated, and the periodic deletion of unused files may have deleted the file that it names.
+        // The table's metadata file is missing. This broker may have an outdated pointer to an old file, which the periodic cleanup has
+        // deleted.
         if (keepTrouble(error).code !== "table-file-missing" || attempt === MAX_ATTEMPTS) throw error;
         await readToEnd(metadata);
         if (this.#getLive(name)?.metadataFile === pointer.metadataFile) throw error;

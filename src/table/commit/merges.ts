@@ -20,13 +20,13 @@ import { type DeadCounts, planMerge } from "./plan-merge.ts";
 import { isPeerTrouble, type RunningJobs } from "./running-jobs.ts";
 
 const RETRY: Backoff = { firstPauseMs: 2_000, maxPauseMs: 300_000, shares: [0.5, 1] };
-/** After this number of consecutive failed merges, the files of the last one are not merged again until the hourly check of all files. */
+/** If this many merges fail in a row, the files of the last failed merge are skipped until the hourly check of all files. */
 const MAX_FAILURES = 3;
-/** How long an unreachable broker gets no merge. */
+/** For how long a broker is given no merge jobs after it was unreachable. */
 const ABSENCE_MS = 30_000;
 /**
- * In an upsert table, a merge of a partition's files cannot run while that partition's records are being converted. This is how long the
- * merge waits for a break, in commit intervals. After that, no new conversion starts until the merge has run.
+ * In an upsert table, a partition's files cannot be merged while its records are being converted. A merge waits this many commit intervals
+ * for a pause between conversions. After that, no new conversion starts until the merge has run.
  */
 const MAX_WAIT_INTERVALS = 10;
 
@@ -40,7 +40,7 @@ export class Merges {
   readonly #ports: CommitPorts;
   readonly #running: RunningJobs;
   readonly #events: MergeEvents;
-  /** The partitions that may need a merge, and since when. */
+  /** Maps each partition whose files may need a merge to the time since which that has been so. */
   readonly #unplanned = new Map<FilePartition, number>();
   readonly #jobs = new Set<MergeJob>();
   /** The partitions of an upsert table for which no new conversion job starts, so that an overdue merge of their files can begin. */
@@ -79,8 +79,8 @@ export class Merges {
   }
 
   /**
-   * Notes which partitions may need a merge. With `before`, the previous version of the table, those are the partitions whose files or
-   * schema have changed. Without it they are all partitions, because files also become due for a merge by their age.
+   * Notes which partitions may need a merge. If the table's previous version is given (`before`), it notes only the partitions whose files
+   * or schema have changed. Otherwise it notes all partitions, because files also become due for a merge as they age.
    */
   review(table: OpenTable, before?: OpenTable): void {
     if (this.#ports.tables.maintains) return;
@@ -119,17 +119,17 @@ export class Merges {
       this.#unplanned.delete(partition);
       if (merged === undefined) continue;
       this.#startJob(table, nodeId, partition, merged);
-      // The partition is added to `#unplanned` again, so this same loop reaches it once more. An append table can run several merges at
-      // once.
+      // Add the partition to `#unplanned` again, so that this loop visits it again. An append table can run several merges at once, so
+      // another one may start.
       this.mark(partition);
       free = this.#listFreeBrokers(nowMs);
     }
   }
 
   /**
-   * Allows conversions again in the partitions where they were paused for an overdue merge. Call it whenever merges cannot start, as in a
-   * stopped table. Otherwise the failed conversion that stopped the table would wait for a merge that never starts, and would never be
-   * retried.
+   * Lets conversions start again in the partitions where they were paused for an overdue merge. Call it whenever merges cannot start, as in
+   * a stopped table. A table may have stopped because a conversion failed. Without this call, that conversion would wait for the merge for
+   * ever, and never be retried.
    */
   releaseReserved(): void {
     this.#reserved.clear();
@@ -157,7 +157,8 @@ export class Merges {
     }
     const fewest = Math.min(...free.map((nodeId) => this.#running.countAt(nodeId)));
     const best = free.filter((nodeId) => this.#running.countAt(nodeId) === fewest);
-    // Ties are broken by round robin. It starts at this broker's node id, so that different committers begin with different brokers.
+    // Ties are broken by round robin. The rotation is offset by this broker's node id, so that brokers which commit different tables do not
+    // all pick the same broker first.
     return best[(this.#ports.nodeId + this.#turn) % best.length];
   }
 

@@ -11,8 +11,8 @@ export const BACKLOG_BYTES = 4 * JOB_BYTES;
 const MAX_JOB_PARTITIONS = 5_000;
 
 /**
- * Splits the partitions into at most `maxJobs` jobs of similar size. Each job keeps the order of `partitions`. Partitions beyond
- * `MAX_JOB_PARTITIONS` for each job are left out.
+ * Splits the partitions into at most `maxJobs` jobs of similar size. Each job keeps the order of `partitions`. A job has at most
+ * `MAX_JOB_PARTITIONS` partitions, and those that fit into no job are left out.
  */
 export function splitIntoJobs(partitions: readonly number[], estimateBytes: (partition: number) => number, maxJobs: number): number[][] {
   const sizes = new Map(partitions.slice(0, Math.max(0, maxJobs) * MAX_JOB_PARTITIONS).map((each) => [each, estimateBytes(each)]));

@@ -1,6 +1,7 @@
 /**
- * Limits the concurrent requests of all Iceberg tables, to object stores and to an external catalog. The runtime allows a process 256
- * concurrent HTTP requests. The cluster's object store and a WAL replica in a bucket take 248 of them (`objectstore/kinds/s3-kind.ts`).
+ * Limits how many requests all Iceberg tables together send at once to object stores and to an external catalog. The runtime allows a
+ * process 256 concurrent HTTP requests. The cluster's object store and a WAL replica in a bucket may use 248 of them
+ * (`objectstore/kinds/s3-kind.ts`).
  */
 import type { Clock } from "../../base/clock.ts";
 import { Trouble } from "../../base/trouble.ts";
@@ -28,8 +29,8 @@ export class RequestLimiter {
   }
 
   /**
-   * Calls `request` when a permit is free. If the wait is aborted or times out, it rejects with the signal's reason or with the Trouble
-   * "table-requests-busy".
+   * Calls `request` once the limit on concurrent requests allows it. Rejects with the signal's reason if the wait is aborted, or with the
+   * error "table-requests-busy" if the wait times out.
    */
   run<Result>(request: () => Promise<Result>, { isData = false, signal }: LimiterOptions = {}): Promise<Result> {
     const send = () => this.#hold(this.#all, signal, request);

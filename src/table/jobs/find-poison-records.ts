@@ -39,8 +39,8 @@ interface Trace {
 }
 
 /**
- * Converts the batches on which a worker process failed again, to find the records that exceed its time or memory limit. Those are
- * remembered, and later become error rows. Rejects with a Trouble.
+ * Finds the records that make a worker process exceed its time or memory limit. To do so, it repeats the conversion of the batches on which
+ * a worker failed. The records that it finds are remembered, and later become error rows. Rejects with a `Trouble` error.
  */
 export async function findPoisonRecords(search: Search, context: JobContext): Promise<Finding> {
   const { clock, history, logger, schemas, signal, workers } = context;
@@ -49,8 +49,8 @@ export async function findPoisonRecords(search: Search, context: JobContext): Pr
   const endMs = clock.monotonicMs() + SEARCH_MS;
   let isAnyGuilty = false;
   /**
-   * The first offset at which a worker process failed without that record being proved the cause. If there is none, it is the end of the
-   * searched batches.
+   * The first offset at which a worker process failed for an unproven reason, so that its record cannot be blamed. If there is no such
+   * offset, it is the end of the searched batches.
    */
   let safeEnd = chunk.to;
   let from = chunk.from;
@@ -69,7 +69,7 @@ export async function findPoisonRecords(search: Search, context: JobContext): Pr
       safeEnd = Math.min(safeEnd, from);
       continue;
     }
-    // This record was already excluded from decoding, so the worker has failed even at making an error row of it.
+    // Give up if this record was already excluded from decoding. The worker has then failed even to turn it into an error row.
     if (exclusions?.records.some(([offset]) => offset === from)) break;
     const problem = `${schema === undefined ? "Decoding the record" : "Preparing the record's schema"} ${end.excess}.`;
     const fields = { topic, partition, offset: from, stack: end.bugStack };

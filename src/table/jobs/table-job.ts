@@ -25,8 +25,8 @@ export interface PartitionStart {
    */
   readonly from: number | undefined;
   /**
-   * How far log compaction had progressed in the partition, as the previous job reported it. With it the job detects compaction that has
-   * overtaken the table.
+   * How far log compaction had progressed in the partition, as reported by the previous job. The job uses it to detect whether compaction
+   * has reached records that are not in the table yet.
    */
   readonly mark?: CompactionMark | undefined;
 }
@@ -41,21 +41,21 @@ export interface ConvertJob {
   readonly partitions: readonly PartitionStart[];
   /** All data files and delete files that the table has for the partition. It is empty for an append table. */
   readonly files: readonly JobFile[];
-  /** What an upsert table knows of the schemas of its keys. This field and the next two are absent for an append table. */
+  /** The history of the schemas of an upsert table's keys. For an append table, `keys`, `isEmpty` and `accepted` are absent. */
   readonly keys?: KeyHistory | undefined;
   /** Whether the table has no row in any partition. */
   readonly isEmpty?: boolean | undefined;
   /**
-   * The topic's partition count and the partition's end offset when `weir table resume` last ran. Problems up to there do not stop the
-   * table.
+   * The topic's partition count and the partition's end offset when `weir table resume` last ran. The operator has accepted the problems up
+   * to that point, so they no longer stop the table's updates.
    */
   readonly accepted?: { readonly partitionCount: number; readonly endOffset: number } | undefined;
 }
 
 /**
- * A job that merges Parquet files of an Iceberg table. It can run on any broker. The rows of `merged` that are not deleted become one new
- * file. For an upsert table, `files` lists all data and delete files of the partition. If `merged` is empty, the job only counts the
- * deleted rows.
+ * A job that merges Parquet files of an Iceberg table. It can run on any broker. It writes the rows of the files in `merged` to one new
+ * file, and leaves out deleted rows. If `merged` is empty, it only counts the deleted rows. For an upsert table, `files` lists all data
+ * files and delete files of the partition.
  */
 export interface MergeJob {
   readonly kind: "merge";
@@ -89,18 +89,20 @@ export interface JobResult {
   readonly lastError?: string | undefined;
   /** The number of values that became null, because their columns cannot hold them. */
   readonly unfitValues?: number | undefined;
-  /** What an upsert table must now remember about the schemas of its keys. It is absent if the job has found no change. */
+  /**
+   * The updated history of the schemas of an upsert table's keys, which the table must store. It is absent if the job has found no change.
+   */
   readonly keys?: KeyHistory | undefined;
   /**
    * If this is set, the job has stopped before a record that needs this new table schema. The broker has checked that it is a valid
    * evolution of the job's schema.
    */
   readonly wantedSchema?: TableSchema | undefined;
-  /** The partition of the record that needs `wantedSchema`. */
+  /** The partition of the record that stopped the job because it needs a new table schema (`wantedSchema`). */
   readonly wantedBy?: number | undefined;
   /**
-   * The number of deleted rows by URI, for all files of the partition that have any after this job. It is absent in an append table, and if
-   * the job has read no record.
+   * Maps the URI of each of the partition's files to the number of its deleted rows after this job. Files without deleted rows are left
+   * out. The field is absent for an append table, and if the job has read no record.
    */
   readonly deadRows?: Readonly<Record<string, number>> | undefined;
   /** How long a job for an upsert table took to scan the existing files for the rows that its records replace. */

@@ -7,7 +7,7 @@ import type { WorkerTools } from "./worker-tools.ts";
 
 export function loadLibraries(): Omit<WorkerTools, "clock"> {
   const codecs = loadAddon();
-  // Compressing once loads zlib. The process could not load it later, when it is in its sandbox.
+  // Compress nothing once, only to load zlib. The process cannot load it later, inside its sandbox.
   compress(Codec.gzip, new Uint8Array(0), codecs);
   return { codecs, parquet: loadParquetFiles(), createRowBuilder };
 }

@@ -1,7 +1,7 @@
 /**
- * For Iceberg upsert tables: collects the deleted rows of one partition from its delete files, and writes the delete files that replace
- * those. Each data file has at most one delete file, and that delete file names no other data file. The query engine Polars 1 can read only
- * this arrangement.
+ * Collects the deleted rows of one partition of an Iceberg upsert table from its delete files, and writes new delete files to replace them.
+ * Each data file has at most one delete file, and that delete file names no other data file. The query engine Polars 1 can read only this
+ * arrangement.
  */
 import type { JobFile } from "../jobs/table-job.ts";
 import type { DeadRows, ParquetFiles, WrittenFile } from "../parquet/parquet-files.ts";
@@ -17,8 +17,8 @@ export const listIndexes = (files: readonly JobFile[], content: JobFile["content
 export class PartitionDeletes {
   readonly #parquet: ParquetFiles;
   /**
-   * Maps the URI of a data file to an existing delete file that lists only rows of that file, each once. Such a delete file is kept if the
-   * job deletes no further rows there.
+   * Maps the URI of a data file to its existing delete file, if that delete file lists no other data file and no row twice. Such a delete
+   * file is kept unless the job deletes more rows of the data file.
    */
   readonly #earlier = new Map<string, { readonly index: number; readonly rowCount: number }>();
   /** The number of rows in each data file, by URI. */
@@ -65,8 +65,8 @@ export class PartitionDeletes {
     const { kept = [], changed = [] } = Object.groupBy(left, ([path, { length }]) =>
       this.#earlier.get(path)?.rowCount === length ? "kept" : "changed",
     );
-    // Each data file gets its own delete file. Beyond `MAX_DELETE_FILES`, the last delete file covers all remaining data files, and the
-    // next job splits it.
+    // Each data file gets its own delete file, up to `MAX_DELETE_FILES`. If there are more data files, the last delete file covers all the
+    // remaining ones, and the next job splits it.
     const groups = Map.groupBy(changed, (_, index) => Math.min(index, MAX_DELETE_FILES - 1));
     return {
       kept: kept.map(([path]) => this.#earlier.get(path)!.index),

@@ -1,4 +1,7 @@
-/** Hedges the object store requests that relay records between zones. A slow request delays all later records, so a second one is sent. */
+/**
+ * Hedges the object store requests that relay records between zones: if a request is slow, a duplicate is sent. A slow request would
+ * otherwise delay all later records.
+ */
 import type { Clock } from "../../base/clock.ts";
 import { Trouble } from "../../base/trouble.ts";
 import { whenSilent } from "../../base/waits/progress.ts";

@@ -35,8 +35,8 @@ export class ParcelBin {
   /** The time at which each key is deleted, in ascending order. */
   readonly #dueMs = new BoundedMap<string, number>(KEYS_MAX);
   /**
-   * The folder of this broker's temporary objects (parcels). It is set after keys were dropped from the full deletion queue, until a
-   * listing of the folder has found and deleted those objects.
+   * The folder of this broker's temporary objects (parcels), if it may hold forgotten ones. It is set when the deletion queue overflows and
+   * drops keys. It is cleared when a listing of the folder has found and deleted those objects.
    */
   #forgottenFolder: string | undefined;
 

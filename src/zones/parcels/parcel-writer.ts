@@ -155,7 +155,7 @@ export class ParcelWriter {
     for (const { resolve } of this.#takeItems()) resolve(undefined);
   }
 
-  /** Deletes this broker's parcels. Call it after `stop`, in a graceful shutdown. */
+  /** Deletes the temporary objects (parcels) that this broker has written. Call it after `stop`, in a graceful shutdown. */
   async deleteAll(): Promise<void> {
     await Promise.all([this.#cluster.bin.deleteAll(), this.#zone?.bin.deleteAll()]);
   }

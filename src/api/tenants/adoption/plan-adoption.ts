@@ -1,6 +1,6 @@
 /**
- * Plans the adoption of existing resources by a new tenant, which gets everything that has its prefix. It finds those resources in the
- * metadata log and the schema registry, and the stored names whose meaning would change. Consumer groups, transactions and connections are
+ * Plans how a new tenant takes over (adopts) the existing resources whose names have its prefix. It finds those resources in the metadata
+ * log and the schema registry. It also finds the stored names whose meaning would change. Consumer groups, transactions and connections are
  * spread over the brokers, so `client/admin/tenants/tenant-adoption.ts` adds those.
  */
 import { readTableMode, readTableName, TABLE_NAME_SETTING } from "../../../config/tables/topic-table.ts";
@@ -104,7 +104,7 @@ function planGroupSettings(image: ImageView, prefix: string): Part {
       const remedy = `Create ${prefix}${topic} with errors.deadletterqueue.group.enable=true, move its readers there, and accept the conflict.`;
       return [{ code, message, remedy }];
     }
-    // A group of another tenant is not affected, because that tenant's prefix is put before the name of its dead-letter topic.
+    // A group of another tenant is not affected. The name of its dead-letter topic gets that other tenant's prefix.
     if (!topic.startsWith(prefix) || findNamePrefix(image, group) !== "") return [];
     const message = `${letters} would be dropped, because ${topic} would belong to the tenant and the group would not.`;
     return [{ code: "dead-letters-dropped", message, remedy: `Set the group's ${NAME_SETTING} to a topic outside the tenant.` }];

@@ -66,8 +66,8 @@ export async function addAndReport(session: BrokerSession, acls: readonly Acl[])
 
 async function warnOfGroups({ client, warn }: BrokerSession, acls: readonly Acl[]): Promise<void> {
   if (!acls.some(({ principal }) => isGroup(principal))) return;
-  // ACLs for a `Group:NAME` principal are ignored if the cluster's format level is too old, so the level is requested in order to warn.
-  // Apache Kafka does not report one. A failure of the request is ignored, because the ACLs are already stored.
+  // A cluster whose format level is too old ignores ACLs for a `Group:NAME` principal. So ask for the level, and warn the user in that
+  // case. Apache Kafka does not report a level. If the request fails, that is ignored, because the ACLs are already stored.
   const format = await client.retrying(async () => askBroker(await client.any(), FORMAT_CALL, null)).catch(ignoreTrouble);
   if (format && !allows({ formatLevel: format.level }, "groupAcls")) warn(GROUPS_IGNORED);
 }

@@ -1,4 +1,4 @@
-/** `weir user`: its options and help. An implementation is loaded only when it runs. */
+/** Defines the options and help texts of `weir user`. The code of a subcommand is loaded only when that subcommand runs. */
 import { type Command, Option } from "commander";
 import { usage } from "../../../base/trouble.ts";
 import type { BrokerFlags } from "../broker-session.ts";

@@ -33,15 +33,15 @@ export interface ClusterApplications {
    */
   readonly forgottenCount: number;
   readonly omittedCount: number;
-  /** The node ids of the brokers that are missing, or have left applications out. */
+  /** The node ids of the brokers that sent no report, or whose report leaves some applications out. */
   readonly incompleteBrokers: readonly number[];
   /** True if the user is allowed to see only some of the applications. */
   readonly isRestricted: boolean;
 }
 
 /**
- * Reads and merges the applications of all brokers. Each broker applies the filter for topic, group, transactional id or problems itself.
- * So an application's connections and rates cover only the brokers at which it matches.
+ * Reads and merges the client applications of all brokers. Each broker applies the request's filter itself, such as a filter by topic or
+ * group. So an application's connections and rates include only the brokers at which it matches the filter.
  */
 export async function readApplications(kafka: KafkaClient, request: ClientsRequest, withinMs = 1_500): Promise<ClusterApplications> {
   const { clock } = kafka.options;

@@ -13,7 +13,7 @@ export interface TopicSummary {
    * It is null if a leader has not reported.
    */
   readonly records: bigint | null;
-  /** Null if the user lacks DESCRIBE_CONFIGS, or no broker has reported it. */
+  /** The topic's `cleanup.policy`. It is null if the user lacks DESCRIBE_CONFIGS, or if no broker has reported it. */
   readonly cleanupPolicy: string | null;
 }
 

@@ -119,8 +119,8 @@ function describeSide(side: SideReport): WalSide {
 }
 
 function listMoves(reports: ReadonlyMap<number, StatsReport>, balance: BalanceReport | undefined): PartitionMove[] {
-  // The brokers' reports are sorted by node id first. In `reports`, the broker that serves this HTTP request comes first, and the order of
-  // the partition moves must be the same at every broker.
+  // Sort the reports by node id, so that every broker lists the partition moves in the same order. In `reports`, the broker that serves
+  // this HTTP request comes first.
   const reported = [...reports]
     .sort(([left], [right]) => left - right)
     .flatMap(([from, { vitals }]) =>

@@ -37,8 +37,8 @@ const HARMLESS: readonly (readonly [RegExp, RegExp])[] = [
 ];
 
 /**
- * The settings of plugins that may be shown: some of widely used plugins, and the booleans and numbers of any plugin. A number could be a
- * PIN, so it is shown only if the setting's name ends in a word such as "ms" or "size".
+ * The settings of connector plugins whose values may be shown. These are some known settings of widely used plugins, and the booleans and
+ * numbers of any plugin. A number could be a PIN, so it is shown only if the setting's name ends in a word such as "ms" or "size".
  */
 const OF_PLUGINS: readonly (readonly [RegExp, RegExp])[] = [
   [/^[a-z]+(?:[._][a-z]+)+$/, BOOLEAN],
@@ -60,8 +60,8 @@ export function tryShowValue(name: string, value: string | null | undefined): st
 }
 
 /**
- * Returns whether the name of a setting may be shown. A stray line break in a properties file can turn a piece of a secret into a name.
- * Such a name has no value or an unusual form.
+ * Returns whether the name of a connector's setting may be shown. A stray line break in a properties file can turn part of a secret into a
+ * setting name. Such names are recognized by their unusual form, or by having no value.
  */
 function isPlainName(name: string, value: string | null | undefined): boolean {
   return /^[a-z][\w.-]{0,199}$/i.test(name) && (name.includes(".") || /\w/.test(value ?? ""));

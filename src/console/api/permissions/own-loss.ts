@@ -1,6 +1,6 @@
 /**
- * Finds the permissions that a user would lose through their own change of ACLs. Even adding an ALLOW can cause a loss, because a resource
- * that is open to everybody is closed by its first ACL.
+ * Finds the permissions that a user would lose by changing ACLs. Even adding an ALLOW can cause a loss: a resource without ACLs may be open
+ * to everybody, and its first ACL ends that.
  */
 import type { AuthorizerSettings } from "../../../config/security/authorizer-settings.ts";
 import { type Acl, type AclPattern, PatternType, WILDCARD } from "../../../security/acl.ts";
@@ -18,8 +18,8 @@ export interface AclStep {
 }
 
 /**
- * Returns whether an existing ACL can apply to a resource that one of the `changed` ACLs applies to. If not, that ACL has no effect on the
- * permissions that the user loses through the change, so `findOwnLoss` does not need it.
+ * Returns whether an existing ACL can apply to the same resource as one of the `changed` ACLs. Only such ACLs affect which permissions the
+ * user loses through the change, so `findOwnLoss` needs no others.
  */
 export function mayDecideLoss({ resourceType, resourceName: name }: AclPattern, changed: readonly AclPattern[]): boolean {
   const overlaps = (other: string): boolean => name === WILDCARD || other === WILDCARD || name.startsWith(other) || other.startsWith(name);

@@ -38,14 +38,15 @@ const MAX_ANSWER_BYTES = 4 * MEBIBYTE;
 const FETCH_BYTES = 2 * MEBIBYTE;
 const FIRST_PARTITION_BYTES = 32 * 1024;
 /**
- * The maximum number of partitions in one Fetch of a backward search. Each then gets 128 KiB of the 2 MiB response, which is enough to be
- * handed to the background search job. With 100 partitions in a Fetch, each would get 32 KiB, and the search would run on the event loop.
+ * The maximum number of partitions in one Fetch of a backward search. Each partition then gets 128 KiB of the 2 MiB response, which is
+ * large enough to be searched in a background job. With 100 partitions, each would get only 32 KiB, and would be searched on the event
+ * loop.
  */
 const SEARCHED_PARTITIONS = 16;
 /**
- * The weight of a Fetch that returned no records for a partition, where a Fetch with records weighs 1. A backward search adds up these
- * weights for each partition, and fetches the partitions with the lowest sums first. So a partition whose records were not ready is retried
- * soon, but cannot starve the others.
+ * A backward search counts how often it has fetched each partition, and fetches those with the lowest counts first. A Fetch that returned
+ * no records for the partition counts only this much, instead of 1. So a partition whose records were not ready is retried soon, but cannot
+ * starve the others.
  */
 const EMPTY_VISIT = 1 / 8;
 /** The `maxWaitMs` of a Fetch for records that are known to exist. They may have to come from the object store. */
@@ -80,8 +81,9 @@ export type RawPage = Omit<RecordPage, "records"> & { readonly records: readonly
 interface MergeRules {
   readonly maxAnswerBytes?: number;
   /**
-   * If true, the page is kept in strict timestamp order. At a limit of time, bytes or memory, it ends as soon as a partition that was not
-   * read far enough might have the next record. An empty page still gets records.
+   * If true, the page keeps strict timestamp order across partitions. A read may hit its limit of time, bytes or memory before it has read
+   * far enough in some partition. The page then ends where that partition might have the next record, unless that would leave the page
+   * empty.
    */
   readonly keepsOrder?: boolean;
   /**
@@ -101,7 +103,7 @@ export async function readPage(reading: Reading, query: ReadQuery): Promise<Reco
 
 /**
  * Reads the last `limit` records of a topic. It first reads backwards to find the offsets at which they start, and then reads forwards from
- * there. Without a filter, the backward read gets extra time, because a record that it misses is returned by no later page.
+ * there. Without a filter, the backward read gets extra time, because no later page would return a record that it misses.
  */
 async function readLast(reading: Reading, query: ReadQuery, limit: number): Promise<RawPage> {
   const scanMs = query.scanMs + (reading.filter === undefined ? GRACE_MS : 0);
@@ -147,7 +149,10 @@ class RecordRead {
   readonly #scans = new Map<number, PartitionScan>();
   /** The preferred read replica of each partition (KIP-392). */
   readonly #replicas = new Map<number, number>();
-  /** How often each partition was fetched in this read. A Fetch that returned no records for it counts only as EMPTY_VISIT. */
+  /**
+   * How many times each partition was fetched in this read. A Fetch that returned no records for the partition adds only the fraction
+   * `EMPTY_VISIT`.
+   */
   readonly #visits = new Map<number, number>();
   readonly #records: ConsumedRecord[] = [];
   readonly #incomplete = new Set<number>();
@@ -369,8 +374,8 @@ class RecordRead {
         await this.#scans.get(data.partitionIndex)!.take(batches, this.#getRoomBytes(partitions.length));
         this.#count(batches.reduce((sum, { bytes }) => sum + bytes.length, 0));
       }
-      // The memory of the Fetch response is freed here only if nothing refers to it. The records that were found are views into that
-      // memory, and a slow schema decoder may still hold other records from it.
+      // Free the memory of the Fetch response only if nothing can still refer to it. The records that were found are views into that
+      // memory. A slow schema decoder may also still hold records from it.
       if (this.#hasDecoded || partitions.some(({ partitionIndex }) => this.#scans.get(partitionIndex)!.found.length > 0)) continue;
       for (const { records } of partitions) if (records instanceof Uint8Array) freeAnswer(records);
     }

@@ -169,8 +169,8 @@ function addChanges(api: ApiRouter): void {
       const { name, atMs, settings = {} } = context.req.valid("json");
       const at = { kind: "place", timestamp: atMs === undefined ? LATEST : BigInt(atMs) } as const;
       const wanted = { name, at, settings: Object.entries(settings), isUncleaned: false };
-      // The source topic is checked separately first. Inside `change`, an invalid source name would be reported as an error in the name of
-      // the new topic (the fork).
+      // The topic to be forked is looked up once before `change` is called. Inside `change`, an invalid name of that topic would be
+      // reported as an error in the new topic's name.
       await readTopic(kafka, source);
       const fork = await change(context.var, { fields: NAME_FIELDS, settings: Object.keys(settings) }, async () =>
         createFork(kafka, await readTopic(kafka, source), wanted),

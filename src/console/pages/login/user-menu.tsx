@@ -1,4 +1,4 @@
-/** The user who is logged in, at the end of the navigation. */
+/** Shows the logged-in user at the end of the navigation bar. */
 import type { Session } from "../../api/session/session-schemas.ts";
 import { api, goToLogin, Icon, toast, toBrowserUrl, toSentence, UserText } from "../kit/kit.ts";
 import "./login.css";

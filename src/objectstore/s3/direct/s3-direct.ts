@@ -37,7 +37,7 @@ export interface S3DirectOptions extends ClientOptions {
   readonly client: S3Client;
   readonly credentials: RenewedCredentials<Credentials>;
   readonly bucket: string;
-  /** What the store puts before each key. */
+  /** The prefix that the object store puts before each key. */
   readonly keyPrefix: string;
   /** The trusted certificate authorities as PEM, or undefined for those that the runtime trusts. */
   readonly ca: string | undefined;
@@ -129,8 +129,8 @@ export class S3Direct {
     const route = this.#route ?? (await this.#findRoute());
     if (route === undefined) return undefined;
     const session = sessions && (await sessions.provide());
-    // Credentials that need renewal are requested through the SDK, because it passes its region and its HTTP handler to the credential
-    // chain.
+    // If the credentials need renewal, the AWS SDK's client is asked for them. It passes its region and its HTTP handler to the chain of
+    // credential providers.
     const credentials = session ?? this.#options.credentials.tryGetFresh() ?? (await client.config.credentials());
     if (this.#isDeclining() || !this.#fitsHeaders(credentials)) return undefined;
     const isCreate = body !== undefined;
@@ -184,11 +184,12 @@ export class S3Direct {
 
   #judge(answer: HttpAnswer, isCreate: boolean, sessionToken: string | undefined): HttpAnswer | undefined {
     const { status, body } = answer;
-    // S3 may report a failure in the body of a 200.
+    // S3 may report a failure in the body of a response with status 200.
     if (status < 300 && !(isCreate && body.length > 0 && Buffer.from(body).includes("<Error"))) return answer;
     const error = toServiceError(answer);
     if (status < 300 || status >= 500 || ORDINARY_FAILURES.has(status) || (!isCreate && error.name === "NoSuchKey")) throw error;
-    // The S3 Express session has expired. The SDK repeats this request with a new session, which later direct requests can use too.
+    // If the S3 Express session has expired, this request is left to the AWS SDK, which creates a new session. Later requests of this
+    // client can use that session too.
     if (sessionToken !== undefined && error.name === "ExpiredToken") this.#options.sessions?.noteRefused(sessionToken);
     else {
       this.#declineFor(REFUSED_FOR_MS);

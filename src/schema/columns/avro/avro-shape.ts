@@ -32,8 +32,8 @@ import * as times from "../times.ts";
 import { passBytes, readBlockCount, readIndex, readInt, skipValue } from "./avro-binary.ts";
 
 /**
- * The Iceberg types of Avro's logical date and time types. Those with nanoseconds are absent and stay a long, because an Iceberg timestamp
- * holds only microseconds.
+ * The Iceberg types of Avro's logical date and time types. The types with nanoseconds are not listed, because an Iceberg timestamp holds
+ * only microseconds. They are stored as a long.
  */
 const LOGICAL_INTEGERS: ReadonlyMap<unknown, times.IntegerMeaning> = new Map([
   ["date", times.DATE],
@@ -50,8 +50,8 @@ const CONNECT_DEFAULT_PRECISION = 64;
 export function createAvroShape(root: AvroType, scope: ShapeScope): Shape {
   // If the whole schema is the type `bytes`, Kafka's Avro serializers write the payload without a length prefix.
   if (root.kind === "bytes") return shapeBytes(root, (cursor) => cursor.advance(cursor.end - cursor.at));
-  // Kafka Connect's Avro converter writes an optional struct as a union of null and a record. So the record's name is also looked for
-  // inside such a union.
+  // `typeName` is the name of the top-level record, which may be wrapped in a union with null. Kafka Connect's Avro converter writes an
+  // optional struct that way.
   const [only, ...others] = root.kind === "union" ? root.branches.filter(({ kind }) => kind !== "null") : [root];
   return { ...shapeField(root, scope), typeName: only?.kind === "record" && others.length === 0 ? only.fullName : undefined };
 }

@@ -31,7 +31,10 @@ export function createStruct(state: RowState, { fields }: StructType): StructCol
 
 export abstract class NestedColumn extends Column {
   readonly children: readonly Column[];
-  /** The bytes that the Parquet levels of all columns nested in this one take for each row or list element, even if it is null. */
+  /**
+   * The memory, in bytes for each row or list element, for the Parquet definition and repetition levels of all columns nested in this one.
+   * It is needed even if the value is null.
+   */
   readonly levelBytes: number;
 
   constructor(state: RowState, valueBytes: number, children: readonly Column[]) {
@@ -119,8 +122,8 @@ export class ListColumn extends NestedColumn {
   }
 
   /**
-   * Compacts the lists from the index `first` on. Only those whose indexes are in `kept` stay. Their elements at the positions `dropped`
-   * are removed.
+   * Removes lists and elements, from the list with the index `first` on. A list stays only if its index is in `kept`. Within the remaining
+   * lists, the elements at the positions in `dropped` are removed.
    */
   protected keepElements(first: number, kept: readonly number[], dropped: ReadonlySet<number> | undefined): void {
     const firstPosition = this.getStart(first);
@@ -176,7 +179,10 @@ export class MapColumn extends ListColumn {
   }
 }
 
-/** Whether the key at `position` occurs again before `end`. No key is null, so the index of a key is its position. */
+/**
+ * Returns whether the map key at `position` occurs again before `end`. Map keys are never null, so a key's position is also its index in
+ * `keys`.
+ */
 function recursBefore(keys: FixedColumn | BytesColumn, position: number, end: number): boolean {
   const { bytes } = keys;
   const start = keys.getStart(position);

@@ -140,7 +140,10 @@ export function readString(cursor: Cursor): string {
   return passString(cursor) ? JSON.parse(cursor.getText(start)) : cursor.getText(start + 1, cursor.at - 1);
 }
 
-/** Returns the length of an escape sequence. It may read past the record's end, but the string is then unterminated anyway. */
+/**
+ * Returns the length of a JSON escape sequence, without its backslash. It may read past the record's end. That is harmless, because the
+ * string is then unterminated anyway.
+ */
 function measureEscape(bytes: Uint8Array, at: number): number {
   if (SHORT_ESCAPES.includes(bytes[at]!)) return 1;
   if (bytes[at] === LETTER_U && isHex(bytes[at + 1]!) && isHex(bytes[at + 2]!) && isHex(bytes[at + 3]!) && isHex(bytes[at + 4]!)) return 5;

@@ -11,7 +11,10 @@ import { Type } from "../model.ts";
 import { show } from "../origin.ts";
 import { getWireType } from "../wire-types.ts";
 
-/** The maximum number of fields in all messages of a record. The library fills in every field of every message, set or not. */
+/**
+ * The maximum total number of fields in a record's Protobuf messages. Unset fields count too, because the library @bufbuild/protobuf
+ * creates them when it decodes a message.
+ */
 const MAX_PROPERTIES = 16_000_000;
 
 /** What the validation of the wire format needs to know about a field. */
@@ -25,8 +28,8 @@ export interface WireField {
   /** For a Protobuf map field, the two fields of its entries by number: the key is 1, and the value is 2. */
   readonly entry?: ReadonlyMap<number, WireField>;
   /**
-   * The length of the field's key in the JSON output. It counts towards the estimate with which an oversized record is rejected before
-   * decoding.
+   * The length of the field's key in the JSON output. It is used to estimate the size of that output, so that an oversized record can be
+   * rejected before it is decoded.
    */
   readonly keyLength: number;
   readonly enum?: DescEnum | undefined;
@@ -61,7 +64,7 @@ class Walk {
   unknownFields = 0;
   /** The first unknown field whose number is not reserved. */
   undeclared: { readonly owner: string; readonly number: number } | undefined;
-  /** Whether the record has a field whose number is declared or reserved. */
+  /** Whether the record has at least one field whose number the schema declares or reserves. */
   hasDeclaredField = false;
   readonly #registry: Registry;
   #jsonLength = 0;

@@ -39,7 +39,8 @@ class Walk {
   }
 
   /**
-   * Converts the scalars in the JSON of a message. A value of the wrong JSON type is returned unchanged, and the library rejects it later.
+   * Converts the scalars in the JSON of a message. A value of the wrong JSON type is returned unchanged, and @bufbuild/protobuf rejects it
+   * later.
    */
   convertMessage(message: DescMessage, json: ExactJson, path: string): ExactJson {
     if (isWrapperDesc(message)) return this.#convertScalar(message.fields[0].scalar, json, path);

@@ -157,9 +157,9 @@ export class BucketSeal {
       // created it.
       const { outcome } = await this.#reader.ask((options) => store.createOnce(key, FENCE, options));
       if (outcome === "created") return "fence";
-      // A failover fences a broker by creating an empty object at the key of that broker's next WAL object. This key was already taken, so
-      // the broker may still be writing. Trying the following keys one by one costs two requests each, which may be too slow to catch up.
-      // So the broker's later WAL objects are listed and prefetched in parallel.
+      // The empty object that should fence the broker could not be created, because its key is taken. So the broker may still be writing.
+      // Trying the following keys one by one costs two requests each, which may be too slow to catch up with it. Instead, its later WAL
+      // objects are listed and prefetched in parallel.
       this.readAhead(lsn + 1);
       found = await this.#reader.find(lsn, undefined);
     }

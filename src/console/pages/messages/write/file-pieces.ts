@@ -56,7 +56,7 @@ function isBlank(line: Uint8Array): boolean {
 
 export async function* readPieces(file: Blob): AsyncGenerator<Piece> {
   let firstLine = 1;
-  /** The parts of an unfinished line. */
+  /** The pieces of a line whose end has not been read yet. */
   let parts: Uint8Array<ArrayBuffer>[] = [];
   for await (const [bytes, share] of readAsUtf8(file)) {
     const lines: Uint8Array<ArrayBuffer>[] = [];
