@@ -50,8 +50,8 @@ export async function readOnIfAnyUnknown<Element>(
 }
 
 /**
- * Finds a topic in the image. Before it returns undefined, it catches up with the metadata log, because another broker may just have
- * created the topic.
+ * Finds a topic in this broker's metadata. If the topic is unknown, it catches up with the metadata log and looks again, because another
+ * broker may just have created it.
  */
 export async function findTopic(metadata: Pick<ClusterMetadata, "image" | "readOn">, name: string): Promise<TopicView | undefined> {
   const found = metadata.image.getTopic(name);

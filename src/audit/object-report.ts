@@ -1,4 +1,7 @@
-/** Explains one segment object or page: who wrote it, what lies in it, which of that is in use, and whether its checksums hold. */
+/**
+ * Describes one segment object or index object (page). The report says who wrote it, what it contains, which parts are still in use, and
+ * whether its checksums are valid.
+ */
 
 import { nonRetryable, type Trouble, usage } from "../base/trouble.ts";
 import { DamagedBytes } from "../metadata/byte-codec.ts";
@@ -77,8 +80,8 @@ export interface ObjectReport {
   /** The objects that this object lists, if it is a page (an index object). */
   readonly members?: readonly ListedMember[];
   /**
-   * The partitions that use this object, if it is a page (an index object), which does not name them itself. An entry reads "orders-3
-   * offsets 100 to 199". Each fork that shares the page has an entry too.
+   * If this object is a page (an index object), the partitions that use it. The page itself does not name them. An entry reads "orders-3
+   * offsets 100 to 199". Each forked topic that shares the page has its own entry.
    */
   readonly usedBy?: readonly string[];
   readonly damage: readonly string[];

@@ -1,7 +1,8 @@
 /**
- * The set of segment objects that the metadata pages list, in four bytes for each object. A petabyte has 100 million objects, whose keys do
- * not fit into memory. Each key contains its writer's counter, which serves as the object's index in a table for that writer. The table's
- * entry has a hash of the key and size, and what the object is used for.
+ * A compact set of the segment objects that index objects in the bucket (metadata pages) list. It takes four bytes for each object, because
+ * a petabyte has 100 million objects, whose keys would not fit into memory. Each key contains a counter of the broker that wrote it. That
+ * counter is the object's index in an array for that writer. The array entry holds a hash of the key and size, and what the object is used
+ * for.
  */
 import type { ObjectInfo } from "../objectstore/object-store.ts";
 import type { PlacedRange } from "./page-walk.ts";

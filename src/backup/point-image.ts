@@ -1,4 +1,6 @@
-/** The metadata image that a backup point stores: that of the cluster, without the unreferenced objects. */
+/**
+ * Handles the cluster metadata that a backup's restore point stores. It is the cluster's metadata image without the unreferenced objects.
+ */
 import { ObjectEdits } from "../metadata/edits/object-edits.ts";
 import { ClusterImage } from "../metadata/image.ts";
 import { ImageDraft } from "../metadata/image-draft.ts";
@@ -10,8 +12,8 @@ import type { BackupWorld } from "./backup-world.ts";
 import { imageKey } from "./point-format.ts";
 
 /**
- * Applies `additions` to the cluster's metadata image, and removes the unreferenced objects. Those are not copied, so a restored cluster
- * would otherwise report them as missing.
+ * Applies `additions` to the cluster's metadata image, and removes the unreferenced objects from it. A backup does not copy those objects,
+ * so a restored cluster would report them as missing if they were still listed.
  */
 export function makePointImage(source: ClusterImage, additions: readonly MetadataRecord[]): ClusterImage {
   const draft = new ImageDraft(source);

@@ -1,12 +1,12 @@
 /**
- * Deletes the expired restore points of a backup, and then the objects that only they needed. It writes nothing, so it works in a full
- * store. It takes no lock, and other commands may add points meanwhile.
+ * Deletes the expired restore points of a backup, and then the objects that only they needed. It writes nothing, so it works even if the
+ * store is full. It takes no lock, and other commands may add points meanwhile.
  *
  * Manifests are deleted first. So if the store refuses to delete a point's manifest, that point keeps its objects.
  *
- * An object is deleted if the oldest remaining point does not need it, and no later point can. The latter holds in two cases:
- * - At the time of the oldest remaining point, it was too late to add the object to the cluster's metadata.
- * - An earlier point had the object. The cluster has then dropped it, and never references a dropped object again.
+ * An object is deleted if the oldest remaining point does not need it, and no later point can need it. No later point can need it if:
+ * - When the oldest remaining point was made, it was already too late to add the object to the cluster's metadata.
+ * - Or an earlier point had the object. That means the cluster has dropped it since, and a dropped object is never referenced again.
  */
 import { ignoreTrouble, mistake } from "../base/trouble.ts";
 import { showAmount } from "../base/units.ts";
@@ -52,8 +52,8 @@ const DUE_SHARE = 1 / 10;
 const DUE_MS = 86_400_000;
 
 /**
- * Deletes a backup's expired restore points and their objects. Returns undefined if it is not time to prune yet. Rejects with the Trouble
- * "data-loss-not-accepted" or another one. Even then, the points that remain are complete.
+ * Deletes a backup's expired restore points and their objects. Returns undefined if it is not time to prune yet. It may reject, for example
+ * with the error "data-loss-not-accepted". Even then, the remaining restore points are complete.
  */
 export async function pruneBackup(backup: Backup, options: PruneOptions, world: BackupWorld): Promise<Pruned | undefined> {
   const { keepMs, nowMs, isUrgent, isLossAccepted } = options;
@@ -75,9 +75,9 @@ export async function pruneBackup(backup: Backup, options: PruneOptions, world: 
   const protectedKeys = await remove(keys);
   const points = keys.length - protectedKeys.size;
   const oldest = expired.find(({ number }) => protectedKeys.has(pointKey(number))) ?? first;
-  // Data objects are deleted only if the oldest remaining restore point is in `chain`, the unbroken sequence up to the newest point. A
-  // point outside it may have newer metadata than its successors, so it does not show what they need. The objects then stay until that
-  // point is deleted.
+  // Delete data objects only if the oldest remaining restore point is in `chain`, the unbroken sequence of points up to the newest. A point
+  // outside the chain may have newer metadata than later points, so it does not show which objects those need. In that case all objects
+  // stay until that point is deleted.
   const sweeps = chain.includes(oldest) && (points > 0 || isUrgent);
   const total = sweeps ? await sweep(backup, oldest, chain.slice(0, chain.indexOf(oldest)), remove, world) : { objects: 0, bytes: 0 };
   return { points, ...total, refused };
@@ -90,16 +90,16 @@ async function isDue(backup: Backup, { keepMs, nowMs }: PruneOptions): Promise<b
 }
 
 /**
- * Throws if a shortened `--keep` would delete more restore points early than would remain. That guards against a typo. A deletion is early
- * if `keepMs` is shorter than the `--keep` with which the point was created. So a scheduled backup with an unchanged `--keep` passes, even
- * if an outage has let all its points expire.
+ * Guards against a typo in `--keep`. Throws if more restore points would be deleted early than would remain. A point is deleted early if
+ * `keepMs` is shorter than the `--keep` it was created with. So a scheduled backup with an unchanged `--keep` always passes, even if all
+ * its points have expired during an outage.
  */
 function requireConsent(all: readonly Point[], expired: readonly Point[], keepMs: number): void {
-  // Restore points from release 0.2.0 do not record their `--keep`. It is estimated from the newest such point: if an older point was still
-  // retained when that one was made, `--keep` was at least the time between the two.
+  // Restore points from release 0.2.0 do not record their `--keep`, so it is estimated from the newest of them. For example, if a 5-day-old
+  // point was still retained when the newest was made, `--keep` was at least 5 days.
   const unstated = all.findLast((point) => point.keepMs === undefined);
-  // A restore point that was created without `--keep` counts with the last `--keep` before it. For example, a schedule may create points
-  // daily, and pass `--keep` only weekly.
+  // A restore point that was created without `--keep` inherits the value from the last earlier point that had one. For example, a schedule
+  // may create points daily, and pass `--keep` only weekly.
   const inherited = new Map<Point, number | undefined>();
   let lastKeepMs: number | undefined;
   for (const point of all) {
@@ -125,23 +125,24 @@ async function sweep(
 ): Promise<Pick<Pruned, "objects" | "bytes">> {
   const image = await backup.loadImage(oldest);
   const reached = await findReached(image, backup.store, world).catch(async (error: unknown) => {
-    // An object of the restore point could not be read. If a concurrent command has pruned the point, that is reported instead of damage.
+    // An object of the restore point could not be read. If a concurrent command has pruned the point, report that instead of a damaged
+    // backup.
     await backup.refusePruned(oldest);
     throw error;
   });
   const committed = await findCommitted(backup, gone, (key) => isClosedAt(oldest, image, key));
   const chunks = new Set(oldest.snapshot.chunks.map(({ key }) => key));
   const isGarbage = (key: string): boolean => {
-    // Keep every data object that the oldest remaining restore point needs, even if its key has the number of a pruned point. A cluster
-    // that was itself restored has objects with point numbers from its original's backup. If a later point needs such an object, the oldest
-    // point does too.
+    // Keep every data object that the oldest remaining restore point needs, even if the object's key has the number of a pruned point. That
+    // happens in a cluster that was itself restored, because its objects still have point numbers from the original cluster's backup.
+    // Checking the oldest point is enough, because it needs every such object that a later point needs.
     if (key.startsWith(DATA_PREFIX) && reached.has(key)) return false;
     const number = pointNumberOf(key);
     return number === undefined ? committed.has(key) || isClosedAt(oldest, image, key) : number < oldest.number && !chunks.has(key);
   };
   const total = { objects: 0, bytes: 0 };
-  // The metadata images of pruned restore points are deleted before their data objects. `Backup.readManifests` relies on that order,
-  // because it takes a point with an image for complete.
+  // Delete the metadata images of pruned restore points before their data objects. `Backup.readManifests` relies on this order, because it
+  // assumes that a restore point is complete if it has an image.
   for (const prefix of [IMAGE_PREFIX, DATA_PREFIX]) {
     for await (const objects of listPages(backup.store, prefix)) {
       const garbage = objects.filter(({ key }) => isGarbage(key));
@@ -158,9 +159,10 @@ async function sweep(
 }
 
 /**
- * Finds more objects that pruning may delete. It returns the keys that the just-pruned restore `points` referred to, and for which
- * `isClosed` is false. Such an object was in the cluster's metadata once, so it cannot be added again. `isClosed` would show that only in a
- * later restore point, because brokers record it with a delay. A full store has no room for that point.
+ * Finds more objects that pruning may delete. An object may go only if it can never be added to the cluster's metadata again, which
+ * `isClosed` normally shows. But brokers record that with a delay, so it shows only in a later restore point, and a full store has no room
+ * for one. An object that a just-pruned point (`points`) referred to is safe too, because it was already added once. This returns the keys
+ * of such objects for which `isClosed` is still false.
  */
 async function findCommitted(backup: Backup, points: readonly Point[], isClosed: (key: string) => boolean): Promise<ReadonlySet<string>> {
   const keys = new Set<string>();

@@ -18,7 +18,7 @@ export interface BudgetWait {
 export interface LargeClaims {
   /** The size above which a claim counts as large. */
   readonly aboveBytes: number;
-  /** The limit for all large claims together. */
+  /** The total bytes that all large claims may hold at a time. */
   readonly shareBytes: number;
 }
 

@@ -11,7 +11,10 @@ const BARE_CREDENTIALS = /^[^/]*:(?!\/).*@/s;
 const BEFORE_SECRET =
   /-----BEGIN|LoginModule|(?:passw|passphrase|pwd|secret|token|credential|signature|sig\b|\bsas\b|key|jaas|user_)[\w.-]*\s*(?:=|%3D)/i;
 
-/** `text` without the credentials of a URL, and cut off where a PEM block, a JAAS entry or the value of a password begins. */
+/**
+ * Returns `text` with its secrets hidden. The credentials in a URL are masked, and the text is cut off where a PEM block, a JAAS entry or a
+ * password's value begins.
+ */
 export function hideSecrets(text: string): string {
   const shown = text.replace(URL_CREDENTIALS, "//***@").replace(BARE_CREDENTIALS, "***@");
   const secret = BEFORE_SECRET.exec(shown);

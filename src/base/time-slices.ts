@@ -1,9 +1,9 @@
 /**
- * Splits long work into time slices, so that the event loop stays responsive. Check `isOver` after each part, and await `next` when
- * it is true.
+ * Splits long work into time slices, so that the event loop stays responsive. Check `isOver` after each piece of work, and await `next`
+ * when it is true.
  *
- * A request needs several event-loop iterations and waits for this work in each of them, so the slices are short. On a busy event loop they
- * grow with the time that other work takes, so that the split work still advances.
+ * The slices are short, because a client's request takes several event-loop iterations, and each of them is delayed by a slice. On a busy
+ * event loop the slices grow with the time that other work takes, so that the split work still advances.
  *
  * All tasks with the same name share one slice, and use it round-robin. So twenty listings delay a Produce no longer than one does. Tasks
  * with different names do not wait for each other (decision 0059).
@@ -80,7 +80,7 @@ const rotations = new WeakMap<Clock, Rotation>();
 /** The tasks of one event loop that wait for their next time slice. */
 class Rotation {
   readonly #clock: Clock;
-  /** The queue of waiting tasks for each name. The one that has waited longest comes first. */
+  /** The tasks that wait for a time slice, grouped by task name. In each queue, the task that has waited longest comes first. */
   readonly #waiting = new Map<string, Resume[]>();
   #isActive = false;
 

@@ -7,7 +7,7 @@ import { KRB5_PROPERTY } from "../config/security/kerberos-settings.ts";
 
 let gssapi: Gssapi | undefined;
 
-/** Returns a singleton, because the library has one configuration for the whole process. */
+/** Returns the system's Kerberos (GSSAPI) library. It is a singleton, because the library has one configuration for the whole process. */
 export function getSystemGssapi(): Gssapi {
   if (gssapi !== undefined) return gssapi;
   const { SystemGssapi }: typeof import("../native/system-gssapi.ts") = require("../native/system-gssapi.ts");

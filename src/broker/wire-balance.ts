@@ -1,4 +1,4 @@
-/** Constructs the measuring of load and the balancer. Only brokers with `cluster.brokers=many` have them. */
+/** Constructs the load meters and the partition balancer. Only brokers with `cluster.brokers=many` have them. */
 import { PeriodicTasks } from "../base/periodic.ts";
 import { Balancer } from "../cluster/balance/balancer.ts";
 import { Participant } from "../cluster/balance/participant.ts";
@@ -50,7 +50,7 @@ export interface Balance {
   readonly meter: WorkMeter;
   readonly load: Pick<ClusterLoad, "getUseOfStaying">;
   readonly planner: Pick<Planner, "describe">;
-  /** For /readyz and `weir cluster`. */
+  /** Returns the warnings to show in /readyz and in `weir cluster`. */
   getWarnings(): readonly string[];
   /** Starts to measure the load and to plan moves. Call it when the broker begins to serve clients. */
   start(): void;

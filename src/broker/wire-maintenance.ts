@@ -13,8 +13,8 @@ import { type ServingParts, toCommonOptions } from "./parts.ts";
 import type { Service } from "./services.ts";
 
 /**
- * Constructs retention, merging of segment objects, log compaction and the moving of old metadata to the bucket. They are scheduled at
- * once, so the result needs no call of `start`.
+ * Constructs the background jobs for retention, merging segment objects, log compaction, and moving old metadata to the bucket. The jobs
+ * are scheduled at once, so there is no need to call `start` on the result.
  */
 export function wireMaintenance(parts: ServingParts, hold: RecordHold): Service {
   const common = { ...toCommonOptions(parts), hold };

@@ -1,6 +1,6 @@
 /**
- * Hides secrets in usage errors, which quote arguments. If a secret contains a space, or its setting lacks the "=", a part of it becomes a
- * separate argument that an error may quote.
+ * Masks secrets in usage errors, which quote command-line arguments. A secret, or a part of it, can end up as a stray argument. That
+ * happens if it contains a space, or if the "=" after its setting's name is missing.
  */
 import { hideSecrets } from "../base/hide-secrets.ts";
 

@@ -57,8 +57,8 @@ export function kafkaTrouble(code: number, subject: string | Task, said?: string
   const [standard, sentence] = [info?.message ?? `error code ${code}`, said ?? ""].map((text) => text.replace(/\.$/, ""));
   const detail = sentence === standard ? undefined : rewordSentence(sentence!);
   const area = cause?.kind === "tenant-rule" ? cause.kind : typeof subject === "string" ? undefined : subject.area;
-  // For an authorization error, the missing ACLs are inferred from the permissions that `subject` lists as needed. That is skipped if the
-  // broker has sent its own explanation, which is more exact.
+  // For an authorization error, infer the missing ACLs from the permissions that the request needs, which `subject` lists. If the broker
+  // has sent its own explanation, use that instead, because it is more exact.
   const refusal = typeof subject === "string" || detail !== undefined ? undefined : explainRefusal(name, subject);
   if (refusal !== undefined) return denialTrouble({ ...facts, message: refusal.message }, { grant: refusal.grant, area }, refusal.missing);
   const { text = standard, remedy, commandRemedy, grant } = (info && PLAIN_ERRORS[info.name]) ?? {};
@@ -116,7 +116,7 @@ function findConnectionRemedy(detail: string, cause: Error | undefined): string 
   return "check --bootstrap-server, and that the broker is running and advertises an address that this machine can reach";
 }
 
-/** The cause of a "broker-unreachable" whose broker has taken the request, and has not answered in time. */
+/** The cause of a "broker-unreachable" error when the broker has received the request, but has not answered in time. */
 export class RequestTimeout extends Error {}
 
 /**
@@ -133,10 +133,12 @@ export class CutOff extends Error {}
 
 export const CUT_OFF = "reaches neither the object store nor another broker";
 
-/** The cause of a "broker-unreachable" whose TLS handshake has failed. */
+/** The cause of a "broker-unreachable" error when the TLS handshake has failed. */
 export class TlsFailure extends Error {}
 
-/** The cause of a "broker-unreachable" whose broker has closed the connection so early that it may demand TLS or authentication. */
+/**
+ * The cause of a "broker-unreachable" error when the broker closed the connection early. That suggests it requires TLS or authentication.
+ */
 export class ClosedEarly extends Error {}
 
 /** Returns whether `error` or one of its causes is of this class. If several addresses were tried, the failure of any one counts. */
@@ -147,7 +149,10 @@ export function hasCause(error: unknown, kind: new () => Error): boolean {
 
 export const hasTimedOut = (error: unknown): boolean => hasCause(error, RequestTimeout);
 
-/** Makes the Trouble for one unreachable broker in a cluster that responds. `cause` is the "broker-unreachable" of that connection. */
+/**
+ * Builds the error for a single unreachable broker, when the rest of the cluster responds. `cause` is the "broker-unreachable" error of the
+ * connection to that broker.
+ */
 export function peerTrouble(who: string, cause: Trouble): Trouble {
   return new Trouble({
     code: cause.code,

@@ -1,11 +1,12 @@
 /**
- * The lease of a broker whose WAL has a remote replica. A broker may be failed over without noticing it. Most responses therefore wait for
- * a proof that this has not happened. Empty fetches and heartbeats are too frequent for that, so they are served while the lease is valid.
- * The safety of records does not depend on the lease, and a failover does not wait for it to expire.
+ * The lease of a broker whose WAL has a remote replica. Such a broker may be failed over without noticing it. Most responses therefore wait
+ * for a proof that this has not happened. Empty fetches and heartbeats are too frequent for that, so they are served while the lease is
+ * valid. The safety of records does not depend on the lease, and a failover does not wait for it to expire.
  *
- * Two things renew the lease: a read of the metadata log, and a proof that the WAL's replica is not fenced (sealed). Each counts from the
- * start of its request, because the process may have been frozen before it saw the result. A broker that stores the replica gives that
- * proof with every response. A replica in a bucket is checked once a second, but only while the metadata log has not been read for 5 s.
+ * Two things renew the lease: a read of the metadata log, and a proof that the WAL's replica is not fenced (sealed). The renewed lease
+ * starts when the request was sent, because the process may have been frozen before it saw the result. If another broker stores the
+ * replica, each of its responses is such a proof. A replica in a bucket is checked once a second, but only while the metadata log has not
+ * been read for 5 s.
  */
 import type { Clock } from "../base/clock.ts";
 import { PeriodicTasks } from "../base/periodic.ts";
@@ -24,8 +25,9 @@ export const NO_LEASE = `this broker has reached neither the metadata log nor it
 
 export interface LeaseOptions {
   /**
-   * Returns when this broker sent the newest request that was confirmed by the broker that stores its WAL replica. The time is by the
-   * monotonic clock, and -Infinity if there is no such request. Only the broker that the metadata log lists for the replica counts.
+   * If another broker stores this broker's WAL replica, it confirms the replication requests. Returns the monotonic time at which the
+   * newest confirmed request was sent, or -Infinity if there is none. Confirmations count only if the metadata log lists that broker as
+   * storing the replica.
    */
   readonly getHolderConfirmedMs: () => number;
   readonly clock: Clock;
@@ -66,20 +68,20 @@ export class Lease {
     return this.#renewedMs > sinceMs || this.#replicaCheckedMs > sinceMs || getHolderConfirmedMs() > sinceMs;
   }
 
-  /** The time since the start of the newest read of the metadata log that has shown no takeover of this broker. */
+  /** The time since the metadata log last confirmed that this broker has not been failed over. It counts from the start of that read. */
   get unreadMs(): number {
     return this.#options.clock.monotonicMs() - this.#renewedMs;
   }
 
-  /** Renews the lease, because a read of the metadata log that began at `beganMs` has shown no takeover of this broker. */
+  /** Renews the lease. Call it when a read of the metadata log, begun at `beganMs`, has shown that this broker was not failed over. */
   renew(beganMs: number): void {
     this.#renewedMs = Math.max(this.#renewedMs, beganMs);
   }
 
   /**
-   * Sets the function that checks whether the WAL's remote replica is fenced (sealed). `check` resolves if the replica was not fenced when
-   * the call began, and otherwise rejects with a Trouble within seconds. It returns undefined if this kind of replica needs no check, or
-   * can prove nothing without the metadata log.
+   * Sets the function that checks whether a failover has fenced the WAL's remote replica. `check` resolves if the replica was not fenced
+   * when the call began, and otherwise rejects within seconds. `check` returns undefined if this kind of replica needs no check, or if the
+   * check would prove nothing without the metadata log.
    */
   checkReplicaBy(check: () => Promise<void> | undefined): void {
     this.#checkReplica = check;
@@ -95,9 +97,8 @@ export class Lease {
   }
 
   /**
-   * Starts a check that the WAL's remote replica is not fenced, and renews the lease if it succeeds. A check does not wait for the previous
-   * one. If each took 6 s, sequential checks would leave 12 s between one's start and the next one's result, and the lease of 10 s would
-   * expire.
+   * Starts a check that the WAL's remote replica is not fenced, and renews the lease if it succeeds. Checks may overlap, because the 10 s
+   * lease counts from a check's start. With sequential checks of 6 s each, the next result would come 12 s after that start, too late.
    */
   #renewByReplica(): void {
     const { clock, onBug } = this.#options;

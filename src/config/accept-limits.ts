@@ -1,7 +1,6 @@
 /**
- * The limits on the number, source and rate of a broker's connections: `max.connections`, `max.connections.per.ip` with its overrides, and
- * `max.connection.creation.rate`. The first and the last can also be set for one listener (`listener.name.NAME.`). They are read again
- * whenever one of them changes.
+ * The limits on a broker's connections: `max.connections`, `max.connection.creation.rate`, and `max.connections.per.ip` with its overrides.
+ * The first two can also be set for a single listener (`listener.name.NAME.`). All limits are read again whenever one of them changes.
  */
 import { canonicalAddressOrLocalhost } from "../base/ip-address.ts";
 import type { Config } from "./config.ts";
@@ -101,7 +100,10 @@ export function findListenerSetting(name: string): Setting | undefined {
   return setting === undefined || !isOwn ? undefined : { ...setting, name };
 }
 
-/** Returns the general setting of `listener.name.NAME.KEY` or `listener.name.NAME.MECHANISM.KEY`, or undefined if there is none. */
+/**
+ * Given `listener.name.NAME.KEY` or `listener.name.NAME.MECHANISM.KEY`, returns the definition of the setting KEY, or undefined if there is
+ * none.
+ */
 export function getListenerSetting(name: string): Setting | undefined {
   const key = listenerKeyOf(name);
   if (key === LISTENER_ZONE.name) return LISTENER_ZONE;

@@ -34,7 +34,7 @@ export interface AdvertisedHost {
    * to the bucket.
    */
   readonly host: string;
-  /** False if `advertised.host` has its default. */
+  /** True if the setting `advertised.host` is set, and false if its default applies. */
   readonly isSet: boolean;
 }
 
@@ -88,7 +88,7 @@ export interface Config {
   getNumber(name: SettingName): number;
   getBoolean(name: SettingName): boolean;
   getList(name: SettingName): readonly string[];
-  /** True when file, environment, override or a client set it. */
+  /** Returns whether the setting was set explicitly: in the file, in the environment, by an override, or dynamically by a client. */
   isSet(name: SettingName): boolean;
   /** Increases with every dynamic change. Values that were parsed from an older revision are stale. */
   readonly revision: number;
@@ -123,7 +123,7 @@ export interface Config {
   readonly registryListener: HttpListenerConfig | undefined;
   /** Where other brokers reach this one. */
   readonly peerListener: HostAndPort;
-  /** The local part of `wal`. It is memory for `wal=s3:`. */
+  /** Where the WAL is stored on this machine, according to the setting `wal`. With `wal=s3:`, that is memory. */
   readonly wal: WalConfig;
   /** Undefined if the WAL has no remote replica. */
   readonly walRemote: WalRemoteConfig | undefined;

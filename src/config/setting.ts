@@ -14,7 +14,7 @@ export interface SettingLimits {
   readonly ignoreCase?: boolean;
 }
 
-/** What every setting of Kafka has, of a broker or of a group. */
+/** The fields that all of Kafka's settings have, both broker settings and group settings. */
 interface KafkaDefinition<Name extends string = string> {
   readonly name: Name;
   readonly type: SettingType;
@@ -27,16 +27,19 @@ interface KafkaDefinition<Name extends string = string> {
   readonly doc: string;
 }
 
-/** How a broker's setting may be changed at run time: not at all, for one broker only, or for one and for all (DynamicBrokerConfig, KIP-226). */
+/**
+ * How a broker setting may be changed at run time (DynamicBrokerConfig, KIP-226). It is read-only, or can be set for single brokers, or can
+ * also be set for the whole cluster.
+ */
 export type UpdateMode = "read-only" | "per-broker" | "cluster-wide";
 
 export interface KafkaSetting<Name extends string = string> extends KafkaDefinition<Name> {
   readonly updateMode: UpdateMode;
 }
 
-/** A setting of groups: ConfigResource.Type GROUP. */
+/** A per-group setting (Kafka's ConfigResource.Type GROUP). */
 export interface GroupSetting<BrokerName extends string = string> extends KafkaDefinition {
-  /** The broker's setting that gives the default; null: there is none. */
+  /** The name of the broker setting that provides this group setting's default, or null if there is none. */
   readonly synonym: BrokerName | null;
 }
 
@@ -54,7 +57,7 @@ export interface Setting<Name extends string = string> extends KafkaSetting<Name
   readonly meaning: SettingMeaning;
   /** Weir's note on what the setting does here, and on why its default differs from Kafka's, if it does. */
   readonly note: string;
-  /** Kafka's default where ours differs; undefined where it is the same or the setting is ours. */
+  /** Kafka's default, if Weir's is different. It is undefined if the defaults are equal, or if only Weir has this setting. */
   readonly kafkaDefault?: string | null;
 }
 

@@ -3,7 +3,8 @@
  * (`objectstore/s3/s3-header-options.ts`). They come from options in the bucket's URL.
  *
  * Invariant: these options are never written to the metadata log. So a bucket's stored URL stays the same when they change, and an earlier
- * release can parse it. Also, a replica that was created before a bucket policy demanded a header can still be fenced (sealed).
+ * release can parse it. Also, if a bucket policy starts to demand a header, a failover can still fence the replicas that were created
+ * before.
  */
 import { addOption } from "../base/text/place-options.ts";
 import type { StorePlace } from "../objectstore/kinds/store-kind.ts";
@@ -26,8 +27,8 @@ function findOptions({ objectStore, walRemote, zoneBuckets }: BucketsConfig, sto
   const sides = [...(walRemote?.kind === "bucket" && walRemote.store !== "" ? [walRemote] : []), ...zoneBuckets];
   const named = sides.find((side) => side.store === store);
   if (named !== undefined) return named.headerOptions;
-  // This broker's settings do not name the URL, so it is another broker's or was configured earlier. A failover must still write to it. Use
-  // the header options of the most similar configured bucket.
+  // The bucket's URL is not in this broker's settings, so it belongs to another broker or to an earlier configuration. A failover must
+  // still write to that bucket. Use the header options of the most similar configured bucket.
   const wanted = parseObjectStore(store, "wal");
   const places = [...sides.map((side) => ({ ...parseObjectStore(side.store, "wal"), headerOptions: side.headerOptions })), objectStore];
   const same = places.find((place) => place.uri.startsWith("s3://") && getBucket(place) === getBucket(wanted));

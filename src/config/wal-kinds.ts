@@ -28,7 +28,7 @@ export interface WalKind {
    * that machine.
    */
   readonly canMove: boolean;
-  /** KIND:PATH, for messages and for `MemberInfo.walPlace`. */
+  /** Returns the WAL's location as KIND:PATH, for messages and for `MemberInfo.walPlace`. */
   describe(resolvePath?: (path: string) => string): string;
   /** Returns the WAL as a value of the setting `wal`. */
   renderSetting(): string;

@@ -87,9 +87,9 @@ async function answerReadiness({ authenticator, ...sources }: HttpSources, calle
   const isStrict = options.has("strict") || options.has("machine");
   const ofNeighbours = options.has("machine") ? ((await sources.listNeighbourProblems?.()) ?? []) : [];
   const [reasons, impairments] = [[...sources.getReadinessProblems(), ...missing, ...ofNeighbours], sources.getImpairments()];
-  // Impairments are failures during which the broker normally stays ready, such as failing uploads. If the broker is not ready, they are
-  // listed among the problems too, because they are often the cause. For example, during an object store outage the broker cannot poll the
-  // metadata log, so its lease expires.
+  // Impairments are failures that normally leave the broker ready, such as failing uploads. If the broker is not ready for another reason,
+  // list them among the problems too, because they often explain that reason. For example, an object store outage also stops the polls of
+  // the metadata log, so the broker's lease expires.
   const problems = isStrict || reasons.length > 0 ? [...reasons, ...impairments] : [];
   const warnings = [...impairments, ...sources.getWarnings()];
   if (problems.length + warnings.length === 0 || authenticator === undefined) return answerProblems(problems, warnings);

@@ -42,16 +42,19 @@ import type { CommitRange, RangeCompaction, Replacement } from "../storage/ports
 import type { StreamId } from "../storage/types.ts";
 import type { SideListing } from "../storage/wal/sides/wal-side.ts";
 
-/** Describes the broker that already uses a single-broker cluster, and because of which another broker's registration is rejected. */
+/** Describes the broker that already uses a single-broker cluster. It explains why a second broker's registration is rejected. */
 export interface Occupation {
   readonly by: BrokerState;
-  /** The topics in which the broker `by` still has partitions, if that broker has stopped. This is undefined while it runs. */
+  /** The topics in which the existing broker (`by`) still has partitions after it has stopped. It is undefined while that broker runs. */
   readonly topicNames: readonly string[] | undefined;
 }
 
 export interface BrokerRegistration {
   readonly nodeId: number;
-  /** True if the broker chose its node id itself (`node-id.ts`). The response is then "taken" if a broker with another WAL has that id. */
+  /**
+   * True if the broker chose its node id itself (`node-id.ts`). If a broker with a different WAL already has that id, the controller then
+   * responds with "taken".
+   */
   readonly isNodeIdChosen?: boolean;
   /**
    * A process that recovers a dead broker's WAL registers under that broker's node id, which fences the broker. It sets this field to the
@@ -87,10 +90,9 @@ export interface BrokerRegistration {
    */
   readonly takeover?: TakeoverClaim | undefined;
   /**
-   * The broker that started this failover (the witness), and how long ago it last heard from the failed broker. This is used only to
-   * describe the failover in the cluster's event history. `heardSlot` is the number of the newest metadata log entry that the witness knew
-   * when it last heard from the failed broker. It is null if the witness never heard from that broker, and absent if the witness does not
-   * report it.
+   * The broker that started this failover, and how long ago it last heard from the failed broker. `heardSlot` is the number of the newest
+   * metadata log entry that it knew at that time. It is null if it never heard from the failed broker, and absent if it is not reported.
+   * All this is used only to describe the failover in the cluster's event history.
    */
   readonly witness?: { readonly nodeId: number; readonly silentMs: number; readonly heardSlot?: number | null | undefined } | undefined;
 }
@@ -159,9 +161,9 @@ export interface PagedRun {
 }
 
 /**
- * Reports that garbage collection has finished with an ended broker epoch. It has deleted the objects that were uploaded under the epoch
- * but never recorded in the metadata log. Several brokers can share an epoch, and each puts a part of its WAL id into its object keys.
- * `walParts` lists those parts for the brokers that had already stopped when the deletion began.
+ * Reports that garbage collection has cleaned up after a past broker epoch. It has deleted the objects that were uploaded in that epoch but
+ * never recorded in the metadata log. Several brokers can share an epoch, and each puts a fragment of its WAL id into its object keys.
+ * `walParts` has the fragments of the brokers that had already stopped when the deletion began.
  */
 export interface SweptEpoch {
   readonly epoch: EndedEpoch;
@@ -170,8 +172,8 @@ export interface SweptEpoch {
 
 /**
  * Tells the controller a topic's current retention settings. If the retention got shorter, the controller first makes a hidden clone of the
- * topic. `weir topic undelete` can restore from that clone the records that now expire. `fork` gives the clone's id and creation time.
- * Without `fork`, the controller does not record a shorter retention.
+ * topic, so that `weir topic undelete` can restore the records that now expire. `fork` has the clone's id and creation time. Without
+ * `fork`, the controller does not record a shorter retention.
  */
 export interface RetentionNote {
   readonly topicId: string;
@@ -182,10 +184,7 @@ export interface RetentionNote {
 /** The reconstructed contents of a missing or damaged index object (a page), which lists data objects in the bucket. */
 export interface PageRepair {
   readonly objectKey: string;
-  /**
-   * One of the partitions that have records in the data objects which the damaged index object lists. Any of them will do. It is undefined
-   * if no partition uses those data objects any more.
-   */
+  /** Any one partition that has records in the listed data objects. It is undefined if no partition uses those objects any more. */
   readonly stream: StreamId | undefined;
   readonly baseOffset: number;
   /**
@@ -197,9 +196,8 @@ export interface PageRepair {
 }
 
 /**
- * A broker that is known to be alive, because it has just responded to the broker that requests new partitions (`started-brokers.ts`). The
- * controller can then assign partitions to it without a ping. A controller of release 0.4.0 or earlier ignores this, and pings the broker
- * itself.
+ * A broker that is known to be alive. It has just responded to the broker that is requesting new partitions (`started-brokers.ts`), so the
+ * controller can assign partitions to it without a ping. A controller of release 0.4.0 or earlier ignores this, and pings anyway.
  */
 export interface Responder {
   readonly nodeId: number;
@@ -254,9 +252,9 @@ export type Change =
       readonly cleaning?: RangeCompaction | undefined;
     }
   /**
-   * Saves memory by replacing the metadata of consecutive offset ranges of a partition with one reference to an uploaded index object (a
-   * page) that lists them. Clones of the topic that share those ranges get the same reference. If the controller rejects this with
-   * "page-refused", it marks the index object for deletion.
+   * Saves memory by moving the metadata of a partition's consecutive offset ranges to an uploaded index object (a page). Only one reference
+   * to the page stays in memory. Clones of the topic that share those ranges get the same reference. If the controller rejects the change
+   * with "page-refused", it marks the page for deletion.
    */
   | ({ readonly kind: "page-out" } & WrittenPage & PagedRun)
   /**
@@ -265,8 +263,8 @@ export type Change =
    */
   | ({ readonly kind: "page-replaced"; readonly memberKeys: readonly string[] } & WrittenPage)
   /**
-   * Loads the metadata of some data objects back into memory, from the index object (page) to which it was moved to save memory. `stream`
-   * is any one partition that has records in those objects, or undefined if no partition uses them any more.
+   * Loads the metadata of data objects from an index object in the bucket (a page) back into memory. `stream` is any one partition that has
+   * records in those objects, or undefined if no partition uses them any more.
    */
   | { readonly kind: "page-in"; readonly objectKey: string; readonly stream: StreamId | undefined; readonly members: readonly PageMember[] }
   /**
@@ -275,8 +273,8 @@ export type Change =
    */
   | { readonly kind: "settle"; readonly count: number }
   /**
-   * Tells the controller that the uncommitted objects of these ended broker epochs have been deleted from the bucket. The controller then
-   * takes the epochs off its list of those that need this cleanup.
+   * Tells the controller that the given broker epochs have been cleaned up. The objects that were uploaded in those epochs but never
+   * committed are now deleted from the bucket. The controller then removes the epochs from its cleanup list.
    */
   | { readonly kind: "forget-epochs"; readonly swept: readonly SweptEpoch[] }
   /**
@@ -398,8 +396,8 @@ export type Request =
    */
   | { readonly kind: "sign-off"; readonly nodeId: number; readonly brokerEpoch: number; readonly isWalEmpty: boolean }
   /**
-   * Reports that a broker seems to have failed, so that it must prove that it is alive. This request is for a process that is not a
-   * registered broker, such as a recovery command. That process writes the metadata log entry itself.
+   * Reports that a broker seems to have failed. That broker must then prove that it is alive. The reporter is not a registered broker, but
+   * for example a recovery command, so it writes the metadata log entry itself.
    */
   | { readonly kind: "suspect"; readonly accusation: Accusation }
   /**
@@ -431,8 +429,8 @@ export type Verdict =
   /** The cluster allows only one broker, and another broker uses it. */
   | { readonly kind: "occupied"; readonly occupation: Occupation }
   /**
-   * The controller rejects a registration, because another broker (`broker`) may run an old release. That release could not read the
-   * metadata of a cluster with several brokers.
+   * The controller rejects the registration, because the broker in the field `broker` might be running a release that is too old for a
+   * cluster with several brokers. Such a release cannot read that cluster's metadata.
    */
   | { readonly kind: "old-release"; readonly broker: BrokerState }
   | { readonly kind: "taken" }
@@ -467,8 +465,8 @@ const TOPIC_OUTCOMES: readonly TopicOutcomeKind[] = [
 const CONFIG_OUTCOMES: readonly ConfigOutcome[] = ["done", "unknown-topic", "conflict", "old-release"];
 
 /**
- * An upper estimate of the bytes that a metadata log record needs to store one new partition's leader. Consecutive partitions with the same
- * leader share an item, so this is the case in which each partition's leader differs from the previous one's.
+ * An upper estimate of the bytes that the metadata log needs to store one new partition's leader. It assumes the worst case, in which no
+ * two consecutive partitions have the same leader and can share an item.
  */
 const PLACEMENT_BYTES = 48;
 /**

@@ -1,13 +1,13 @@
 /**
- * Routes a broker's requests to the active controller, which writes the changes of all brokers into one metadata log entry (slot).
+ * Routes a broker's requests to the active controller, which batches the changes of all brokers into one metadata log entry (slot).
  *
  * If the controller cannot be reached or does not respond in time, the broker writes the entry itself, and so becomes the controller.
- * Sequence numbers keep the request from being applied twice. If that PUT is slow and another broker writes the entry first, the request is
- * sent to that broker.
+ * Sequence numbers keep the request from being applied twice. If the broker's PUT is slow and another broker writes the entry first, the
+ * request is sent to that other broker.
  *
- * A broker always writes its own registration, because the others do not know its certificate before that.
- * A process that recovers a failed broker's WAL (an *evacuator*) has no connections, so the broker that started it forwards its requests.
- * The process would otherwise compete with the controller for every entry.
+ * A broker always writes its own registration, because until then the others do not know its certificate.
+ * A process that recovers a failed broker's WAL (an *evacuator*) has no connections to brokers, so its parent broker forwards its requests.
+ * Otherwise the process would compete with the controller for every entry.
  */
 import type { Clock, TimerHandle } from "../base/clock.ts";
 import { ignoreTrouble, Trouble } from "../base/trouble.ts";
@@ -73,7 +73,8 @@ export function connectToController({ log, controller, peers, nodeId, clock }: C
   peers.handle(RELAY, (from, request) => serve(from, request, isOfRecoveringBroker(request, from, log.image)));
 
   /**
-   * Sends a request to the controller. A lost machine sends no TCP reset, so the request fails as soon as the controller misses its pings.
+   * Sends a request to the controller. The request fails as soon as the controller stops responding to pings. The connection alone would
+   * not show that, because a dead machine sends no TCP reset.
    */
   const ask = (controllerNodeId: number, call: typeof CONTROLLER, request: Request): Promise<CopiedAnswer> => {
     const { promise: silence, reject } = Promise.withResolvers<never>();
@@ -100,13 +101,14 @@ export function connectToController({ log, controller, peers, nodeId, clock }: C
       try {
         await log.reach(slot + 1);
       } catch (error) {
-        // A temporary error while reading the metadata log is not thrown, because that would fail all later metadata changes of this
-        // broker. Instead the broker bypasses the controller, and tries to write its request to the log until the object store works again.
+        // Do not throw a temporary error from reading the metadata log, because that would fail all later metadata changes of this broker.
+        // Instead, the broker bypasses the controller and writes its request to the log itself, retrying until the object store works
+        // again.
         if (!(error instanceof Trouble) || !mayPass(error)) throw error;
         return undefined;
       }
-      // The broker that the metadata log names as the controller has replied that it is not the controller. If the log has no newer entry
-      // that names another one, that broker has not learned of its own election yet. This broker then writes its request to the log itself.
+      // The metadata log names a controller, but that broker has replied that it is not the controller. If the log has no newer entry, that
+      // broker has not yet learned of its own election. This broker then writes its request to the log itself.
       if (log.image.slot === slot) return undefined;
     }
   };
@@ -130,9 +132,9 @@ export function connectToController({ log, controller, peers, nodeId, clock }: C
 }
 
 /**
- * Returns the controller client for a child process that a broker has started to recover a failed broker's WAL. The client sends each
- * request to the parent broker, which forwards it to the controller. If that fails, the child process writes the request to the metadata
- * log itself.
+ * Returns the controller client for a recovery process, which is a child process that recovers a failed broker's WAL. The client sends each
+ * request to its parent broker, which forwards it to the controller. If that fails, the child writes the request to the metadata log
+ * itself.
  */
 export function connectThroughRecoveringBroker(relay: Relay, log: MetadataLog, own: ControllerClient): ControllerClient {
   return async (request) => {
@@ -148,7 +150,7 @@ function acceptCopy(log: MetadataLog, { copy, ...answer }: CopiedAnswer): Answer
   return answer;
 }
 
-/** Returns whether a request to the controller belongs to a failover that is run by the broker with the node id `from`. */
+/** Returns whether a request to the controller is part of a failover that broker `from` is carrying out. */
 function isOfRecoveringBroker(request: Request, from: number, image: ClusterImage): boolean {
   if (request.kind === "suspect" || request.kind === "repair-pages") return false;
   if (request.kind === "register") return request.registration.takeover?.recoveringBroker?.nodeId === from;

@@ -55,9 +55,9 @@ const SHARED_POLLS_PER_FLOOR = 16;
  */
 const SLOW_POLL_MS = 1_000;
 /**
- * The most polls of the metadata log that may be in flight at once. Polls must overlap when the bucket is slow: at 3 s per request, a poll
- * that finds a new log entry takes 6 s. A broker that has not read the log for 10 s may no longer be sure that it leads its partitions, and
- * then sends its clients to other brokers.
+ * The maximum number of polls of the metadata log in flight. Polls must overlap when the bucket is slow. At 3 s per request, for example, a
+ * poll that finds a new log entry takes 6 s. After 10 s without reading the log, a broker can no longer be sure that it leads its
+ * partitions, and may send its clients to other brokers.
  */
 const MAX_OPEN_POLLS = 8;
 const CATCH_UP_LIMIT_MS = 2_000;
@@ -132,8 +132,8 @@ export class LogPoller {
   }
 
   /**
-   * Returns a promise for the next poll of the metadata log. If this broker has a remote WAL replica, the wait ends after 1.5 s at the
-   * latest. Other brokers may have taken over its partitions, so it must not keep clients waiting for as long as the bucket is unavailable.
+   * Returns a promise for the next poll of the metadata log. If this broker has a remote WAL replica, the promise resolves with false after
+   * 1.5 s without a poll. Such a broker can be failed over, so its clients must not wait out a whole outage of the bucket.
    */
   #awaitPoll(): PromiseWithResolvers<boolean> {
     const waiting = Promise.withResolvers<boolean>();
@@ -164,8 +164,9 @@ export class LogPoller {
   }
 
   /**
-   * Whether the cluster has other brokers, whose entries in the metadata log this broker must follow. A stopped broker counts as long as
-   * its WAL still awaits a failover. Version 1 of the metadata format allows only one broker, so any other registration there is outdated.
+   * Returns whether the cluster has other brokers, in which case this broker must follow what they write to the metadata log. A stopped
+   * broker counts for as long as its WAL awaits a failover. Version 1 of the metadata format allows only one broker, so with that version
+   * any other registration is outdated.
    */
   #hasOthers(): boolean {
     const { log, nodeId } = this.#deps;
@@ -184,9 +185,9 @@ export class LogPoller {
     this.#openPolls.push(poll);
     this.#schedule(SLOW_POLL_MS);
     const pollsPerFloor = this.#isShared || this.#hasRemoteSide ? SHARED_POLLS_PER_FLOOR : 2;
-    // After a failed poll, the broker also checks whether old entries of the metadata log were deleted. During the outage, an entry that
-    // fences this broker may have been written and deleted again. The broker would then find no next entry, and wrongly conclude that it
-    // may still lead its partitions.
+    // After a failed poll, also check whether old entries of the metadata log were deleted. During the outage, an entry that fences this
+    // broker may have been written and then deleted. The broker would find no new entry, and wrongly conclude that it still leads its
+    // partitions.
     const isFloorDue = ++this.#pollsSinceFloor >= pollsPerFloor || (this.#hasRemoteSide && this.#hasPollFailed);
     if (isFloorDue) this.#pollsSinceFloor = 0;
     const isRead = await this.#follow(async () => {
@@ -196,8 +197,8 @@ export class LogPoller {
     this.#hasPollFailed = !isRead;
     const index = this.#openPolls.indexOf(poll);
     for (const { waiting } of isRead ? this.#openPolls.slice(0, index + 1) : [poll]) waiting?.resolve(isRead);
-    // Polls of the metadata log overlap if the store is slow. To keep them evenly spaced, only the end of the newest poll schedules the
-    // next one, unless the limit of polls in flight was reached.
+    // Polls of the metadata log overlap if the store is slow. To keep them evenly spaced, only the newest poll schedules the next one when
+    // it ends. At the limit of polls in flight, any poll that ends does so.
     const isNextDue = index === this.#openPolls.length - 1 || this.#openPolls.length >= MAX_OPEN_POLLS;
     this.#openPolls.splice(index, 1);
     if (isNextDue) this.#schedule();

@@ -19,9 +19,8 @@ const CHANGED = "the image no longer has the entries that it lists";
 /**
  * Returns a rejection if an object key was used before, and undefined if it is new. A key counts as used in two cases:
  * - The in-memory metadata has it.
- * - Its sequence number is below the counter that its broker has reported, for example "all my objects below 500 are recorded or marked for
- *   deletion". Such an object may be live although its metadata has moved from memory to the bucket. Treating its key as new could get it
- *   deleted.
+ * - Its broker has reported that all objects up to a higher sequence number are recorded or marked for deletion. Such an object may still
+ *   be live, with its metadata moved from memory to the bucket. Treating its key as new could get it deleted.
  */
 export function refuseUsedKey({ draft }: DraftEditor, objectKey: string): ChangeOutcome | undefined {
   if (draft.getObject(objectKey) !== undefined) return refused("object-known", `${objectKey} is in the log`);
@@ -80,9 +79,10 @@ export function pageIn(editor: DraftEditor, { objectKey, stream, members }: Extr
 }
 
 /**
- * Repairs a lost metadata page, which is an object in the bucket that lists a partition's data objects or further pages. The rebuilt list
- * (`members`) replaces it, and cannot be checked against the lost page's hash. The pages that lead to the lost one (`path`) are loaded into
- * memory first. Failures of that step are ignored, because an earlier repair in the same request may have loaded them already.
+ * Repairs a lost metadata page. A page is an object in the bucket that lists a partition's data objects or further pages. The rebuilt list
+ * (`members`) replaces the page, and cannot be checked against its hash.
+ * The page's ancestors (`path`) are loaded into memory first. A failure to load them is ignored, because an earlier repair in the same
+ * request may have loaded them already.
  */
 export function repairPage(editor: DraftEditor, { objectKey, stream, baseOffset, path, members }: PageRepair): ChangeOutcome {
   const { draft } = editor;

@@ -1,10 +1,10 @@
 /**
- * Chooses the default of the setting `rest.proxy.mode`, which depends on the release from which the cluster was upgraded, and stores it
- * once (decision 0061).
+ * Chooses the default of the setting `rest.proxy.mode`, and stores it once (decision 0061). The default depends on the release from which
+ * the cluster was upgraded.
  *
- * The cluster's metadata format does not show that release, because an upgrade to 0.3.0 leaves the format at 16. But each broker's
- * registration has the newest format that its release can read. A new registration or a restore from a backup overwrites that value. So the
- * default is stored before either happens, in the same metadata log entry.
+ * The cluster's metadata format does not show that release, because an upgrade to 0.3.0 leaves the format at 16. The brokers' registrations
+ * do show it, because each has the newest format that its broker can read. A new registration or a restore from a backup overwrites that
+ * evidence. So the default is stored first, in the same metadata log entry as either change.
  */
 import { REST_PROXY_MODE, type RestProxyMode } from "../config/rest-proxy-setting.ts";
 import { isRunning } from "../metadata/broker-status.ts";

@@ -36,8 +36,8 @@ export interface PartitionCopy extends StreamId {
    */
   readonly gaps?: readonly Gap[];
   /**
-   * The copy's lag in time: how long ago the newest Fetch was sent whose reported source end offset is now durable here. Records that the
-   * source received since then may be missing.
+   * The copy's lag in time. Each Fetch response reports the source's end offset. This is the age of the newest Fetch request whose end
+   * offset is already durable here. Records that the source has received since that request may be missing.
    */
   readonly lagMs: number | null;
   readonly bytesLeft: number | null;
@@ -49,12 +49,13 @@ export interface PartitionCopy extends StreamId {
    */
   readonly directWriteAgeMs: number | null;
   /**
-   * The time since this leader first read the source partition's end offset. It cannot know about direct writes to the source before that.
+   * For how long this leader has watched the source partition, since it first read its end offset. The leader cannot know whether producers
+   * wrote directly to the source cluster before then.
    */
   readonly watchedMs: number;
   /**
-   * For how long a produced batch that was forwarded to the source without a clear result may still be appended there. A promotion waits
-   * for that time. It is absent if the topic has no such batch.
+   * A produced batch that was forwarded to the source cluster may have an unknown outcome. This is for how much longer the source may still
+   * append such a batch. A promotion of the topic waits that long. The field is absent if the topic has no such batch.
    */
   readonly doubtMs?: number;
   readonly hasOpenTransaction: boolean;
@@ -131,7 +132,9 @@ export interface LinkTask {
 
 /** The operations on consumer groups that the link commands need. */
 export interface SwitchedGroups {
-  /** Returns the groups that have members at the source which read one of these topics, by topic name. Rejects with a Trouble. */
+  /**
+   * Returns, for each of these topics, the groups whose members read it at the source cluster. Rejects with a Trouble (an expected error).
+   */
   findReaders(source: KafkaClient, topics: readonly string[]): Promise<ReadonlyMap<string, readonly string[]>>;
   /**
    * Moves the link's groups to this cluster. Call it after a promotion or failover is in the metadata log. `source` is undefined after a
@@ -144,8 +147,8 @@ export interface SwitchedGroups {
    */
   afterReturn(link: Link, source: KafkaClient, groupId: string): Promise<void>;
   /**
-   * Deletes the copied group offsets of the topics in `deleted`, which are deleted together with the link. A group with nothing else is
-   * deleted too.
+   * Deletes the copied group offsets for the topics in `deleted`, which are being deleted together with the link. A group that has nothing
+   * else left is deleted too.
    */
   beforeDeletion(link: Link, deleted: readonly string[]): Promise<void>;
 }

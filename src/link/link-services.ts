@@ -30,12 +30,12 @@ export interface LinkServices {
   readonly forwarder: Forwarder;
 }
 
-/** The dependencies of the link controller and of the `weir link` commands on the other parts of cluster linking. */
+/** What the link controller and the `weir link` commands need from the other parts of cluster linking. */
 export interface LinkPorts {
   readonly sources: Sources;
   /**
-   * The link controller's periodic tasks, except the one that copies topics. They run independently of each other. The task for ACLs and
-   * quotas sets the link's `hasCopiedRights`, and no topic is copied before that.
+   * The link controller's periodic tasks, other than copying topics. They run independently of each other. No topic is copied until the
+   * task that copies ACLs and quotas has set the link's `hasCopiedRights`.
    */
   readonly tasks: readonly LinkTask[];
   readonly clusterCopies: ClusterCopies;

@@ -1,9 +1,9 @@
 /**
- * The child processes that recover the WAL of a failed broker and reassign its partitions (`weir wal evacuate`). One of them may be the
- * standby, which has read the metadata log and waits for a node id. A failover then waits neither for the start of a process nor for a long
- * log. Each process evacuates once. All of them end with their parent.
+ * Manages the child processes that recover a failed broker's WAL and reassign its partitions (`weir wal evacuate`). One child may be
+ * started in advance, as a standby. It reads the metadata log, and waits to be told which broker has failed. A failover then need not wait
+ * for a process to start or to read a long log. Each child performs one recovery, and all children exit with their parent.
  *
- * Neighbours: `recovery/standby.ts` is the child's side, and `cluster/takeover/standby-manager.ts` says when a standby is needed.
+ * Neighbours: `recovery/standby.ts` runs in the child, and `cluster/takeover/standby-manager.ts` decides when a standby is needed.
  */
 import type { Subprocess } from "bun";
 import { type Backoff, longestPauseMs } from "../base/backoff.ts";
@@ -24,8 +24,8 @@ export interface Evacuators {
   /** Runs `weir wal evacuate` for a broker, and resolves with its exit code. `signal` kills it. Rejects with Trouble "process-not-started". */
   evacuate(order: EvacuationOrder, parent?: EvacuationParent, signal?: AbortSignal): Promise<number>;
   /**
-   * Keeps an idle recovery process (the standby) running, and has it read the metadata log up to entry `slot`. If `slot` is undefined, the
-   * standby is stopped. It is called at every health check of the other brokers.
+   * Keeps an idle WAL recovery process (the standby) running, and has it read the metadata log up to entry `slot`. If `slot` is undefined,
+   * the standby is stopped. This broker calls the method whenever it checks the health of the other brokers.
    */
   standBy(slot: number | undefined): void;
   /** True if this broker wants an idle recovery process (the standby), and that process keeps failing. */
@@ -43,22 +43,22 @@ export interface EvacuationParent {
 /** The exit code of `weir wal evacuate` if the supposedly failed broker is alive (EX_TEMPFAIL). */
 export const WAL_IN_USE_EXIT_CODE = 75;
 
-/** A message from the parent broker to the evacuator process. */
+/** A message from a broker to its child process that recovers a failed broker's WAL. */
 export type StandbyOrder =
   | { readonly kind: "follow"; readonly slot: number }
   | { readonly kind: "evacuate"; readonly order: EvacuationOrder; readonly logLevel: LogLevel | undefined }
   | { readonly kind: "answer"; readonly id: number; readonly answer: unknown };
 
-/** A message from the evacuator process to its parent broker. */
+/** A message from a WAL recovery process to its parent broker. */
 export type ChildMessage =
   | { readonly kind: "news"; readonly news: EvacuationNews }
   | { readonly kind: "status"; readonly status: EvacuationStatus }
   | { readonly kind: "relay"; readonly id: number; readonly request: unknown };
 
-/** A recovery has one replica of a mirrored WAL, and waits for the other. */
+/** The recovery of a mirrored WAL has found one of the WAL's two copies, and is waiting for the missing one. */
 export interface SideWait {
   readonly missing: "device" | "replica";
-  /** Whether the available copy of the WAL ends with a partly written or damaged write (commit). */
+  /** Whether the last write in the available copy of the WAL is incomplete or damaged. */
   readonly isTorn: boolean;
   readonly leftMs: number;
 }
@@ -72,7 +72,7 @@ export type EvacuationStatus =
 /** A new entry (slot) of the metadata log, which the WAL recovery process reports to its parent broker. */
 export interface EvacuationNews {
   readonly slot: number;
-  /** The slot's bytes as they are stored in the metadata log. If they are absent, the slot must be read from the log. */
+  /** The entry's bytes as they are stored in the metadata log. If they are absent, the entry must be read from the log. */
   readonly bytes?: Uint8Array;
   /** The broker epoch under which the recovery process has registered in the failed broker's name. */
   readonly attemptEpoch?: number | undefined;
@@ -90,9 +90,9 @@ interface Child {
  * store requests besides those for the log's entries.
  */
 const FOLLOW_EVERY_MS = 1_000;
-/** The backoff for restarting a standby that has exited by itself, or could not be started. */
+/** The backoff for restarting the idle recovery process (the standby) after it has exited by itself or failed to start. */
 const RESTART: Backoff = { firstPauseMs: 1_000, maxPauseMs: 30_000 };
-/** The count of the standby process's failures begins again if the previous failure is at least this old. */
+/** The failure count of the idle recovery process (the standby) is reset after this long without a failure. */
 const STEADY_MS = 300_000;
 /**
  * The idle recovery process (the standby) counts as failing after it has failed `failures` times. That ends once it has run for
@@ -110,8 +110,8 @@ export class EvacuatorProcesses implements Evacuators {
   #isFailing = false;
 
   /**
-   * `getInheritance` returns the settings of this process, because the child belongs to the same cluster.
-   * A child logs at the level that `logger` has when the evacuation begins.
+   * `getInheritance` returns this process's settings, which a child process needs to join the same cluster. A child uses the log level that
+   * `logger` has when the child begins to recover a WAL.
    */
   constructor(getInheritance: () => unknown, clock: Pick<Clock, "monotonicMs">, logger: Pick<Logger, "level"> = {}) {
     this.#logger = logger;
@@ -158,8 +158,8 @@ export class EvacuatorProcesses implements Evacuators {
     const message: StandbyOrder = { kind: "evacuate", order, logLevel: this.#logger.level };
     const isTold = this.#tell(message);
     const child = this.#standby ?? this.#start();
-    // If no standby process has received the order, send it to the newly started child. Kill that child if this fails too, because it would
-    // wait for an order for ever.
+    // If no idle child process was there to take the recovery request, send the request to the newly started child. If that fails too, kill
+    // the child, because it would wait for ever.
     if (!isTold && !trySend(child.process, message)) child.process.kill("SIGKILL");
     this.#standby = undefined;
     child.parent = parent;
@@ -169,8 +169,8 @@ export class EvacuatorProcesses implements Evacuators {
   }
 
   /**
-   * Sends an order to the standby, and returns false if there is none any more. A stopped (SIGSTOP) standby is dismissed, because it would
-   * block a takeover for ever.
+   * Sends a message to the idle recovery process (the standby), and returns false if that process is gone. A standby that was stopped by
+   * SIGSTOP is discarded, because it would block a failover for ever.
    */
   #tell(order: StandbyOrder): boolean {
     const child = this.#standby?.process;
@@ -184,7 +184,8 @@ export class EvacuatorProcesses implements Evacuators {
     try {
       return this.#start();
     } catch {
-      // The broker can serve without a standby process. A failover tries to start one again, and reports the reason if that fails.
+      // Ignore the error, because the broker can serve without an idle recovery process. A failover starts its own process, and reports the
+      // reason if that fails too.
       return undefined;
     }
   }
@@ -208,7 +209,7 @@ async function serve({ process, parent }: Child, message: ChildMessage): Promise
   trySend(process, { kind: "answer", id: message.id, answer });
 }
 
-/** Returns false if the process has ended. */
+/** Sends a message to a child process. Returns false if the process has exited. */
 function trySend(process: Subprocess, order: StandbyOrder): boolean {
   try {
     process.send(order);

@@ -1,6 +1,7 @@
 /**
- * Fences a broker on this machine by making sure that its process has ended, which frees the lock of its WAL. A running process is left
- * alone. One that stays stopped (SIGSTOP) is killed. If a process cannot be seen, as in another container, the lock alone decides.
+ * Fences a broker on this machine by making sure that its process has ended, which releases the lock on its WAL. A running process is left
+ * alone. A process that stays suspended (SIGSTOP) is killed. If the process is not visible, for example in another container, only the lock
+ * shows whether it has ended.
  */
 import type { Clock } from "../base/clock.ts";
 import type { Trouble } from "../base/trouble.ts";

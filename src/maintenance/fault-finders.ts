@@ -47,8 +47,8 @@ export function findLostSlot(log: Pick<MetadataLog, "mark" | "findLoss">, storeD
   let { mark } = log;
   return async () => {
     const next = log.mark;
-    // A missing object of the metadata log is looked for twice, so that one wrong response from the store does not stop the broker's
-    // writes.
+    // If an object of the metadata log seems to be missing, check a second time. One wrong response from the store must not stop the
+    // broker's writes.
     const key = (await log.findLoss(mark)) && (await log.findLoss(mark));
     if (key === undefined) {
       mark = next;

@@ -1,7 +1,8 @@
 /**
- * The rate limit in bytes a second for the reads and writes of merging and log compaction together. If `merge.bytes.per.second` is set, it
- * is the limit. Otherwise the limit is the setting's default, plus the traffic needed to merge and compact the broker's recent uploads. The
- * default then remains available for a backlog, for merging merged objects again, and for freeing the space of deleted records.
+ * Computes the combined rate limit, in bytes a second, for the reads and writes of merging and log compaction. If `merge.bytes.per.second`
+ * is set, it is the limit. Otherwise the limit is the setting's default, plus the traffic needed to merge and compact the broker's recent
+ * uploads. That leaves the whole default rate for other work: a backlog, merging merged objects again, and freeing the space of deleted
+ * records.
  */
 import type { Clock } from "../base/clock.ts";
 import type { Config } from "../config/config.ts";
@@ -16,13 +17,12 @@ export interface MergeLimitOptions {
 }
 
 /**
- * The bytes of background traffic that one uploaded byte causes. Merging reads and writes it once, and log compaction moves about four
- * more.
+ * The bytes of background traffic that each uploaded byte causes. Merging causes 2 (one read and one write), and log compaction about 4.
  */
 const MOVED_PER_UPLOADED_BYTE = 2 + 4;
 /**
- * The time constant of the exponential moving average of the upload rate, from which the rate limit of merging is derived. It spans several
- * of merging's checks for work, so that the limit is still high when a burst of uploads is merged.
+ * The time constant of the upload rate's exponential moving average. The rate limit for merging is derived from that average. Merging looks
+ * for work only periodically, and this time spans several such checks. So the limit is still high when a burst of uploads is merged.
  */
 const AVERAGE_MS = 300_000;
 

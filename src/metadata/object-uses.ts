@@ -24,8 +24,8 @@ export interface ObjectUse extends UsedPart {
   readonly isUncleaned: boolean;
   readonly baseOffset: number;
   /**
-   * A data object in the bucket holds a range of a partition's records. Those from this offset on must be kept. The offset can be below the
-   * log start offset, because the broker may need older records to rebuild the state of idempotent and transactional producers.
+   * The first offset in this range of records that must be kept. It can be below the log start offset, because the broker may need older
+   * records to rebuild the state of idempotent and transactional producers.
    */
   readonly neededFrom: number;
   readonly maxTimestampMs: number;

@@ -19,9 +19,9 @@ export interface ChangedResource {
 }
 
 /**
- * The settings of each resource type, such as consumer groups, are in one Map, which is copied when it changes. For each such copy, this
- * remembers the Map that it was copied from, and the names of the resources that differ. So a cache can update only those resources. The
- * original is referenced weakly, so that it can be garbage-collected.
+ * Tracks what has changed between versions of the settings, so that a cache can update only the changed resources. Each resource type, such
+ * as consumer groups, keeps its settings in one Map, which is copied on a change. For each copy, this stores the original Map and the names
+ * of the resources that differ. The original is referenced weakly, so that it can be garbage-collected.
  */
 const copies = new WeakMap<object, { readonly original: WeakSet<object>; readonly changed: Set<string> }>();
 

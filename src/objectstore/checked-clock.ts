@@ -20,8 +20,8 @@ const JUMP_DOUBTED_MS = 3_600_000;
 export class CheckedClock implements Clock {
   readonly #machine: Clock;
   /**
-   * Adding this offset to the monotonic time gives the time of the object store's clock. If the store has no clock, it gives this machine's
-   * wall time, ignoring a jump of that clock in the last hour.
+   * The monotonic time plus this offset is the time on the object store's clock. If the store has no clock, the sum is this machine's wall
+   * time, without any jump that the wall clock has made in the last hour.
    */
   #offsetMs: number;
   #hasStoreTime = false;

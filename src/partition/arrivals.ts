@@ -1,10 +1,11 @@
 /**
- * Decides for how long a partition that has moved to this broker keeps a new producer's later batch from overtaking its first one
- * (`PartitionLog.expectsFirstBatches`). The first batch may still be in flight to the former leader. The time counts from the move, and not
- * from the opening of the log, because the first request may open the log hours later.
+ * After a partition has moved to this broker, a new producer's first batch may still be in flight to the former leader. For a while, the
+ * producer's later batches must therefore not overtake it here (`PartitionLog.expectsFirstBatches`). This file decides for how long. The
+ * period starts at the move and not when the log is opened, because the first request may open the log hours later.
  *
- * The time is longer after a failover. That longer time applies to every partition that arrives here during it. A partition may be moved
- * again before the client has given up on the lost machine, and its third leader cannot see where it came from.
+ * After a failover the period is longer, and it applies to every partition that arrives here before it ends. The reason is that a partition
+ * may move a second time while the client still waits for the dead machine. The partition's third leader cannot tell that the partition
+ * came from that machine.
  */
 import type { Clock } from "../base/clock.ts";
 import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
@@ -12,13 +13,14 @@ import { type StreamId, type StreamKey, streamKey } from "../storage/types.ts";
 import type { Ownership, OwnershipChange } from "./ownership.ts";
 
 /**
- * For this long after a partition has moved here, a batch of an unknown producer is rejected if an earlier batch of it may be missing.
- * Within this time, a batch that the former leader has rejected, or that was in flight to it, is retried at this broker.
+ * For this long after a partition has moved here, an unknown producer's batch is rejected if the producer may have sent an earlier batch
+ * that has not arrived. The earlier batch may have gone to the former leader. This is enough time for the producer to retry it here.
  */
 const AFTER_MOVE_MS = 30_000;
 /**
- * For this long after a failover, a batch of an unknown producer is rejected if an earlier batch of it may be missing. That batch may have
- * gone to the lost machine, which sends no TCP reset. librdkafka waits 60 s for its response, and may then try to connect to it for 30 s.
+ * For this long after a failover, an unknown producer's batch is rejected if the producer may have sent an earlier batch that has not
+ * arrived. The earlier batch may have gone to the dead machine, which sends no TCP reset. librdkafka waits 60 s for a response, and may
+ * then spend 30 s trying to reconnect to that machine.
  */
 const AFTER_TAKEOVER_MS = 120_000;
 
@@ -31,8 +33,8 @@ export interface ArrivalsOptions {
 export class Arrivals {
   readonly #options: ArrivalsOptions;
   /**
-   * The result of `getGuardEndMs` for partitions that this broker already led when its process started. They are treated as if they had
-   * just moved here, because the cluster metadata does not say when they did.
+   * The monotonic time until which a new producer's first batch may still be at a former leader, for the partitions that this broker
+   * already led at startup. The metadata does not say when they moved here, so they are treated as if they had just arrived.
    */
   readonly #startGuardEndMs: number;
   /**

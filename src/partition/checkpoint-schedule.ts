@@ -4,12 +4,12 @@
  * The thresholds at which an upload of a partition's records also stores a checkpoint, which is a snapshot of its producer state. A new
  * leader reads the checkpoint, and then replays the batches after it.
  *
- * A checkpoint is due if its size is at most CHECKPOINT_SHARE of the bytes appended since the last one. For example, one of 1 KiB is due
- * after 32 KiB. So a new leader has almost nothing to replay.
+ * A checkpoint is due if its size is at most the fraction CHECKPOINT_SHARE of the bytes appended since the last one. For example, one of 1
+ * KiB is due after 32 KiB. So a new leader has almost nothing to replay.
  *
- * A large checkpoint (many producers) is due after the following numbers of batches, bytes or new producers, if it is also no larger than
- * the appended bytes. So opening the log reads about as many bytes of batches as of checkpoint, or less, and checkpoints do not outweigh
- * the records.
+ * With many producers, the checkpoint is large. It is then due after the numbers of batches, bytes or new producers below, but only once
+ * the appended bytes are at least its own size. So checkpoints never outweigh the records, and the batches to replay are about as large as
+ * the checkpoint, or smaller.
  */
 export const CHECKPOINT_SHARE = 1 / 32;
 export const CHECKPOINT_BATCHES = 1_000;
@@ -17,8 +17,8 @@ export const CHECKPOINT_BYTES = 16 * 1024 * 1024;
 export const CHECKPOINT_NEW_PRODUCERS = 100;
 /**
  * Normally a checkpoint of the producer state is postponed while it is larger than the records appended since the last one. After this many
- * uploads without a checkpoint, that rule no longer applies. Opening the log may need one object store request for each upload since the
- * checkpoint.
+ * uploads without a checkpoint, its size no longer postpones it. The reason is that opening the log may take one object store request for
+ * each upload since the last checkpoint.
  */
 export const CHECKPOINT_UPLOADS = 64;
 /**

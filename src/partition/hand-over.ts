@@ -59,8 +59,8 @@ export interface HandOverNote {
 export interface HandOverResult {
   readonly moved: readonly StreamId[];
   /**
-   * The partitions that this broker still leads and serves, because no broker can take them or they could not be opened. Partitions that
-   * this broker did not lead are in neither list.
+   * The partitions that this broker still leads and serves, because no broker can take them or they could not be opened. A partition that
+   * this broker did not lead is in neither `moved` nor `kept`.
    */
   readonly kept: readonly StreamId[];
   /** How long appends had to wait. */
@@ -76,8 +76,8 @@ export const BATCH_PARTITIONS = 500;
 /** When no more than this many bytes are left to upload, appends to the moving partitions are blocked, and the rest is uploaded. */
 const SMALL_REST_BYTES = 1024 * 1024;
 /**
- * If an upload has not halved the bytes that are left, because producers keep writing, appends are blocked as soon as at most this many are
- * left.
+ * Before a leadership transfer, records are uploaded in rounds while producers keep writing. If a round fails to halve the remaining bytes,
+ * but at most this many remain, appends are blocked and the rest is uploaded.
  */
 const FAIR_REST_BYTES = 8 * 1024 * 1024;
 /**
@@ -87,7 +87,10 @@ const FAIR_REST_BYTES = 8 * 1024 * 1024;
 const MAX_ROUNDS = 12;
 /** The time limit for one round of uploads while producers still append. */
 const UPLOAD_LIMIT_MS = 60_000;
-/** The time limit for the upload during the freeze. If the object store is slower, the hand-over is abandoned and appends resume here. */
+/**
+ * The time limit for the last upload of a leadership transfer, during which appends are blocked. If the object store is slower, the
+ * transfer is abandoned and appends resume here.
+ */
 const FREEZE_LIMIT_MS = 2_000;
 const NOTES_MAX = 20;
 
@@ -105,8 +108,8 @@ interface Batch {
 }
 
 /**
- * A hook that runs before appends to moving partitions are blocked. It resolves when they may be blocked, with a function to call when the
- * move has ended. It returns undefined if there is nothing to wait for.
+ * A hook that runs before a leadership transfer blocks appends to the partitions. The transfer waits for the returned promise, if there is
+ * one. The promise resolves with a callback, which is called when the transfer has ended.
  */
 export type BeforeFreeze = (partitions: readonly StreamId[]) => Promise<() => void> | undefined;
 
@@ -123,7 +126,7 @@ export class HandOver {
     this.#beforeFreeze = hold;
   }
 
-  /** The most recent hand-overs, newest first. */
+  /** The most recent transfers of partition leadership away from this broker, newest first. */
   get notes(): readonly HandOverNote[] {
     return this.#notes;
   }
@@ -234,8 +237,8 @@ export class HandOver {
         await this.#withLimit((signal) => storage.flushStreams(ids, onCommitting, signal), batch.limitMs);
       }
     } catch (error) {
-      // The upload has failed. The freeze may end only if the change of leaders was not sent yet. Otherwise only the controller's response
-      // says who leads the partitions.
+      // The upload has failed. Appends may resume only if the change of leaders has not been sent yet. Once it is sent, only the
+      // controller's response can tell who leads the partitions.
       if (batch.answer === undefined) {
         // Only the hand-over is abandoned. The upload continues in the background.
         batch.isAbandoned = true;
@@ -245,8 +248,8 @@ export class HandOver {
     }
     try {
       const accepted = await this.#submit(batch);
-      // Storage may still count records as not uploaded, if the upload's time limit passed just as the metadata log acknowledged that
-      // upload. This waits until storage has processed the acknowledgement.
+      // The upload may have timed out just as the metadata log acknowledged it. Storage then still counts its records as not uploaded, so
+      // wait until storage has processed the acknowledgement.
       if (storage.getWaitingBytes(ids) > 0) await storage.flushStreams(ids, () => {}, new AbortController().signal);
       return accepted;
     } catch (error) {
@@ -260,8 +263,8 @@ export class HandOver {
   #submit(batch: Batch): Promise<readonly boolean[]> {
     const { metadata, storage, partitions } = this.#options;
     if (batch.answer !== undefined) return batch.answer;
-    // The partitions must still be frozen. An append after their end offsets are read below would be acknowledged here, but be unknown to
-    // the next leader.
+    // Appends to the partitions must still be blocked, because their end offsets are read below. A later append would be acknowledged by
+    // this broker, but the next leader would not know of it.
     assert(!batch.isAbandoned, "a hand-over is sent after its freeze has ended");
     assert(
       batch.frozen.every(({ id }) => partitions.isFrozen(id)),

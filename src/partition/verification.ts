@@ -12,8 +12,8 @@
 export const NO_GUARD = 0;
 
 /**
- * The maximum number of times that one request's transaction is verified. A marker that arrives during a verification invalidates it. That
- * can happen repeatedly, because a coordinator that has moved writes a marker again.
+ * The maximum number of times that one request's transaction is verified. A verification must be repeated if a transaction marker arrives
+ * during it. That can happen more than once, because a coordinator writes its markers again after it has moved.
  */
 export const MAX_VERIFICATIONS = 3;
 
@@ -53,9 +53,10 @@ export class Verifications {
   }
 
   /**
-   * Invalidates the producer's verification, because a marker has been appended. With transaction.version 2, a marker with the
-   * verification's own epoch ends the previous transaction. The verification then only gets a new guard, and keeps its lowest sequence
-   * number. (In UnifiedLog.updateProducers, Kafka keeps the guard as well.)
+   * Invalidates the producer's transaction verification, because a transaction marker has been appended.
+   * With transaction.version 2, a marker with the same epoch as the verification ends the producer's previous transaction. In that case the
+   * verification and its lowest sequence number are kept. Only its guard, the token that an append must present, is replaced. (Kafka keeps
+   * the guard too, in UnifiedLog.updateProducers.)
    */
   noteMarker(producerId: number, epoch: number): void {
     const known = this.get(producerId);
@@ -83,6 +84,6 @@ export interface VerificationStart {
   readonly producerId: number;
   readonly producerEpoch: number;
   readonly baseSequence: number;
-  /** The client's request adds partitions to the transaction by itself (transaction.version 2). */
+  /** True if the client's Produce request implicitly adds the partition to the transaction (transaction.version 2). */
   readonly supportsEpochBump: boolean;
 }

@@ -13,7 +13,7 @@ export interface PeerPlace {
   readonly nodeId: number;
   readonly host: string;
   readonly port: number;
-  /** SHA-256 of its certificate: 64 hexadecimal digits in lower case. */
+  /** The SHA-256 hash of the broker's certificate, as 64 lowercase hexadecimal digits. */
   readonly fingerprint: string;
 }
 
@@ -24,8 +24,8 @@ export interface PeerPlace {
 export interface PeerState extends PulseAnswer {
   readonly isConnected: boolean;
   /**
-   * Whether the peer limits each kind of call separately, so that waiting requests do not delay other kinds. A broker of release 0.3 has
-   * one limit for all kinds.
+   * Whether the other broker has a separate request limit for each kind of request, so that one kind cannot delay the others. A broker of
+   * release 0.3 has one limit for all kinds.
    */
   readonly limitsEachKind?: boolean;
   /**
@@ -35,7 +35,9 @@ export interface PeerState extends PulseAnswer {
   readonly silentMs: number;
 }
 
-/** The time without a ping response after which a peer counts as too busy, cut off, or lost with its machine. */
+/**
+ * A peer counts as unresponsive after a ping has gone unanswered for this long. It may be too busy or cut off, or its machine may be dead.
+ */
 export const SILENCE_MS = 1_000;
 
 /**
@@ -90,14 +92,14 @@ export interface PeerNetwork {
    */
   onLost(listener: (nodeId: number) => void): void;
   /**
-   * Sets `learn`, which reads the metadata log to its end and calls `setPeers`. It is called when a process with an unknown certificate
-   * connects, and that process is rejected if it is still unknown afterwards. It is also called before a peer is reported as lost, because
-   * the peer may have left the cluster.
+   * Sets the callback `learn`, which must read the metadata log to its end and call `setPeers`. It is called in two cases:
+   * - A process with an unknown certificate connects. The process is rejected if its certificate is still unknown afterwards.
+   * - A peer is about to be reported as lost. It may simply have left the cluster.
    */
   onRefreshNeeded(learn: () => Promise<void>): void;
   /** While `isCutOff` returns true, the answers to pings say that this broker cannot reach the object store. */
   reportCutOff(isCutOff: () => boolean): void;
-  /** Set when this broker begins to stop. The answers to pings say so from then on. */
+  /** It is set when this broker begins to shut down. From then on, its responses to pings report the shutdown. */
   isDraining: boolean;
   /** Returns whether this broker's network is saturated. The responses to pings report it. */
   isNetworkBusy: () => boolean;

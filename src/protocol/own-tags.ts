@@ -23,10 +23,7 @@ export interface TagCodec<Value> {
 export interface OwnField<Value> {
   /** Encodes a value as the `unknownTaggedFields` of a message. */
   write(value: Value): UnknownTaggedField[];
-  /**
-   * Returns the field's value, or undefined if the message does not have it. For a response, that means that the server does not know the
-   * tag.
-   */
+  /** Returns the field's value, or undefined if the message lacks the field. If a response lacks it, the server does not know the tag. */
   read(message: Tagged): Value | undefined;
   /**
    * These work like `write` and `read`, but spread the JSON encoding or parsing over event-loop iterations. They are for values whose size

@@ -2,9 +2,9 @@
 import { checked, json, ownCall, ownField } from "./own-tags.ts";
 
 /**
- * A tagged field of InitProducerId that identifies one transaction by its producer id and start time. The request then only aborts that
- * transaction, and its response has CONCURRENT_TRANSACTIONS. If the transaction is no longer ongoing, nothing changes, and the error is
- * INVALID_TXN_STATE.
+ * A tagged field of InitProducerId that identifies one transaction by its producer id and start time. With this field, the request does
+ * nothing but abort that transaction, and success is reported as CONCURRENT_TRANSACTIONS. If the transaction is no longer ongoing, nothing
+ * changes, and the error is INVALID_TXN_STATE.
  */
 export const ONLY_TRANSACTION = ownField<{ readonly producerId: number; readonly startTimestampMs: number }>(
   10_145,

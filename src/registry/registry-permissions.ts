@@ -30,8 +30,8 @@ const OPERATIONS = {
 export type Action = keyof typeof OPERATIONS;
 
 /**
- * An ALLOW for WRITE on the resource `subject:*.proto` permits these registry actions on all `.proto` subjects. For each action, the list
- * has the ACL operations whose DENY on a particular subject overrides that.
+ * The registry actions that an ALLOW for WRITE on the resource `subject:*.proto` permits on all `.proto` subjects. Each action has a list
+ * of ACL operations. A DENY for any of them on a particular subject forbids the action on that subject.
  */
 const IMPORT_OPERATIONS: Partial<Record<Action, readonly Operation[]>> = {
   list: [Operation.READ, Operation.DESCRIBE],
@@ -83,8 +83,8 @@ export class RegistryPermissions {
     if (caller === "broker" || !this.#authorizer.isEnabled) return;
     const operations = OPERATIONS[action];
     const name = this.names.toResourceName(subject);
-    // First look for an ACL that explicitly allows one of the operations. A silent call of `isAllowed` cannot be used for that. With
-    // `authorizer.log.only` it always returns true, so the missing ACL would never reach the logging call below.
+    // First look for an ACL that explicitly allows one of the operations. Calling `isAllowed` without logging would not work here, because
+    // with `authorizer.log.only` it always returns true. A missing ACL would then never be logged by the call below.
     const isStated = (operation: Operation): boolean =>
       this.#authorizer.findStated(caller, operation, AclResource.TOPIC, name) === "allowed";
     if (operations.some(isStated) || this.#mayAsImport(caller, action, subject)) return;
@@ -135,7 +135,10 @@ export class RegistryPermissions {
     throw new RegistryError("FORBIDDEN", `${quote(caller.principal)} may not ${what}. That needs ALTER_CONFIGS on the cluster.${remedy}`);
   }
 
-  /** Returns whether a tenant's user may list or read the subject because another tenant shares its topic with that user. */
+  /**
+   * Returns whether a tenant's user may list or read another tenant's subject. That is allowed if the subject's topic is shared with the
+   * user.
+   */
   #mayAsReader(action: Action, subject: string): boolean {
     const [caller, names] = [this.#caller, this.names];
     if (caller === "broker" || (action !== "list" && action !== "read") || !names.isOfOwner(subject)) return false;

@@ -23,7 +23,7 @@ import type { Caller } from "./cluster/registry-call.ts";
 import type { RegistryState, Version } from "./state/registry-state.ts";
 import { getMode } from "./state/settings.ts";
 
-/** The topic resource whose ACLs a subject of this name follows. */
+/** Subjects are authorized with topic ACLs. Returns the topic resource name under which a subject's ACLs are looked up. */
 const toResource = (name: string): string => tryReadSubjectTopic(name) ?? `subject:${name}`;
 
 export const isNamedAfterTopic = (subject: string): boolean => tryReadSubjectTopic(splitSubject(subject).name) !== undefined;
@@ -37,11 +37,11 @@ function toExplicit(subject: string): string {
 }
 
 export class TenantSubjects {
-  /** The tenant whose member the caller is. */
+  /** The name of the tenant that the caller belongs to, if any. */
   readonly member: string | undefined;
   /** The caller's default context: that of its tenant, or else the registry's default context. */
   readonly home: string;
-  /** The other tenants that share topics with the caller, if the caller belongs to a tenant. */
+  /** If the caller belongs to a tenant, the other tenants that give it access to some of their topics. */
   readonly owners: readonly string[];
   /** The tenants among `owners` whose offer to share a topic with the caller has been accepted. */
   readonly acceptedOwners: readonly string[];
@@ -100,9 +100,9 @@ export class TenantSubjects {
   }
 
   /**
-   * Returns whether the subject appears when the caller lists the subjects that begin with `prefix`. A tenant's user sees its tenant's
-   * subjects, and those of shares that its tenant has accepted. A subject that another tenant has only offered to share appears only if the
-   * prefix asks for other tenants, or if the request is from the `weir` command or the console.
+   * Returns whether the subject appears when the caller lists the subjects that begin with `prefix`. A tenant's user sees its own tenant's
+   * subjects. It also sees the subjects of topics that another tenant shares with it, once that offer is accepted. Before that, they appear
+   * only if the prefix asks for other tenants, or if the request is from the `weir` command or the console.
    */
   isListed(subject: string, prefix: string): boolean {
     if (!this.isOutside(subject)) return true;
@@ -132,16 +132,16 @@ export class TenantSubjects {
     const [inContext, adopted] = named.startsWith(":.") ? [named, twin] : [twin, named];
     const exists = (subject: string): boolean =>
       state.getVersions(subject).length > 0 || (state.getSetting("CONFIG", subject) ?? state.getSetting("MODE", subject)) !== undefined;
-    // The subject may exist both in the tenant's context (`inContext`) and, from before the tenant, in the default context (`adopted`).
-    // Each caller must get the one that its own subject list shows under this name. That is `inContext` for a tenant's user, and `adopted`
-    // for other callers.
+    // The subject may exist twice: in the tenant's context (`inContext`), and in the default context if it predates the tenant (`adopted`).
+    // Pick the one that the caller sees under this name when it lists subjects. A tenant's user sees `inContext`, and other callers see
+    // `adopted`.
     if (this.member === undefined) return exists(adopted) || getMode(state, adopted) === "IMPORT" ? adopted : inContext;
     return exists(inContext) || !exists(adopted) ? inContext : adopted;
   }
 
   /**
-   * Returns the stored name of a subject that a setting of `topic` names. It is for the broker's own requests. Returns undefined if the
-   * subject and the topic belong to different tenants.
+   * Returns the stored name of a subject that is named (`written`) in a setting of `topic`. The broker uses it for its own registry
+   * requests. Returns undefined if the subject and the topic belong to different tenants.
    */
   readForTopic(topic: string, written: string, state?: RegistryState): string | undefined {
     const tenant = this.findTenantOfTopic(topic);
@@ -162,15 +162,18 @@ export class TenantSubjects {
   }
 
   /**
-   * Returns the name under which the subject `from` stores a reference or an alias to another subject. The caller has `written` that other
-   * subject as it names its own subjects. The stored name must instead be relative to the context of `from`.
+   * Returns the name to store in the subject `from` for a reference or an alias to another subject. `written` is the caller's name for that
+   * other subject. The stored name must be relative to the context of `from` instead.
    */
   readReference(from: string, written: string, state: RegistryState): string {
     const target = this.read(written, state);
     return getContext(target) === getContext(from) ? splitSubject(target).name : toExplicit(target);
   }
 
-  /** Returns the name under which the caller sees the subject of a stored reference or alias of the subject `from`. */
+  /**
+   * The subject `from` stores a reference or alias to another subject, under the name `stored`. Returns the name under which the caller
+   * sees that other subject.
+   */
   showReference(from: string, stored: string, state: RegistryState): string {
     const target = qualify(stored, getContext(from));
     return this.member === undefined || this.isOutside(target) ? toExplicit(target) : this.show(target, state);

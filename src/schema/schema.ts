@@ -28,16 +28,16 @@ export interface SchemaSource {
 }
 
 /**
- * The forms in which a schema can be printed:
+ * The forms in which a schema can be printed. A form that applies to one schema type gives the canonical form for the other types.
  * - canonical: what is stored and compared. White space and comments do not matter. Order, defaults and docs do.
  * - normalized: canonical, and sorted wherever the order has no meaning.
- * - serialized: Protobuf's FileDescriptorProto in base64. Canonical for the other types.
- * - resolved: Avro with its referenced types inlined. Canonical for the other types.
- * - unextended: Protobuf without extensions and custom options. Canonical for the other types.
- * - maps-last: Protobuf with each map entry that is written as a message moved behind the other messages. Canonical for the other types.
- * - short-maps: Protobuf with each map as `map<K, V>`, for compilers that count its entry as a nested message. Canonical for the other
- *   types.
- * - comparable, comparable-normalized: the same for all texts that clients make of one schema. It is only compared, and may not parse.
+ * - serialized: Protobuf's FileDescriptorProto in base64.
+ * - resolved: Avro with its referenced types inlined.
+ * - unextended: Protobuf without extensions and custom options.
+ * - maps-last: Protobuf in which map entry types that are written as messages come after the other messages.
+ * - short-maps: Protobuf with each map written as `map<K, V>`. It is for compilers that count a map's entry type as a nested message.
+ * - comparable, comparable-normalized: identical for all the ways in which clients write one schema. It is only compared, and may not
+ *   parse.
  */
 export type SchemaForm =
   | "canonical"
@@ -51,19 +51,20 @@ export type SchemaForm =
   | "comparable-normalized";
 
 /**
- * Where a Protobuf schema has map fields that come before nested messages. A record names a nested message by its position, and a map's
- * entry type can shift that position. The "comparable" printed forms of a schema omit this, so it is compared separately. The strings are
- * opaque.
+ * The positions of a Protobuf schema's map fields that come before nested messages, as opaque strings. They matter because a record names a
+ * nested message by its position, and a map's entry type can shift that position. The "comparable" printed forms of a schema omit these
+ * positions, so they are compared separately.
  */
 export interface MapPositions {
   /**
-   * The positions of the maps whose entry types take up a position in a record's message indexes. `uncounted` has those of the other maps.
+   * The positions of the map fields whose entry types are counted when a record numbers the nested messages. `uncounted` has the positions
+   * of the other map fields.
    */
   readonly counted: string;
   readonly uncounted: string;
   /**
-   * Whether the schema's text was stored by an earlier release of Weir, which did not record how map entries are counted. Such a schema
-   * matches the same schema from any client, however that client counts them.
+   * True if an earlier release of Weir stored the schema. Those releases did not record whether a Protobuf map's entry type counts when
+   * nested messages are numbered. Such a schema matches the same schema from any client, whichever way that client counts.
    */
   readonly isEarlier: boolean;
 }
@@ -107,8 +108,8 @@ export interface TaggedSchema {
 }
 
 /**
- * The compatibility policies for JSON Schema. Under LENIENT, the reader's schema may declare an optional property that the writer's schema
- * does not declare and allows with any value.
+ * The compatibility policies for JSON Schema. LENIENT lets the reader's schema declare a new optional property, even if the writer's schema
+ * allowed any value under that name.
  */
 export const POLICIES = ["STRICT", "LENIENT"] as const;
 export type Policy = (typeof POLICIES)[number];

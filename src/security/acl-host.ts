@@ -2,7 +2,10 @@
 import { type IpNetwork, parseNetwork, tryParseAddress } from "../base/ip-address.ts";
 import { WILDCARD } from "./acl.ts";
 
-/** A single address is a network of one address. "none" means that no client can have this host. */
+/**
+ * The parsed host of an ACL. A single IP address is stored as a network with one address. "every" is the wildcard, and "none" is a host
+ * that matches no client.
+ */
 export type AclHost = IpNetwork | "every" | "none";
 
 export function parseAclHost(host: string): AclHost {

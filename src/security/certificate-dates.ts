@@ -8,8 +8,8 @@ import { X509Certificate } from "node:crypto";
 export const RENEWAL_DAYS = 14;
 const DAY_MS = 86_400_000;
 /**
- * A certificate is due for renewal when this share of its lifetime is left, but no earlier than RENEWAL_DAYS before it expires. Tools that
- * renew certificates usually do so when a third is left, so they come first.
+ * A certificate is due for renewal when this fraction of its lifetime is left, but no earlier than RENEWAL_DAYS before it expires.
+ * Automatic tools usually renew when a third is left, which is before the certificate becomes due.
  */
 const RENEWAL_SHARE = 1 / 4;
 
@@ -26,7 +26,7 @@ export interface ChainDates {
   readonly expiresMs: number;
 }
 
-/** `chain` is PEM. */
+/** Returns the validity dates of a certificate chain in PEM format. */
 export function findChainDates(chain: string): ChainDates {
   const spans = (chain.match(/-----BEGIN [\s\S]*?-----END [A-Z ]+-----/g) ?? []).map((text) => {
     const { validFrom, validTo } = new X509Certificate(text);

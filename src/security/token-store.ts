@@ -14,7 +14,7 @@ import { saltPassword } from "./scram.ts";
 const MARK_BYTES = 2;
 const MARK_ITERATIONS = 100_000;
 
-/** Principals are written as "User:alice", times are those of the wall clock. */
+/** A delegation token. Principals have the form "User:alice", and all times are wall-clock times. */
 export interface DelegationToken {
   readonly owner: string;
   /** The principal that has requested the token. It can differ from the owner. */
@@ -80,8 +80,8 @@ export class TokenStore {
   }
 
   /**
-   * Returns a fingerprint of the secret key, or undefined without a key. Different keys nearly always have different fingerprints. It is
-   * too short, and too slow to compute, to reveal the key.
+   * Returns a fingerprint of the secret key, or undefined if there is no key. Different keys nearly always have different fingerprints. The
+   * fingerprint does not reveal the key, because it is very short, and slow to compute.
    */
   async markKey(clusterId: string): Promise<string | undefined> {
     const { secretKey } = this.#options;

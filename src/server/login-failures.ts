@@ -22,8 +22,8 @@ const MAX_FAILURES = 20;
 /** For this long after its ban, a client address is treated as suspect. It is then banned again after fewer failed authentications. */
 const SUSPECT_MS = 10_000;
 /**
- * The number of failures in a second that bans a recently banned (suspect) address again. It is also that address's limit on concurrent
- * authentications.
+ * A recently banned address is banned again after this many failed authentications in a second. It may also have only this many
+ * authentications in progress at once.
  */
 const SUSPECT_ATTEMPTS = 3;
 /**

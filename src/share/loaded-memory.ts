@@ -2,10 +2,7 @@
 import type { Timer, TimerQueue } from "../coordinator/timer-queue.ts";
 
 export const MAX_LOADED_BYTES = 64 * 1024 * 1024;
-/**
- * The bytes of bookkeeping memory that are counted for each set of batches that one read has loaded, in addition to the size of the
- * batches.
- */
+/** The bookkeeping overhead in bytes for the batches of one log read. It is counted in addition to their size. */
 const RUN_BYTES = 256;
 const SWEEP_MS = 2_000;
 
@@ -18,7 +15,7 @@ export interface LoadedRun {
 }
 
 export class LoadedMemory {
-  /** The sets of batches that are in memory, one for each read of a log, oldest first. */
+  /** The batches that are in memory, grouped by the log read that loaded them, oldest first. */
   readonly #runs = new Set<LoadedRun>();
   readonly #sweep: Timer;
   #bytes = 0;

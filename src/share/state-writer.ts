@@ -14,8 +14,8 @@ import type { Window } from "./window.ts";
 const MAX_OPEN_WRITES = 3;
 
 /**
- * The result of waiting for a change of delivery state to be stored. With "unconfirmed", the wait timed out. With "ended", the
- * share-partition has ended. In both cases the change may still be stored.
+ * The result of waiting for a change of delivery state to be stored. "unconfirmed" means that the wait timed out, and "ended" that the
+ * share-partition was closed first. In both cases the change may still get stored.
  */
 export type WriteResult = "stored" | "unconfirmed" | "ended";
 
@@ -61,8 +61,8 @@ export class StateWriter {
   }
 
   /**
-   * Waits until the state write with this sequence number, or a later one, has succeeded. `number` comes from `Window.acknowledge`, and
-   * this must be called in the same synchronous step.
+   * Waits until the state write with the sequence number `number`, or a later write, has succeeded. Get `number` from `Window.acknowledge`,
+   * and call this method without an `await` in between.
    */
   whenStored(number: number): Promise<WriteResult> {
     const { config, clock } = this.#options.parts;

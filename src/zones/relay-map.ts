@@ -1,10 +1,10 @@
 /**
- * Chooses, for each leader (owner) and each other availability zone, the broker that is its proxy (relay) there. It is a pure function, so
- * all brokers with the same input get the same result.
+ * Chooses the zone proxies. Each partition leader (owner) gets one proxy broker (relay) in every other availability zone. The choice is a
+ * pure function, so all brokers with the same input get the same result.
  *
- * A leader gets the candidate with the highest hash of the two node ids (rendezvous hashing), among those that do not yet serve their fair
- * share of leaders. So the proxies of a zone serve about equal numbers of leaders, and a broker that joins or leaves changes few
- * assignments.
+ * It uses rendezvous hashing. The leader's node id is hashed with each candidate's, and the highest hash wins. Candidates that already
+ * serve their fair share of leaders are skipped. So the proxies of a zone serve about equal numbers of leaders, and few assignments change
+ * when a broker joins or leaves.
  */
 
 export interface ZonedBroker {
@@ -36,8 +36,8 @@ function assign(owners: readonly number[], candidates: readonly ZonedBroker[]): 
   const relays = new Map<number, number>();
   const counts = new Map<number, number>();
   const share = owners.length / candidates.length;
-  // Zone proxies are assigned in three rounds, each with a higher limit of leaders for one proxy. The last round has no real limit. It is
-  // for leaders that only the already full proxies can reach.
+  // Assign a zone proxy to each leader in three rounds. Each round raises the number of leaders that one proxy may serve. The last round
+  // has no real limit. It handles the leaders that only full proxies can reach.
   for (const limit of [Math.floor(share), Math.ceil(share), owners.length]) {
     for (const owner of owners) {
       if (relays.has(owner)) continue;

@@ -1,10 +1,10 @@
 /**
- * Counts, for each topic, how many bytes stay in a zone and how many cross zones. It also counts the temporary objects (parcels) that
- * relaying the topic through a bucket needs or would need. `weir cluster cost` compares the price of the cross-zone bytes with that of
- * those objects.
+ * Counts, for each topic, how many bytes stay in a zone and how many cross zones. A topic can instead be relayed between zones through
+ * temporary objects (parcels) in a bucket. This file also counts how many parcels that takes, or would take. `weir cluster cost` compares
+ * the two prices.
  *
- * Records for share groups are counted separately, because they cross zones even if relayed. It also estimates the PUTs that a WAL in S3
- * Express One Zone (`wal=express:`) needs or would need.
+ * Records for share groups are counted separately, because they cross zones even if the topic is relayed. The file also estimates how many
+ * PUTs a WAL in S3 Express One Zone (`wal=express:`) takes, or would take.
  */
 import type { Clock } from "../base/clock.ts";
 import { ZONE_BUCKET_TIMING } from "../config/zones/zone-buckets.ts";
@@ -53,8 +53,8 @@ export interface TopicTrafficParts {
 }
 
 /**
- * Counts how many temporary objects (parcels) it takes to relay a sequence of records, if each stays open for one interval or until it is
- * full.
+ * Counts how many temporary objects (parcels) it takes to relay a sequence of records between zones. Each parcel collects records for one
+ * interval, or until it is full.
  */
 class ParcelCount {
   count = 0;
@@ -152,7 +152,7 @@ export class TopicTraffic {
   }
 
   #count(request: CountedRequest, { topicId, isInternal }: CountedTopic, bytes: number, isFetch: boolean, hasKeys = false): void {
-    // Internal topics are never relayed.
+    // Internal topics are not counted, because their records are never relayed between zones through a bucket.
     if (isInternal || bytes === 0) return;
     const counts = this.#topics.get(topicId) ?? this.#add(topicId);
     const path = this.#findPath(request);
@@ -170,8 +170,8 @@ export class TopicTraffic {
     const counts = this.#topics.get(topicId) ?? this.#add(topicId);
     const path = this.#findPath(request);
     counts.shareFetched ??= newPaths();
-    // A zone proxy gets the records of share groups directly from the leader, and not through the object store, so they still cross
-    // zones.
+    // Records for share groups cross zones even if the topic is relayed. The proxy broker in the client's zone gets them directly from the
+    // leader, not through the object store.
     counts.shareFetched[path === "relayed" ? "crossed" : path] += bytes;
   }
 

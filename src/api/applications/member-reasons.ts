@@ -49,11 +49,12 @@ export interface MemberRequest {
 }
 
 /**
- * Explains whether the client was never a member of the group, or is no longer one. It was never a member if it commits offsets without a
- * generation, on a connection that has neither joined nor sent a heartbeat. Simpler tests fail:
- * - The member id proves nothing. In the consumer protocol, librdkafka sends one even with `assign()`. After a poll timeout, it sends its
- *   former generation without a member id.
- * - The generation alone proves nothing. After a poll timeout, Java's consumer protocol sends none, but its connection has sent heartbeats.
+ * Explains UNKNOWN_MEMBER_ID: the client either never was a member of the group, or is no longer one. It never was if it commits offsets
+ * without a generation, on a connection that has neither joined nor sent a heartbeat. Simpler tests would be wrong:
+ * - The member id proves nothing. With the consumer protocol, librdkafka sends one even if it uses `assign()`. After a poll timeout, it
+ *   sends its former generation without a member id.
+ * - The generation alone proves nothing. After a poll timeout, a Java client on the consumer protocol sends no generation, although it was
+ *   a member.
  */
 export function explainUnknownMember({ apiName, request, hasBeenMember, findDeparture }: MemberRequest): typeof NOT_A_MEMBER {
   const { groupId, memberId } = request as { readonly groupId?: string; readonly memberId?: string };

@@ -60,13 +60,13 @@ export interface FetchSessionRequest {
 
 export const NO_SESSION = 0;
 /**
- * The age from which a session may be evicted in favour of a larger one. A session that was unused for this long may be evicted for any new
- * session.
+ * A fetch session that is older than this may be evicted for a larger one. A session that has been unused for this long may be evicted for
+ * any new session.
  */
 export const MIN_EVICTION_AGE_MS = 120_000;
 /**
- * If the session cache is full and no session can be evicted, that result is remembered for at most this long. After that, a new search
- * also notices sessions that have lost partitions meanwhile.
+ * When the cache is full and a search finds no fetch session to evict, the search is skipped for up to this long. The limit exists because
+ * sessions can shrink, and so become evictable.
  */
 const REFUSAL_MS = 1_000;
 
@@ -89,8 +89,8 @@ export class FetchSessions {
   readonly #sessions = new Map<number, FetchSession>();
   #evictions = 0;
   /**
-   * The cached result of the last failed search for a session to evict. It saves repeating the search, because each consumer without a
-   * session asks for one with every request.
+   * The result of the last failed search for a fetch session to evict. It is cached because a consumer without a session asks for a new
+   * session in every request, and each would repeat the search.
    */
   #refusal = { untilMs: 0, upToSize: 0 };
 

@@ -3,8 +3,8 @@
  * maximum wait has passed.
  *
  * A broker that a failover has fenced must not mislead consumers. OFFSET_OUT_OF_RANGE and a diverging epoch make a consumer move its
- * position, so the broker first proves that it was not fenced. A response without records only needs the broker's lease, which is valid for
- * 10 s after it last saw that it was not fenced.
+ * position, so the broker proves that it is not fenced before it sends either. For a response without records, a valid lease is enough. The
+ * lease lasts 10 s from the last time the broker saw that it was not fenced.
  */
 import type { Signal } from "../../base/waits/plain-signal.ts";
 import type { Awaitable } from "../../partition/waiters/fetch-waiters.ts";
@@ -42,8 +42,8 @@ export interface FetchWaitOptions extends FetchReadOptions {
 }
 
 /**
- * Reads the partitions, and waits until there are `minBytes` or the maximum wait has passed. It never rejects. The caller releases the
- * read. For a fetch session, the read has only the partitions that may have changed (`session-partitions.ts`).
+ * Reads the partitions, and waits until there are `minBytes` or the maximum wait has passed. It never rejects. The caller must release the
+ * result (`releaseRead`). For a fetch session, the result has only the partitions that may have changed (`session-partitions.ts`).
  */
 export async function readWhenEnough(
   services: FetchWaitServices,
@@ -62,8 +62,8 @@ export async function readWhenEnough(
     if (session !== undefined) targets = listAwake(services, session, options);
     const reading = (former && tryReadAgain(services, former, options)) ?? readTargets(services, targets, options);
     const read: FetchRead = reading instanceof Promise ? await reading : reading;
-    // If the broker's lease has expired, a failover may have fenced it, and every partition must get an error. A fetch session skips its
-    // idle partitions, so the read is repeated to include them.
+    // If this broker's lease has expired, a failover may have fenced the broker, so every partition must get an error. The read above has
+    // skipped the fetch session's idle partitions, so repeat it to include them.
     const needsAll = session?.hasSleepers === true && read.bytes === 0 && fencing?.hasLease() === false;
     if (needsAll) continue;
     const hasWoken = session?.hasWoken === true;
@@ -77,8 +77,8 @@ export async function readWhenEnough(
       if (fencing !== undefined && read.isUrgent) await confirmResets(fencing, read);
       if (read.bytes === 0 && fencing?.hasLease() === false)
         for (const one of read.reads) if (one.log !== undefined) rejectUnverifiedLeader(one);
-      // If a partition's remaining offsets have no records, `coverGaps` adds an empty batch that moves the consumer to the end. Clients
-      // below Fetch v12 get it only if their wait was not cut short.
+      // If a partition's remaining offsets have no records, `coverGaps` adds an empty batch that moves the consumer to the end. Below Fetch
+      // v12, the batch is added only if the long poll was not interrupted.
       if (!waiters.isDraining && (!stopWaiting.aborted || context.apiVersion >= PASSES_GAPS_FROM_VERSION))
         coverGaps(read, options.maxBytes, services.crc32c);
       return read;

@@ -103,8 +103,8 @@ export class RepeatedFetches {
   check(poll: Poll, nowMs = this.#options.services.clock.monotonicMs()): void {
     const { repeated, context, beganMs, awaited } = poll;
     if (this.#tryShare(poll, nowMs)) return;
-    // The partitions of the earlier read are reused, because they remember the topic name of each topic id. That name decides which error
-    // the client gets if the topic was deleted during the wait.
+    // Reuse the partition list from the read before the wait, because it remembers the topic name for each topic id. If the topic was
+    // deleted during the wait, its name decides which error the client gets.
     const targets = awaited?.copyTargets() ?? listTargets(repeated.request);
     poll.resolve(hasClosed(context.connection) ? undefined : this.#options.serve(repeated.request, context, targets, nowMs - beganMs));
   }

@@ -67,7 +67,7 @@ export class RepeatedRequests<Kept> {
     return this.#last.request;
   };
 
-  /** Returns the cache entry of the request that was read last, or undefined if that request does not repeat. */
+  /** Returns the cache entry of `request`, or undefined if it is not cached. It works only for the request that `read` returned last. */
   find(request: FetchRequest): RepeatedRequest<Kept> | undefined {
     return this.#last?.request === request ? this.#last : undefined;
   }

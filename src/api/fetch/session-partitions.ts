@@ -36,8 +36,8 @@ export const weighPartition = (topic: string): number => 1 + (topic.length >> 8)
 interface SessionTopic {
   readonly members: Map<number, Member>;
   /**
-   * The topic's metadata. It is set while fetches may skip some of the topic's partitions as idle, so that ACLs can still be checked for
-   * them.
+   * The topic's metadata. Fetches skip idle partitions, but must still check their ACLs. So this is set while any of the topic's partitions
+   * may be idle.
    */
   view: TopicView | undefined;
 }

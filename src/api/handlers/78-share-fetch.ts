@@ -4,9 +4,9 @@
  * It supports share sessions, acknowledgements, and a long poll that acquires records (KIP-932). Version 2 adds the mode `record_limit`
  * (KIP-1206) and lock renewals (KIP-1222). The acknowledgements are stored before any record is acquired.
  *
- * ACLs, the quota and the broker's lease are checked at the moment when records are acquired, so also after a wait. A throttled request
- * still applies its acknowledgements and advances its session epoch. A broker that was taken over can deliver records again until its lease
- * ends or one of its writes is rejected.
+ * ACLs, the quota and the broker's lease are checked whenever records are acquired, including after a wait. A throttled request still
+ * applies its acknowledgements and advances its session epoch. A broker that was failed over can still redeliver records, until its lease
+ * expires or one of its writes is rejected.
  *
  * Unlike in Kafka, transaction markers and empty batches are never acquired, and aborted batches are not sent.
  */
@@ -44,8 +44,8 @@ import { type RecordCountServices, RecordCounts } from "../topics/record-counts.
 type Services = RecordCountServices & ShareRequestServices & Pick<ApiServices, "clientState" | "clock" | "logger" | "quotas" | "waiters">;
 
 /**
- * The maximum number of partitions in a share session that this broker's metadata does not have. The session keeps such partitions, because
- * they may just have been created.
+ * A share session may have at most this many partitions that are unknown in this broker's metadata. The session keeps such partitions,
+ * because they may just have been created.
  */
 const MAX_UNKNOWN_PARTITIONS = 1_000;
 
@@ -165,8 +165,8 @@ export class ShareFetchHandler extends BaseHandler<Services, ShareFetchRequest, 
       }
       if (results.values().some((result) => typeof result !== "string")) served.length = 0;
     }
-    // If no partition can be opened, the error waits until the request's deadline. Otherwise the client would repeat its request in a busy
-    // loop.
+    // If no partition can be opened, delay the error response until the request's deadline. Otherwise the client would repeat its request
+    // in a busy loop.
     if (isNoneServed && !isUrgent && errors.values().some(({ code }) => code === ErrorCodes.KAFKA_STORAGE_ERROR))
       await this.#waitOut(fetch);
     if (services.fencing?.hasLease() === false) for (const one of served) errors.set(one, NOT_LEADER);
@@ -195,8 +195,8 @@ export class ShareFetchHandler extends BaseHandler<Services, ShareFetchRequest, 
   }
 
   /**
-   * Returns the maximum size of the records that the client may acquire now. Returns undefined if the client is above its quota. It also
-   * does so if this broker's lease has expired, because a failover may then have fenced it.
+   * Returns how many bytes of records the client may acquire now. Returns undefined if the client is above its quota, or if this broker's
+   * lease has expired. A broker without a lease may have been fenced by a failover.
    */
   #getMaxBytes(fetch: Fetch): number | undefined {
     const { quotas, fencing } = this.services;

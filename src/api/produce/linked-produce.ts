@@ -3,14 +3,15 @@
  * then forwarded to the source.
  *
  * - Waiting: while a topic is being promoted to a writable topic, or its partition is moving to another broker, the whole request waits
- *   before its checks. Later requests of its connection wait behind it. So the batches are appended or forwarded in order afterwards.
+ *   before it is validated. Later requests of the same connection wait behind it, so the batches stay in order.
  * - Error codes: NOT_ENOUGH_REPLICAS if the batch was not written, and REQUEST_TIMED_OUT if it may have been. All clients retry both at
  *   this broker. The source's own error code is returned only if it is about the batch.
- * - Order: after a batch has failed with one of these codes, its connection writes nothing more to that partition, and is closed. If the
- *   batch was not even forwarded, the connection is closed only when the partition is writable again, because other topics share the
- *   connection. Later batches that are already at the source cannot be stopped. If they have no producer id, the client is made to retry
- *   them too, so that their last copies are in order.
- * - Producer ids: one that the source cluster may also have assigned is replaced (`metadata/links/early-producer-ids.ts`).
+ * - Order: after a batch has failed with one of these codes, the client's connection may write nothing more to that partition, and is
+ *   closed. If the batch was never forwarded, closing waits until the partition is writable again, because other topics share the
+ *   connection. Later batches that have already reached the source cannot be stopped. If they have no producer id, the client is made to
+ *   retry them too. They are then duplicated, but the retried batches are in order.
+ * - Producer ids: a batch's producer id is replaced if the source cluster may have assigned the same id
+ *   (`metadata/links/early-producer-ids.ts`).
  */
 
 import { Trouble } from "../../base/trouble.ts";
@@ -103,8 +104,8 @@ export class LinkedProduce {
   // --- delaying requests ---
 
   /**
-   * Delays a Produce request for a linked topic, for example until the topic's promotion has ended. `first` is the first thing to wait for,
-   * as `findWait` returned it. Calls `begin` when there is nothing more to wait for, or after a timeout.
+   * Delays a Produce request for a linked topic, for example until the topic's promotion has ended. It waits for `first`, a result of
+   * `findWait`, and then for whatever else `findWait` returns. It calls `begin` when there is nothing more to wait for, or after a timeout.
    */
   async hold<Begun>(request: ProduceRequest, context: RequestContext, first: Promise<unknown>, begin: () => Begun): Promise<Begun> {
     const { clock } = this.#services;
@@ -150,8 +151,9 @@ export class LinkedProduce {
     this.#behindSinceMs.delete(log);
     if (this.#forwarder.isFull) return clock.sleep(POLL_MS);
     if (earlier === undefined || !(records instanceof Uint8Array) || records.length < BATCH_HEADER_BYTES) return undefined;
-    // A new producer's second batch is not forwarded until its first has an outcome. Otherwise they could be reordered, because the source
-    // cluster accepts any sequence as a producer's first, and a newly elected leader there may reject one batch and accept the next.
+    // Do not forward a new producer's second batch until its first has an outcome. Otherwise the two could be reordered. A newly elected
+    // leader at the source cluster may reject the first batch. It would then accept the second, because an unknown producer may start at
+    // any sequence number.
     const { producerId } = readBatchProducer(records);
     const isPipelined = producerId < 0 ? queue?.hasWritten : log.knowsProducer(findSubstituteId(metadata.image, producerId) ?? producerId);
     return isPipelined ? undefined : earlier;
@@ -180,8 +182,8 @@ export class LinkedProduce {
   }
 
   /**
-   * Marks a validated batch to be appended or forwarded. It also replaces the batch's producer id if a link's source cluster may have
-   * assigned the same id.
+   * Tags a validated batch with "append" or "forward". It is forwarded to the source cluster if a cluster link copies the topic. The
+   * batch's producer id is replaced if a link's source cluster may have assigned the same id.
    */
   adopt(topic: TopicView, batch: ProducedBatch): ProducedBatch {
     const { metadata, crc32c } = this.#services;
@@ -283,8 +285,8 @@ export class LinkedProduce {
   }
 
   /**
-   * Closes the client's connection after it has received its responses. If another broker has forwarded the request, as a zone proxy, there
-   * is no such connection here. The request is then made to fail, which makes the proxy close the client's connection.
+   * Closes the client's connection once its responses are sent. If a zone proxy (another broker) has forwarded the request, the client is
+   * connected to that proxy instead. This method then fails the request, which makes the proxy close the connection.
    */
   #end(produce: Produce): void {
     const { connection } = produce.context;

@@ -25,10 +25,10 @@ export type SchemaDemandServices = Pick<
 >;
 
 /**
- * A validated batch, with the work that remains before its append.
- * - `unverified` lists schema ids that the registry has yet to confirm. If it is set, `confirm` must accept the batch first. It is always
- *   set, perhaps as an empty list, if `valueCheck` is set.
- * - `linked` says whether a batch for a topic of a cluster link is appended or forwarded (`linked-produce.ts`).
+ * A validated batch, with the work that remains before it is appended.
+ * - `unverified` lists schema ids that the registry has yet to confirm. If the field is set, `confirm` must accept the batch first. A batch
+ *   with `valueCheck` always has this field, even if the list is empty.
+ * - `linked` is set for a topic of a cluster link. It says whether the batch is appended here or forwarded (`linked-produce.ts`).
  */
 export type ProducedBatch = CheckedBatch & {
   readonly unverified?: readonly UnverifiedId[];
@@ -89,8 +89,8 @@ export class SchemaDemands {
   }
 
   /**
-   * Checks the batch's schema ids with the registry, and its values with the checker process. A permanent rejection is returned, whereas a
-   * retriable error is written into the partition's response. The promise never rejects.
+   * Checks the batch's schema ids with the registry, and its values in the child process that validates records. It returns a permanent
+   * rejection, if there is one. A retriable error is instead written into the partition's response. The promise never rejects.
    */
   async confirm({ context, response }: Request, { batch, answer, log }: Append, timeoutMs: number): Promise<BatchRefusal | undefined> {
     const { bytes, unverified, valueCheck } = batch;

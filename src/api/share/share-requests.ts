@@ -1,4 +1,7 @@
-/** What ShareFetch and ShareAcknowledge have in common: the checks of a request, its acknowledgements, and the hints at new leaders. */
+/**
+ * Code that ShareFetch and ShareAcknowledge have in common. It validates requests, processes acknowledgements, and tells clients about new
+ * leaders.
+ */
 import { findQueuesFormatError, getShareLevel } from "../../metadata/features.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { AcknowledgementBatch, AcknowledgeTopic, LeaderIdAndEpoch } from "../../protocol/messages/share-acknowledge.ts";
@@ -128,8 +131,9 @@ async function acknowledgeOne(
     return partitions.find(place.topicId, place.partition) === "not-owner" ? NOT_LEADER : errorOf(ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION);
   }
   const result = await shared.acknowledge(memberId, runs);
-  // A stored acknowledgement proves that this broker is still the leader, because the share coordinator rejects writes from a replaced one.
-  // Any other result comes from memory. It is returned only while the broker's lease says that no failover has fenced it.
+  // If the acknowledgement was stored, this broker is still the partition's leader, because the share coordinator rejects writes from a
+  // replaced leader. Any other result comes from memory and proves nothing. So return it only while this broker's lease shows that no
+  // failover has fenced it.
   return result === "stored" || fencing?.hasLease() !== false ? ACKNOWLEDGE_ERRORS[result] : NOT_LEADER;
 }
 
@@ -158,8 +162,8 @@ function readAcknowledgements(batches: readonly AcknowledgementBatch[], mayRenew
 }
 
 /**
- * The value of `currentLeader` in a share response for an error without a known leader. It must be set explicitly, because the field's
- * default names broker 0. After any error, franz-go would go to that broker and stay there.
+ * The value of `currentLeader` in a share response when an error has no known leader. It must be set explicitly, because the field defaults
+ * to broker 0. With that default, the franz-go client would switch to broker 0 after any error, and stay there.
  */
 export const NO_HINT: LeaderIdAndEpoch = { leaderId: -1, leaderEpoch: -1 };
 

@@ -29,8 +29,8 @@ export class LagHistory {
   /** The time of each row's last sample, as the wall-clock time divided by STEP_MS (10 s). */
   readonly #lastSteps: number[] = [];
   /**
-   * The time at which each consumer group was deleted, as the wall-clock time divided by STEP_MS (10 s). It is reported so that lag history
-   * from before the deletion, which an earlier coordinator may still have, can be ignored.
+   * The time at which each consumer group was deleted, as the wall-clock time divided by STEP_MS (10 s). An earlier coordinator may still
+   * have lag history from before the deletion. Reporting this time lets the reader ignore that history.
    */
   readonly #deletionSteps = new BoundedMap<string, number>(DELETIONS_MAX);
   #sweptStep = 0;
@@ -81,8 +81,8 @@ export class LagHistory {
         lag += get(row, RECORDS) - 1;
         lagMs = Math.max(lagMs, get(row, MS) - 1);
       }
-      // `lagMs` is the highest lag in time among the topics for which that is known. If it is 0 although the group lags in records, the
-      // lagging topics have no known time, so the group's lag in time is unknown.
+      // `lagMs` is the highest time lag among the topics whose time lag is known. It can be 0 even though the group lags in records. That
+      // means the lagging topics have no known time lag, so the group's time lag is unknown too.
       const isTimeKnown = lagMs > 0 || (lagMs === 0 && lag === 0);
       return isSampled ? [{ firstStep, endStep, lag, lagMs: isTimeKnown ? lagMs : null, isPartial }] : [];
     });

@@ -32,8 +32,9 @@ type Services = Pick<ApiServices, "authorizer" | "credentials" | "metadata">;
 const MAX_NAME_LENGTH = 512;
 
 /**
- * The ACLs and users that requests are adding right now, so that they count towards their tenant's limit before they are stored. The key is
- * the broker's `Services` object. Each request contributes one list, which repeats a tenant's name once for each new entry.
+ * Tracks the ACLs and users that are being added right now, so that they count towards their tenant's limit before they are stored. The key
+ * is the broker's `Services` object. The value has one list for each request, with the tenant's name once for every ACL or user that it
+ * adds.
  */
 const UNDER_WAY = new WeakMap<Services, Set<readonly string[]>>();
 
@@ -103,9 +104,9 @@ export class AccessScope {
   }
 
   /**
-   * Returns the ACLs to store, each with whether it is in force or only offered. They must have passed the checks. An ACL that shares a
-   * topic is normally only offered until the reading tenant accepts it. An operator acts for both tenants, so no acceptance is needed.
-   * Repeating an accepted ACL leaves it accepted.
+   * Returns the ACLs to store, each with whether it is in force or only offered. The caller must have validated them. An ACL that shares a
+   * topic with another tenant is normally only offered, until that tenant accepts it. An operator acts for both tenants, so an operator's
+   * ACL is in force at once. Adding an accepted ACL again leaves it accepted.
    */
   planAdditions(acls: readonly Acl[]): (readonly [Acl, AclState])[] {
     const { image } = this.#services.metadata;
@@ -115,16 +116,17 @@ export class AccessScope {
       if (sharing === undefined || this.#tenants === undefined) return [[acl, true]];
       if (!this.#tenants.has(sharing.owner)) return this.#mayAccept(acl) ? [[acl, true]] : [];
       if (this.#tenants.has(sharing.reader)) return [[acl, true]];
-      // A tenant's offer to share a topic for READ needs no acceptance if the same principal has already accepted a share from that tenant.
-      // Otherwise the topic could be listed for a consumer that may only describe it, and that consumer would fail.
+      // Normally the reader must accept a topic that another tenant offers. A READ offer takes effect at once if this principal has already
+      // accepted an offer from the same tenant. Otherwise a consumer could see the topic in its metadata without being allowed to read it,
+      // and would fail.
       const isExpected = acl.operation === Operation.READ && isFromAcceptedOwner(image, acl);
       return [[acl, ACLS.get(image, acl) ?? (isExpected ? true : OFFERED)]];
     });
   }
 
   /**
-   * Checks that the new ACLs and users fit within their tenant's limit, and calls `add`. The argument of `add` is undefined if they fit,
-   * and otherwise the error to return. Until `add` has finished, they count towards that limit for other requests.
+   * Checks that the new ACLs and users fit within their tenant's limit, and calls `add`. It passes undefined if they fit, and otherwise the
+   * error to return. While `add` runs, other requests count these ACLs and users against the limit too.
    */
   async withRoom<Result>(
     { acls = [], users = [] }: { readonly acls?: readonly Acl[]; readonly users?: readonly string[] },
@@ -178,7 +180,10 @@ export class AccessScope {
   }
 }
 
-/** Returns the tenant's name for each ACL and user that belongs to a tenant. The names repeat, so that they can be counted. */
+/**
+ * Returns one tenant name for each ACL and each user that belongs to a tenant. Duplicates are kept, so that the caller can count entries by
+ * tenant.
+ */
 function listTenantsOf(tenants: readonly Tenant[], acls: readonly Acl[], users: readonly string[]): string[] {
   return [...acls.map((acl) => findAclTenant(tenants, acl) ?? tryReadSharing(acl)?.owner), ...users.map(tryReadUserTenant)].filter(
     (tenant) => tenant !== undefined,

@@ -1,6 +1,6 @@
 /**
- * Rejects an ALLOW ACL that would have no effect, because a tenant's users cannot access resources outside their tenant whatever the ACLs
- * say.
+ * Rejects ALLOW ACLs that would have no effect. A tenant's users cannot access resources outside their tenant, so an ACL that allows it is
+ * useless.
  */
 
 import { findTopicNameError } from "../../config/topics/topic-names.ts";

@@ -1,6 +1,6 @@
 /**
- * Finds the transactions of which a backup point would have only a part, and waits until the brokers have uploaded the rest
- * (docs/decisions/0044-a-point-completes-its-transactions.md). It only reads the cluster's bucket.
+ * Finds the committed transactions that a backup's restore point would contain only in part, and waits until the brokers have uploaded the
+ * rest (docs/decisions/0044-a-point-completes-its-transactions.md). It does not write to the cluster's bucket.
  */
 import type { AuditedCluster } from "../../audit/audited-cluster.ts";
 import { unlessTrouble } from "../../base/trouble.ts";
@@ -33,7 +33,7 @@ export interface SearchOptions {
    * search starts.
    */
   readonly later: LaterRanges;
-  /** The time at which the point's metadata image, `later.base`, was read. */
+  /** The time at which the restore point's cluster metadata (`later.base`) was read. */
   readonly baseMs: number;
   /**
    * The time at which the metadata log was last read before the search for commits. Transactions committed up to then belong to the restore
@@ -98,8 +98,8 @@ export async function findCommits(options: SearchOptions, world: BackupWorld): P
   await scanAdded(true);
   if (tracker.lacksPartitions) await scanRemoved(image, sinceMs, scanner);
   const removed = new RemovedMarkers({ cluster, image, tracker, sinceMs, scanNewest: scanNewest.bind(undefined, scanner, sinceMs) }, world);
-  // Tells whether a commit marker can still arrive for a partition. It cannot if the partition was deleted or created meanwhile, or if
-  // its new uploads could not be tracked to its end.
+  // Returns whether the search can still find a commit marker for a partition. It cannot if the partition was deleted or created meanwhile,
+  // or if the search has lost track of the partition's uploads before its end offset.
   const isFollowed = ({ topic, partition }: TopicPartition): boolean => {
     const topicId = image.getTopic(topic)?.topicId;
     if (topicId === undefined || image.getPartitionState(topicId, partition) === undefined) return false;
@@ -163,8 +163,8 @@ async function scanRemoved(image: ClusterImage, sinceMs: number, scanner: Scanne
 }
 
 /**
- * Scans segment objects for commit markers and transaction state, newest first, for as long as `isNeeded` returns true. What it finds
- * counts as a part of the restore point's own metadata. It stops at the first object that was stored before `sinceMs`.
+ * Scans segment objects for commit markers and transaction state, newest first. It stops when `isNeeded` returns false, or at the first
+ * object that was stored before `sinceMs`. The results are treated as if the restore point already contained them.
  */
 async function scanNewest(
   scanner: Scanner,
@@ -208,9 +208,9 @@ function makeNewestFinder(image: ClusterImage, { log }: AuditedCluster): (place:
   const find = ({ topic: name, partition }: TopicPartition): number | undefined => {
     const topic = image.getTopic(name);
     const state = topic && image.getPartitionState(topic.topicId, partition);
-    // The restore point's metadata lacks this partition of a transaction. If the partition was deleted, no commit marker is expected
-    // (undefined). If it was created after the point, a marker is expected (0). The point cannot have it, so the transaction is reported as
-    // partial.
+    // A transaction names this partition, but the restore point's metadata lacks it. If the partition was deleted, return undefined, so
+    // that no commit marker is expected. If it was created after the restore point, return 0, so that a marker is expected. The restore
+    // point cannot contain that marker, so the transaction is reported as partial.
     if (topic === undefined || state === undefined) return partition < (log.image.getTopic(name)?.partitionCount ?? 0) ? 0 : undefined;
     if (!hasOwnTransactions(image, topic)) return undefined;
     let newestMs = state.ranges.count === 0 && state.committedEndOffset > 0 ? Number.POSITIVE_INFINITY : 0;

@@ -27,8 +27,9 @@ export const dropWholeGaps = (offsets: number): number => offsets % GAP_STEP;
 function countInGap([start, end]: Gap, from: number, to: number): number {
   const offsets = Math.max(0, Math.min(end, to) - Math.max(start, from));
   const rest = dropWholeGaps(offsets);
-  // `rest` normally counts the records in the overlap of [from, to) with this range. If it exceeds the number of records in the whole
-  // range, `from` or `to` lies among the skipped offsets. The whole overlap then counts as skipped.
+  // `offsets` is the length of the overlap between [from, to) and the gap's range. Normally `rest` is the number of records in that
+  // overlap. If it exceeds the number of records in the gap's whole range, then `from` or `to` lies among the skipped offsets. In that case
+  // the whole overlap counts as skipped.
   return rest <= dropWholeGaps(end - start) ? offsets - rest : offsets;
 }
 

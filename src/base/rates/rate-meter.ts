@@ -5,7 +5,7 @@
 
 export class RateMeter {
   #level = 0;
-  /** The rate at which the bucket drains. Events before the first rate is known are forgotten. */
+  /** The rate at which the leaky bucket drains. It is infinite until `getRoom` is first called, so earlier events do not count. */
   #rate = Number.POSITIVE_INFINITY;
   #atMs: number;
 
@@ -34,7 +34,7 @@ export class RateMeter {
     return missing <= 0 ? 0 : (missing / rate) * 1000;
   }
 
-  /** Returns whether the bucket has drained completely. */
+  /** Returns whether the leaky bucket has drained completely, so that no past event counts any more. */
   isIdle(nowMs: number): boolean {
     this.#settle(nowMs);
     return this.#level === 0;

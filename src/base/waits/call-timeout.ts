@@ -39,7 +39,7 @@ export class CallTimeout {
     return this.#expired;
   }
 
-  /** The caller gave up. */
+  /** True if the caller's signal has aborted before the deadline. */
   get aborted(): boolean {
     return !this.#expired && this.#controller.signal.aborted;
   }

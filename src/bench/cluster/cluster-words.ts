@@ -69,7 +69,7 @@ export function listBillParts({ dollarsPerMonth, retentionDays, storedBytes, has
   ];
 }
 
-/** What the bill includes, and how far it can be trusted. */
+/** Returns notes that say what the benchmark's cost estimate includes, and how accurate it is. */
 export function listBillNotes({ service, measuredMs, objectShare, hasZones, unknownZoneDollarsPerMonth, partialBrokers }: Bill): string[] {
   const partial = `${partialBrokers.length === 1 ? "broker" : "brokers"} ${partialBrokers.join(", ")}`;
   const notes = [

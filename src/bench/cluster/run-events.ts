@@ -24,7 +24,7 @@ export type RunEvent = Pick<EventReport, "atMs" | "kind" | "severity" | "broker"
 
 const isLoss = ({ kind }: RunEvent): boolean => kind === "wal-abandoned";
 
-/** A cluster that reports a loss of records fails the run, whichever topic they were in. */
+/** Fails the benchmark run if the cluster has reported lost records, in any topic. */
 export function addReportedLosses(result: BenchResult, events: readonly RunEvent[]): BenchResult {
   const losses = events.filter(isLoss).map(
     ({ message }): Violation => ({
@@ -80,7 +80,10 @@ export class RunEvents {
     return [...this.#kept.values()].map((event) => ({ ...event, atMs: Math.round(event.atMs - startedAtMs) }));
   }
 
-  /** Drops one event to make room: the oldest routine event, or else the oldest failure, and a data loss only as a last resort. */
+  /**
+   * Drops one event to make room. It picks the oldest routine event, or else the oldest failure. A report of data loss is dropped only as a
+   * last resort.
+   */
   #dropOne(): void {
     const all = [...this.#kept];
     this.#kept.delete((all.find(([, { severity }]) => severity === "info") ?? all.find(([, event]) => !isLoss(event)) ?? all[0]!)[0]);

@@ -89,9 +89,9 @@ async function prepareUndelete(inputs: LinkInputs, topicIds: readonly string[]):
 }
 
 /**
- * Returns whether any broker runs a release before 0.2.0, which would lose Iceberg tables when a cluster link is resynced. Such a release
- * is recognized by reporting no git commit. Rejects if the controller does not respond, because the controller's release decides whether a
- * table survives the resync.
+ * Returns whether any broker runs a release before 0.2.0, which would lose Iceberg tables when a cluster link is resynced. Those releases
+ * are recognized because they report no git commit. Rejects if the controller does not respond, because the controller's release decides
+ * whether a table survives.
  */
 async function findsEarlyRelease({ cluster, metadata }: LinkInputs): Promise<boolean> {
   const brokers = await cluster.admin.describeBrokers(PEERS_DEADLINE_MS);

@@ -1,6 +1,7 @@
 /**
- * Checks at startup that the WAL's buckets support conditional writes, with `wal=s3://` and `express:`. A failover fences the old broker by
- * creating its next WAL object. Without conditional writes, that broker could overwrite the object and continue.
+ * Checks at startup that the WAL's buckets support conditional writes. It applies to `wal=s3://` and `express:`. A failover fences a broker
+ * by creating the WAL object that the broker would write next. Without conditional writes, the broker could overwrite that object and
+ * continue.
  */
 
 import { Trouble } from "../../base/trouble.ts";
@@ -16,8 +17,8 @@ import type { StartRetry } from "./start-retry.ts";
 const CHANGING_DEADLINE_MS = 3_000;
 
 /**
- * Probes the WAL's buckets for conditional writes. Rejects with a Trouble. If the WAL can move its replica, an outage of such a bucket is
- * ignored, because the WAL can use the cluster's bucket instead.
+ * Checks that the WAL's buckets support conditional writes, and rejects if they do not. An unavailable bucket is ignored if the WAL can
+ * switch replicas, because the WAL can then use the cluster's bucket instead.
  */
 export async function probeSideStore(config: Config, world: World, clusterId: string, retry: StartRetry): Promise<void> {
   const probeFolder = async (scoped: ObjectStore): Promise<void> => {
@@ -35,8 +36,8 @@ export async function probeSideStore(config: Config, world: World, clusterId: st
 }
 
 /**
- * Returns a copy of an object store error that names the setting `wal` or `zone.buckets`. The errors of every store name `object.store`,
- * which is the wrong setting for a WAL's bucket.
+ * Rewrites an object store error so that it names the setting `wal` or `zone.buckets`. Store errors always name `object.store`, which is
+ * the wrong setting for a WAL's bucket.
  */
 export function blameWalSetting(trouble: Trouble, config: Pick<Config, "walRemote" | "zoneBuckets">): Trouble {
   const { code, retryable, exitCode } = trouble;

@@ -1,7 +1,7 @@
 /**
- * Checks that a WAL disk which can be moved between machines still belongs to this broker, by reading its header. If the disk was forcibly
- * attached to another machine, reads fail here. Even an idle broker must exit then, because the broker on the other machine refuses to
- * start while this one responds.
+ * Some WAL disks can be moved between machines. This file checks that such a disk still belongs to this broker, by reading the WAL's
+ * header. If the disk was forcibly attached to another machine, the read fails. This broker must then exit even if it is idle, because the
+ * broker on the other machine refuses to start while this one responds.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";

@@ -1,4 +1,4 @@
-/** Constructs the comparison of this broker's volume with those of the other brokers. */
+/** Constructs the check that compares this broker's WAL volume with the volumes of the other brokers. */
 import { VolumeWatch } from "../../cluster/load/volume-watch.ts";
 import type { Config } from "../../config/config.ts";
 import { readVolumeLimits } from "../../config/machine-share.ts";

@@ -9,10 +9,10 @@ import { type Check, unknown } from "./doctor-rows.ts";
 type PlacesConfig = Pick<Config, "objectStore" | "walRemote" | "zoneBuckets" | "table" | "getStatic">;
 
 /**
- * Returns the rows about the vendor-specific settings of all configured buckets. A row's name starts with the role of its bucket, such as
- * "WAL bucket ", except for the cluster's bucket.
- * If the WAL has any kind of remote replica, the cluster's bucket is checked as one with short-lived objects. The reason is that the WAL is
- * written there while the usual replica is unavailable.
+ * Checks the vendor-specific settings of all configured buckets, and returns rows for the report of `weir doctor`. A row's name starts with
+ * the role of its bucket, such as "WAL bucket ". Rows for the cluster's bucket have no such prefix.
+ * If the WAL has a remote replica, the cluster's bucket is checked as a bucket with short-lived objects, because the WAL is written there
+ * while its usual replica is unavailable.
  */
 export async function checkFindings(
   config: PlacesConfig,

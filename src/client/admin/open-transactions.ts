@@ -96,8 +96,8 @@ export async function abortTransaction(
       if (owner < 0) return "not-owner";
       return (await askBroker(await client.broker(owner), TRANSACTION_OUTCOME_CALL, { topic, partition, firstOffset }))?.outcome;
     }
-    // The abort request is repeated on each poll until the transaction is seen to end. One request is not enough, because a busy
-    // coordinator answers CONCURRENT_TRANSACTIONS just like one that has begun the abort.
+    // Repeat the abort request on each poll until the transaction is seen to end. One request is not enough, because
+    // CONCURRENT_TRANSACTIONS is ambiguous. It can mean that the coordinator has begun the abort, or that it was too busy.
     const isEnding = found.state === "ending" ? state !== "ending" : found.state === "unknown" && isRequested;
     if (!isEnding) await requestAbort(client, found);
     isRequested = true;
@@ -114,9 +114,9 @@ export async function abortTransaction(
 }
 
 /**
- * Requests the abort. An ongoing transaction is aborted by its coordinator in all partitions, and its producer is fenced. A hanging one
- * gets an abort marker in this partition. If the transaction has ended meanwhile, nothing changes, except that a broker of an earlier
- * release would abort the producer's next one.
+ * Requests the abort of a transaction. An ongoing transaction is aborted by its coordinator in all partitions, and its producer is fenced.
+ * A hanging transaction gets an abort marker in this partition only. If the transaction has ended meanwhile, nothing changes. An older
+ * broker, however, would abort the producer's next transaction instead.
  */
 async function requestAbort(client: KafkaClient, open: OpenTransaction): Promise<void> {
   const { state, transactionalId, coordinator, producer, topic, partition, firstOffset, startTimestampMs } = open;

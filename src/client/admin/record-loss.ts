@@ -21,7 +21,10 @@ import { readGaps } from "./topics/read-gaps.ts";
 export interface RecordLoss {
   /** The number of records that the new retention would delete. For `retention.bytes`, all records are assumed to have the same size. */
   readonly deleted: bigint;
-  /** The number of remaining records that would newly be subject to log compaction. */
+  /**
+   * If the change turns on log compaction, the number of records that it would then apply to. Records that retention would delete are not
+   * included.
+   */
   readonly compacted: bigint;
   readonly total: bigint;
 }
@@ -52,7 +55,8 @@ export async function findLossOfDefaults(client: KafkaClient, changes: SettingCh
   const deciding = changes.filter(([setting]) => DECIDING.some((each) => setting === `log.${each}`));
   const ofTopics = deciding.map(([setting, value]) => [setting.slice("log.".length), value] as const);
   if (ofTopics.length === 0) return undefined;
-  // The loss from removing a broker default is unknown, because DescribeConfigs for a topic does not show which value would apply then.
+  // If a broker default is being removed, the number of lost records is unknown. DescribeConfigs for a topic does not show which value
+  // would apply afterwards.
   if (ofTopics.some(([, value]) => value === null)) return "unknown";
   const topics = (await client.retrying(() => client.metadata(null))).topics.filter(({ isInternal }) => !isInternal);
   if (topics.length > MOST_TOPICS) return "unknown";

@@ -57,8 +57,8 @@ export function writeReaderLines(
 }
 
 /**
- * Returns the example SELECT statement for a table. A name is put in the quote character `mark` only if it begins with a digit. No other
- * needs quotes, because names have only letters, digits and `_`, and after a dot even SQL keywords are read as names.
+ * Returns the example SELECT statement for a table. A name is quoted, with the character `mark`, only if it begins with a digit. Other
+ * names need no quotes, because they have only letters, digits and `_`, and after a dot even SQL keywords are read as names.
  */
 function writeSelect({ namespace, name }: TableAddress, mark: string): string {
   const parts = [namespace, name].map((part) => (/^\d/.test(part) ? mark + part + mark : part));

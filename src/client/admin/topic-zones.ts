@@ -14,7 +14,7 @@ export async function findZoneWarning(
 ): Promise<string | undefined> {
   const zone = parseTopicValue(ZONE_SETTING, settings.findLast(([name]) => name === ZONE_SETTING)?.[1]);
   if (!zone) return undefined;
-  // A failure of this request is ignored, because the settings are already stored.
+  // Ignore a failure of this Metadata request. It only serves a warning, and the topic's settings are already stored.
   const metadata = await client.metadata([]).catch(ignoreTrouble);
   if (metadata === undefined) return undefined;
   const racks = new Set(metadata.brokers.flatMap(({ rack }) => rack ?? []));

@@ -28,10 +28,10 @@ export function chooseComparedAcls({ tenant, otherTenants = [] }: LinkStatus): B
 }
 
 /**
- * Compares the ACLs of a cluster link's source with those of this cluster. An ACL that only one of them has fails the verification, with
- * two exceptions that are only notes:
- * - The link's topics were promoted or failed over, after which the operator may have changed ACLs to lock the source.
- * - Only this cluster has the ACL, and its principal occurs in no ACL of the source. It may be one of this cluster's own users.
+ * Compares the ACLs of a cluster link's source with those of this cluster. The verification fails if an ACL exists in only one of them. In
+ * two cases, such an ACL is only reported as a note:
+ * - The link's topics were promoted or failed over. The operator may then have changed ACLs to lock clients out of the source.
+ * - Only this cluster has the ACL, and no ACL of the source names its principal. That principal may be one of this cluster's own users.
  */
 export function compareAcls({ topics }: LinkStatus, { source, copy }: Both<readonly Acl[]>): Verdict {
   const [differences, notes]: [Finding[], Finding[]] = [[], []];

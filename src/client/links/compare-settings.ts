@@ -9,8 +9,8 @@ import type { Both } from "./cluster-view.ts";
 import type { Finding, Verdict } from "./findings.ts";
 
 /**
- * The settings that decide which records a topic accepts and keeps. These must be equal also where the source inherits them from its
- * brokers.
+ * The settings that decide which records a topic accepts and keeps. They must be equal in both clusters, even if the source topic only
+ * inherits them from its brokers.
  */
 const DECISIVE = TOPIC_SETTINGS.flatMap(({ name, isAlwaysCompared }) => (isAlwaysCompared ? name : [])).sort();
 

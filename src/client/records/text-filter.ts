@@ -10,7 +10,10 @@ const OVERLAP_BYTES = 1024;
 const ESCAPE = /\\(?:u[0-9a-fA-F]{4}|["\\/bfnrt])/g;
 const ESCAPED: Readonly<Record<string, string>> = { b: "\b", f: "\f", n: "\n", r: "\r", t: "\t" };
 const PUNCTUATION = /[:,{}[\]]/;
-/** Matches search texts in which spaces around JSON punctuation are ignored. In other texts, such as "Doe, Jane", a space counts. */
+/**
+ * Matches a search text that looks like JSON. Only in such a text are the spaces around punctuation ignored. In "Doe, Jane", for example,
+ * the space must match.
+ */
 const LOOKS_LIKE_JSON = /"\s*[:,}\]]|[:,{[]\s*"|[{[]/;
 
 const UTF8 = new TextDecoder("utf-8", { ignoreBOM: true });
@@ -34,8 +37,8 @@ export function makeTextFinder(text: string): (bytes: Uint8Array) => Generator<v
   const literal = text.toLowerCase();
   const resolved = resolveEscapes(text).toLowerCase();
   const compacted = LOOKS_LIKE_JSON.test(text) ? compact(resolved) : undefined;
-  // The parts of the search text between JSON punctuation. They are a cheap first test, because the spaces are removed from a piece of a
-  // record only if it contains all of them.
+  // The search text, split at JSON punctuation. These words give a cheap first test. Only if a record's text contains all of them are its
+  // spaces removed for the full comparison.
   const words = compacted?.split(PUNCTUATION) ?? [];
   const overlapBytes = OVERLAP_BYTES + OVERLAP_BYTES_PER_CHARACTER * text.length;
 

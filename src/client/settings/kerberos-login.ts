@@ -95,7 +95,8 @@ async function tryLogIn(gssapi: Gssapi, source: TicketSource, target: string, se
     // If the GSSAPI library fails to renew a ticket from the keytab, it keeps the old one for a while, and reports only that it has
     // expired. The login is then tried once more without the cached ticket.
     const isStale = !hasSent && source.kind === "keytab" && trouble.message.includes("expired");
-    // Cached tickets are dropped, because a rejected one may be for a key that the broker no longer has.
+    // Drop the cached Kerberos tickets. The broker may have rejected a ticket because it no longer has the key that the ticket was issued
+    // for.
     if (isRefused || isStale) await gssapi.forgetTickets(source).catch(ignoreTrouble);
     if (isStale && mayRetry) return await tryLogIn(gssapi, source, target, send, false);
     if (isRefused) throw fail(`${trouble.message} (service ${target})`, "the broker's log names the cause");

@@ -59,8 +59,8 @@ export function tryReadIamLogin(
   let isDenied = false;
   let replacedMs = Number.NEGATIVE_INFINITY;
   const login = tokenLogin(async () => {
-    // After a denied login, a new credential provider chain is created. The AWS SDK's old chain would keep a revoked session until it
-    // expires, and a replaced access key for ever. If the new chain finds no credentials, the old one is kept.
+    // After a denied login, create a new credential provider chain. The AWS SDK's old chain would keep using a revoked session until it
+    // expires, and would never notice a replaced access key. If the new chain finds no credentials, the old chain is kept.
     if (isDenied && Math.abs(clock.wallMs() - replacedMs) >= AFTER_DENIAL_MS) {
       [isDenied, replacedMs] = [false, clock.wallMs()];
       const next = makeChain();

@@ -51,7 +51,10 @@ const BETWEEN_ROUNDS_MS = 4_000;
  * do not add up. At least `leastPauseMs` passes between the end of one round and the start of the next.
  */
 const FILL_STEP = { everyMs: 5_000, leastPauseMs: 1_000 };
-/** The backoff after rounds in which every move has failed. Each attempt may pause partitions, for 2 s if the object store is slow. */
+/**
+ * The backoff after a round in which every partition move has failed. It is needed because each attempt may block appends to the
+ * partitions, for up to 2 s if the object store is slow.
+ */
 const AFTER_FAILURES: Backoff = { firstPauseMs: 1_000, maxPauseMs: 60_000 };
 const ASK_WITHIN_MS = 2_000;
 const GIVE_WITHIN_MS = 20_000;
@@ -70,14 +73,17 @@ export class Balancer {
   readonly #localTopics: LocalTopics;
   readonly #zonedTopics: ZonedTopics;
   readonly #stability: Stability;
-  /** The last time at which each overloaded broker had no partition that the balancer could move, by node id. */
+  /** For each overloaded broker, the last time at which the balancer found no partition that it could move away. The key is the node id. */
   readonly #stuckMs = new Map<number, number>();
-  /** The time at which each reason why the balancer moves no partitions was last logged. The key is the reason's `rule` and the node id. */
+  /**
+   * The balancer logs its reasons for not moving partitions. This has the time at which each reason was last logged, keyed by the reason's
+   * `rule` and the node id.
+   */
   readonly #loggedMs = new Map<string, number>();
   /**
-   * `nodeIds` has the new brokers that still lack partitions, but could get them only from brokers that do not report their load. The
-   * balancer cannot plan such moves, so it stops treating those brokers as new. `reporting` has the node ids of the brokers that do report
-   * their load. When it changes, `nodeIds` is cleared.
+   * `nodeIds` has the new brokers that the balancer has stopped trying to fill. They still lack partitions, but could get them only from
+   * brokers that do not report their load, and such moves cannot be planned. `reporting` lists the brokers that do report their load. When
+   * that list changes, `nodeIds` is cleared.
    */
   #parked = { reporting: "", nodeIds: new Set<number>() };
   #pausedUntilMs = 0;
@@ -102,7 +108,7 @@ export class Balancer {
     });
   }
 
-  /** The earliest time of the next round, by the monotonic clock. */
+  /** The earliest monotonic time at which the balancer may start its next round of partition moves. */
   get notBeforeMs(): number {
     return Math.max(this.#stability.changedMs + STABLE_MS, this.#pausedUntilMs, this.#failed.untilMs);
   }
@@ -209,9 +215,9 @@ export class Balancer {
   }
 
   /**
-   * Returns a function that tells whether partitions should move from one broker (`giver`) to another (`taker`) now. Normally their
-   * difference in load must have lasted for some time (`MoveDelay`). While a new broker is receiving its share of partitions, no pair of
-   * brokers has to wait.
+   * Returns a function that tells whether partitions should move from one broker (`giver`) to another (`taker`) now. Normally the two
+   * brokers' loads must have differed for some time (`MoveDelay`). That delay is waived for all brokers while a new broker is being filled
+   * with partitions.
    */
   #getIsDue({ isByLoad, usages, mean }: Situation): IsDue {
     const nowMs = this.#options.clock.monotonicMs();
@@ -309,7 +315,7 @@ export class Balancer {
 
   /**
    * Asks the broker `fromNodeId` to move the partitions in `batches` to their target brokers. Returns `fromNodeId` if any partition has
-   * moved, or if a broker of an earlier release has accepted a move.
+   * moved, and otherwise undefined. For a broker of an earlier release, it is enough that it has accepted a move.
    */
   async #give(fromNodeId: number, batches: readonly Batch[]): Promise<number | undefined> {
     const { metadata, brokers, admin } = this.#options;

@@ -1,23 +1,27 @@
 /**
- * Keeps the balancer from moving partitions to a broker that transfers few bytes, but whose event loop is busy with requests without
- * records, such as heartbeats. The share of the event loop that those requests take is the broker's overhead. The code does no I/O.
+ * Keeps the balancer from moving partitions to a busy broker. A broker can transfer few bytes and still be busy with requests that carry no
+ * records, such as heartbeats. The fraction of the event loop that those requests take is the broker's overhead. The code does no I/O.
  *
- * Such a broker receives no partitions. But its overhead is no reason to move partitions away from it. Nobody knows which partitions its
- * clients would follow, so the overhead would move back and forth.
+ * Overhead is no reason to move partitions away from a broker, though. It is unknown which partitions its clients would follow, so the
+ * overhead would only move back and forth.
  */
 import type { LoadReport } from "../load/load-report.ts";
 import { formatUse } from "./round.ts";
 import { mayTake, type Usage, useOf } from "./usage.ts";
 
 /**
- * A broker counts as busy only if its overhead (the share of its event loop for requests without records) exceeds the lowest broker's by
- * more than this. Brokers with equally many clients differ by less.
+ * A broker's overhead is the fraction of its event loop that requests without records take. A broker counts as busy only if its overhead is
+ * more than this above the lowest overhead of any broker. Brokers with equally many clients differ by less.
  */
 const MARGIN = 0.1;
 
-/** Excludes busy brokers from receiving partitions. Of the brokers that may receive any, the one with the least overhead always remains. */
+/**
+ * Stops busy brokers from receiving partitions. A broker is busy if requests without records take much of its event loop. The least busy of
+ * the eligible brokers is never excluded.
+ */
 export function spareBusyBrokers<Broker extends Usage & Pick<LoadReport, "overhead">>(brokers: readonly Broker[]): readonly Broker[] {
-  // A broker of an earlier release reports no overhead. It may have just as many clients, so it is no better target.
+  // Leave out brokers of earlier releases, which do not report how busy their event loop is. They may have just as many clients, so they
+  // must not look like better targets for partitions.
   const known = brokers.filter(({ overhead }) => overhead !== undefined);
   const getTotal = (broker: Broker): number => useOf(broker) + broker.overhead!;
   const takers = known.filter(mayTake);

@@ -67,8 +67,8 @@ export function explainEmptyZone(image: ClusterImage, { zone, partitions }: Exil
 }
 
 /**
- * Explains why partitions are not moved back now into the zone that their topic's `weir.zone` names, with one reason for each zone.
- * `planned` has the moves that the balancer would make next if it had no delays.
+ * Some partitions may be outside the zone that their topic's `weir.zone` names. For each such zone, this explains why the balancer is not
+ * moving them back now. `planned` has the moves that the balancer would make next if it had no delays.
  */
 export function explainExiles(
   image: ClusterImage,
@@ -91,8 +91,8 @@ export function explainExiles(
 }
 
 /**
- * Explains why the balancer moves no partitions now into a zone in which some topics have too few, with one reason for each zone. `planned`
- * has the moves that the balancer would make next if it had no delays.
+ * Some topics may have too few partitions in a zone. For each such zone, this explains why the balancer is not moving partitions there now.
+ * `planned` has the moves that the balancer would make next if it had no delays.
  */
 export function explainGaps(situation: Situation, planned: readonly Batch[], getWaitMs: (zone: string) => number): readonly Hold[] {
   return [...situation.listGaps()].flatMap(([zone, { length }]): Hold[] => {

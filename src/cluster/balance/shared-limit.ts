@@ -6,7 +6,8 @@
 import type { LoadReport } from "../load/load-report.ts";
 
 /**
- * When the balancer lowers the capacity of brokers whose real limit is unknown, it leaves the busiest of them at this utilization at most.
+ * The balancer lowers its capacity estimate for brokers whose real limit is unknown. It keeps the estimate high enough that none of them
+ * exceeds this utilization as a result.
  */
 const ASSUMED_USE = 0.8;
 

@@ -19,7 +19,10 @@ import type { Usage } from "./usage.ts";
 export interface SurveyOptions {
   readonly metadata: Pick<BrokerMetadata, "image">;
   readonly brokers: Pick<AnyBroker, "ask">;
-  /** The setting `scaling.window.ms`. The metric `weir_cluster_brokers_wanted` reports the highest number within this window. */
+  /**
+   * The setting `scaling.window.ms`. The metric `weir_cluster_brokers_wanted` reports the highest number of brokers that was wanted within
+   * this window.
+   */
   readonly windowMs: number;
   readonly clock: Pick<Clock, "monotonicMs">;
 }
@@ -83,14 +86,14 @@ export class Survey {
     const { metadata, clock } = this.#options;
     const { image } = metadata;
     const surveyed = this.list();
-    // The stats are incomplete if a broker with partitions has not reported. A broker that is suspected to have failed is an exception,
-    // because its load goes to the others or waits for it.
+    // The stats are incomplete if a broker with partitions has not reported its load. That does not apply to a broker that is suspected to
+    // have failed, because its clients either move to other brokers or wait for it.
     const isMissing = ({ nodeId, walId }: BrokerState): boolean =>
       image.hasPartitionsOf(walId) && image.getSuspicion(nodeId) === undefined && !surveyed.some((each) => each.nodeId === nodeId);
     const isComplete = surveyed.length > 0 && !listServing<BrokerState>(image).some(isMissing);
-    // A broker that reaches the limit of its network or volume measures its real capacity. Autoscaling assumes that limit for the other
-    // brokers only if at least half of all brokers have measured one. Otherwise one broker with a bad network could multiply the number of
-    // brokers wanted.
+    // A broker measures its real capacity when it reaches the limit of its network or volume. Autoscaling applies such a limit to the other
+    // brokers only if at least half of all brokers have measured one. Otherwise one broker with a bad network could make autoscaling ask
+    // for many times more brokers.
     const isShared = 2 * surveyed.filter(({ measuredShare }) => measuredShare !== undefined).length >= surveyed.length;
     const counted = isShared ? surveyed : this.#listReported();
     const meanCapacity = counted.reduce((sum, { capacity }) => sum + capacity, 0) / counted.length;
@@ -104,13 +107,14 @@ export class Survey {
 }
 
 /**
- * Converts a broker's load report into the input for autoscaling, which also counts load that belongs to no partition. That is the traffic
- * that the broker forwards to other zones (`relayedWork`), and the share of its event loop for requests without records (`overhead`). Every
- * broker has one event loop, whatever its capacity. So an overhead of 0.3 counts as 30 % of the mean capacity.
+ * Converts a broker's load report into the input for autoscaling. It adds two kinds of load that belong to no partition:
+ * - `relayedWork`, the traffic that the broker forwards to other zones.
+ * - `overhead`, the fraction of its event loop that requests without records take. Every broker has one event loop, whatever its capacity.
+ *   So an overhead of 0.3 counts as 30 % of the brokers' mean capacity.
  */
 function toScaled({ work, divisibleWork, relayedWork = 0, overhead = 0, marks, ...rest }: Surveyed, meanCapacity: number): ScaledBroker {
-  // `overhead` (the event loop's share for requests without records) counts only up to the broker's unused capacity. A broker that is
-  // overloaded for long reports a lower capacity, which already includes that cost.
+  // `overhead` is the fraction of the event loop that requests without records take. Count it only up to the broker's unused capacity.
+  // After a long overload a broker reports a lower capacity, which already includes the overhead.
   const room = Math.max(0, 1 - (work.short + relayedWork) / rest.capacity);
   const added = relayedWork + Math.min(room, overhead) * meanCapacity;
   return { ...rest, work: work.short + added, divisibleWork: divisibleWork + added, isMarked: marks.length > 0 };

@@ -19,8 +19,8 @@ export interface Surroundings {
 }
 
 /**
- * Returns whether another reachable broker without a fault could receive this broker's partitions. The last such broker keeps its
- * partitions, so a fault that follows the partitions cannot empty every broker.
+ * Returns whether another reachable, healthy broker could take this broker's partitions. If none could, this broker keeps them. So a fault
+ * that moves along with the partitions cannot empty every broker.
  */
 export function hasFitReceiver({ metadata: { image }, peers, nodeId }: Surroundings): boolean {
   return listServing<BrokerState>(image).some((broker) => {
@@ -54,7 +54,10 @@ export class Shedding {
     return !this.#isClosed && hasFitReceiver(this.#options) && !this.#options.isUploadStalled();
   }
 
-  /** Hands over those of `partitions` that this broker still leads, and returns the ones that have moved. Rejects with a Trouble. */
+  /**
+   * Transfers the leadership of `partitions` to other brokers, and returns the partitions that have moved. It skips those that this broker
+   * no longer leads. Rejects with a Trouble (an expected error).
+   */
   async shed(partitions: Iterable<StreamId>, why: string): Promise<readonly StreamId[]> {
     const { ownership, handOver, getWork } = this.#options;
     const unique = new Map(Array.from(partitions, ({ topicId, partition }) => [streamKey({ topicId, partition }), { topicId, partition }]));

@@ -1,7 +1,7 @@
 /**
- * Asks another broker to try the object store requests that fail on this broker. A broker alone cannot tell a fault of its own from an
- * outage for all brokers. If the fault is its own, the other broker also cordons it, by a write to the metadata log. If the controller
- * cannot make that write, the other broker becomes the controller.
+ * Asks another broker to try the object store requests that fail on this broker. Without that, a broker cannot tell its own fault from an
+ * outage that affects all brokers. If only this broker has the fault, the other broker cordons it by writing to the metadata log. If the
+ * controller cannot make that write, the other broker becomes the controller.
  */
 import { ignoreTrouble } from "../../base/trouble.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
@@ -28,8 +28,8 @@ export interface Check {
   /** For a read check, the key of the object to read. */
   readonly key?: string | undefined;
   /**
-   * If set, the receiver does not probe the object store, but cordons the sender if its broker epoch is still `brokerEpoch`. `count` is the
-   * number of times in a row that the sender has been cordoned.
+   * If this is set, the request asks the receiver to cordon the sender instead of probing the object store. The receiver does so only if
+   * the sender's broker epoch is still `brokerEpoch`. `count` is how many times in a row the sender has been cordoned.
    */
   readonly verdict?: { readonly brokerEpoch: number; readonly count: number } | undefined;
 }
@@ -43,7 +43,7 @@ export interface StoreChecksOptions {
   readonly probe: Pick<StoreProbe, "write" | "read">;
   /** Returns whether this broker's own writes (for "unwritable") or reads (for "unreadable") of the object store are failing. */
   readonly isTroubled: (mark: StoreMark) => boolean;
-  /** Called when a write probe on behalf of another broker has failed. */
+  /** Called when another broker has asked this one to test writing to the object store, and the test has failed. */
   readonly onWriteFailed: () => void;
   readonly nodeId: number;
 }
@@ -59,8 +59,8 @@ export class StoreChecks {
   readonly #options: StoreChecksOptions;
   #lastAbleId: number | undefined;
   /**
-   * The position in the list of other brokers at which the search for one that can use the object store starts. It advances after each
-   * search that found none, so that all brokers are eventually asked.
+   * The index in the list of other brokers at which the next search for a broker with working store access starts. It advances after each
+   * unsuccessful search, so that all brokers are eventually asked.
    */
   #turn = 0;
 
@@ -102,7 +102,8 @@ export class StoreChecks {
     const { metadata, peers, nodeId: ownId } = this.#options;
     const { image } = metadata;
     const others = listServing<BrokerState>(image).filter(({ nodeId }) => nodeId !== ownId && isAnswering(peers.getState(nodeId)));
-    // Ask a broker on the same machine late. It has the same credentials and routes, so it probably fails too.
+    // Prefer brokers on other machines. A broker on this machine has the same credentials and routes, so it probably cannot use the object
+    // store either.
     const rankAmongOthers = (broker: BrokerState): number =>
       isFaulty(image, broker) ? 4 : shareMachine(image, ownId, broker.nodeId) ? 3 : 2;
     const rankOf = (broker: BrokerState): number =>
@@ -129,8 +130,8 @@ export class StoreChecks {
   }
 
   /**
-   * Cordons the broker `from`, which cannot use the object store. If it cannot write, the same entry of the metadata log also stores a
-   * `Quarantine`, a record of the fault that outlasts a restart of that broker.
+   * Cordons the broker `from`, because it cannot use the object store. If its writes are what fails, a `Quarantine` is stored in the same
+   * metadata log entry. That is a record of the fault which survives a restart of the broker.
    */
   async #mark(from: number, { mark, bytes }: Check, verdict: NonNullable<Check["verdict"]>): Promise<boolean> {
     const { metadata } = this.#options;
@@ -143,9 +144,9 @@ export class StoreChecks {
 }
 
 /**
- * Returns whether `key` may name a segment object that the cluster still uses. The metadata in memory lists only some of them. Older ones
- * are listed in index objects in the bucket (pages), which this function does not read. So it also accepts any key that the cleanup of
- * abandoned uploads may no longer delete (`isSettled`).
+ * Returns whether `key` may name a segment object that the cluster still uses. The metadata in memory lists only some of those objects.
+ * Older ones are listed in index objects in the bucket (pages), which this function does not read. So it also returns true for any key that
+ * can no longer be cleaned up as an abandoned upload (`isSettled`).
  */
 function mayBeLive(image: ClusterImage, key: string): boolean {
   return image.getObject(key) !== undefined || (allows(image, "pages") && writerEpochOf(key) !== undefined && isSettled(image, key));

@@ -10,13 +10,13 @@ export interface ProducerMeterOptions {
 }
 
 const AVERAGE_MS = 10_000;
-/** The lowest produce rate, in bytes a second, at which a topic is listed. */
+/** Topics with a produce rate below this many bytes a second are left out of the list of producer rates. */
 const LEAST_LISTED = 100;
-/** The maximum number of topics in a response. */
+/** The maximum number of topics in the list of producer rates. */
 const MAX_LISTED = 1_000;
 
 interface Entry {
-  /** The topic's total produced bytes at the last sample: those from this broker's zone, and all. */
+  /** The bytes produced to the topic as of the last sample: from this broker's zone (`localBytes`), and from everywhere (`allBytes`). */
   localBytes: number;
   allBytes: number;
   /** The moving averages of the topic's produce rate in bytes a second: from this broker's zone (`local`), and from everywhere (`all`). */

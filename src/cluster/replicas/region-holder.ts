@@ -2,9 +2,10 @@
  * Assigns the regions of this broker's device to the replicas of other brokers' WALs, and frees them again.
  *
  * Invariants:
- * - A region is freed only if the metadata log can never list its replica again (`replica-status.ts`), or if the WAL's broker says that it
- *   never will.
- * - The replica of a WAL that is no longer in use is freed only after any records that the failover has missed are saved (its rescue).
+ * - A region is freed only if the metadata log can never list its replica again (`replica-status.ts`), or if the broker that owns the WAL
+ *   says so.
+ * - When a WAL is no longer in use, its replica may have records that the failover has missed. Those are saved (the *rescue*) before the
+ *   region is freed.
  * - Each replica of a WAL has a number. A new replica must have a higher number than the one in the metadata log, and is never created
  *   twice. So nobody can write to a listed replica except over the connection that created it.
  */
@@ -38,8 +39,8 @@ export interface RegionHolderOptions {
   /** Set this if the device is a file whose blocks were never written. Zeros are then written ahead of each replica's write position. */
   readonly prewrites: boolean;
   /**
-   * Saves any records that a failover has missed from the replica, and retries until that succeeds. Returns false if this broker stops
-   * first, in which case the replica must be kept.
+   * Saves any records that are in the WAL replica but that the failover has missed, and retries until that succeeds. Returns false if this
+   * broker stops first. The replica must then be kept.
    */
   readonly rescue: (replica: HeldReplica) => Promise<boolean>;
   /** Called when a replica has been closed. */
@@ -56,7 +57,9 @@ interface Place {
   replica: HeldReplica | undefined;
   /** Resolves when the replica that last used this region of the device no longer uses the region or its write buffer (`memory`). */
   whenFree: Promise<void>;
-  /** The write buffer of the region's replica. It is allocated for the first replica, and reused for later ones. */
+  /**
+   * The write buffer for the WAL replica in this region of the device. It is allocated for the first replica, and reused for later ones.
+   */
   memory: Uint8Array | undefined;
 }
 
@@ -128,9 +131,9 @@ export class RegionHolder {
   }
 
   /**
-   * Fences this broker's replica of the WAL `walId` for a failover, so that it rejects all further writes. Resolves with the replica's
-   * location when the writes in flight have ended. The result is undefined if this broker does not have the replica that the metadata log
-   * lists. It may be called again, and never rejects.
+   * Fences the replica of the WAL `walId` that this broker stores, so that it rejects all further writes during a failover. Once the writes
+   * in flight have ended, it resolves with the replica's location. The result is undefined if this broker does not have the replica that
+   * the metadata log lists. Calling it twice is safe, and it never rejects.
    */
   async sealReplica(walId: string): Promise<SealedReplica | undefined> {
     const { metadata, devicePlace } = this.#options;

@@ -17,7 +17,7 @@ export class StallMeter {
     this.#lastCheckMs = clock.monotonicMs();
   }
 
-  /** Returns the part of a stall of `stallMs` during which this process was running. */
+  /** Given a WAL write that has stalled for `stallMs`, returns for how much of that time this process was running. */
   check(stallMs: number): number {
     const nowMs = this.#clock.monotonicMs();
     this.#countedMs = Math.min(stallMs, this.#countedMs + Math.min(nowMs - this.#lastCheckMs, this.#maxStepMs));

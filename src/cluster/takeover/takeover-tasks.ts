@@ -64,9 +64,9 @@ const FAILED_RANK = 2;
  * to the bucket.
  */
 const BEHIND_HOLDER_RANK = 20;
-/** A broker without a remote WAL replica must be silent for this long before the brokers on its machine inspect its process. */
+/** If a broker has no remote WAL replica and has been silent for this long, the other brokers on its machine inspect its process. */
 export const DEVICE_SILENCE_MS = 1_500;
-/** The extra delay before failing over a broker to which there has never been a connection, because either broker may still be starting. */
+/** The extra delay before failing over a broker that this broker has never been connected to. One of the two may still be starting. */
 const FIRST_CONTACT_MS = 1_500;
 /**
  * If a broker has stopped while it still leads partitions, the others wait this long before they take them over. It may just be restarting,
@@ -79,8 +79,8 @@ const PREPARE_MS = 2_000;
 export class TakeoverTasks {
   readonly #options: TakeoverTasksOptions;
   /**
-   * Maps a failed broker's node id to the time at which the recovery of its WAL last made progress, by writing to the metadata log. The
-   * clock used here stops while the observing broker is paused or cannot read that log.
+   * Maps a failed broker's node id to the time at which the recovery of its WAL last made progress. Progress means a write to the metadata
+   * log. The times come from a clock that stops while this broker is paused or cannot read that log.
    */
   #progress = new Map<number, { readonly broker: BrokerState; readonly atMs: number }>();
   #reports: readonly PeerReport[] = [];
@@ -112,8 +112,8 @@ export class TakeoverTasks {
   }
 
   /**
-   * Returns whether this broker is about to run the failover of an unresponsive broker. That is so if this broker is the first in the order
-   * in which brokers attempt it (rank 0), and the other broker has at most `PREPARE_MS` left to prove that it is alive.
+   * Returns whether this broker is about to run the failover of an unresponsive broker. That is so if this broker is first in line to
+   * attempt it (rank 0), and the unresponsive broker has at most `PREPARE_MS` left to prove that it is alive.
    */
   isImminent(report: PeerReport): boolean {
     const { metadata, suspicions } = this.#options;
@@ -146,8 +146,8 @@ export class TakeoverTasks {
     const graceMs = this.#findDeviceGraceMs(report);
     const member = image.getMember(report.broker.nodeId);
     if (graceMs === undefined || member === undefined) return undefined;
-    // A broker that is warned that its cloud machine will be terminated stops serving. Its process stays alive, though, and may keep its
-    // WAL locked. If that WAL is empty, the broker's partitions get new leaders without anybody opening the WAL.
+    // A broker stops serving when it is warned that its cloud machine will be terminated. Its process stays alive, though, and may keep its
+    // WAL locked. If that WAL is empty, give the broker's partitions new leaders without opening the WAL.
     const isHeld = (): boolean => isEmptyWalNoted(image, report.broker) && fencer.assess(report.broker.nodeId, member) === "alive";
     if (!fencer.canReach(member) || isHeld()) return this.#findAdoption(report.broker, graceMs);
     const before = this.#reports.filter(
@@ -167,9 +167,9 @@ export class TakeoverTasks {
   }
 
   /**
-   * Another broker has stopped with an empty WAL, and its partitions need new leaders. Returns how long this broker waits before it asks the
-   * controller for that. The broker that asks may receive the partitions, and one that is cut off should not. So a broker that cannot reach
-   * a majority of the brokers waits longer, to let another one ask first.
+   * Another broker has stopped with an empty WAL, and its partitions need new leaders. Returns the task of asking the controller for them,
+   * with this broker's delay. The broker that asks may receive the partitions, which is bad if it is cut off from the network. So a broker
+   * that cannot reach a majority of the brokers waits longer, to let another one ask first.
    */
   #findAdoption(broker: BrokerState, graceMs: number): TakeoverTask | undefined {
     const { metadata, nodeId } = this.#options;
@@ -212,20 +212,21 @@ export class TakeoverTasks {
   }
 
   /**
-   * Whether the last attempt to fail over the broker has failed or stopped making progress. An attempt that this broker started counts as
-   * failed even if the metadata log does not say so, because this method is called only after its recovery process has exited.
+   * Returns whether the last attempt to fail over `broker` has failed or stopped making progress. If this broker started the attempt, it
+   * counts as failed whatever the metadata log says. That is safe because this method is called only after the attempt's recovery process
+   * has exited.
    */
   #hasStalled(broker: BrokerState, attempt: TakeoverAttempt): boolean {
     return this.#getPatienceMs(broker, attempt) <= 0;
   }
 
-  /** Returns the time until the last attempt to fail over `broker` may be followed by another one. */
+  /** Returns how long to wait after the last attempt to fail over `broker` before another attempt may begin. */
   #getPatienceMs(broker: BrokerState, attempt: TakeoverAttempt): number {
     const { metadata, observer } = this.#options;
     const timeoutMs = getAttemptTimeoutMs(attempt, (id) => metadata.image.getBroker(id));
-    // Normally a failed attempt at recovering a broker's WAL is retried after a backoff. There is no backoff if the WAL's own broker made
-    // the attempt while restarting, in which case `recoveringBroker` is undefined. With a backoff, that broker would always retry first,
-    // and the other brokers would never get a turn.
+    // Normally a failed recovery of a broker's WAL is retried after a backoff. The exception is an attempt that the WAL's owner made itself
+    // while restarting (`recoveringBroker` is undefined). If the other brokers backed off then, the owner would always retry first, and
+    // they would never get a turn.
     const pauseMs = attempt.recoveringBroker === undefined ? 0 : Math.min(timeoutMs, longestPauseMs(FAILURE_PAUSE, attempt.count));
     const hasFailed = this.#isOwn(attempt) || isGivenUp(attempt, broker);
     return (hasFailed ? pauseMs : timeoutMs) - (observer.nowMs - (this.#progress.get(broker.nodeId)?.atMs ?? observer.nowMs));

@@ -1,6 +1,7 @@
 /**
- * Validates combinations of consumer group settings at startup, as GroupCoordinatorConfig of Kafka 4.4 does. It also lists the broker
- * settings that bound a group's own, and the names of assignors. `setting-errors.ts` validates the settings of one group.
+ * Validates combinations of consumer group settings at startup, as GroupCoordinatorConfig of Kafka 4.4 does. It also lists the names of
+ * assignors, and the broker settings that give the minimum and maximum of per-group settings. `setting-errors.ts` validates the settings of
+ * one group.
  */
 import type { KafkaSettingName } from "../kafka-settings.ts";
 import { splitList } from "../values.ts";
@@ -32,14 +33,14 @@ export interface GroupBound {
   readonly forAll: KafkaSettingName;
   readonly least: KafkaSettingName;
   readonly most: KafkaSettingName;
-  /** Whether `forAll` is checked against the bounds when the broker starts. */
+  /** Whether the broker checks at startup that the default for all groups (`forAll`) lies between `least` and `most`. */
   readonly isCheckedAtStart: boolean;
 }
 
 const BOUNDED_FOR_ALL_TYPES = ["heartbeat.interval.ms", "session.timeout.ms", "assignment.interval.ms"] as const;
 const BOUNDED_FOR_SHARE_GROUPS = ["record.lock.duration.ms", "delivery.count.limit", "partition.max.record.locks"] as const;
 
-/** The group-level settings that broker settings bound, in the order in which they are checked. */
+/** The per-group settings that have a minimum and a maximum in the broker's settings, in the order in which they are checked. */
 export const GROUP_BOUNDS: readonly GroupBound[] = [
   ...GROUP_TYPES.flatMap((type) => BOUNDED_FOR_ALL_TYPES.map((rest) => bound(type, rest, true))),
   ...BOUNDED_FOR_SHARE_GROUPS.map((rest) => bound("share", rest, false)),

@@ -48,8 +48,8 @@ export function parseCipherSuites(text: string, source: string): CipherChoice {
  * TLS 1.2.
  */
 export function chooseClientSuites(text: string): CipherChoice {
-  // Remove OpenSSL's @SECLEVEL=0 and @SECLEVEL=1. The runtime's TLS library has no security levels, and always makes the checks of these
-  // two levels.
+  // Remove OpenSSL's @SECLEVEL=0 or @SECLEVEL=1. The runtime's TLS library has no security levels, and always enforces what these two
+  // require.
   const names = splitList(text.replace(/:?@SECLEVEL=[01]/, ""));
   if (!names.some((name) => /^(TLS|SSL)_/.test(name))) return { ciphers: names.join(":") || undefined, versions: ["TLSv1.2", "TLSv1.3"] };
   const hasAllOf13 = TLS_13.every((name) => names.includes(name));

@@ -1,4 +1,4 @@
-/** What the options of Java's Krb5LoginModule mean: for a listener with GSSAPI, and for a client. */
+/** Interprets the options of Java's Krb5LoginModule, both for a GSSAPI listener and for a client. */
 import type { ServiceKey } from "../../base/gssapi.ts";
 import { type JaasEntry, parseJaasEntry } from "./jaas-syntax.ts";
 import { badJaas } from "./java-options.ts";
@@ -13,7 +13,10 @@ export const NAME_RULES = "sasl.kerberos.principal.to.local.rules";
 export interface KerberosConfig extends ServiceKey {
   /** The value of `sasl.kerberos.principal.to.local.rules`. */
   readonly nameRules: string;
-  /** The service name that clients are expected to request. As in Kafka, the one in the broker's principal is what counts. */
+  /**
+   * The service name that clients are expected to request. As in Kafka, the broker itself uses the service name in its principal, not this
+   * one.
+   */
   readonly serviceName: string | undefined;
 }
 

@@ -1,4 +1,4 @@
-/** For code that has only the text of `cleanup.policy`. The console's pages import this file, so it imports nothing. */
+/** Interprets the raw text of the setting `cleanup.policy`. The console's pages import this file, so it must import nothing. */
 
 /** Returns whether a value of `cleanup.policy` includes "compact". A test checks that it agrees with `parseTopicValue`. */
 export function includesCompact(cleanupPolicy: string | null | undefined): boolean {

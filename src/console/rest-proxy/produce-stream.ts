@@ -43,7 +43,10 @@ class ReadAhead {
     this.#reader = body.getReader();
   }
 
-  /** Returns undefined if the body has ended, or has broken off. */
+  /**
+   * Returns the buffered bytes of the request body, and waits if there are none yet. Returns undefined once the body has ended or broken
+   * off.
+   */
   async take(): Promise<Buffer | undefined> {
     while (this.#bytes.length === 0 && !this.#isOver) await this.#read();
     const taken = this.#bytes.length === 0 ? undefined : this.#bytes.take();

@@ -112,8 +112,8 @@ export class ProxySchemas {
             : new ProxyError(mode.misfitCode, `${name} does not fit schema ${id}: ${result.problem}`),
         );
       }
-      // The growth through encoding counts against the memory limit, because a schema's default values can make a record far larger than
-      // its JSON text.
+      // Count the bytes that encoding has added against the memory limit. A schema's default values can make a record far larger than its
+      // JSON text.
       if (growthBytes > 0) this.#call.charge(growthBytes);
     }
     return outputs;
@@ -124,8 +124,8 @@ export class ProxySchemas {
     if (text === undefined) return this.#registry.readVersion(subject, version ?? "latest");
     const schema = { schemaType: type!, schema: text, references: [] };
     if (type !== "PROTOBUF" || !this.#call.mode.reusesProtobufIds) return this.#registry.register(subject, schema);
-    // A Protobuf schema is looked up before it is registered. Registering would add a new version even if the only difference is the
-    // position of a map's entry among the nested messages. The new schema id would change the bytes of keys, and so their partitions. The
+    // Look up a Protobuf schema before registering it. Registering would add a new version even if only a map's entry type has a different
+    // position among the nested messages. That version's new schema id would change the bytes of record keys, and so their partitions. The
     // order of nested messages does not matter here, because the REST Proxy routes encode only the schema's first message.
     const known = await this.#registry.lookUp(subject, schema).catch((error: unknown) => {
       if (error instanceof RegistryRefusal && error.status < 500 && !error.retryable) return undefined;

@@ -1,7 +1,7 @@
 /**
  * A *page* is an object that lists older objects, so that their metadata need not stay in memory. When nothing refers to a page any more,
- * this file loads its list back into the metadata, so that those objects can be deleted (rule D1 of `metadata/pages/README.md`).
- * A page that cannot be read is kept with all that it lists, and is read again later.
+ * this file loads the page's list back into the metadata. The listed objects can then be deleted (rule D1 of `metadata/pages/README.md`).
+ * If a page cannot be read, it and all objects that it lists are kept, and the read is retried later.
  */
 
 import type { Crc32c } from "../../base/crc32c.ts";

@@ -21,9 +21,9 @@ export interface UncleanedExpiryDependencies extends Pick<SweepDependencies, "lo
 }
 
 /**
- * The most small offset ranges (under 1 MiB) that a partition keeps from before log compaction, so that compaction can be undone. Each kept
- * range takes memory in every broker. Without a limit, a partition that is compacted before its small objects are merged would keep one
- * range per upload. For 1,000 partitions that is 8.6 million ranges a day.
+ * A partition keeps its offset ranges from before a log compaction, so that the compaction can be undone. This is the limit on how many of
+ * them may be small (under 1 MiB), because each range takes memory in every broker. Without it, a partition that is compacted before its
+ * small objects are merged would keep one range per upload. For 1,000 partitions that is 8.6 million ranges a day.
  * Ranges whose records are older than `replaced.object.retention.ms` do not count against the limit. They took memory before the compaction
  * too, and the first compaction of an old topic replaces all of them at once.
  */
@@ -32,9 +32,9 @@ const SMALL_RANGE_BYTES = 1024 * 1024;
 const RELEASES_PER_CHANGE = 100;
 
 /**
- * The records that log compaction replaces are kept for a while, so that the compaction can be undone. `steps` lists a partition's past
- * compactions, oldest first. Returns the newest one whose old records need not be kept any more, or undefined. That is so in two cases:
- * - The compaction ran at or before `sinceMs`.
+ * Finds the newest log compaction of a partition that no longer needs to be undoable, so that the records it replaced can be dropped.
+ * `steps` lists the partition's past compactions, oldest first. Returns undefined if none qualifies. A compaction qualifies in two cases:
+ * - It ran at or before `sinceMs`.
  * - The later compactions already keep 1,000 or more recent offset ranges of under 1 MiB. This bounds the brokers' memory use.
  */
 export function findLastExpired(steps: readonly UncleanedStep[], sinceMs: number): UncleanedStep | undefined {
@@ -53,7 +53,10 @@ export function findLastExpired(steps: readonly UncleanedStep[], sinceMs: number
 export class UncleanedExpiry {
   readonly #deps: UncleanedExpiryDependencies;
   readonly #tasks: PeriodicTasks;
-  /** True if the metadata has changed since the last search began for pre-compaction records that have been kept long enough. */
+  /**
+   * True if the metadata has changed since the start of the last check for expired records. That check covers the records that are kept so
+   * that a log compaction can be undone.
+   */
   #hasChanged = true;
   #keptBytes = 0;
 

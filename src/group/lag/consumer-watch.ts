@@ -1,6 +1,7 @@
 /**
- * Checks about twice a minute what the members of one group subscribe to and fetch. It chooses the partitions for which the brokers are
- * asked where the members fetch, and evaluates the answers. It exists while the group has members. It does no IO. All times are monotonic.
+ * Checks about twice a minute what the members of one consumer group subscribe to, and at which offsets they fetch. It chooses the
+ * partitions to ask the brokers about, and evaluates their answers. An instance exists while the group has members. It does no I/O, and all
+ * times are monotonic.
  */
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
 import type { GroupFindingFields } from "../../protocol/lag/lag-report.ts";
@@ -18,11 +19,11 @@ import type { Position, WatchedTopic } from "./position.ts";
  */
 const CHECK_INTERVAL_MS = 28_000;
 /**
- * For this long after a group gets members, their fetches are checked at every lag measurement. So it is soon reported if they began to
- * read at the end of a topic.
+ * For this long after a group gets members, their fetches are checked at every lag measurement. So if they began to read at the end of a
+ * topic, that is reported quickly.
  */
 const NEW_MS = 25_000;
-/** The most partitions of one group for which one lag measurement asks the brokers where the members fetch. */
+/** Each lag measurement asks the brokers for the members' fetch offsets in at most this many partitions of one group. */
 export const GROUP_PROBES_MAX = 500;
 
 type Image = Pick<ImageView, "getTopic" | "getTopicById">;
@@ -50,8 +51,8 @@ export class ConsumerWatch {
   readonly #beginnings: Beginnings;
   #findings: readonly GroupFindingFields[] = [];
   /**
-   * The topics for which the group's history already has the event that the group began to read at the end. The event is recorded only
-   * once.
+   * The topics that the group began to read at their end, and for which that event is already in the group's history. The set ensures that
+   * the event is recorded only once.
    */
   #recorded: Set<string> | undefined;
 
@@ -107,8 +108,8 @@ export class ConsumerWatch {
   }
 
   /**
-   * Evaluates where the members fetch, and updates the findings. `onBeganAtEnd` is called once for each topic that the group began to read
-   * at its end, with the number of skipped records.
+   * Evaluates the offsets at which the group's members fetch, and updates the problems detected for the group. If the group began reading a
+   * topic at its end, `onBeganAtEnd` is called once with that topic and the number of skipped records.
    */
   note(results: readonly ProbeResult[], topics: Topics, nowMs: number, onBeganAtEnd: (topic: string, records: number) => void): void {
     const [fresh, uncommitted]: [ProbedPartition[], ProbedPartition[]] = [[], []];

@@ -9,36 +9,36 @@ import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
 import { peerCall } from "../../peer/peer-call.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
 
-/** A partition, and the member that it is assigned to. The client id is truncated, and the host begins with Kafka's slash. */
+/** A partition, and the group member that it is assigned to. The client id is truncated, and the host has a leading "/", as in Kafka. */
 export type ConsumedPartition = readonly [topicId: string, topic: string, partition: number, clientId: string, host: string];
 
-/** The value for the host in a query that matches a member's fetches from any host. */
+/** A wildcard host. A query with this host matches a member's fetches from any host. */
 export const ANY_HOST = "";
 
 export const cutClientId = (clientId: string): string => clientId.slice(0, 255);
 
 /** How one client connection has been fetching one partition. */
 export interface Fetcher {
-  /** The offset of its last fetch. It has received everything below. */
+  /** The offset in the connection's last fetch. The client has received all records below it. */
   readonly offset: number;
-  /** The time since its last fetch of the partition. */
+  /** The time since the connection last fetched the partition. */
   readonly idleMs: number;
   readonly firstOffset: number;
-  /** The time since its first fetch. */
+  /** The time since the connection first fetched the partition. */
   readonly ageMs: number;
   /** True if the connection asked for the partition's end offset before its first fetch, as `auto.offset.reset=latest` does. */
   readonly hasAskedForEnd: boolean;
   /**
-   * It is set if the connection has sought back to an earlier offset. It has gone back to `offset` `count` times in a row, and last did so
-   * `idleMs` ago.
+   * Set if the consumer on this connection has rewound to an earlier offset. `count` is how many times in a row it has gone back to
+   * `offset`, and `idleMs` is the time since it last did.
    */
   readonly rewind?: { readonly offset: number; readonly count: number; readonly idleMs: number };
 }
 
 export interface FetcherSource {
   /**
-   * Returns, for each partition, the connections on this broker through which its member fetches it. The results are in the order of
-   * `partitions`. A result is null if that is not known. `nowMs` is monotonic.
+   * Returns, for each partition, the connections on this broker through which the assigned group member fetches it. The results are in the
+   * order of `partitions`. A result is null if this broker cannot tell. `nowMs` is monotonic.
    */
   findFetchers(partitions: readonly ConsumedPartition[], nowMs: number): (readonly Fetcher[] | null)[];
 }
@@ -67,8 +67,8 @@ export class FetchProbes {
   }
 
   /**
-   * Returns, for each partition, the connections through which its member fetches it, on any broker. The results are in the order of
-   * `partitions`. A result is null if no connection was found, but some broker did not respond or did not know.
+   * Returns, for each partition, the connections on any broker through which the assigned group member fetches it. The results are in the
+   * order of `partitions`. A result is null if no connection was found and some broker could not answer.
    */
   async findFetchers(partitions: readonly ConsumedPartition[]): Promise<(readonly Fetcher[] | null)[]> {
     if (partitions.length === 0) return [];
@@ -104,7 +104,10 @@ export class FetchProbes {
     return found.map((fetchers, at) => (fetchers.length === 0 && unknown.has(at) ? null : fetchers));
   }
 
-  /** Returns undefined if the broker has not responded, or runs an earlier release. */
+  /**
+   * Asks a broker at which offsets the members fetch `partitions`. Returns undefined if the broker does not respond, or is too old for this
+   * request.
+   */
   async #askBroker(broker: number, partitions: readonly ConsumedPartition[]): Promise<readonly (readonly Fetcher[] | null)[] | undefined> {
     const { nodeId, peers } = this.#options;
     return broker === nodeId

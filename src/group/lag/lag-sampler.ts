@@ -1,9 +1,9 @@
 /**
- * Measures the consumer lag of this coordinator's groups: all of them every 10 s, and some on request. It gets each partition's start and
- * end offsets from the leader, and then the first unread record where that is not known yet.
+ * Measures the consumer lag of this coordinator's groups. It measures all groups every 10 s, and single groups on request. It gets each
+ * partition's start and end offsets from the leader. It then looks up the group's first unread record, unless that is already known.
  *
- * Invariant: the committed offsets are read after the start and end offsets. Otherwise records that a group has read and committed in
- * between, and that were then deleted, would count as lost.
+ * Invariant: the committed offsets are read after the start and end offsets. Otherwise a group could read and commit records between the
+ * two steps, and those records would count as lost if they were then deleted.
  */
 
 import { collectInSlices, forEachInSlices, sortInSlices } from "../../base/collections/in-slices.ts";
@@ -32,8 +32,8 @@ import { WatchedPartition } from "./watched-partition.ts";
 /** The shortest interval between two sampling rounds. */
 export const SAMPLE_MS = 10_000;
 /**
- * The pause between two lag measurements, for each committed offset of this coordinator. Up to 2,000 offsets, that is within the minimum of
- * 10 s. With more offsets the pause grows, so that measuring takes the same share of CPU time.
+ * The pause between two lag measurements is this long for each committed offset that the coordinator stores, but at least 10 s. So it grows
+ * beyond 2,000 offsets, which keeps the fraction of CPU time spent on measuring constant.
  */
 const PAUSE_MS_PER_OFFSET = 5;
 /** The longest pause between two lag measurements, however many committed offsets there are. */
@@ -93,9 +93,12 @@ interface Planned {
 }
 
 export class LagSampler {
-  /** Is called when a group without members is no longer sampled, because the sampler's memory is full. It is set once. */
+  /**
+   * Called when the sampler stops measuring the lag of a group without members, because its memory is full. This callback is assigned only
+   * once.
+   */
   onSkipped: ((groupId: string) => void) | undefined;
-  /** The number of pairs of group and topic that the last round has left out, because the sampler's memory was full. */
+  /** The number of (group, topic) pairs that the last lag measurement skipped, because the sampler's memory was full. */
   skippedCount = 0;
   readonly #options: LagSamplerOptions;
   readonly #tasks: PeriodicTasks;
@@ -342,8 +345,8 @@ export class LagSampler {
           summary.startOffset + summary.finishedCount >= (this.getPartition(topicId, partition)?.end ?? 0)
         )
           continue;
-        // The share group has unfinished records, so ask the partition's leader to measure their age. After a restart or a change of
-        // leader, the leader would otherwise not know of a share-partition that no member fetches.
+        // The share group has unfinished records, so ask the partition's leader to measure their age. Without this request, a new or
+        // restarted leader would not know of a share-partition that no member fetches.
         this.#options.shareOwners.watch({ groupId: group.groupId, topicId, partition }).catch(this.#options.onBug);
       }
       found.set(watched, offsets);
@@ -388,9 +391,9 @@ export class LagSampler {
           byPartition ??= new Map(entry.positions.map((known) => [known.partition, known]));
           position = byPartition.get(partition);
         }
-        // If the committed offset is below the log start offset but an open transaction has a newer one, the partition is not updated, so
-        // that no records are reported as lost. Kafka Streams deletes the records that it has read as soon as its transaction is decided.
-        // That can be before the commit marker reaches this coordinator.
+        // Skip the partition if its committed offset is below the log start offset, but an open transaction has a newer offset. Otherwise
+        // records would be reported as lost. This happens with Kafka Streams, which deletes the records it has read as soon as its
+        // transaction is decided. The commit marker may reach this coordinator only later.
         if (each.offset < partition.start && shard.pending.has(watched.groupId, { topic: name, partition: number })) {
           if (position !== undefined) positions.push(position);
           continue;

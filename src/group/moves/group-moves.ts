@@ -1,12 +1,14 @@
 /**
- * Passes session timers, leaves and heartbeats to the next group coordinator when a partition of __consumer_offsets moves. It keeps them
- * until that coordinator is active. That may be another broker, or this one after a load.
+ * Passes members' session timers, leave requests and heartbeats to the next group coordinator when a partition of __consumer_offsets moves.
+ * It keeps them until that coordinator is active. The next coordinator may be another broker, or this one after it has loaded the
+ * partition.
  *
  * Invariants
  * - Each partition has at most one request to a peer in flight. Updates that arrive meanwhile are sent with the next one.
  * - A lost update does no more harm than a crash. Members get a full session timeout, and a member that has left expires.
  *
- * Neighbours: `member-times.ts` (applies the updates to a shard), `move-call.ts` (the call), `../group-coordinator.ts` (the requests).
+ * Neighbours: `member-times.ts` (applies the updates to a partition's groups), `move-call.ts` (the call), `../group-coordinator.ts` (the
+ * requests).
  */
 import type { Clock } from "../../base/clock.ts";
 import { Trouble } from "../../base/trouble.ts";
@@ -33,13 +35,13 @@ export interface GroupMovesOptions extends MovePorts, Pick<CoordinatorOptions, "
   readonly onBug: (error: unknown) => void;
 }
 
-/** The deadline of one request that brings session timers and leaves to the new coordinator. */
+/** The timeout of one request that passes members' session timers and LeaveGroup requests to the new group coordinator. */
 const REQUEST_MS = 2_000;
-/** The pause before another attempt to deliver session timers and leaves to a group's new coordinator. */
+/** The pause before another attempt to deliver members' session timers and leave requests to a group's new coordinator. */
 const RETRY_MS = 200;
 /**
- * How long a failed request to the new coordinator is retried. That outlasts a half-open connection, and also the failover if the new
- * coordinator's broker fails.
+ * For how long a failed request to the new group coordinator is retried. That is long enough to outlast a half-open connection, or a
+ * failover of the new coordinator's broker.
  */
 const GIVE_UP_MS = 30_000;
 /**
@@ -75,18 +77,21 @@ class Bounded<Entry> {
 
 type News = Omit<MoveNews, "slot" | "partition">;
 
-/** The session timers, heartbeats and leaves that are queued for the new coordinator of one partition of __consumer_offsets. */
+/**
+ * The members' session timers, heartbeats and leave requests that wait to be sent to the new coordinator of one __consumer_offsets
+ * partition.
+ */
 class Waiting {
   readonly #clock: Clock;
   times: ShardTimes | undefined;
   /**
-   * The monotonic time at which `times.ageMs` was correct. The time since then is added to that age when the timers are taken from the
-   * queue.
+   * The monotonic time at which the session timers (`times`) were queued. When they are taken from the queue, the time that they have
+   * waited is added to `times.ageMs`.
    */
   #timesMs = 0;
   readonly heard = new Bounded<MemberName>();
   readonly leaves = new Bounded<Leave>();
-  /** Resolves when no update is left. */
+  /** Resolves when nothing is left to send to the new coordinator. */
   readonly delivered = Promise.withResolvers<void>();
 
   constructor(clock: Clock) {
@@ -123,8 +128,8 @@ export class GroupMoves {
     this.staleMembers = new StaleMembers(options.clock);
     options.peers.handle(GROUP_MOVE, async (_from, { slot, partition, ...news }) => {
       const receivedMs = options.clock.monotonicMs();
-      // This broker first catches up with the sender's metadata. Otherwise it could send the updates back to the partition's previous
-      // leader.
+      // Catch up with the sender's metadata first. With stale metadata, this broker could send the members' timers and requests back to the
+      // previous coordinator.
       await options.reachSlot(slot);
       this.#put(partition, news, receivedMs);
     });
@@ -172,8 +177,8 @@ export class GroupMoves {
   }
 
   /**
-   * Resolves when the session timers, heartbeats and leaves that are queued now have reached the groups' new coordinators, or after
-   * `withinMs`.
+   * Resolves when the new group coordinators have received all session timers, heartbeats and leave requests that are queued now. It
+   * resolves after `withinMs` at the latest.
    */
   async whenDelivered(withinMs: number): Promise<void> {
     if (this.#waiting.size === 0) return;

@@ -27,8 +27,8 @@ export function getSession(group: AnyGroup, memberId: string): Timer | undefined
 }
 
 /**
- * Notes that the members' timers were started by loading the group. They run for their full timeout, until the previous coordinator reports
- * the remaining times.
+ * Marks the members' timers as started by loading the group. Such timers are set to the full timeout, and are corrected when the previous
+ * coordinator reports the time that was left.
  */
 export function markLoaded(group: AnyGroup): void {
   for (const { session, rebalance } of listMemberTimers(group)) {

@@ -1,13 +1,13 @@
 /**
- * The request that brings members' session timers and leaves to the new coordinator after a partition of __consumer_offsets has moved.
- * Nothing of it is stored.
+ * The request that passes members' session timers and leave requests to the new coordinator after a partition of __consumer_offsets has
+ * moved. Its contents are never persisted.
  */
 import { peerCall } from "../../peer/peer-call.ts";
 import type { GroupType } from "../group-types.ts";
 
 export interface TimeLeft {
   readonly leftMs: number;
-  /** It is set if an earlier coordinator move has already extended this timer by MOVE_GRACE_MS, so that it is not extended again. */
+  /** Set if an earlier move of the coordinator has already extended this timer by MOVE_GRACE_MS. The timer is then not extended again. */
   readonly hasGrace?: true | undefined;
 }
 
@@ -18,7 +18,7 @@ export interface MemberTimes {
    * timeout.
    */
   readonly session?: TimeLeft | undefined;
-  /** The time left to rejoin, or to revoke partitions or tasks. */
+  /** The time that the member has left to rejoin the group, or to revoke partitions or tasks. */
   readonly rebalance?: TimeLeft | undefined;
 }
 
@@ -47,7 +47,10 @@ export interface MemberName {
 }
 
 export interface Leave extends MemberName {
-  /** The group protocol of the request by which the member leaves. "classic" means LeaveGroup, and the others mean a heartbeat. */
+  /**
+   * The group protocol that the member used to leave. "classic" means that it sent LeaveGroup. With the other protocols, it sent a
+   * heartbeat.
+   */
   readonly type: GroupType;
   readonly instanceId?: string | undefined;
   /** True for a static member that will return. */
@@ -58,13 +61,13 @@ export interface Leave extends MemberName {
 
 export interface MoveNews {
   /**
-   * The sender's position in the cluster's metadata log. At that position, the receiver is the leader of the partition of
-   * __consumer_offsets.
+   * The sender's position in the cluster's metadata log. As of that position, the receiver leads the __consumer_offsets partition
+   * `partition`.
    */
   readonly slot: number;
   readonly partition: number;
   readonly times?: ShardTimes | undefined;
-  /** Members whose request was refused because of the move. They are alive. */
+  /** The members whose requests were rejected because the coordinator was moving. Those requests show that the members are alive. */
   readonly heard: readonly MemberName[];
   /**
    * The members' requests to leave that were rejected because the coordinator was moving. The broker that received them has checked the
@@ -74,7 +77,7 @@ export interface MoveNews {
 }
 
 /**
- * The request between brokers that carries members' timers, heartbeats and leaves. After a successful response, the receiver is responsible
- * for applying them, or for forwarding them if the coordinator has moved again.
+ * The request between brokers that carries group members' timers, heartbeats and leave requests. After a successful response, the receiver
+ * must apply them, or forward them if the coordinator has moved again.
  */
 export const GROUP_MOVE = peerCall<MoveNews, void>("group-move");

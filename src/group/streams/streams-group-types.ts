@@ -99,7 +99,7 @@ export interface StreamsHeartbeat extends ClientZone {
   readonly clientId: string;
   readonly clientHost: string;
   readonly rebalanceTimeoutMs: number | undefined;
-  /** Present exactly when the member joins. It has passed `findTopologyError`. */
+  /** The member's topology, which `findTopologyError` has already validated. It is present in a joining heartbeat, and in no other. */
   readonly topology: Topology | undefined;
   readonly owned: Readonly<Record<"active" | "standby" | "warmup", readonly TaskList[]>> | undefined;
   readonly processId: string | undefined;
@@ -135,12 +135,12 @@ export interface EndpointPartitions {
 export interface StreamsAnswer {
   readonly memberEpoch: number;
   readonly statuses: readonly Status[];
-  /** Undefined if the assignment has not changed. */
+  /** The member's new tasks, or undefined if its assignment has not changed. */
   readonly assigned?: HeldTasks | undefined;
   readonly endpointsEpoch: number;
-  /** Undefined if the endpoints have not changed. */
+  /** The members' endpoints for interactive queries, or undefined if they have not changed. */
   readonly endpoints?: EndpointPartitions[] | undefined;
-  /** The internal topics that do not exist yet. The api module creates them with the member's permissions. */
+  /** The internal topics that do not exist yet. The request handler creates them with the member's permissions. */
   readonly missingTopics: readonly TopicInfo[];
   /** The group's topology, which the statuses and endpoints refer to. It can be newer than the topology that this member has sent. */
   readonly topology?: Topology;

@@ -1,12 +1,13 @@
 /**
- * Rearranges a finished group assignment, so that members get items of their own availability zone. Pure, and linear in items and members.
- * An item is a partition, the equal partition numbers of several topics, or a task. In the order of importance:
+ * Rearranges a finished group assignment, so that members get items from their own availability zone. An item is a partition, a set of
+ * partitions with the same number in several topics, or a task. The code has no side effects, and takes time linear in the number of items
+ * and members. Its goals are, most important first:
  *
- * 1. The balance stays. Each member keeps its count, except that two members whose counts differ by one may exchange them.
- * 2. As many items as possible go to a member of their zone.
+ * 1. The balance stays. Each member keeps its number of items, except that two members may swap numbers that differ by one.
+ * 2. As many items as possible go to a member in their zone.
  * 3. An item stays with the member that had it before.
  *
- * An item that several members hold keeps that many holders. Rule 2 then holds only approximately.
+ * If an item is assigned to several members, it stays assigned to that many. Goal 2 is then met only approximately.
  */
 import { assert } from "../../base/assert.ts";
 
@@ -24,7 +25,7 @@ export interface Holder<I extends Item> {
   readonly items: readonly I[];
   /** The member's partitions or tasks in the previous target assignment. Those that are not being redistributed now are ignored. */
   readonly before: readonly I[];
-  /** The minimum number of items that the member gets. It is the length of `items`, or one less. */
+  /** The minimum number of partitions or tasks that the member gets. It is the length of `items`, or one less. */
   readonly least: number;
   /** True if the member may get one item more than `least`. */
   readonly takesExtra: boolean;
@@ -49,7 +50,10 @@ function countLocal(items: readonly Item[], zone: Zone): number {
   return count;
 }
 
-/** Returns the item's most frequent zone. In a tie, the first one wins. */
+/**
+ * An item is a task, or one or more partitions that are assigned together. Returns the zone that occurs most often among the item's zones.
+ * In a tie, the first one wins.
+ */
 export function findHome({ zones }: Item): Zone {
   if (zones.length === 1) return zones[0];
   const counts = new Map<string, number>();
@@ -68,9 +72,9 @@ interface Area<I extends Item> {
   readonly lots: Lot<I>[];
   /** The number of partitions or tasks in the zone. One that is assigned to several members counts once for each. */
   supply: number;
-  /** How many more partitions or tasks of other zones this zone's members must take. */
+  /** How many partitions or tasks from other zones must still be assigned to this zone's members. */
   imports: number;
-  /** How many more of this zone's partitions or tasks must go to members of other zones. */
+  /** How many of this zone's partitions or tasks must still be assigned to members in other zones. */
   exports: number;
 }
 
@@ -137,8 +141,8 @@ class Deal<I extends Item> {
   }
 
   /**
-   * Decides which members get one partition or task more than the minimum, if those do not divide evenly. Members in a zone that has more
-   * partitions or tasks than its members can take are preferred. Among them, those that had an extra one before are preferred.
+   * If the partitions or tasks do not divide evenly, decides which members get an extra one. It prefers members in zones that have more
+   * partitions or tasks than their members can take. Among those, it prefers members that had an extra one before.
    */
   #giveExtras(): void {
     let extras = this.#vacancies.reduce((sum, { holder }) => sum + holder.items.length - holder.least, 0);
@@ -170,8 +174,8 @@ class Deal<I extends Item> {
   }
 
   /**
-   * Lets members keep their previous partitions or tasks. A member keeps one of another zone only if that zone has more than its own
-   * members can take, and the member's zone has too few to fill its members.
+   * Lets members keep their previous partitions or tasks. A member keeps one from another zone only if both zones are unbalanced. The other
+   * zone must have more partitions or tasks than its members can take, and the member's zone too few.
    */
   #keepBefore(): void {
     for (const vacancy of this.#vacancies) for (const lot of vacancy.before) if (lot.area === vacancy.area) take(vacancy, lot);
@@ -185,9 +189,9 @@ class Deal<I extends Item> {
   }
 
   /**
-   * Assigns a partition that several members share, when all members that still have room already hold it. A member without room takes it
-   * instead, and hands one of its own partitions to a member with room. It hands over a partition from outside its own zone if it can.
-   * Returns false if no such swap exists.
+   * Places a shared partition by a swap. This is needed when the partition must go to one more member, but every member with room already
+   * has it. A full member takes it instead, and gives one of its own partitions to a member with room. If possible, it gives away a
+   * partition from outside its own zone. Returns false if no such swap exists.
    */
   #makeRoom(lot: Lot<I>): boolean {
     const roomy = this.#vacancies.find(({ lots, quota }) => lots.size < quota);

@@ -36,8 +36,8 @@ export class LinkAdmin implements LinkCommands {
       return topics.length === 0 ? [] : [{ op: "find", link: link.name, topics } as const];
     });
     if (asked.length === 0) return undefined;
-    // A client wants to create topics whose names match a link's patterns. Those names are reserved if the link's source cluster has such
-    // topics, so the link controller is asked. Without a response, a name counts as free. If the source has it after all, the link later
+    // A client wants to create topics whose names match a link's patterns. Such a name is reserved if the source cluster has that topic, so
+    // ask the link controller. If it does not respond, the name counts as free. Should the source have the topic after all, the link later
     // shows a conflict.
     const finding = asked.map(async (question) => {
       const answer = await askLinkController(question, REPORT_DEADLINE_MS).catch(ignoreTrouble);

@@ -96,8 +96,8 @@ export async function updateLink(parts: AdminParts, link: Link, definition: Link
   if ((definition.tenant ?? link.tenant) !== link.tenant)
     throw nonRetryable("link-tenant-fixed", "the tenant of a link cannot be changed", "delete the link, and create another one");
   const wanted = { ...link, ...toSettings(definition) };
-  // A client for the new source address is opened and closed only to validate the address. That throws if the link has a settings file in
-  // `link.dir`, because the credentials in that file may only be sent to the address in the same file.
+  // Validate the new source address by opening and closing a client for it. This throws if the link has a settings file in `link.dir`,
+  // because that file's credentials may only be sent to the address in the file.
   if (definition.from) parts.ports.sources.open({ name, from: definition.from }).close();
   const planned = await parts.ports.plan(wanted, isDryRun);
   const topics = listTopics(parts.metadata.image, link);
@@ -167,8 +167,8 @@ export async function deleteLink(parts: AdminParts, link: Link, deletesTopics: b
       const edits = some.map(({ topicId, entry }) => ({ topicId, revision: entry.revision, set: { state: "stopped", stop } as const }));
       if ((await metadata.editLinks({ op: "change-topics", edits, nowMs: clock.latestWallMs() }, EDIT_DEADLINE_MS)) !== undefined) break;
       const topicIds = some.map(({ topicId }) => topicId);
-      // `prepareUndelete` uploads the topics' records from the WAL, so that the deletion can be undone. It is called a second time here,
-      // for the records that were copied since the first call.
+      // Upload the topics' records from the WAL, so that the deletion can be undone. This was already done once before copying stopped, but
+      // more records may have been copied since.
       const canUndelete = obstacle === undefined && (await parts.ports.prepareUndelete(topicIds)) === undefined;
       const outcomes = await metadata.deleteTopics(topicIds, EDIT_DEADLINE_MS);
       for (const [index, topic] of some.entries()) if (outcomes[index]?.kind === "done") deleted.set(topic.name, canUndelete);
@@ -180,9 +180,9 @@ export async function deleteLink(parts: AdminParts, link: Link, deletesTopics: b
 }
 
 /**
- * Throws if deleting a link's topics would permanently destroy data that the source cluster may lack. A topic that is being copied normally
- * has only records that the source has too. If its copying has stopped or is failing, it may have records that the source has lost. So may
- * a topic's Iceberg table.
+ * Throws if deleting a link's topics would permanently destroy data that the source cluster may lack. Normally a copied topic has only
+ * records that the source has too. But if copying has stopped or is failing, the topic may have records that the source has lost. A topic's
+ * Iceberg table may also have such records.
  */
 async function expectNoLastCopy(parts: AdminParts, link: Link, topics: readonly NamedTopic[], obstacle: string): Promise<void> {
   const reports = await reportCopies(parts, link);

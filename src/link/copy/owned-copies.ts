@@ -43,8 +43,8 @@ export class OwnedCopies implements LocalCopies {
   }
 
   /**
-   * Pauses the copying of backlogs (backfills) when the broker begins to drain. Partitions that are caught up keep being copied until their
-   * leadership moves, because a batch that was forwarded to the source is acknowledged only once it is copied back.
+   * Pauses the copying of partitions with a backlog when the broker begins to drain. Partitions that are caught up are still copied until
+   * their leadership moves. They must be, because a batch that was forwarded to the source is acknowledged only once it is copied back.
    */
   beginDrain(): void {
     this.#budget.isDraining = true;
@@ -117,8 +117,8 @@ export class OwnedCopies implements LocalCopies {
       const [ends] = await Promise.all([copier.readEnds(nodeId, led), switching.length > 0 && copier.refreshStarts(nodeId, switching)]);
       const waits = [...ends].map(async ([copy, end]) => {
         if (typeof end !== "number" || copy.phase !== "fetching") return;
-        // If the source's end is below the offset that the copy had before the request, the source may have been truncated. The partition
-        // does not count as caught up then.
+        // If the source's end offset is below the end offset that the local copy had before the request, the source may have been
+        // truncated. The partition then does not count as caught up.
         if (end < startEnds.get(copy)!) return;
         if (end >= (copy.sourceEndOffset ?? 0)) copy.noteSourceEnd(end, askedAtMs);
         if (await copy.awaitCopied(end, endMs - clock.monotonicMs())) reached.add(copy);

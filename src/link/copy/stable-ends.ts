@@ -20,7 +20,7 @@ export class StableEnds {
    * batches are appended.
    */
   advance(log: Pick<PartitionLog, "logEndOffset" | "settleCopiedBelow">, highWatermark: number): void {
-    // The highest high watermark so far is used, because a new source leader may report a lower one than its predecessor.
+    // Keep the maximum of the high watermarks seen so far. A new leader at the source may report a lower one than its predecessor did.
     this.#highestEnd = Math.max(this.#highestEnd, highWatermark);
     if (log.logEndOffset >= this.#waitsForOffset) {
       log.settleCopiedBelow(this.#waiting);

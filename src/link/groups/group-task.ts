@@ -128,9 +128,10 @@ export class GroupTask implements LinkTask, SwitchedGroups {
   }
 
   /**
-   * Records in the metadata log which linked topics each consumer group reads at the source cluster, and returns warnings for the link's
-   * status. Topics that are no longer copied are ignored, because the source's offsets in them may by now have been copied back from this
-   * cluster. The exception is `promoted`, the topics that were promoted just now.
+   * Records in the metadata log which linked topics each consumer group reads at the source cluster. Returns warnings for the link's
+   * status.
+   * Topics that are no longer copied are ignored, because the source may since have received its offsets for them from this cluster. Topics
+   * that were promoted just now (`promoted`) are still included.
    */
   async #note(link: Link, groups: ReadonlyMap<string, SourceGroup>, promoted: readonly string[]): Promise<LinkProblem[]> {
     const { metadata, sender } = this.#options;
@@ -162,8 +163,8 @@ export class GroupTask implements LinkTask, SwitchedGroups {
   }
 
   /**
-   * Handles groups that have moved here, but have members at the source again that read the same topics. Where possible, the link resumes
-   * copying their offsets. Returns a warning for each group that still counts as moved and has members at the source.
+   * Handles consumer groups that have moved to this cluster, but whose topics are again being read by members at the source cluster. Where
+   * possible, the link resumes copying their offsets. Returns a warning for each such group that still counts as moved.
    */
   async #giveBack(link: Link, groups: ReadonlyMap<string, SourceGroup>): Promise<LinkProblem[]> {
     const { metadata, sender } = this.#options;
@@ -190,8 +191,9 @@ export class GroupTask implements LinkTask, SwitchedGroups {
   }
 
   /**
-   * Copies the changed offsets of the source's consumer groups, and returns the problems. `before` has each group's link state from before
-   * `groups` was read from the source. A group whose state has changed since is skipped, because its offsets may be outdated.
+   * Copies the changed offsets of the source cluster's consumer groups, and returns the problems. `before` has each group's entry in the
+   * metadata, taken before `groups` was read from the source. A group whose entry has changed since is skipped, because its offsets may be
+   * outdated.
    */
   async #copy(link: Link, groups: ReadonlyMap<string, SourceGroup>, before: ReadonlyMap<string, LinkedGroup>): Promise<LinkProblem[]> {
     const { metadata, sender, clusterCopies } = this.#options;
@@ -227,9 +229,9 @@ export class GroupTask implements LinkTask, SwitchedGroups {
       if (refusal === undefined) for (const each of order.offsets) memory.copied.set(keyOf(each), each);
       else if (refusal !== "moved") refused.getOrInsertComputed(refusal, () => []).push(order.groupId);
     }
-    // If a group's offsets in a topic have disappeared at the source, they are deleted here too, but only if the topic's copy has just
-    // caught up. A source that has deleted the topic, or denies access to it, also hides its offsets. Such a copy cannot catch up, so the
-    // offsets stay here for a failover.
+    // When a group's offsets for a topic disappear at the source cluster, delete them here too, but only if the topic's copy has just
+    // caught up. The source also hides the offsets when it has deleted the topic or denies access to it. In those cases the copy cannot
+    // catch up, so the offsets stay here for a failover.
     const deletions = due.flatMap(({ group: { groupId }, memory, deleted }): GroupOrder[] => {
       const topics = deleted.filter((name) => caughtUp.has(name));
       if (topics.length > 0) memory.copied.clear();
@@ -248,8 +250,8 @@ export class GroupTask implements LinkTask, SwitchedGroups {
   }
 
   /**
-   * Has the coordinators move the groups to this cluster for topics that were promoted or failed over. If that fails for a group, a later
-   * poll or the group's first client moves it.
+   * Tells the group coordinators to move consumer groups to this cluster, for the topics that were promoted or failed over. If that fails
+   * for a group, the group is moved at a later poll, or when its first client arrives.
    */
   async #release(link: Link): Promise<void> {
     const { metadata, sender } = this.#options;

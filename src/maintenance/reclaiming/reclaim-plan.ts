@@ -16,9 +16,9 @@ export interface ReclaimRules {
 }
 
 export interface ReclaimPlan {
-  /** The objects that must be rewritten, because their deleted records have stayed in the bucket for as long as is allowed. */
+  /** The objects that must be rewritten now, because the deadline for erasing their deleted records from the bucket has come. */
   readonly overdue: readonly SurveyedObject[];
-  /** The objects that are rewritten to free space, those with the largest dead share first. */
+  /** The objects to rewrite in order to free space. Those with the highest fraction of deleted bytes come first. */
   readonly wasteful: readonly SurveyedObject[];
 }
 
@@ -28,13 +28,13 @@ export interface ReclaimPlan {
  */
 const MOSTLY_DEAD_SHARE = 1 / 2;
 /**
- * The limit for the unneeded bytes in all segment objects, as a share of their live bytes. Above it, the objects with the most waste are
- * rewritten. Such a rewrite writes at most five times what it frees.
+ * The limit for the unneeded bytes in all segment objects, as a fraction of their live bytes. Above the limit, the objects with the most
+ * waste are rewritten. Such a rewrite writes at most five times as many bytes as it frees.
  */
 const MAX_WASTE_SHARE = 1 / 5;
 /**
- * If it is unknown when the records in a segment object were deleted, as after a restart, the object is rewritten after this time at the
- * latest. It is not rewritten at once, so that producers can finish their retries, and retention may delete the object first.
+ * The longest wait before rewriting a segment object whose records were deleted at an unknown time, as after a restart. The object is not
+ * rewritten at once, so that producers can finish their retries, and retention may delete the object first.
  */
 const UNKNOWN_WAIT_MS = 3_600_000;
 

@@ -40,9 +40,9 @@ export class PageEdits {
   }
 
   /**
-   * After merging or log compaction has rewritten a data object, the old object is kept for a while before it is deleted. To save memory,
-   * this replaces the metadata of many such old objects with one pointer to `page`, an object in the bucket that lists them. The earliest
-   * of their rewrite times is stored as the rewrite time of `page`.
+   * Saves memory by moving the metadata of old, replaced objects to `page`, an object in the bucket that lists them. Merging or log
+   * compaction has rewritten these objects, and they are kept for a while before they are deleted. The earliest of their rewrite times is
+   * stored as the rewrite time of `page`.
    */
   takeReplaced(page: SegmentObject, { memberKeys }: RecordBodies["replaced-paged"]): void {
     const members = memberKeys.map((key) => toReplacedMember(this.#objects.require(key)));
@@ -67,9 +67,9 @@ export class PageEdits {
       const { ranges, logStartOffset } = this.#topics.requirePartition(topicId, index);
       const range = ranges.find(baseOffset);
       assert(range?.object.key === objectKey, `${topicId}-${index} has no range in ${objectKey}`);
-      // The offset ranges that an index object in the bucket (a page) lists are moved back into memory here. Ranges below the log start
-      // offset are dropped on the way, but only if the page held the partition's first ranges. A topic that was restored after its deletion
-      // may still have ranges before the page. Dropping later ones would then leave a hole in its offsets.
+      // Move the offset ranges that an index object (a page) lists back into memory. Drop those below the log start offset, but only if the
+      // page held the partition's first ranges. An undeleted topic may still have ranges before the page, and dropping later ones would
+      // leave a hole in its offsets.
       const isFirst = ranges.find(0)?.baseOffset === range.baseOffset;
       const keepFrom = isFirst ? Math.min(logStartOffset, findCheckpointEnd(this.#topics.require(topicId), index)) : 0;
       const kept = cutMembers(members, range.endOffset).filter(({ endOffset }) => endOffset > keepFrom);

@@ -12,9 +12,8 @@ export interface LinkedTopicEdit {
    */
   readonly revision: number;
   /**
-   * The fields to change in the metadata of a topic that a cluster link copies. If `state` is given, the topic's revision number rises,
-   * which makes concurrent edits fail. The stored reason why copying has stopped (`stop`) is then also replaced, or cleared if none is
-   * given.
+   * The fields to change in a linked topic's metadata. Setting `state` has two more effects. It raises the topic's revision number, so
+   * concurrent edits fail. It also replaces `stop`, the reason why copying has stopped, or clears it if the edit has none.
    */
   readonly set: Partial<Pick<LinkedTopic, "followingAtMs" | "sourceEnds" | "stop" | "endOffsets" | "startOffsets">> & {
     readonly state?: LinkedState;
@@ -22,9 +21,9 @@ export interface LinkedTopicEdit {
 }
 
 /**
- * Finishes a resync, which makes a topic that has diverged from its source in another cluster a copy of it again. One metadata log entry
- * does three things. It saves the diverged records in a clone with the topic id `keptId`. It deletes the diverged topic. It creates the new
- * copy with the topic id `copyId`.
+ * Finishes a resync, which turns a diverged topic back into a copy of its source in another cluster. One metadata log entry does three
+ * things. It saves the diverged records in a clone with the topic id `keptId`. It deletes the diverged topic. It creates the new copy with
+ * the topic id `copyId`.
  */
 export interface ResyncFinish extends Pick<LinkedTopic, "sourceTopicId"> {
   readonly op: "finish-resync";
@@ -39,16 +38,16 @@ export interface ResyncFinish extends Pick<LinkedTopic, "sourceTopicId"> {
   readonly keptId: string;
   readonly copyId: string;
   /**
-   * A topic that has diverged from its source in another cluster is replaced by a new copy. For each partition, this is the offset up to
-   * which the old topic still equals the source. The new copy begins as a clone of the old topic up to these offsets. If this is null, the
+   * A diverged topic is being replaced by a new copy of its source in another cluster. This has, for each partition, the offset up to which
+   * the old topic still equals the source. The new copy begins as a clone of the old topic up to these offsets. If the field is null, the
    * new copy begins empty, with the source's partition count.
    */
   readonly commonEnds: readonly number[] | null;
   readonly sourcePartitionCount: number;
   /**
-   * A resync replaces a topic that has diverged from its source cluster with a new copy. If this field is set, the new copy takes over the
-   * old topic's Iceberg table. Export to the table then resumes, in each partition, no later than at the offset given here. If it is not
-   * set, the table stays with the old topic, which is deleted.
+   * A resync replaces a diverged topic with a new copy of its source. If this field is set, the new copy takes over the old topic's Iceberg
+   * table. Each partition's export to the table then resumes at or before the offset given here. Otherwise the table stays with the old
+   * topic, which is deleted.
    */
   readonly tableEnds?: readonly number[];
   /**
@@ -64,8 +63,8 @@ export interface ResyncFinish extends Pick<LinkedTopic, "sourceTopicId"> {
 
 export type ResyncEdit =
   /**
-   * Begins to make a diverged topic a copy of its source in another cluster again (a resync), and stops writes to the topic. This attempt
-   * replaces an earlier one that has not finished.
+   * Begins a resync, which turns a diverged topic back into a copy of its source in another cluster. It stops writes to the topic, and
+   * replaces any earlier attempt that has not finished.
    */
   | { readonly op: "begin-resync"; readonly link: string; readonly topicId: string; readonly attemptId: string; readonly nowMs: number }
   /**
@@ -82,8 +81,8 @@ export type LinkEdit =
    */
   | { readonly op: "create"; readonly link: Link; readonly producerIdFloor: number }
   /**
-   * Changes the settings of a cluster link, which copies topics from another cluster. A link does not recreate a topic that a user has made
-   * writable (by promotion or failover) and then deleted. `copiedAgain` names such topics that it should copy again anyway.
+   * Changes the settings of a cluster link, which copies topics from another cluster. If a user has promoted or failed over a topic and
+   * then deleted it, the link normally does not create it again. `copiedAgain` lists such topics that the link should copy again anyway.
    */
   | { readonly op: "update"; readonly name: string; readonly set: Partial<LinkSettings>; readonly copiedAgain?: readonly string[] }
   /**

@@ -1,9 +1,9 @@
 /**
  * Writes metadata snapshots to the bucket, loads the newest one, and deletes the log entries and snapshots that they replace. Several
- * brokers may do any of this at the same time.
+ * brokers may do any of this at the same time. A snapshot consists of several objects (chunks), and a manifest that lists them.
  *
  * The two newest complete snapshots are kept, whoever wrote them. With snapshots after the log entries 100, 200 and 300, pruning does this:
- * 1. It durably raises the floor (`floor.ts`) to 201, which declares the entries up to 200 obsolete.
+ * 1. It durably raises the log's start, called the floor (`floor.ts`), to 201. That declares the entries up to 200 obsolete.
  * 2. It deletes the log entries up to 200.
  * 3. It deletes the manifest of snapshot 100, and then the older chunks that neither snapshot 200 nor snapshot 300 lists.
  *
@@ -11,8 +11,8 @@
  * from 201 on replace it.
  *
  * A new snapshot reuses a chunk only if the newest manifest lists it and the bucket still has it. Pruning deletes such a chunk only after
- * two later snapshots are complete. If that happens during a very slow write, the slow snapshot lacks a chunk. It then counts as
- * incomplete, and no other snapshot is deleted in its favor.
+ * two later snapshots are complete. That can still happen while a very slow snapshot is being written. The slow snapshot then lacks a chunk
+ * and counts as incomplete, so it never causes another snapshot to be deleted.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
@@ -134,7 +134,7 @@ export class Snapshots {
     };
     const { outcome } = await store.createOnce(manifestKey(image.slot), encodeManifest(manifest, crc32c));
     // A metadata snapshot consists of several objects and a manifest that lists them. If another broker has already written the manifest
-    // for this log position, that one counts. It may list other objects than ours, so it is read back.
+    // for this log position, its manifest wins. Read it back, because it may list different objects.
     this.#learn(outcome === "created" ? manifest : await this.#readManifest(image.slot));
   }
 

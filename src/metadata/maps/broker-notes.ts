@@ -13,9 +13,9 @@ function declareNote<Value>(name: string, codec: Codec<Value>): MetadataMap<numb
 }
 
 /**
- * Maps each broker to the details of its process, such as its address, while the cluster uses the oldest metadata format (1). A broker that
- * has stored its details here under its current epoch thereby shows that it can read format 2. When the cluster moves to format 2, the
- * details are stored as `broker-member` records in the metadata log instead.
+ * Maps each broker to the details of its process, such as its address. It is used only while the cluster has the oldest metadata format
+ * (1). From format 2 on, the details are stored as `broker-member` records in the metadata log. An entry with the broker's current epoch
+ * also shows that the broker can read format 2.
  */
 export const MEMBER_NOTES = declareNote<MemberState>("member", {
   format(state) {
@@ -27,8 +27,8 @@ export const MEMBER_NOTES = declareNote<MemberState>("member", {
 });
 
 /**
- * When a broker stops with all records of its WAL uploaded, it stores its last broker epoch in this map. The entry counts only while that
- * is the broker's newest epoch. So any restart invalidates the entry, even a restart with an old release that does not know this map.
+ * Records which brokers have stopped with their whole WAL uploaded. Each stores its last broker epoch here. The entry is valid only while
+ * that is still the broker's newest epoch. So any restart invalidates it, even a restart with an old release that does not know this map.
  */
 export const EMPTY_WAL_NOTES = declareNote("empty-wal", NUMBER);
 

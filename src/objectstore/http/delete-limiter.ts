@@ -10,8 +10,8 @@ import type { Clock } from "../../base/clock.ts";
 
 const STOP_MS = 1_000;
 /**
- * After the bucket has throttled a request, further throttled requests are ignored for this long. Each one would pause deletions again, so
- * deletions could otherwise stop altogether.
+ * After the bucket has throttled a request, the limiter does not react to further throttling for this long. Otherwise each throttled
+ * request would start a new pause, and deletions could stop altogether.
  */
 const STEP_MS = 2_000;
 const CALM_MS = 10_000;

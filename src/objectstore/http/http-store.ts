@@ -120,8 +120,8 @@ export class HttpStore<Held extends Expiring> extends ServerStore<Call> {
   }
 
   /**
-   * Deletes keys with bulk requests, and returns those that the store has not reported as deleted. The caller then deletes each of those
-   * with its own request, which reveals the reason.
+   * Deletes keys with bulk requests, and returns those that the store has not reported as deleted. The caller then deletes those one by
+   * one, which reveals why each has failed.
    */
   async #deleteInBulk(keys: readonly string[], options: CallOptions): Promise<readonly string[]> {
     const { keyPrefix } = this.calls;
@@ -167,7 +167,10 @@ export class HttpStore<Held extends Expiring> extends ServerStore<Call> {
     return { bytes, checksum, contentRange: reply.headers.get("content-range") ?? undefined };
   }
 
-  /** Reads `range`, which is expected to be the end of the object. Returns "other-bytes" if it is not, or if the object is empty. */
+  /**
+   * Reads the byte range `range`, which should be the end of the object. Returns "other-bytes" if the response is not the object's end, or
+   * if the object is empty.
+   */
   async #tryTail(call: Call, range: string, lengthBytes: number): Promise<ObjectTail | undefined | "other-bytes"> {
     const reply = await this.#sendGet(call, { range, lengthBytes });
     if (reply.status === 416) return "other-bytes";

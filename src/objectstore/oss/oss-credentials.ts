@@ -115,7 +115,10 @@ export function findStsUrl({ region, endpoint }: OssBucket, read: ReadVariable):
   throw new Error("ALIBABA_CLOUD_STS_ENDPOINT must be a host or an https: URL");
 }
 
-/** Reads the credentials of the machine's RAM role, always in the metadata service's security hardening mode. */
+/**
+ * Reads the credentials of the machine's RAM role (Alibaba Cloud's counterpart of an IAM role) from the instance metadata service. It
+ * always gets a session token first, which Alibaba calls security hardening mode.
+ */
 async function readMachineRole(role: string, metadataUrl: string): Promise<OssKeys> {
   const who = "the metadata service";
   const get = async (method: string, path: string, headers: HttpRequest["headers"]): Promise<string> => {

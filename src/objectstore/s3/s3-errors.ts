@@ -40,7 +40,7 @@ const CODE_BY_S3_NAME: ReadonlyMap<string, StoreTroubleCode> = new Map<string, S
   ["InvalidAccessKeyId", "store-access-denied"],
   ["InvalidToken", "store-access-denied"],
   ["SignatureDoesNotMatch", "store-access-denied"],
-  // versitygw's word for an unknown access key, with status 404.
+  // The S3 server versitygw sends this code, with status 404, for an unknown access key.
   ["XAdminUserNotFound", "store-access-denied"],
   ["BadDigest", "store-checksum-mismatch"],
   ["XAmzContentChecksumMismatch", "store-checksum-mismatch"],
@@ -123,8 +123,8 @@ function mayRefuseCrc32c({ operation, error, isMd5 }: S3Failure, status: number)
 }
 
 /**
- * The error codes after which Weir's own S3 client does not fall back to the AWS SDK by itself. So the error's advice tells the operator
- * how to force the SDK, with the URL option `sdkOnly`.
+ * After these errors, Weir's own S3 client does not automatically fall back to the AWS SDK. So the error tells the operator how to force
+ * the SDK, with the URL option `sdkOnly`.
  */
 const DIRECT_FAILURES: ReadonlySet<string> = new Set<StoreTroubleCode>(["store-outcome-unknown", "store-timeout", "store-unavailable"]);
 const DIRECT_REMEDY = `If this goes on, check that the store is up and reachable from here, and run \`weir doctor\`. If only Weir's own S3 client fails, add ${SDK_ONLY}=true to the options of the s3:// URL.`;
@@ -164,8 +164,8 @@ function classifyElsewhere(failure: S3Failure, name: string): Trouble {
   const { error } = failure;
   const region = regionIn(error);
   if (region !== undefined) {
-    // A temporary redirect although the configured region is right is retryable. The DNS name of a new bucket may take hours to point to
-    // its region.
+    // If the configured region is right, a temporary redirect is retryable. The DNS name of a new bucket may take hours to point to its
+    // region.
     if (region === failure.region && name === "TemporaryRedirect") return make("store-unavailable", failure);
     const remedy = `Set region=${region} in object.store, and correct an endpoint that names another region.`;
     return make("store-wrong-region", failure, { said: `the bucket is in ${region}`, remedy });

@@ -1,15 +1,16 @@
 /**
- * Tracks the partition logs that are being opened, one attempt for each partition, and decides how long a client's request waits for them.
+ * Tracks the partition logs that are being opened, with one attempt for each partition, and decides how long a client's request waits for
+ * them.
  *
- * The responses of a connection are sent in order, so a request that waits holds up all others. But a producer with acks=0 or without
- * retries loses a record that is rejected. So time alone is no reason to give up. A request waits as long as any opening makes progress,
- * even if its own takes a minute behind thousands of others. It gives up only on an opening that is *stuck*, which is so in two cases:
+ * Waiting is costly, because a connection's responses are sent in order, so one waiting request holds up all later ones. Giving up is
+ * costly too, because a producer with acks=0 or without retries loses a rejected record. So a request waits as long as any attempt makes
+ * progress, even if its own partition takes a minute behind thousands of others. It gives up only if its attempt is *stuck*. That happens
+ * in two cases:
  *
- * - No opening has made progress for 6 s. Until one does, each further opening is stuck after half a second.
- * - The partition's previous opening has failed, and this one has not succeeded within half a second.
+ * - No attempt has made progress for 6 s. Until one does, each new attempt counts as stuck after half a second.
+ * - The partition's previous attempt has failed, and this one has not succeeded within half a second.
  *
- * A stuck opening keeps running. If a retry has taken long and has failed too, clients are rejected at once for 2 s, and start no new
- * attempt.
+ * A stuck attempt keeps running. If a retry fails slowly, requests for the partition are rejected at once for 2 s, without a new attempt.
  */
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import { Trouble } from "../../base/trouble.ts";
@@ -18,7 +19,7 @@ import { type StreamId, type StreamKey, streamKey } from "../../storage/types.ts
 export interface RunningOpeningsOptions<Result> {
   readonly clock: Pick<Clock, "monotonicMs" | "schedule">;
   readonly open: (id: StreamId) => Promise<Result>;
-  /** A number that changes whenever any opening makes progress. */
+  /** Returns a number that changes whenever any partition log that is being opened makes progress. */
   readonly getProgress: () => number;
   readonly onFailure: (id: StreamId) => void;
 }
@@ -31,7 +32,7 @@ interface Opening<Result> {
    * created for the first request that waits.
    */
   forClients: PromiseWithResolvers<Result> | undefined;
-  /** The error that explains why the opening is stuck. */
+  /** The error that explains why opening the partition's log makes no progress. */
   stuckBy: unknown;
 }
 
@@ -47,18 +48,18 @@ interface Failure {
  */
 const TICK_MS = 250;
 /**
- * If no partition log that is being opened makes progress for this long, waiting clients get an error. A bucket that takes 3 s is only
- * slow, and a read on a dead connection is retried after 4 s (`objectstore/hung-calls.ts`).
+ * Clients that wait for partition logs to open get an error when none of those logs has made progress for this long. The value allows for a
+ * slow bucket that takes 3 s, and for a read on a dead connection, which is retried after 4 s (`objectstore/hung-calls.ts`).
  */
 export const SILENT_MS = 6_000;
 /**
- * The minimum time for which a client waits for a partition's log to open. An opening that needs no read, or a few quick ones, ends within
- * it. It is two timer ticks, because the first tick may come at once.
+ * A client always waits at least this long for a partition's log to open. That is enough if opening needs no reads, or only a few quick
+ * ones. The value is two timer ticks, because the first tick may come at once.
  */
 export const GRACE_MS = 2 * TICK_MS;
 /**
- * If a repeated attempt to open a partition fails after at least this time, clients' attempts pause for RETRY_PAUSE_MS. A quicker failure
- * blocks no connection, so the next request may try again.
+ * If a repeated attempt to open a partition takes at least this long to fail, client requests start no new attempt for RETRY_PAUSE_MS. A
+ * quicker failure does not hold up a connection, so the next request may try again.
  */
 export const SLOW_FAILURE_MS = 100;
 export const RETRY_PAUSE_MS = 2_000;
@@ -120,7 +121,7 @@ export class RunningOpenings<Result> {
     const key = streamKey(id);
     const known = this.#running.get(key);
     if (known !== undefined) return known;
-    // Time without progress counts only while an opening is running or has failed.
+    // If no log is being opened and none has failed to open, restart the time without progress. Idle time must not count as being stuck.
     if (this.#running.size + this.#failures.size === 0) this.#progressTick = this.#tick;
     const { clock } = this.#options;
     const beganMs = clock.monotonicMs();

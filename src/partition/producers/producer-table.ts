@@ -1,6 +1,7 @@
 /**
- * The memory of a partition's producer entries: rows of 120 bytes in pages, and a hash index by producer id. An entry is no object, so
- * the garbage collector does not visit it. `../producer-state.ts` has the rules. Nothing here is stored.
+ * Holds a partition's producer state in memory. Each producer has a row of 120 bytes in a buffer (a page), and a hash index finds the row
+ * by producer id. Rows are not JavaScript objects, so the garbage collector does not visit them. This layout is never persisted.
+ * `../producer-state.ts` has the rules.
  *
  *    at  size  field
  *     0     8  producer id
@@ -17,10 +18,10 @@
  *    71     1  the slot of the newest older batch, or IRREGULAR if the older batches are in `#irregular`
  *    72  4x12  a ring of older batches: first sequence (4), and the distances to the next batch's last offset (4) and timestamp (4)
  *
- * An older batch ends at the sequence before that of the next batch. If that is not so, or if a distance needs more than 32 bits, the
- * producer's older batches are objects. An example is a producer whose timestamps jump by a month.
+ * An older batch's last sequence is implied, because it directly precedes the next batch's first. If it does not, or if a distance needs
+ * more than 32 bits, the producer's older batches are kept as JavaScript objects instead. That happens if timestamps jump by a month.
  *
- * Rows are dense and in order of creation. A row number is valid until `retain`.
+ * Rows have no gaps, and are in order of creation. A row number is valid until the next call of `retain`.
  */
 
 import type { StateBudget } from "../../flow/state/state-budget.ts";
@@ -30,8 +31,8 @@ import { type StateOwner, UNKNOWN_OWNER } from "../../flow/state/state-owners.ts
 export const DUPLICATE_WINDOW = 5;
 export const NO_ROW = -1;
 /**
- * The bytes that the memory budget is charged for one producer, including its share of the index and of unused rows. IRREGULAR_BYTES is
- * added for a producer whose older batches do not fit into its fixed-size row, and are stored as JavaScript objects.
+ * The bytes that one producer counts against the memory budget, including its part of the hash index and of unused rows. Some producers
+ * have older batches that do not fit into their fixed-size row and need JavaScript objects. They count IRREGULAR_BYTES more.
  */
 export const PRODUCER_ENTRY_BYTES = 136;
 const IRREGULAR_BYTES = 320;
@@ -70,11 +71,12 @@ export interface RememberedBatch {
   readonly maxTimestampMs: number;
 }
 
-/** The memory budget and the minute counter that the producer tables of all of a broker's partitions share (`idle-producers.ts`). */
+/** State that all of a broker's producer tables share: the memory budget, and a counter of minutes (`idle-producers.ts`). */
 export interface ProducerMemory {
   readonly budget: Pick<StateBudget, "add">;
   /**
-   * A counter of minutes, for measuring how long producers are idle. It rises by one after at least a minute, whatever the wall clock does.
+   * A counter of minutes, for measuring how long producers are idle. At least a minute passes between two increments, even if the wall
+   * clock jumps.
    */
   readonly minute: number;
 }
@@ -95,7 +97,10 @@ export class ProducerTable {
    * number of rows.
    */
   #buckets: Int32Array | undefined;
-  /** The older batches of producers for which they do not fit into the row, by producer id, oldest first. */
+  /**
+   * Older batches that do not fit into their producer's fixed-size row. The key is the producer id, and each list has the oldest batch
+   * first.
+   */
   #irregular: Map<number, readonly RememberedBatch[]> | undefined;
   #memory = UNCOUNTED;
   #size = 0;
@@ -172,8 +177,8 @@ export class ProducerTable {
   }
 
   /**
-   * Resizes the last of the buffers that hold the rows, so that it has room for its rows and for up to `spareRows` more. New rows are
-   * filled with zeros.
+   * The rows are stored in a list of buffers. This resizes the last buffer, so that it holds its current rows and up to `spareRows` more.
+   * The new rows are filled with zeros.
    */
   #resizeLastPage(spareRows: number): void {
     const last = this.#size - 1;
@@ -351,14 +356,14 @@ export class ProducerTable {
     return batches.reverse();
   }
 
-  /** Remembers the batch as the row's newest. The sixth batch replaces the oldest. */
+  /** Stores the batch as the newest one in the producer's row. A row keeps five batches, so a sixth replaces the oldest. */
   addBatch(row: number, batch: RememberedBatch): void {
     if (this.#isIrregular(row) || !this.#tryPack(row, batch)) this.#repack(row, [...this.listBatches(row), batch].slice(-DUPLICATE_WINDOW));
   }
 
   /**
-   * Stores a batch as the row's newest. The previous one is kept as 32-bit distances of offset and timestamp to it. Returns false, and
-   * changes nothing, if those do not fit, or if the sequences are not consecutive.
+   * Stores a batch as the newest one in a producer's row. The previous batch's offset and timestamp are kept as 32-bit differences from the
+   * new ones. Returns false, and changes nothing, if a difference does not fit or the sequence numbers are not consecutive.
    */
   #tryPack(row: number, { firstSequence, lastSequence, lastOffset, maxTimestampMs }: RememberedBatch): boolean {
     const page = this.#page(row);

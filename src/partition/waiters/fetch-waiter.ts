@@ -10,17 +10,17 @@ export interface FetchWaiter {
   /** Called when `sizeBytes` have become readable in a partition that the fetch waits for. */
   addBytes(sizeBytes: number): void;
   /**
-   * Called for a change that does not end the fetch's wait: the high watermark has risen but not the last stable offset, or the log is
-   * being handed over.
+   * Called for a change that does not end the fetch's wait. Either the high watermark has risen while the last stable offset has not, or
+   * the partition is moving to another leader.
    */
   noteChange?(): void;
-  /** Called for any other change, after which the fetch must check its partitions again. */
+  /** Called when the fetch must check its partitions again, because of a change that `addBytes` and `noteChange` do not cover. */
   wake(): void;
 }
 
 /** A node of the doubly linked list of fetches that wait for a log. Only `WaiterList` reads its fields. */
 export interface WaiterPlace<Waiter = FetchWaiter> {
-  /** The waiter, or undefined after its removal. */
+  /** The waiting fetch, or undefined once it has been removed from the list. */
   waiter: Waiter | undefined;
   previous: WaiterPlace<Waiter> | undefined;
   /** This link is kept if the waiter is removed during an iteration, so that the iteration can continue from here. */

@@ -7,7 +7,7 @@ export type ErrorCause =
   | { readonly kind: "tenant-closed" }
   /** The login was correct, but its tenant has reached its limit of connections. */
   | { readonly kind: "tenant-connections" }
-  /** A tenant's administrator has named a user or a resource outside the tenant. The message has the rule. */
+  /** A tenant's administrator has named a user or a resource outside the tenant. The error's message states the rule that was broken. */
   | { readonly kind: "tenant-rule" }
   /**
    * The broker has lost contact with the cluster. It will close the connection when it is asked for partition leaders or coordinators. This

@@ -44,7 +44,7 @@ export type ClientTrendFields = Readonly<Record<(typeof TREND_NAMES)[number], re
 export interface ClientHintFields {
   /** A fixed name, such as "connection-per-record". All brokers that see the same client behaviour use the same name. */
   readonly name: string;
-  /** What the broker has measured, and what to change. Settings stand between backticks. */
+  /** The advice as text: what the broker has measured, and what to change. The names of settings are in backticks. */
   readonly text: string;
 }
 
@@ -56,7 +56,10 @@ export interface ApplicationFields {
   readonly principal: string | null;
   /** The client id, or null if no request has named one, as after a failed TLS handshake. Such clients are listed by address. */
   readonly clientId: string | null;
-  /** The client libraries from ApiVersions, such as "librdkafka 2.3.0". This list and the next three have only the latest few values. */
+  /**
+   * The client libraries from ApiVersions, such as "librdkafka 2.3.0". Like `addresses`, `listeners` and `zones`, this list has only the
+   * latest few values.
+   */
   readonly software: readonly string[];
   /** The hosts from which the application has connected, without ports. */
   readonly addresses: readonly string[];
@@ -68,7 +71,10 @@ export interface ApplicationFields {
   readonly firstMs: number;
   readonly lastMs: number;
   readonly rates: ClientRates;
-  /** The share of the last minute for which its connections were throttled, from 0 to 1. An error "THROTTLED" says why. */
+  /**
+   * The fraction of the last minute for which the application's connections were throttled, from 0 to 1. The entry "THROTTLED" in `errors`
+   * says why.
+   */
   readonly throttledShare: number;
   readonly topics: readonly ClientTopicFields[];
   /** The application's errors, the latest first. */
@@ -76,10 +82,10 @@ export interface ApplicationFields {
   readonly hints: readonly ClientHintFields[];
   /**
    * The consumer groups that the application has joined or committed offsets for in the last hour. The names include a tenant's prefix.
-   * Earlier releases leave it out.
+   * Older brokers omit this field.
    */
   readonly groups?: readonly string[] | undefined;
-  /** The transactional ids that the application has used in the last hour. Earlier releases leave it out. */
+  /** The transactional ids that the application has used in the last hour. Older brokers omit this field. */
   readonly transactionalIds?: readonly string[] | undefined;
   /**
    * The "host:port" of the first five brokers in the application's last Metadata response. It is present only while the application has
@@ -88,10 +94,10 @@ export interface ApplicationFields {
    */
   readonly givenAddresses?: readonly string[] | undefined;
   /**
-   * The number of idempotent and transactional producers that the application has started in the last hour. Earlier releases leave it out.
+   * The number of idempotent and transactional producers that the application has started in the last hour. Older brokers omit this field.
    */
   readonly newProducers?: number | undefined;
-  /** The latest topics that were auto-created in the last hour because the application asked for them. Earlier releases leave it out. */
+  /** The latest topics that this application's requests have auto-created in the last hour. Older brokers omit this field. */
   readonly createdTopics?: readonly string[] | undefined;
   /** The application's time series of the last hour. Present if the request has `trends: "all"`. */
   readonly steps?: ClientTrendFields | undefined;
@@ -117,19 +123,22 @@ export interface ClientsRequest {
    */
   readonly groups?: readonly string[] | undefined;
   readonly transactionalIds?: readonly string[] | undefined;
-  /** Only the application with this id, which comes from `toApplicationId`. */
+  /** Selects only the application with this id, which comes from `toApplicationId`. */
   readonly id?: string | undefined;
-  /** Only the applications with one of these ids. Earlier releases ignore it. */
+  /** Selects only the applications with one of these ids. Older brokers ignore this filter. */
   readonly ids?: readonly string[] | undefined;
-  /** Asks for time series of the last hour: only those of errors, or also those of connections and rates. Earlier releases ignore it. */
+  /**
+   * Asks for time series of the last hour. "errors" selects only those of errors, and "all" adds those of connections and rates. Older
+   * brokers ignore this field.
+   */
   readonly trends?: "errors" | "all" | undefined;
-  /** Only the applications that have a problem at this broker. */
+  /** If true, selects only the applications that have a problem at this broker. */
   readonly isFailing?: boolean | undefined;
 }
 
 /**
- * A transaction that its coordinator has aborted without a request from the producer. It explains the errors that this producer epoch gets
- * at all brokers.
+ * A transaction that its coordinator has aborted without a request from the producer. The abort explains why the producer then gets errors
+ * for this epoch, at any broker.
  */
 export interface AbortFields extends Pick<ClientErrorFields, "reason" | "remedy"> {
   readonly transactionalId: string;
@@ -138,8 +147,8 @@ export interface AbortFields extends Pick<ClientErrorFields, "reason" | "remedy"
 
 export interface ClientsReport {
   /**
-   * The transactions that this coordinator has aborted by itself in the last hour, most recent first. The request's filters do not apply to
-   * them. Earlier releases leave them out.
+   * The transactions that this broker's transaction coordinator has aborted on its own in the last hour, most recent first. The request's
+   * filters do not apply to this list. Older brokers omit it.
    */
   readonly aborts?: readonly AbortFields[] | undefined;
   readonly applications: readonly ApplicationFields[];
@@ -151,7 +160,7 @@ export interface ClientsReport {
 export interface ClientsAnswer extends ClientsReport {
   /** The number of applications that did not fit into the response. Those with problems are left out last. */
   readonly omittedCount: number;
-  /** True if the user may see only some applications. Earlier releases leave it out. */
+  /** True if the user may see only some applications. Older brokers omit this field. */
   readonly isRestricted?: true | undefined;
 }
 

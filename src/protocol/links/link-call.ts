@@ -50,7 +50,7 @@ export interface TopicResult {
   readonly pauseMs?: number;
   /** After a failover, records that the source acknowledged in its last `lossSeconds` may be lost. It is null if that time is unknown. */
   readonly lossSeconds?: number | null;
-  /** After a failover: the records that the source is known to have beyond the copy. */
+  /** After a failover, the number of records that are known to exist at the source cluster but were not copied. */
   readonly lostRecords?: number | null;
   /**
    * After a resync, `keptAs` is the name of the new topic (a fork) that preserves the copy's former records. `commonEnds` has, for each

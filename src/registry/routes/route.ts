@@ -28,9 +28,9 @@ export interface RouteRequest extends Asked {
 }
 
 /**
- * Returns whether the subject names in a schema's references must be translated between the caller's view and the stored form. That holds
- * for a tenant's user, and for a request that reaches a tenant's subject without naming its context. Such a caller writes references like
- * its own subject names, and not relative to the context of `subject`.
+ * Returns whether the subject names in a schema's references must be translated between the caller's view and the stored form. That is so
+ * for a tenant's user, and for any request that addresses a tenant's subject without naming its context. Such callers name a referenced
+ * subject as they name any other subject, not relative to the context of `subject`.
  */
 export function translatesReferences({ names, namesContext }: RouteRequest, subject: string): boolean {
   return names.member !== undefined || (!namesContext && names.isInTenantContext(subject));
@@ -141,8 +141,8 @@ export function expectRoom({ roomBytes }: RouteRequest, sizeBytes: number): void
 }
 
 /**
- * Builds a JSON array of what `show` returns for the items, cut by the parameters `offset` and `limit`. Other requests are served
- * meanwhile.
+ * Builds a JSON array of what `show` returns for the items, paginated by the query parameters `offset` and `limit`. It yields to the event
+ * loop while it works.
  */
 export async function writeList<Item>(
   request: RouteRequest,

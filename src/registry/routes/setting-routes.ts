@@ -99,8 +99,8 @@ function putConfig(request: RouteRequest): Promise<JsonObject> {
   const changes: Record<string, unknown> = {};
   for (const [name, value] of Object.entries({ compatibilityLevel: level, ...rest })) {
     if (value === undefined) continue;
-    // An unsupported setting is accepted if its value is unchanged. A script may send back a GET response, which has the settings that
-    // Weir took over from another registry.
+    // Accept an unsupported setting if its value is unchanged. A script may send back what it got from a GET request, and that can include
+    // settings which Weir imported from another registry.
     if (Object.hasOwn(UNSUPPORTED, name) && value !== null && !Bun.deepEquals(value, inForce[name])) {
       throw new RegistryError("INVALID_COMPATIBILITY_LEVEL", `Weir does not support the setting ${name}. Leave it out.`);
     }

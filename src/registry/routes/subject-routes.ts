@@ -75,9 +75,9 @@ async function retag(request: RouteRequest): Promise<unknown> {
 }
 
 /**
- * Handles POST /subjects/:subject, which finds the subject's version that has a given schema. A caller without permission for the subject
- * may still find a version if a schema that it may read refers to that version. A serializer with `auto.register.schemas=false` needs that
- * to look up its schema's references.
+ * Handles POST /subjects/:subject, which finds the subject's version that has a given schema. A caller normally needs permission for the
+ * subject. It may also find a version that is referenced by a schema it may read. Serializers with `auto.register.schemas=false` need this
+ * exception to look up their schemas' references.
  */
 async function lookUp(request: RouteRequest): Promise<unknown> {
   const { state, permissions } = request;
@@ -92,8 +92,8 @@ async function lookUp(request: RouteRequest): Promise<unknown> {
       const found = await findVersion(request, await readCandidate(request, subject), versions, "look-up");
       if (found !== undefined) return await show(request, found);
     } catch (error) {
-      // The look-up has failed in this subject, but the loop goes on with the subject of the same name in the next context. The schema's
-      // references may exist only there.
+      // The look-up has failed for this subject. Go on to the subject of the same name in the next context, because the schema's references
+      // may exist only in that context.
       if (!(error instanceof RegistryError)) throw error;
       refusal ??= error;
     }

@@ -12,7 +12,7 @@ export interface BytesNotation {
   readonly shownAs: "number" | "string" | "object";
   /** What error messages call the expected value, such as "a UUID". */
   readonly expected: string;
-  /** Returns the value as JSON text. Only for a decimal can it return undefined, if the bytes are not a valid decimal of this type. */
+  /** Returns the value as JSON text. Returns undefined only for a decimal type, if the bytes are not a valid decimal of that type. */
   tryShow(bytes: Buffer): string | undefined;
   tryRead(value: ExactJson): Uint8Array | undefined;
 }

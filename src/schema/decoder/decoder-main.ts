@@ -22,8 +22,8 @@ export async function serveRequests(
   loadRunner: (write: (response: Buffer) => void) => Promise<Pick<FormatRunner, "run">>,
 ): Promise<never> {
   try {
-    // This ties the process's life to its parent's. If the parent has already died, it has sent no request, so the process exits at the end
-    // of stdin.
+    // Make this process exit when its parent does. If the parent has died before this call, the process still exits, because it finds stdin
+    // closed without a request.
     becomeSubordinate(name, keepsPriority);
     const runner = await loadRunner(writeToParent);
     const { memoryBytes, requestMs }: ChildLimits = JSON.parse(String(readFrame()));

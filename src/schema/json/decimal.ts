@@ -49,8 +49,8 @@ export function isMultiple(value: Decimal, divisor: Decimal): boolean {
 }
 
 /**
- * Returns the first integer from `value` on, upwards (`step` 1) or downwards (-1). With `skipsValue`, `value` itself is excluded. Returns
- * undefined if the integer has too many digits.
+ * Rounds `value` up (`step` 1) or down (`step` -1) to an integer. With `skipsValue`, a `value` that is already an integer moves on to the
+ * next one. Returns undefined if the result has too many digits.
  */
 export function findNextInteger(value: Decimal, step: 1 | -1, skipsValue: boolean): Decimal | undefined {
   const length = value.digits.length + value.exponent;

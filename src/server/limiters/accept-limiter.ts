@@ -1,11 +1,11 @@
 /**
- * Limits how many connections a listener accepts in one event-loop iteration. The others wait in the kernel's backlog, where they cost
- * nothing and no deadline of theirs has begun. That also spreads the TLS handshakes and the logins that follow (decision 0059).
+ * Limits how many connections a listener accepts in one event-loop iteration. The rest wait in the kernel's backlog, where they cost
+ * nothing and the broker's timeouts have not started. This also spreads TLS handshakes and logins over time (decision 0059).
  *
- * The runtime accepts until accept(2) fails. So when the limit is reached, the listener's file descriptor is redirected to a dummy
- * listening socket that never has a connection. There accept(2) fails with EAGAIN. After any other error, the runtime would pause the
- * listener for about 10 ms. A duplicate descriptor keeps the real socket open and in the runtime's epoll set. Stopping the listener instead
- * would discard the keys of its TLS session tickets.
+ * The runtime keeps accepting until accept(2) fails. So when the limit is reached, the listener's file descriptor is redirected to a dummy
+ * listening socket that never has a connection. On that socket accept(2) fails with EAGAIN, the only error after which the runtime does not
+ * pause the listener for about 10 ms. A duplicate descriptor keeps the real socket open and in the runtime's epoll set. Simply stopping the
+ * listener would discard the keys of its TLS session tickets.
  */
 import { assert } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
@@ -15,29 +15,29 @@ import { HANDSHAKE_MS } from "../tls-sockets.ts";
 
 /**
  * Accepting a TLS connection costs about 1 ms of CPU, so the next one is accepted only after an idle event-loop iteration. An iteration is
- * idle if it is shorter than `iterationMs`. The listener waits up to `awaitedMs` for one, which outlasts a garbage collection. If that wait
- * times out, the event loop is busy, and the following waits last only `awaitedAgainMs`.
+ * idle if it is shorter than `iterationMs`. The listener waits for one for up to `awaitedMs`, which is longer than a garbage collection. If
+ * that wait times out, the event loop is busy, and the following waits last only `awaitedAgainMs`.
  */
 const IDLE = { iterationMs: 0.1, awaitedMs: 30, awaitedAgainMs: 4 } as const;
 /**
- * The longer an event-loop iteration has taken, the more connections a listener may accept in the next. A plaintext listener accepts 8 more
- * for each 4 ms, up to `MAX_GROWTH` times 8. A TLS listener accepts 2 instead of 1 only after an iteration that is long enough for that
+ * The longer an event-loop iteration has taken, the more connections a listener may accept in the next one. A plaintext listener accepts 8
+ * more for each 4 ms, up to 8 times `MAX_GROWTH`. A TLS listener accepts 1. It accepts 2 only when a plaintext listener would be at its
  * maximum.
  */
 const ITERATION_MS_FOR_ONE_MORE = 4;
 const MAX_GROWTH = 5;
 /**
- * The maximum number of new TLS connections in an event-loop iteration. The runtime reads five handshake messages in an iteration, the
- * newest first, and a handshake has two. With more new connections, some handshakes would wait until they time out. That would include the
- * handshakes of connections from other brokers.
+ * The maximum number of new TLS connections in an event-loop iteration. The runtime reads only five handshake messages in an iteration,
+ * newest first, and each handshake needs two. With more new connections, older handshakes would starve until they time out, including those
+ * of other brokers.
  */
 const MAX_HANDSHAKES = 2;
 /** The number of plaintext connections that cost as much as one TLS connection. */
 const PLAIN_PER_HANDSHAKE = 8;
 /**
- * When a TLS listener counts as backlogged, which means that connections wait because the event loop is too slow to accept them. That
- * begins after `afterIterations` long iterations in a row in which it has accepted its maximum. It ends `forMs` after the last iteration in
- * which it accepted its maximum.
+ * Defines when a TLS listener is backlogged, meaning that the event loop is too slow to accept the waiting connections. The state begins
+ * after `afterIterations` long iterations in a row in which the listener hit its accept limit. It ends `forMs` after the listener last hit
+ * that limit.
  */
 const BACKLOGGED = { afterIterations: 3, forMs: 1_000 } as const;
 /**
@@ -62,7 +62,7 @@ export class AcceptLimiter {
   /** The number of connections accepted in this event-loop iteration. */
   #count = 0;
   #limit = 0;
-  /** The time of the first accept in the last event-loop iteration that had one. */
+  /** The time at which the latest burst of accepts began. A burst is all accepts of one event-loop iteration. */
   #beganMs = 0;
   /** True if the last wait for an idle event-loop iteration found one. */
   #wasIdle = true;
@@ -95,8 +95,8 @@ export class AcceptLimiter {
   }
 
   /**
-   * Counts a connection that the listener with this descriptor has accepted. `isSaturated` is true if event-loop iterations are short only
-   * because requests are delayed (`read-limiter.ts`).
+   * Counts a connection that the listener with this descriptor has accepted. `isSaturated` is true if the broker is overloaded, and its
+   * event-loop iterations are short only because `read-limiter.ts` delays requests.
    */
   noteAccepted(descriptor: number, isSaturated = false): void {
     if (this.#count++ === 0) this.#beginIteration(isSaturated);
@@ -108,9 +108,9 @@ export class AcceptLimiter {
   }
 
   /**
-   * Lifts the limit for this event-loop iteration, so that all waiting connections are accepted, because clients are timing out in the
-   * listen backlog. If they were accepted one by one, each client would get its handshake only just before its own timeout. With all
-   * accepted, the runtime handles the newest connection's handshake first.
+   * Accepts all waiting connections in this event-loop iteration, without a limit. Call it when clients are timing out in the listen
+   * backlog. Accepting them one by one would give each client its handshake only just before its timeout. Once all are accepted, the
+   * runtime does the newest connection's handshake first.
    */
   acceptAll(): void {
     if (this.#count++ === 0) this.#beginIteration();
@@ -154,8 +154,8 @@ export class AcceptLimiter {
   }
 
   /**
-   * Resumes accepting after an idle event-loop iteration, or at `latestMs`. The TLS handshake of the connection that was just accepted runs
-   * in the next iteration. Requests that arrive during it need a few more iterations, which should not be slowed by another handshake.
+   * Resumes accepting connections after an idle event-loop iteration, or at `latestMs`. The pause leaves time for the new connection's TLS
+   * handshake, and then for the requests that arrived during it. Another handshake would delay those requests further.
    */
   #endWhenIdle(latestMs: number): void {
     const beganMs = this.#clock.monotonicMs();

@@ -94,8 +94,8 @@ export class DeadLetters implements DeadLetterPort {
   }
 
   /**
-   * Sets the function that writes dead letters to a topic that a cluster link mirrors, by forwarding them over the link. It is set
-   * afterwards, because cluster links are constructed after this object.
+   * Sets the function that forwards dead letters over a cluster link. It is used when the dead-letter topic is a linked copy. It cannot be
+   * passed to the constructor, because cluster links are constructed after this object.
    */
   forwardWith(forward: ForwardLetters): void {
     this.#appender.forward = forward;

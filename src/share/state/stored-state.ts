@@ -46,7 +46,8 @@ export class StoredState implements StateVersion {
   }
 
   /**
-   * Records the epochs of the partition leader that uses this state, if they are higher than the stored ones. Returns whether they were.
+   * Stores the leader epoch and broker epoch of the partition leader that uses this state. Returns false, and changes nothing, unless they
+   * are newer than the stored ones.
    */
   raiseHolder({ leaderEpoch, brokerEpoch }: WindowHolder): boolean {
     if ((leaderEpoch - this.holder.leaderEpoch || brokerEpoch - this.holder.brokerEpoch) <= 0) return false;

@@ -71,8 +71,8 @@ export interface PlannedRun extends MergeRun {
 export interface RunSizes {
   readonly objectBytes: number;
   /**
-   * When a merged offset range reaches this size in the bucket, the remaining input goes into a new range. It is at most `objectBytes`, the
-   * target size of a merged object.
+   * The size in the bucket at which a merged offset range is closed, and the remaining input goes into a new range. This size is at most
+   * `objectBytes`, the target size of a merged object.
    */
   readonly pieceBytes: number;
   readonly largeBytes: number;
@@ -128,8 +128,8 @@ export function findRuns(
       continue;
     }
     const last = run.at(-1);
-    // The metadata has only the newest timestamp of each offset range. A range that was merged before can span a long time, so its oldest
-    // record is assumed to be as old as the newest one of the preceding range.
+    // Estimate the timestamp of the range's oldest record, because the metadata has only the newest one. A range that was merged before can
+    // span a long time, so assume that it begins where the preceding range ends.
     const beginMs = isMergedKey(range.objectKey) ? (ranges[at - 1]?.maxTimestampMs ?? Number.NEGATIVE_INFINITY) : range.maxTimestampMs;
     const isNext = last?.endOffset === range.baseOffset && range.baseOffset !== limits.border;
     if (!isNext || !span.hasRoom(range, limits, beginMs)) close();
@@ -227,9 +227,9 @@ function memoryOf({ entry }: SourceBlock): number {
 }
 
 /**
- * A merge groups its output ranges into *packs*, which are downloaded and written together. A segment object can hold only one offset range
- * of each partition. So this many packs are filled at the same time: one with the first range of each partition, one with the second, and
- * so on.
+ * The number of packs that a merge fills at the same time. A pack is a group of offset ranges that are downloaded and written together.
+ * Several are needed because a segment object can hold only one range of each partition. So the first pack gets each partition's first
+ * range, the second pack gets the second, and so on.
  */
 const PACK_COUNT = 4;
 

@@ -2,18 +2,18 @@
  * Divides the block cache's space for prefetched data among all sequential consumers of a broker. If they prefetched more than the cache
  * holds, it would evict their blocks unread, and each block would be fetched several times.
  *
- * A consumer may use three quarters of the space that the others do not use. As a result, the shares of many consumers become equal, and
- * some space stays free for a new one. The broker is not told when a consumer stops. So a consumer's bytes stop counting when it has been
- * idle for much longer than its longest earlier pause.
+ * A consumer may use three quarters of the space that the others leave free. Over time, that gives many consumers equal amounts, and keeps
+ * some space free for a new one. The broker is not told when a consumer stops. So a consumer's prefetched bytes stop counting once it has
+ * been idle for much longer than ever before.
  */
 import type { Clock } from "../../base/clock.ts";
 
-/** A consumer may fill this fraction of the cache's read-ahead space that other consumers do not use. */
+/** A consumer may fill this fraction of the read-ahead space that other consumers leave free in the cache. */
 const OWN_PART = 3 / 4;
 /**
- * The fraction of the cache's read-ahead space that is reserved for consumers which are already reading a partition. A Fetch request can
- * also have blocks prefetched for the partitions that it will read next (`Stream.announceRead`). Without the reserve, those prefetches
- * would take all space that becomes free.
+ * The fraction of the cache's read-ahead space that is reserved for partitions which consumers are already reading. A Fetch request can
+ * also prefetch blocks for partitions that it has not begun to read (`Stream.announceRead`). Without the reserve, those prefetches would
+ * take all space that becomes free.
  */
 const UNANNOUNCED_PART = 1 / 8;
 /**
@@ -51,8 +51,8 @@ export class ReadAheadRoom {
 
   /**
    * Returns how many prefetched bytes a consumer may have for one partition. `streamsInRotation` is the number of partitions that the
-   * consumer reads in turn. If there are several, they get equal shares, and some space stays free to prefetch the ones that the consumer
-   * reads next.
+   * consumer reads in turn. If there are several, each gets the same amount, and some space stays free to prefetch the partitions that come
+   * next.
    */
   getShare(user: RoomUser, streamsInRotation: number): number {
     const leftBytes = this.#getLeftBytes(user);
@@ -78,7 +78,7 @@ export class ReadAheadRoom {
     else this.#users.delete(user);
   }
 
-  /** Records that the consumer is still active, and frees the shares of consumers that have been idle for too long. */
+  /** Records that the consumer is still active, and frees the read-ahead space of consumers that have been idle for too long. */
   noteVisit(user: RoomUser): void {
     const nowMs = this.#clock.monotonicMs();
     user.longestPauseMs = Math.max(user.longestPauseMs, nowMs - user.visitMs);

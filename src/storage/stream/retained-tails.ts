@@ -7,7 +7,10 @@ import type { Lsn } from "../types.ts";
 import type { Wal } from "../wal/wal.ts";
 import type { StreamLog } from "./stream-log.ts";
 
-/** Counts the uploaded batches of one partition that still have index entries. A run is a group of batches that were uploaded together. */
+/**
+ * Counts the uploaded batches of one partition whose positions in the WAL are still indexed. `runCount` counts the groups of batches that
+ * were uploaded together.
+ */
 interface RetainedLog {
   /**
    * The partition's log. It is undefined once the partition is closed and completely uploaded. `#sweep` later removes the items of `#runs`
@@ -23,8 +26,8 @@ interface RetainedRun {
   readonly endSequence: number;
   readonly count: number;
   /**
-   * The position in the WAL (log sequence number) at which the write with the newest of these uploaded batches begins. The WAL is circular,
-   * and overwrites its oldest data first. So once this position is overwritten, none of these batches can be read from the WAL.
+   * The WAL position (log sequence number) of the write that holds the newest batch of this group of uploaded batches. The WAL is circular,
+   * and overwrites its oldest data first. So once this position is overwritten, no batch of the group can be read from the WAL.
    */
   readonly lastLsn: Lsn;
 }
@@ -36,9 +39,7 @@ export class RetainedTails {
   #runs: RetainedRun[] = [];
   /** The position in `#runs` of the oldest group of uploaded batches whose index entries have not been dropped yet. */
   #first = 0;
-  /**
-   * How many of the groups of uploaded batches in `#runs`, from the index `#first` on, belong to a closed partition. `#sweep` removes them.
-   */
+  /** The number of entries in `#runs`, from index `#first` on, whose partition is closed. `#sweep` removes them. */
   #goneCount = 0;
   #count = 0;
 

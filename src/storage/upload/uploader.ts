@@ -3,15 +3,16 @@
  * enough. Several objects are uploaded at a time, but they are recorded in the metadata log (*committed*) strictly in WAL order. The WAL
  * may then reuse their space.
  *
- * Each upload begins with a *cut*, which synchronously notes the WAL position, the end of every partition and its producer state. Each
+ * Each upload begins with a *cut*: a synchronous snapshot of the WAL position, and of every partition's end offset and producer state. Each
  * object of the upload (a *part*) has its own key and is created once. Its memory is freed when all attempts to write it have ended. While
  * there is nothing to upload, no timer runs, so an idle broker stays idle.
  *
- * A partition with many bytes in a cut gets an object of its own, unless that would delay somebody who waits. These objects are committed
- * together, in one metadata log entry.
+ * A partition with many bytes in an upload gets an object of its own, unless that would delay a waiting caller. The objects of such
+ * partitions are committed together, in one metadata log entry.
  *
- * Invariant: the WAL position in a commit (`walCommitted`) covers only appends that are in this commit or in an earlier confirmed one, or
- * whose partition was deleted. It does not advance while recovered WAL entries wait for their partitions to be opened.
+ * Invariant: each commit reports how far the WAL is uploaded (`walCommitted`). Every append below that position is in this commit, is in an
+ * earlier confirmed commit, or belongs to a deleted partition. The position does not advance while recovered WAL entries wait for their
+ * partitions to be opened.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -105,26 +106,26 @@ interface FlushWaiter {
 }
 
 /**
- * An upload may start before `uploadSizeBytes` have accumulated, so that a failover would have less to upload. It then needs at least
- * `bytes` in total, `streamBytes` for each partition on average, and `everyMs` since the last upload. These minimums limit the cost: each
- * upload takes two requests, and adds an offset range to the metadata for each partition.
+ * An upload may start before `uploadSizeBytes` have accumulated, so that a failover would have less to upload. These are the minimums for
+ * such an early upload: `bytes` in total, `streamBytes` for each partition on average, and `everyMs` since the last upload. They limit the
+ * cost, because each upload takes two requests and adds one offset range for each partition to the metadata.
  */
 const EARLY_CUT = { bytes: 16 * 1024 * 1024, streamBytes: 48 * 1024, everyMs: 1_000 };
 const WINDOW_CUT_SHARE = 1 / 3;
 /**
- * The approximate size limit of a group of objects that are recorded in the metadata log together, as a multiple of `uploadSizeBytes`. So
- * the backlog after an outage is recorded step by step.
+ * Uploaded objects are recorded in the metadata log in groups. This is a group's approximate size limit, as a multiple of
+ * `uploadSizeBytes`. With the limit, the backlog after an outage is recorded step by step.
  */
 const GROUP_SHARE = 8;
 /**
- * How much a small object counts against the limit on parallel uploads. When an upload is divided into small objects, twice as many are
- * sent at once, because each mostly waits for the store's latency.
+ * When an upload is split into small objects, each counts this much against the limit on parallel uploads. So twice as many are sent at
+ * once. That helps because a small PUT mostly waits for the store's latency.
  */
 const DIVIDED_WEIGHT = 1 / 2;
 /**
- * The size of the objects into which an upload is split if a caller waits for it, as during a leader change. S3 takes 0.2 s to receive that
- * much in one request. An upload is split only from twice this size on. Parallel requests are then faster, even though recording them needs
- * a second metadata log entry.
+ * If a caller waits for an upload, as during a leader change, the upload is split into objects of this size that are sent in parallel. S3
+ * takes 0.2 s to receive that much in one request. Only an upload of at least twice this size is split, because the split must make up for
+ * the second metadata log entry that it needs.
  */
 const URGENT_PIECE_BYTES = 16 * 1024 * 1024;
 
@@ -140,13 +141,16 @@ export class Uploader {
   #dirty: StreamLog[] = [];
   #dirtyBytes = 0;
   /**
-   * The size of the records in planned objects that are not in the bucket yet. `#storedShare` is the ratio of stored to uncompressed size
-   * that the last object achieved.
+   * The size of the records that are assigned to objects but are not in the bucket yet. `#storedShare` is the compression ratio of the last
+   * object: its stored size divided by its uncompressed size.
    */
   #unsentBytes = 0;
   #storedShare = 1;
   #dirtySinceMs = 0;
-  /** If an upload that was due by size has been delayed, it is considered again when the waiting bytes reach this value. */
+  /**
+   * When enough bytes are waiting for an upload, it may still be delayed to collect more. The delay is reconsidered when the waiting bytes
+   * reach this value.
+   */
   #delayedToBytes = 0;
   #timer: TimerHandle | undefined;
   #isCutDeferred = false;
@@ -174,8 +178,8 @@ export class Uploader {
   #isCommitting = false;
   #committedPosition: WalPosition;
   /**
-   * The WAL position below which all records are uploaded. `#committedPosition` is the position that the metadata log has stored, and may
-   * lag behind. The next object that is recorded there then reports this newer one.
+   * The WAL position below which all records are uploaded. The metadata log may still have an older position (`#committedPosition`). In
+   * that case, this position is reported with the next object that is recorded in the log.
    */
   #reachedPosition: WalPosition;
   /**
@@ -259,8 +263,8 @@ export class Uploader {
     const { cutRoom: room, clock, uploadIntervalMs: intervalMs, uploadSizeBytes } = this.#options;
     if (room === undefined) return false;
     const largeBytes = findLargeBytes(uploadSizeBytes);
-    // The amount of waiting data is normally the WAL's growth since the last upload began. That misses batches which were recovered at
-    // start-up. So the total size of the waiting batches is used if it is larger.
+    // Estimate the data that waits for upload by how much the WAL has grown since the last upload began. That misses batches which were
+    // recovered at start-up, so use the total size of the waiting batches if it is larger.
     const walBytes = Math.max((this.#wal.headLsn - this.#lastCutLsn) * WAL_BLOCK_BYTES, this.#dirtyBytes);
     const cut = { logs: this.#dirty, walBytes, ageMs: clock.monotonicMs() - this.#dirtySinceMs };
     if (!shouldDelayCut(cut, { room, intervalMs, largeBytes })) return false;
@@ -291,8 +295,8 @@ export class Uploader {
   };
 
   /**
-   * Schedules an upload to begin after this event-loop iteration. By then the caller of an append has updated its producer state, which the
-   * upload saves in a checkpoint.
+   * Schedules an upload to begin after this event-loop iteration. The upload saves a checkpoint of the producer state, and the delay lets
+   * the caller of an append update that state first.
    */
   #requestCut(): void {
     if (this.#isCutDeferred) return;
@@ -324,9 +328,9 @@ export class Uploader {
   }
 
   /**
-   * Begins an upload of the batches that are not part of one yet. `isForced` says that a caller waits for it. With `partial`, only some
-   * partitions are uploaded. With `movesPosition`, an object is written even if there are no batches, to tell the metadata log how far the
-   * WAL is uploaded.
+   * Begins an upload of all batches that no earlier upload includes. `isForced` is true if a caller is waiting for this upload. With
+   * `partial`, only some partitions are uploaded. With `movesPosition`, an object is written even if there are no batches, to tell the
+   * metadata log how far the WAL is uploaded.
    */
   #cut(isForced: boolean, partial?: PartialFlush, movesPosition = false): void {
     noteWork("an upload");
@@ -357,9 +361,9 @@ export class Uploader {
       ? planDividedParts(runs, options.uploadSizeBytes, findLargeBytes(options.uploadSizeBytes), pieceBytes)
       : planParts(runs, totalBytes, options.uploadSizeBytes);
     const advances = partial === undefined && options.canAdvance();
-    // To tell the metadata log that the WAL is uploaded up to this upload's end, the last object must be recorded separately, after the
-    // others. That costs an extra metadata log entry. A small upload avoids the cost: it records all its objects together, and the next
-    // upload reports the position.
+    // An upload also tells the metadata log how far the WAL is uploaded. For that, its last object must be recorded after all the others,
+    // which costs an extra log entry. A small upload saves that entry. It records all its objects together, and leaves it to the next
+    // upload to report the WAL position.
     const isSmall = !isUrgent && totalBytes < options.uploadSizeBytes && this.#wal.usedBlocks * 8 <= this.#wal.capacityBlocks;
     const groupedCount = isDivided ? plans.length - (isSmall ? 0 : 1) : 0;
     this.#isPositionOwed = advances && plans.length > 1 && groupedCount === plans.length;
@@ -376,8 +380,9 @@ export class Uploader {
         groupBytes = 0;
         this.#groupCount += 1;
       }
-      // `endsCut` goes into the object's key, and tells a backup that the whole upload is recorded once this object is. That holds only if
-      // the object is recorded on its own, after the others. Within a group, the controller could accept this object and reject another.
+      // The flag `endsCut` goes into the object's key. It tells a backup that once this object is recorded in the metadata log, the whole
+      // upload is. That is true only if the object is recorded alone, after the others. If it were in a group, the controller could accept
+      // it and reject another object.
       const endsCut = advances && isLastOfCut && (i === 0 || i >= groupedCount);
       const isLight = isDivided && plans.length > 1 && plan.payloadBytes < DIVIDED_WEIGHT * options.uploadSizeBytes;
       this.#queue.push({
@@ -398,8 +403,8 @@ export class Uploader {
   }
 
   /**
-   * Returns a smaller object size for an upload if memory is short, or undefined if it is not. A running merge takes half of the shared
-   * memory budget. A smaller object is sent sooner and frees its memory sooner, so uploads keep their speed.
+   * Returns a smaller object size for an upload if memory is short, and otherwise undefined. Memory can be short because a running merge
+   * takes half of the shared budget. A smaller object is sent sooner and frees its memory sooner, so uploads keep their speed.
    */
   #findPieceBytes(cutBytes: number): number | undefined {
     const { budget, uploadSizeBytes } = this.#options;
@@ -461,7 +466,7 @@ export class Uploader {
       while (this.#started.length > 0) {
         const group: UploadedPart[] = [];
         while (group.at(-1)?.part.isLastOfGroup !== true) {
-          // The next object's upload has normally begun, because each finished upload starts the next one. It has not begun only if the
+          // The next object is already being uploaded, because each finished upload starts the next one. The only exception is when the
           // uploader was stopped.
           const part = this.#started[group.length];
           if (part === undefined) this.#stopped.signal.throwIfAborted();
@@ -486,9 +491,8 @@ export class Uploader {
     const last = group.at(-1)!.part;
     const reached = last.advances ? await last.durable : this.#reachedPosition;
     assert(reached.lsn >= this.#reachedPosition.lsn, "the WAL's committed position only rises");
-    // `walCommitted` tells the metadata log how far the WAL is uploaded. If several objects are submitted together, the controller may
-    // reject one and accept the others. So they all report the position from before this group, and only a single object reports the new
-    // one.
+    // `walCommitted` tells the metadata log how far the WAL is uploaded. Only an object that is submitted alone reports the new position.
+    // Objects that are submitted together all report the old one, because the controller may reject one of them and accept the others.
     const walCommitted = group.length === 1 ? reached : this.#reachedPosition;
     this.#assertMayCommit(group, walCommitted);
     const uploadedMs = options.clock.latestWallMs();
@@ -571,8 +575,8 @@ export class Uploader {
   }
 
   #afterCommit(part: Part): void {
-    // When no object is pending, all counters must be back at 0. A counter that has drifted would stop uploads, or block producers, for
-    // ever.
+    // When no object is pending, all counters must be back at 0. A counter that has drifted would permanently stop uploads or block
+    // producers.
     const isSettled = this.#groupCount === 0 && this.#uploadingWeight === 0 && this.#unsentBytes === 0;
     assert(this.#partCount > 0 || isSettled, "uploads are counted without a part", this.#groupCount, this.#unsentBytes);
     if (part.isLastOfCut) this.#committedCuts = part.cutNumber;

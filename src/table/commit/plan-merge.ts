@@ -15,7 +15,7 @@ const FILES_PER_MERGE = 10;
 const TIER_LIMITS = [1_000, 100, 10].map((divisor) => FULL_FILE_BYTES / divisor);
 const MAX_MERGED_FILES = 100;
 const WINDOWS_PER_RETENTION = 4;
-/** How long a group of small files must have received no new file before it is merged even though no size tier has ten files. */
+/** Small files are normally merged once ten of them have a similar size. Fewer are merged if no new file has arrived for this long. */
 const QUIET_MS = 3_600_000;
 const DEAD_SHARE = 0.3;
 const DEAD_AGE_MS = 7 * 86_400_000;
@@ -34,8 +34,9 @@ export interface MergeRules {
 export type DeadCounts = Readonly<Record<string, number>>;
 
 /**
- * `files` is sorted oldest first. `deadRows` has the number of deleted rows in each file, or is undefined if those are not known. Returns
- * the files to merge. Returns an empty array if a job must first count the deleted rows, and undefined if there is nothing to do.
+ * Returns the files to merge next. Returns an empty array if a job must first count the deleted rows, and undefined if there is nothing to
+ * do. `files` must be sorted oldest first. `deadRows` has the number of deleted rows in each file, or is undefined if they have not been
+ * counted.
  */
 export function planMerge(
   files: readonly OpenFile[],
@@ -82,8 +83,8 @@ function findWindow({ newestRowMs }: OpenFile, { retentionMs, nowMs }: MergeRule
 }
 
 /**
- * Returns all files of a size tier that has at least ten. A tier can have many more, as with many partitions or after an outage. Taking
- * them all at once needs fewer jobs.
+ * Small files are grouped into tiers by size. Finds a tier with at least ten files, and returns all its files. There can be many more than
+ * ten, for example with many partitions or after an outage. Merging them all at once takes fewer jobs.
  */
 function findFullTier(small: readonly OpenFile[]): readonly OpenFile[] | undefined {
   const tiers = Map.groupBy(small, ({ sizeBytes }) => TIER_LIMITS.findIndex((limit) => sizeBytes < limit));
@@ -105,7 +106,7 @@ function findLeftovers(small: readonly OpenFile[], { nowMs, retentionMs }: Merge
   return [];
 }
 
-/** Takes files up to the target size, and always at least the first one. */
+/** Returns as many of the first files as fit into one merged file of the target size. It always includes the first file. */
 function takeUpToTarget(files: readonly OpenFile[], getBytes: (file: OpenFile) => number): readonly OpenFile[] {
   let totalBytes = 0;
   const count = files.findIndex((file, index) => {

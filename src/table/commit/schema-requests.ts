@@ -1,6 +1,6 @@
 /**
- * Remembers the new Iceberg schema that a conversion job has asked for, until it is committed to the table. If a partition asks for one
- * schema after another without converting a record, the table stops.
+ * Remembers the new Iceberg schema that a job needs to convert records into rows, until that schema is committed to the table. If a
+ * partition needs one new schema after another without converting a record, writing to the table stops with an error.
  */
 import { nonRetryable, type Trouble } from "../../base/trouble.ts";
 import { findEvolutionError } from "../../schema/columns/check-evolution.ts";
@@ -10,14 +10,14 @@ import { hasAdvanced } from "./check-result.ts";
 import type { EndedJob } from "./draft.ts";
 
 /**
- * The maximum number of schema changes for a partition that converts no record in between. One record needs only one new table schema,
- * unless the schema registry changes meanwhile.
+ * How many times in a row a partition may change the table's schema without converting a record. One record needs only one new table
+ * schema, unless the schema registry changes meanwhile.
  */
 const MAX_FRUITLESS = 4;
 
 export class SchemaRequests {
   #request: EndedJob | undefined;
-  /** For each partition, the number of schemas that were committed for it since it last advanced. */
+  /** For each partition, how many new table schemas it has caused since it last converted a record. */
   readonly #fruitless = new Map<number, number>();
 
   /**
@@ -58,8 +58,8 @@ export class SchemaRequests {
 }
 
 /**
- * Returns the partitions that asked for the job's new schema. The job names one if it can, because its partitions may each need different
- * columns for their next record.
+ * Returns the partitions for which a conversion job needs a new table schema. A job names a single partition if it can, because each
+ * partition may need different columns for its next record. Otherwise all of the job's partitions are returned.
  */
 function listAskers({ result: { partitions, wantedBy } }: EndedJob): readonly number[] {
   return wantedBy === undefined ? partitions.map(({ partition }) => partition) : [wantedBy];

@@ -14,8 +14,9 @@
  * TAG is the CRC-32 of the table's UUID. An external catalog may give a new table the folder of a renamed table. The tag keeps the renamed
  * table's files from being deleted as unused.
  *
- * Iceberg's specification names metadata `VERSION-UUID`, and ClickHouse takes the highest VERSION of a folder. It has 10 digits here. The rest
- * is a UUID of version 8, which leaves its layout to the application. Other engines use version 4.
+ * Iceberg's specification names metadata files `VERSION-UUID`, and ClickHouse reads the file with the highest VERSION in a folder. Weir
+ * writes VERSION with 10 digits. The rest of the name forms a version 8 UUID, whose layout is up to the application. Other engines write
+ * version 4 UUIDs.
  */
 import type { Random } from "../../base/random.ts";
 
@@ -39,8 +40,8 @@ export interface OwnFileName {
 }
 
 /**
- * Returns the common prefix of the names of Weir's files in a table's `data` or `metadata` folder. The names of `makeMetadataName` do not
- * have it. If `sequenceNumber` is given, the prefix sorts just before the files with that sequence number.
+ * Returns the prefix that Weir's file names share in a table's `data` or `metadata` folder. Only the files named by `makeMetadataName` lack
+ * it. If `sequenceNumber` is given, the prefix sorts just before the files with that sequence number.
  */
 export function getNamePrefix(location: string, folder: TableFolder, sequenceNumber?: number): string {
   return `${location}/${folder}/weir-${sequenceNumber?.toString().padStart(SEQUENCE_DIGITS, "0") ?? ""}`;

@@ -6,16 +6,23 @@
 import type { HoldMark } from "../../metadata/maps/table-holds.ts";
 
 /**
- * The number of hold marks (an offset and a time) per `table.hold.ms`. Records that become due for deletion within an eighth of that time
- * share one mark. So a record is held for at least seven eighths of `table.hold.ms`.
+ * The deletion of records waits up to `table.hold.ms` for the Iceberg table. To track the wait, that time is divided into this many
+ * intervals, and records that become due in one interval share a start time. So a record's wait can time out after seven eighths of
+ * `table.hold.ms`.
  */
 const MARKS_PER_HOLD = 8;
 
 export interface HoldTimes {
   readonly holdMs: number;
-  /** The latest possible current wall time. Records that become due for deletion now are stamped with it. */
+  /**
+   * The wall clock may be wrong, and this is the latest that the current time can be. Records that become due for deletion now are stamped
+   * with it.
+   */
   readonly latestMs: number;
-  /** The earliest possible current wall time. The time for which records have been held is measured against it. */
+  /**
+   * The wall clock may be wrong, and this is the earliest that the current time can be. It is used to measure how long the deletion of
+   * records has been delayed.
+   */
   readonly earliestMs: number;
 }
 
@@ -27,8 +34,8 @@ export interface HoldTimes {
 export function updateMarks(before: readonly HoldMark[], tableOffset: number, wantedOffset: number, times: HoldTimes): readonly HoldMark[] {
   if (wantedOffset <= tableOffset) return [];
   const { holdMs, latestMs } = times;
-  // A mark's time can lie in the future, if it came from a clock that was ahead. It is lowered to the present, so that it does not prolong
-  // the delay of the deletion.
+  // A stored time can lie in the future, if it came from a clock that was ahead. Lower it to the present, so that the deletion of the
+  // records is not delayed for too long.
   const open = before
     .filter(([endOffset]) => endOffset > tableOffset)
     .map(([end, sinceMs]): HoldMark => [end, Math.min(sinceMs, latestMs)]);
@@ -36,8 +43,9 @@ export function updateMarks(before: readonly HoldMark[], tableOffset: number, wa
   const marks = open.slice(Math.max(lastLapsed, 0));
   const [lastOffset = tableOffset, lastMs = latestMs] = marks.at(-1) ?? [];
   if (wantedOffset <= lastOffset) return marks;
-  // Records that have just become due for deletion may join the newest mark, and share its time. They never join the oldest mark. So that
-  // mark's offset stays fixed, and a table that keeps up passes it before its time runs out.
+  // A hold mark is an offset, and the time since which the deletion of the records below it has waited for the Iceberg table. Newly due
+  // records may extend the newest mark, but never the oldest one. The oldest offset thus stays fixed, so a table that keeps up reaches it
+  // before the wait times out.
   const grows = marks.length > 1 && (latestMs - lastMs < holdMs / MARKS_PER_HOLD || marks.length >= MARKS_PER_HOLD + 2);
   return grows ? marks.with(-1, [wantedOffset, lastMs]) : [...marks, [wantedOffset, latestMs]];
 }

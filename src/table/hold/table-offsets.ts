@@ -1,6 +1,7 @@
 /**
- * Tells partition leaders up to which offsets the Iceberg tables have their records. A table is loaded only if its cached offset is below
- * the one that the leader asks for. A table's offsets never fall, so cached offsets stay valid until the table is dropped.
+ * Tells a partition's leader up to which offset the topic's Iceberg table contains the partition's records. The offsets are cached, and the
+ * table is loaded only if the leader needs a higher offset than the cached one. A table's offsets never decrease, so the cache stays valid
+ * until the table is dropped.
  */
 import type { Clock } from "../../base/clock.ts";
 import { keepTrouble } from "../../base/trouble.ts";
@@ -38,7 +39,7 @@ interface Load {
 /** The maximum number of concurrent table loads. It leaves some of the shared request limit for Iceberg commits. */
 const LOADS_AT_ONCE = 4;
 const NEVER = new AbortController().signal;
-/** How long a caller waits for a load. A slower load continues, and serves the next caller. */
+/** How long a caller waits for an Iceberg table to load. If the load takes longer, it continues, and the next caller gets the result. */
 const WAIT_MS = 5_000;
 /** The minimum interval between loads of a table, so that the partitions of a topic share one load. */
 const RELOAD_AFTER_MS = 1_000;
@@ -51,7 +52,7 @@ const TRUST_MS = 600_000;
 export class TableOffsets {
   readonly #options: TableOffsetsOptions;
   readonly #permits = new Semaphore(LOADS_AT_ONCE);
-  /** The finished loads by topic id, oldest first. */
+  /** The results of loading each topic's Iceberg table, by topic id, oldest first. */
   readonly #loads = new Map<string, Load>();
   readonly #loading = new Map<string, Promise<void>>();
 

@@ -116,8 +116,8 @@ export class SnapshotWriter {
   async #pickRewritten(manifests: readonly Manifest[], change: TableChange, retention: Retention | undefined): Promise<void> {
     const { state, reader } = this.#work;
     for (const manifest of retention?.manifests ?? []) this.#rewritten.add(manifest);
-    // Reads the delete manifests of other engines. The read throws if one has equality deletes, which the snapshot's summary may not have
-    // declared.
+    // Read the delete manifests that other engines wrote, only to check them. The read throws if a manifest has equality deletes, which the
+    // snapshot's summary does not always declare.
     for (const manifest of manifests) {
       if (manifest.content === Content.deletes && findLabel(state, manifest.manifest_path) === undefined) await reader.readDigest(manifest);
     }
@@ -191,9 +191,9 @@ export class SnapshotWriter {
       { action: "add-snapshot", snapshot },
       { action: "set-snapshot-ref", "ref-name": "main", type: "branch", "snapshot-id": id },
       ...(expired.length === 0 ? [] : [{ action: "remove-snapshots", "snapshot-ids": expired } as const]),
-      // The topic id property is written again whenever the offsets are. After an undeletion, `Tables.adopt` may have changed both
-      // concurrently, and an external catalog does not report a change of properties as a conflict. Writing them together ensures that the
-      // stored offsets belong to the stored topic.
+      // Write the table's topic id property whenever its offsets are written, so that the stored offsets always belong to the stored topic.
+      // After a topic is undeleted, `Tables.adopt` may change both properties concurrently, and an external catalog does not report that as
+      // a conflict.
       { action: "set-properties", updates: { ...properties, [TOPIC_PROPERTY]: metadata.properties[TOPIC_PROPERTY]! } },
     ];
   }

@@ -1,20 +1,20 @@
 /**
- * The *sweep* deletes the files of an Iceberg table that no snapshot uses. It deletes only files that Weir wrote, and only if the sequence
- * number in their name is below the table's *floor* (`history.ts`). Nothing else deletes a table's files. The sweep may use an outdated
- * version of the table, because no later commit adds a file below that version's floor.
+ * The *sweep* deletes the files of an Iceberg table that no snapshot uses. Nothing else deletes a table's files. It deletes only files that
+ * Weir wrote. Each such file has a sequence number in its name, which must be below the table's *floor* (`history.ts`). The sweep may work
+ * from an outdated version of the table, because no later commit adds a file below that version's floor.
  *
- * In a small table it checks all files. In a large one its work is proportional to the changes since the last sweep. There it checks these
- * files in `data/`:
+ * In a small table it checks all files. In a large table, to keep the work proportional to the changes, it checks only these files in
+ * `data/`:
  *
- * - those from the sequence number of the oldest unused manifest list up to the floor. The last sweep ended at that list.
- * - those that the `removed` manifests below the floor name.
- * - the next portion of the older files. Late uploads, and files that other engines have removed, are found here.
+ * - The files from where the last sweep ended up to the floor. That start is the sequence number of the oldest unused manifest list.
+ * - The files that are listed as removed, in manifests below the floor that have the label `removed`.
+ * - The next portion of the older files. This finds late uploads, and files that other engines have removed.
  *
- * A file also stays if the snapshot that removed it has expired but is above the floor. A query may still read the snapshot before that
- * one.
+ * A file is also kept if the snapshot that removed it has expired but is above the floor. A query may still be reading the snapshot before
+ * the removal.
  *
  * Files are checked in rounds of about 10,000. A round deletes nothing until it has read all manifest lists, and all manifests that may
- * name one of its files. Unused metadata files are deleted last, so that the next sweep repeats the work of one that has failed.
+ * name one of its files. Unused metadata files are deleted last, so that if a sweep fails, the next one repeats its work.
  */
 import { findFirstIndex, forEachAtOnce } from "../../base/collections/lists.ts";
 import { keepTrouble } from "../../base/trouble.ts";
@@ -26,7 +26,10 @@ import { findStat } from "./snapshot-summary.ts";
 import type { TableWork } from "./snapshot-writer.ts";
 import { damaged } from "./troubles.ts";
 
-/** The number of files that are checked and deleted in one round. In a table with fewer data files, every sweep checks all files. */
+/**
+ * How many files are checked at a time, and deleted if they are unused. If a table has fewer data files than this, every cleanup checks all
+ * of its files.
+ */
 export const ROUND_FILES = 10_000;
 /** The maximum number of manifests in all snapshots together. */
 const MAX_MANIFESTS = 500_000;
@@ -50,7 +53,7 @@ export class Sweep {
   /** The manifests with live files, by URI. */
   readonly #manifests = new Map<string, Manifest>();
   /**
-   * The URIs of manifests that list files which recently expired snapshots removed from the table. A running query may still read those
+   * The URIs of the manifests in which recently expired snapshots recorded the removal of files. A running query may still read the removed
    * files, so they must not be deleted yet.
    */
   readonly #removals: string[] = [];
@@ -101,9 +104,9 @@ export class Sweep {
   }
 
   /**
-   * Finds the manifests that list the files which recently expired snapshots removed from the table, so that those files are not deleted
-   * yet. The table property `weir.kept` protects only some of those snapshots. A file that was added and removed between two of them is in
-   * no remaining manifest list, although a query may still read it.
+   * Protects the files that recently expired snapshots have removed from the table, by finding the manifests that record those removals. A
+   * running query may still read such a file. The table property `weir.kept` is not enough, because it protects only some of those
+   * snapshots. A file that was added and removed between two protected snapshots is in no remaining manifest list.
    */
   async #findRemovals(): Promise<void> {
     const { state } = this.#work;
@@ -118,8 +121,8 @@ export class Sweep {
   }
 
   /**
-   * Collects the files of a large table that may be unused: those affected since the last run, and one portion of the older files. Returns
-   * the sequence number at which the next portion begins.
+   * Collects the candidates for deletion in a large table. These are the files affected by changes since the last cleanup, and one portion
+   * of the older files. Returns the sequence number at which the next portion begins.
    */
   async #collectChanges(cursor: number | undefined): Promise<number> {
     const { state, random } = this.#work;
@@ -158,8 +161,8 @@ export class Sweep {
     try {
       await reader.readEntries(manifestPath, (entry) => paths.push(entry.data_file.file_path));
     } catch (error) {
-      // This manifest only lists files that were removed from the table, so skipping it cannot get a file in use deleted. If it is
-      // unreadable, a later listing of the data folder finds those files.
+      // Skip the manifest if it is missing or damaged. That is safe, because it lists only files that were removed from the table. A later
+      // listing of the data folder will find those files.
       if (["table-file-missing", "table-metadata-damaged"].includes(keepTrouble(error).code)) return;
       throw error;
     }
@@ -195,7 +198,7 @@ export class Sweep {
     const isUnused = ({ path }: OwnFile) => !this.#used.has(getBaseName(path)) && (knowsCurrent || path.endsWith(".avro"));
     for await (const page of this.#list("metadata", 0, this.#floor)) await this.#delete(page.filter(isUnused));
     const { location, loaded } = this.#work.state;
-    // An outside catalog names and deletes its metadata files itself.
+    // Stop here if Weir did not write the table's current metadata file. An external catalog names and deletes such files itself.
     if (parseFileName(location, loaded.metadataLocation ?? "") === undefined) return;
     for await (const page of this.#listBelow(this.#floor, getMetadataPrefix(location))) await this.#delete(page.filter(isUnused));
   }

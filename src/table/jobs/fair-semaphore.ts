@@ -21,7 +21,7 @@ export class FairSemaphore {
     return this.#waiting.values().reduce((sum, { size }) => sum + size, 0);
   }
 
-  /** Whether another table is waiting, and would get the permit that this one releases. */
+  /** Returns whether another table is waiting, and would get the permit if `table` released one. */
   isWanted(table: string): boolean {
     return this.#waiting.keys().some((other) => other !== table && this.#countHeld(other) < this.#countHeld(table));
   }

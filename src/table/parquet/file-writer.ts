@@ -10,8 +10,8 @@ import type { FileWriter, WrittenFile } from "./parquet-files.ts";
 import { listSchemaNodes } from "./parquet-schema.ts";
 
 /**
- * The maximum size in bytes of a column's minimum or maximum in the Parquet footer. The bounds in the Iceberg manifest are derived from
- * those. They have up to `BOUND_LENGTH` code points, each of up to 4 bytes.
+ * The maximum size in bytes of a column's minimum or maximum in the Parquet footer. The Iceberg manifest derives its column bounds from the
+ * footer, and needs up to `BOUND_LENGTH` code points of up to 4 bytes each.
  */
 export const FOOTER_BOUND_BYTES = 4 * BOUND_LENGTH;
 

@@ -61,8 +61,8 @@ class Builder implements RowBuilder {
     if (this.#isKeyed && keyStart >= 0 && this.#tombstones.has(record)) return "deletion";
     const value = valueStart < 0 ? undefined : this.#values.find(record, valueStart, record.valueEnd);
     if (this.#isKeyed && keyStart < 0) {
-      // A record without a key may be a truncate event of Debezium. Its `op` can be read only once the table has the columns of its schema,
-      // so those are requested first.
+      // A record without a key may be a Debezium truncate event. Its field `op` can be read only once the table has the columns of the
+      // record's schema, so request those columns first.
       const wanted = this.#isDebezium && typeof value === "object" ? value.wanted : undefined;
       return wanted ?? this.#addLoneError(record, this.#explainKeyless(record, value));
     }
@@ -145,8 +145,9 @@ class Builder implements RowBuilder {
   }
 
   /**
-   * Whether the record's value contains Debezium's placeholder for a large column value that was omitted because it had not changed. Only
-   * Debezium's records are searched: update events, or rows without the event envelope, which are recognized by the name of their schema.
+   * Returns whether the record's value contains Debezium's placeholder for an omitted column. Debezium omits a large column value that has
+   * not changed. Only Debezium's update events are searched, and its rows without an event envelope. Such rows are recognized by the name
+   * of their schema.
    */
   #lacksValue({ bytes, valueStart, valueEnd }: RecordView, value: Reading): boolean {
     if (this.#isDebezium ? value.operation !== "u" : !value.isDebeziumRow) return false;

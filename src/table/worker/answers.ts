@@ -16,7 +16,7 @@ import {
   type Step,
 } from "./messages.ts";
 
-/** The maximum length of a column bound. The bound of a delete file is a whole URI. */
+/** The maximum length of a column's lower or upper bound. It is large because in a delete file the bound is a whole URI. */
 const MAX_BOUND_LENGTH = 4_096;
 const MAX_ROW_GROUPS = 10_000;
 const GUID = /^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;

@@ -43,9 +43,9 @@ export const ZONE_TIMING: ParcelTiming = {
 };
 
 /**
- * Chooses how often temporary objects (parcels) are written to the cluster's bucket and to the zone bucket. `zone.parcel.ms` applies to the
- * zone bucket if the broker has one, and otherwise to the cluster's bucket. With a zone bucket the cluster's bucket is only the fallback,
- * and the setting can lengthen its interval but not shorten it.
+ * Chooses how often the temporary objects that relay records between zones (parcels) are written, for each kind of bucket. Without a zone
+ * bucket, `zone.parcel.ms` applies to the cluster's bucket. Otherwise it applies to the zone bucket, and the cluster's bucket is only a
+ * fallback. The setting can then lengthen the fallback's interval, but not shorten it.
  */
 export function chooseTimings(
   config: Pick<Config, "getNumber" | "isSet">,

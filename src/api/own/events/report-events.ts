@@ -34,8 +34,8 @@ function reportFailures(image: ImageView, nowMs: number): FailureReport[] {
     if (failure === undefined) return [];
     const { atMs, status, count, rack = null, replacedBy = null, takeover } = failure;
     const isRecent = nowMs - atMs < RECENT_MS;
-    // A failure that is no longer recent is still reported while the failed broker is registered and has not returned. Otherwise that
-    // broker would look as if it had left the cluster cleanly.
+    // Keep reporting an old failure for as long as the failed broker is registered and has not returned. Otherwise the broker would look as
+    // if it had left the cluster cleanly.
     if (!isRecent && (status === "back" || !brokers.has(nodeId) || image.isGone(nodeId))) return [];
     const ended =
       takeover?.tookMs === undefined ? null : { by: takeover.by ?? null, partitions: takeover.partitions, tookMs: takeover.tookMs };

@@ -156,8 +156,8 @@ async function readSetting(client: KafkaClient, topic: string, setting: string):
 }
 
 /**
- * Reads the whole topic in two passes. The first yields the committed records below each partition's last stable offset (`isStable`). The
- * second yields all records from there to the end.
+ * Reads the whole topic in two passes. The first yields the committed records below each partition's last stable offset, with `isStable`
+ * set. The second yields all records from there to the end.
  */
 async function* readAll(client: KafkaClient, topic: TopicInfo): AsyncGenerator<{ records: readonly ConsumedRecord[]; isStable: boolean }> {
   const { clock } = client.options;

@@ -1,6 +1,6 @@
 /**
- * A new tenant takes over ("adopts") all existing resources whose names have its prefix. This file lists those that no single broker knows,
- * and checks them for conflicts: consumer groups, transactional ids and connected users.
+ * A new tenant takes over ("adopts") all existing resources whose names have its prefix. Some of them are not known to any single broker:
+ * consumer groups, transactional ids and connected users. This file lists them, and checks them for conflicts.
  */
 import { ErrorCodes } from "../../../protocol/error-codes.ts";
 import { consumerGroupDescribeApi, newConsumerGroupDescribeRequest } from "../../../protocol/messages/consumer-group-describe.ts";
@@ -17,8 +17,8 @@ import { readShareStarts } from "../groups/share-offsets.ts";
 type Part = Partial<AdoptionPlan>;
 
 /**
- * Completes the list of what a new tenant would take over. `ofBroker` is the part that one broker has reported, and this function adds
- * consumer groups, transactional ids and connected users. It does not retry, and rejects with a Trouble, also if a broker does not respond.
+ * Completes the list of resources that a new tenant would take over. `ofBroker` is the part that one broker has reported. This function
+ * adds consumer groups, transactional ids and connected users. It does not retry, and rejects if any broker does not respond.
  */
 export async function completePlan(client: KafkaClient, tenant: string, ofBroker: Part): Promise<AdoptionPlan> {
   const prefix = `${tenant}.`;
@@ -26,7 +26,7 @@ export async function completePlan(client: KafkaClient, tenant: string, ofBroker
   for (const listing of await readListings(client, undefined))
     if (listing.groupId.startsWith(prefix)) parts.push(await planGroup(client, prefix, listing));
   const plan = joinPlans(parts);
-  // Duplicates are removed, because a group with settings is both in the broker's plan and in the listing of groups.
+  // Remove duplicates. A consumer group with settings is reported twice: by the broker (`ofBroker`), and by the listing of groups.
   const byKey = new Map(plan.adopted.map((each) => [`${each.kind} ${each.name}`, each]));
   return { ...plan, adopted: [...byKey.keys()].sort().map((key) => byKey.get(key)!) };
 }

@@ -46,11 +46,14 @@ const PROGRESS_RETENTION_MS = 3_155_760_000_000n;
 
 const progressGroupOf = (groupId: string): string => `${groupId}.dead-letters`;
 
-/** The context of a request that sends dead letters back. It stops sending at the first Produce response that a quota has throttled. */
+/**
+ * The context of a request that sends dead letters back to their source topics. The request stops sending as soon as a quota throttles one
+ * of its Produce responses.
+ */
 export interface ReturnScope extends Scope {
   /**
-   * A second Kafka client, which fetches and produces the records. A quota may throttle its connections. That must not delay the first
-   * client, which commits the progress offsets and holds the lock.
+   * A separate Kafka client for fetching and producing the records, because a quota may throttle its connections. That must not delay the
+   * request's main client, which commits the progress offsets and holds the cluster-wide lock.
    */
   readonly records: KafkaClient;
   onThrottle(throttleMs: number): void;
@@ -81,8 +84,8 @@ export async function readDeadLetters(scope: Scope, groupId: string): Promise<Om
 }
 
 /**
- * Returns whether the user may read the dead letters and send them back, so that the console offers only those actions. It logs no ACL
- * denial.
+ * Returns whether the user may read a share group's dead letters, and whether the user may send them back to their source topics. The
+ * console offers only the permitted actions. A missing permission is not logged as an ACL denial.
  */
 export function findLetterPermissions(scope: Scope, { topic, progressGroup }: Omit<DeadLetters, "allowed">): DeadLetters["allowed"] {
   const read = topic !== null && mayOnTopic(scope, Operation.READ, topic);
@@ -106,7 +109,8 @@ export async function returnLetters(scope: ReturnScope, groupId: string, request
 
 async function tryReadTopicName({ kafka, services }: Scope, groupId: string): Promise<string | undefined> {
   const group = await readGroup(kafka, groupId).catch((error: unknown) => {
-    // A DecodeError is ignored. Only the members of a classic group can have malformed metadata, so this is not a share group.
+    // Ignore a DecodeError. It shows that the group is not a share group, because only members of classic groups can have malformed
+    // metadata.
     if (!(error instanceof DecodeError)) throw error;
   });
   if (group?.type !== "share") return undefined;
@@ -162,8 +166,8 @@ async function runStep(scope: ReturnScope, groupId: string, topic: string, reque
   };
   if (request.dryRun) pass(letters);
   else if (letters.length > 0) {
-    // The progress offsets are first committed unchanged, as a test. So no dead letter is sent unless the progress can be stored
-    // afterwards.
+    // As a test, first commit the current offsets that record how far the dead letters were sent back. That way nothing is sent if the
+    // progress could not be stored afterwards.
     await commit(`no dead letter was sent, because group ${progressGroupOf(groupId)} cannot store the progress`);
     if (services.clock.monotonicMs() - startMs > LAST_SEND_MS) throw notReadYet(topic);
     await send(scope, letters, pass).finally(() =>

@@ -101,7 +101,7 @@ export function addProduceRoutes(api: ApiRouter, services: ConsoleServices, limi
     const records = place(kept, shared, topic, partitioner, services);
     if (sequence !== undefined) {
       expectOnePartition(records, shared, topic);
-      // The key and the headers of the query are repeated in each record, so the batch can be far larger than the body.
+      // A key and headers from the URL's query string are copied into every record, so the batch can be far larger than the request body.
       if (records.reduce((sum, record) => sum + estimateBytes(record), 0) > services.config.sizeLimits.largestBatchBytes)
         throw new ApiProblem(413, "message-too-large", "the records of a request with a producer id must fit into one batch");
     }

@@ -16,7 +16,10 @@ interface Step {
   readonly isPartial: boolean;
 }
 
-/** Returns how many 10 s steps make one point of a chart, and the step at which each point ends. */
+/**
+ * The time series have one value for every 10 s (a step). Returns how many steps make one point of a chart, and the step at which each
+ * point ends.
+ */
 export function planPoints({ endStep, steps }: HistorySpan): { readonly pointSteps: number; readonly ends: number[] } {
   const pointSteps = steps > HISTORY_STEPS ? STEPS_IN_COARSE_POINT : 1;
   const count = steps / pointSteps;
@@ -24,8 +27,8 @@ export function planPoints({ endStep, steps }: HistorySpan): { readonly pointSte
 }
 
 /**
- * Sums the brokers' histories. `isOfTopic` is true for the history of one topic, which is unknown (null) before the topic was created. The
- * total of all topics is 0 while there are none.
+ * Sums the brokers' traffic histories. `isOfTopic` is true if they are for a single topic. That topic's values are unknown (null) for the
+ * time before it was created. The totals for all topics, in contrast, are 0 while no topic exists.
  */
 export function addHistories(reports: readonly StatsReport[], span: HistorySpan, isOfTopic: boolean): Omit<History, "missing"> {
   const known = spreadCells(
@@ -40,8 +43,8 @@ export function addHistories(reports: readonly StatsReport[], span: HistorySpan,
     const counts = steps.reduce<number[]>((sum, step) => addTo(sum, step.counts), []);
     return { counts, seconds: (steps.length * STEP_MS) / 1000, isPartial: steps.some(({ isPartial }) => isPartial) };
   });
-  // A point of the chart is unknown (null), not 0, if it counts no traffic and lacks the history of a broker. All traffic may have been at
-  // that broker.
+  // If a chart point shows no traffic but a broker's history is missing for it, report it as unknown (null) instead of 0. All the traffic
+  // may have gone to that broker.
   const rateOf = (at: number) =>
     points.map(({ counts, seconds, isPartial }) =>
       seconds === 0 || (isPartial && !counts[at]) ? null : round((counts[at] ?? 0) / seconds),
@@ -61,13 +64,14 @@ export function addHistories(reports: readonly StatsReport[], span: HistorySpan,
 }
 
 /**
- * Returns the traffic counters for each 10 s step. Brokers report one sum for each cell, which is a run of consecutive steps. That sum is
- * divided evenly among the cell's steps. A step of which no broker has a history gets no share, and is left out of the result.
+ * Returns the traffic counters for each 10 s step. Brokers may report one sum for several consecutive steps (a cell). That sum is divided
+ * evenly among those steps. Steps that no broker's history covers are left out, both from the division and from the result.
  */
 function spreadCells(histories: readonly HistoryFields[], span: HistorySpan, isOfTopic: boolean): Map<number, Step> {
   const borders = histories[0]?.borders ?? [];
   const shares = findShares(histories, borders[0] ?? span.endStep, span.endStep, isOfTopic);
-  // A broker of an earlier release reports a row for every step, even where the other brokers report one row for a cell of several steps.
+  // Collect the rows by 10 s step. Most brokers report one row for a range of several steps (a cell), but a broker of an earlier release
+  // reports one for every step.
   const rows = new Map<number, number[]>();
   for (const [step, ...counts] of histories.flatMap((history) => history.rows)) addTo(rows.getOrInsert(step!, []), counts);
   const known = new Map<number, Step>();
@@ -82,9 +86,9 @@ function spreadCells(histories: readonly HistoryFields[], span: HistorySpan, isO
 }
 
 /**
- * Finds out how complete the traffic history is for each 10 s step. A broker's history is lost when it restarts or fails. A step is "all"
- * if the brokers that still have its history led all partitions at that time, and "some" if they led only some. A step in which they led
- * none is left out.
+ * Determines how complete the traffic history is for each 10 s step. A broker loses its history when it restarts or fails, so only some
+ * brokers may still have data for a step. The step is "all" if those brokers led all partitions at the time, and "some" if they led only
+ * some. If they led none, the step is left out.
  */
 function findShares(histories: readonly HistoryFields[], firstStep: number, endStep: number, isOfTopic: boolean) {
   const shares = new Map<number, "all" | "some">();

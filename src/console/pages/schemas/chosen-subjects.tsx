@@ -1,4 +1,7 @@
-/** The subjects by which the Messages page decodes records without a schema id. The browser remembers them for each topic. */
+/**
+ * Lets the user choose the schema subjects with which the Messages page decodes records that have no schema id. The browser remembers the
+ * choice for each topic.
+ */
 import { createContext } from "preact";
 import { useState } from "preact/hooks";
 import type { SubjectList } from "../../api/schemas/subject-schemas.ts";

@@ -1,4 +1,6 @@
-/** What the pages of one topic share: the header with its tabs and actions, and the state of a topic that is missing or hidden. */
+/**
+ * The frame around all pages of one topic. It shows the header with its tabs and actions, and handles a topic that is missing or hidden.
+ */
 import { type ComponentChildren, Fragment } from "preact";
 import { useState } from "preact/hooks";
 import type { TopicDetail } from "../../api/topics/topic-schemas.ts";

@@ -4,8 +4,8 @@ import type { Decimal } from "../decimal.ts";
 import { COUNT_KEYWORDS, followReferences, type SchemaNode } from "../schema-node.ts";
 
 /**
- * A schema node split for comparison. `label` is a number that stands for all its keywords except the contents of subschemas. Two nodes
- * with equal labels have corresponding `children`.
+ * A schema node, split for comparison into its own keywords and its subschemas (`children`). `label` is a number that stands for the
+ * keywords, without the contents of subschemas. If two nodes have the same label, their children can be compared pair by pair.
  */
 interface Outline {
   readonly label: number;

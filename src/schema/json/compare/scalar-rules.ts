@@ -67,8 +67,8 @@ function showValues(values: readonly ExactJson[]): string {
 }
 
 /**
- * Checks that the writer meets a count limit of the reader, such as `maxLength`. `actual` is the writer's limit, if its other keywords
- * imply a tighter one than it declares.
+ * Checks that the writer's schema stays within a count limit of the reader's schema, such as `maxLength`. Pass `actual` if the writer's
+ * other keywords imply a tighter limit than the one it declares.
  */
 export function* checkLimit(writer: Writer, reader: SchemaNode, keyword: CountKeyword, actual?: number): Generator<Finding> {
   const limit = reader[keyword];

@@ -102,9 +102,9 @@ function suggest(name: string, user: Declaration, symbols: Symbols): string {
 }
 
 /**
- * Whether a Protobuf type has the visibility `local`, so that other files cannot use it. Edition 2024 makes nested types local by default.
- * Weir applies a default only if the file sets `features.default_symbol_visibility` explicitly. Descriptors from generated code lack that
- * option, even if their source used it to export the types.
+ * Returns whether a Protobuf type has the visibility `local`, so that other files cannot use it. Edition 2024 makes nested types local by
+ * default. Weir ignores that default, and follows only an explicit `features.default_symbol_visibility`. The reason is that descriptors
+ * from generated code lack this option, even if their source used it to export the types.
  */
 function isLocal(type: MessageType | EnumType): boolean {
   if (type.proto.visibility !== SymbolVisibility.VISIBILITY_UNSET) return type.proto.visibility === SymbolVisibility.VISIBILITY_LOCAL;

@@ -55,8 +55,8 @@ export interface ChangeStatus {
 }
 
 /**
- * Asks the metadata log to name a new replica as this WAL's current one, with the metadata change `set-side`. Resolves when the outcome is
- * certain, with the reason for a rejection, or with undefined on success.
+ * Records a new replica as this WAL's current one in the metadata log (the change `set-side`). Resolves once the outcome is certain. The
+ * result is undefined on success, and otherwise the reason for the rejection.
  */
 export type ProposeSide = () => Promise<string | undefined>;
 
@@ -80,8 +80,8 @@ export class RemoteSides {
   readonly #options: RemoteSidesOptions;
   readonly #writeSeconds: Histogram;
   /**
-   * The WAL writes that were sent to the remote replica and may not be acknowledged to producers yet, in log order. Their bytes are not
-   * copies, but views of the WAL's memory buffer.
+   * The WAL writes that were sent to the remote replica but cannot be acknowledged to producers yet, in log order. Their bytes are views of
+   * the WAL's memory buffer, not copies.
    */
   readonly #unreleased: SideCommit[] = [];
   /**
@@ -95,8 +95,8 @@ export class RemoteSides {
    */
   readonly #cuts = new Set<Lsn>();
   /**
-   * The callbacks of the pending checks that no failover has fenced this broker. When a switch to another WAL replica ends, each callback
-   * is called to repeat its check.
+   * One callback for each pending call of `confirm`, which checks that this broker is not fenced. When a switch to another WAL replica
+   * ends, the callbacks are called to repeat their checks.
    */
   readonly #confirmations = new Set<() => void>();
   #listed: SideFeed;
@@ -266,11 +266,11 @@ export class RemoteSides {
   }
 
   /**
-   * Checks that this broker is not fenced. A failover fences a broker by blocking its writes to the WAL's remote replica. The call resolves
-   * only if, when it began, that had not happened to any replica that the metadata log may list.
+   * Checks that this broker is not fenced. A failover fences a broker by blocking its writes to the WAL's remote replica. The check covers
+   * every replica that the metadata log may list, and resolves only if none was fenced when the call began.
    *
-   * If the replica is on another broker, which rejects the check or does not respond, the check is repeated with the replica that replaces
-   * it. Without a proof, the call rejects with a Trouble, after CONFIRM_WITHIN_MS at the latest.
+   * If the broker that stores a replica rejects the check or does not respond, the check is repeated on the replacement replica. If there
+   * is no confirmation, the call rejects after CONFIRM_WITHIN_MS at the latest.
    */
   confirm(): Promise<void> {
     const { promise, resolve, reject } = Promise.withResolvers<void>();
@@ -304,8 +304,8 @@ export class RemoteSides {
   }
 
   /**
-   * The new remote replica to which the WAL is switching, once writes are acknowledged only after that replica has them too. It is
-   * undefined before that stage, and when no switch is running.
+   * The new remote replica during a switch of replicas, from the moment when acknowledgements must wait for it too. It is undefined before
+   * that, and when no switch is running.
    */
   get #joined(): SideFeed | undefined {
     return this.#change?.step === "copying" ? undefined : this.#change?.to;
@@ -318,8 +318,8 @@ export class RemoteSides {
   }
 
   /**
-   * Copies the WAL's existing data to its new remote replica. Resolves when that replica has all acknowledged records, and new records are
-   * acknowledged only after it has them too.
+   * Copies the WAL's existing data to its new remote replica. When it resolves, that replica has all acknowledged records, and new
+   * acknowledgements wait for it too.
    */
   async #fill(change: Change, longestPauseMs: number): Promise<void> {
     const { to } = change;
@@ -358,8 +358,8 @@ export class RemoteSides {
   async #copy(to: SideFeed, untilLsn: Lsn): Promise<void> {
     while (to.sentLsn < untilLsn) {
       await to.until(() => to.sentLsn - to.durableLsn < COPY_WINDOW_BLOCKS);
-      // Stops copying the WAL if the new remote replica has failed. The WAL no longer keeps its old data for a failed replica, so the data
-      // that remains to be copied may be overwritten already.
+      // Stop copying if the new remote replica has failed. The WAL does not retain old data for a failed replica, so what is left to copy
+      // may already be overwritten.
       if (to.failure !== undefined) return;
       assert(to.sentLsn >= this.#trimmedLsn, "a side is filled from trimmed space", to.sentLsn, this.#trimmedLsn);
       const commits = this.#inRing?.read(to.sentLsn, untilLsn) ?? (await readCommits(this.#options, to.sentLsn, untilLsn));

@@ -100,8 +100,8 @@ export class OutsideCatalog implements Catalog {
     if (table.metadata["table-uuid"] !== metadata["table-uuid"]) {
       throw catalogTrouble("refused", `${answer.description}, and with another table`, "Check that the catalog enforces requirements.");
     }
-    // The response to a commit has no storage credentials, so those of `base` are kept. They may cover only the former folder. So they are
-    // due for renewal at once if the table's location has changed.
+    // The response to a commit has no storage credentials, so keep the ones from before the commit. If the table's location has changed,
+    // renew them at once, because they may cover only the old folder.
     const hasMoved = table.metadata.location !== metadata.location;
     return { ...table, access: base.access, renewAtMs: hasMoved ? 0 : base.renewAtMs };
   }

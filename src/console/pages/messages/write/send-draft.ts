@@ -1,6 +1,6 @@
 /**
- * Produces the record of a dialog, and shows an error beside the field that caused it. If the dry run has warnings, the record is written
- * only when the user submits again.
+ * Produces the record that the user has entered in a dialog. An error is shown beside the field that caused it. A dry run comes first, and
+ * if it has warnings, the record is written only when the user submits again.
  */
 import { useState } from "preact/hooks";
 import type { Produced } from "../../../api/records/produce-schemas.ts";
