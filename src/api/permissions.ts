@@ -78,16 +78,18 @@ export const PLACE_FOR_TENANT = cluster(ALTER_CONFIGS);
 export const READ_TABLE = unsharedTopic(READ);
 
 /**
- * The permission to describe a topic's Iceberg table, and deleted topics of the same name. It is DESCRIBE on the topic, but a tenant does
- * not grant it by sharing the topic.
+ * The permission to describe a topic's Iceberg table, or a deleted topic of the same name. It needs DESCRIBE on the topic. Access that
+ * comes only from a tenant sharing the topic is not enough.
  */
 export const DESCRIBE_UNSHARED = unsharedTopic(DESCRIBE);
 
 /** The permissions that each Kafka API needs, by API key. */
 export const PERMISSIONS = {
-  /** Produce. Internal topics hold the coordinators' state: they need ALTER on the cluster too, which Kafka does not ask for. */
+  /**
+   * Produce. Internal topics hold the coordinators' state, so writing to them also needs ALTER on the cluster. Kafka does not require that.
+   */
   0: { upTo: 13, transaction: transaction(WRITE), topic: topic(WRITE), internalTopic: cluster(ALTER) },
-  /** Fetch. Internal topics hold data about all groups: they need DESCRIBE on the cluster too, which Kafka does not ask for. */
+  /** Fetch. Internal topics hold data about all groups, so reading them also needs DESCRIBE on the cluster. Kafka does not require that. */
   1: { upTo: 18, topic: topic(READ), internalTopic: cluster(DESCRIBE) },
   /** ListOffsets */
   2: { upTo: 11, topic: topic(DESCRIBE) },
@@ -176,7 +178,7 @@ export const PERMISSIONS = {
   39: { upTo: 2 },
   /** ExpireDelegationToken. It needs no ACL. The token's owner and renewers may send it. */
   40: { upTo: 2 },
-  /** DescribeDelegationToken. The tokens of other users need `token` or `owner`. */
+  /** DescribeDelegationToken. Describing another user's token needs either the permission in `token` or the one in `owner`. */
   41: { upTo: 3, token: token(DESCRIBE), owner: user(DESCRIBE_TOKENS) },
   /** DeleteGroups */
   42: { upTo: 3, group: group(DELETE) },
@@ -216,7 +218,7 @@ export const PERMISSIONS = {
   65: { upTo: 0, transaction: transaction(DESCRIBE), topic: topic(DESCRIBE) },
   /** ListTransactions */
   66: { upTo: 2, transaction: transaction(DESCRIBE) },
-  /** ConsumerGroupHeartbeat. A pattern matches only topics that its member may describe. */
+  /** ConsumerGroupHeartbeat. A regex subscription matches only topics that the member may describe. */
   68: { upTo: 1, group: group(READ), topic: topic(DESCRIBE) },
   /** ConsumerGroupDescribe. It needs DESCRIBE on every topic that the group's members subscribe to or are assigned. */
   69: { upTo: 1, group: group(DESCRIBE), topic: topic(DESCRIBE) },
@@ -305,9 +307,9 @@ type AskedWithImage = Asked & { readonly metadata: Pick<ClusterMetadata, "image"
 /**
  * Returns whether a topic appears when the client lists all topics. The client needs the permission `right` on it.
  *
- * If the client's tenant sees the topic because another tenant shares it, the client's tenant must also have accepted that share. The ACL
- * check alone is not enough, because it already passes for a share that was only offered, and for a tenant's administrator. `weir` and the
- * console, which use names with tenant prefixes, also list offered topics, so that people can find them.
+ * A topic that another tenant shares is listed only once the client's tenant has accepted it. The ACL check alone is not enough, because it
+ * already passes for a topic that was only offered, and for a tenant's administrator. `weir` and the console are exceptions. They use names
+ * with tenant prefixes, and also list offered topics, so that people can find them.
  */
 export function mayList(
   asked: AskedWithImage,

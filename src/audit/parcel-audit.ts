@@ -23,12 +23,12 @@ export interface ParcelReport {
   readonly writtenMs: number;
   readonly kind: "parcel";
   readonly brokerEpoch: number;
-  /** This is null if the object's writer no longer runs. */
+  /** The node id of the broker that wrote the object, or null if that broker no longer runs. */
   readonly nodeId: number | null;
   readonly use: "temporary" | "orphaned";
   /**
-   * The damage that was found, which is always none. The checksums of a relay object (parcel) are only sent between the brokers and not
-   * stored, so it cannot be verified.
+   * Always empty, because a relay object (parcel) cannot be checked for damage. Brokers send its checksums to each other, but do not store
+   * them.
    */
   readonly damage: readonly string[];
 }
@@ -45,8 +45,9 @@ export interface ParcelSummary extends ObjectCount {
 type OpenSideStore = WalAuditOptions["openSideStore"];
 
 /**
- * Reports the orphaned relay objects (parcels), and counts those of running brokers. Returns undefined if there are none of the latter, and
- * all buckets could be listed. Rejects with a Trouble if the cluster's own bucket cannot be read.
+ * Lists the temporary objects that relay records between zones (parcels). It reports each orphaned one, and counts those of running
+ * brokers. Returns undefined if it has counted none and could list every bucket. Rejects with a `Trouble` error if the cluster's own bucket
+ * cannot be read.
  */
 export async function auditParcels(
   cluster: AuditedCluster,
@@ -72,7 +73,7 @@ export async function auditParcels(
       summary.unlisted.push(keepTrouble(error).message);
     }
   }
-  // Read the metadata log again, because a broker that wrote a listed object may have registered during the listing.
+  // Read the metadata log again. A broker may have registered during the listing, and written one of the listed objects.
   if (listed.length > 0) await log.readToEnd();
   for (const { objects, where, isSwept } of listed) {
     for (const { key, sizeBytes } of objects) {
@@ -88,8 +89,8 @@ export async function auditParcels(
 }
 
 /**
- * Explains why a relay object (parcel) is an orphan, or returns undefined if it is not one. It is not one if its writer stopped only during
- * the listing, because the writer may have deleted it since.
+ * Explains why a relay object (parcel) is an orphan, or returns undefined if it is not one. An object does not count as an orphan if its
+ * writer stopped during the listing, because the writer may have deleted it since.
  */
 function explainOrphan(key: string, before: ClusterImage, after: ClusterImage, isSwept: (epoch: number) => boolean): string | undefined {
   const epoch = parseParcelKey(key)?.brokerEpoch;
@@ -101,7 +102,7 @@ function explainOrphan(key: string, before: ClusterImage, after: ClusterImage, i
 
 /**
  * Converts a URL or path of a relay object (parcel) to its key in the cluster's folder. Returns undefined if the text names no such object.
- * Throws a Trouble if the object belongs to another cluster.
+ * Throws a `Trouble` error if the object belongs to another cluster.
  */
 export function tryParseParcelPath(text: string, clusterId: string): string | undefined {
   const [, folder = "", key] = /^(?:(?:.*\/)?([^/]+)\/)?(parcels\/\d+\/\d+)$/.exec(text.trim()) ?? [];
@@ -110,7 +111,10 @@ export function tryParseParcelPath(text: string, clusterId: string): string | un
   return key;
 }
 
-/** Describes the relay object (parcel) with that key. Rejects with a Trouble, which is "object-missing" if the object does not exist. */
+/**
+ * Describes the relay object (parcel) with the key `key`. Rejects with a `Trouble` error, whose code is "object-missing" if the object does
+ * not exist.
+ */
 export async function reportParcel(key: string, cluster: AuditedCluster, openSideStore: OpenSideStore): Promise<ParcelReport> {
   const { image } = cluster.log;
   const { brokerEpoch } = parseParcelKey(key)!;

@@ -1,10 +1,10 @@
 /**
- * Plans how to rebuild lost metadata pages (objects that list old segment objects), from the indexes of the segment objects that nothing
- * refers to. `recovery/page-repair.ts` carries it out.
+ * Plans how to rebuild lost metadata pages, which are index objects that list old segment objects. It uses the indexes of the segment
+ * objects that nothing refers to. `recovery/page-repair.ts` carries out the plan.
  *
- * Each object has a number in the metadata, which is lost with the page. A forked topic uses that number to tell whether the object stores
- * its records under its own topic id or under its source's. So each object gets an unused number that implies the same topic. That is why
- * all pages are repaired together: a number that seems unused must not be in another lost page.
+ * Each segment object has a number in the metadata, and that number is lost with the page. A cloned topic uses the number to tell whether
+ * the object stores records under the clone's topic id or under its source's. So each object gets an unused number that leads to the same
+ * topic id. All pages are repaired together, because a number that seems unused could otherwise be in another lost page.
  */
 import type { Crc32c } from "../base/crc32c.ts";
 import { nonRetryable } from "../base/trouble.ts";
@@ -24,17 +24,20 @@ export interface PlannedRepair {
   readonly stream: StreamId | undefined;
   readonly baseOffset: number;
   /**
-   * The readable pages that lead to the lost page, the topmost first. Their entries must be moved back into the metadata before the repair.
+   * Pages are index objects in the bucket, and form a tree. These are the readable pages above the lost one, the topmost first. Their
+   * entries must be moved back into the metadata before the repair.
    */
   readonly path: readonly { readonly objectKey: string; readonly members: readonly PageMember[] }[];
   readonly members: readonly PageMember[];
   readonly listedCount: number;
   readonly foundCount: number;
-  /** Offsets that no object was found for. */
+  /** The offsets for which no object was found. */
   readonly lost: readonly Reference[];
 }
 
-/** Returns a repair for each page that is missing or damaged. Rejects with a Trouble. */
+/**
+ * Returns a repair for each missing or damaged page, which is an index object that lists segment objects. Rejects with a `Trouble` error.
+ */
 export async function planRepairs(
   cluster: AuditedCluster,
   crc32c: Crc32c,
@@ -81,9 +84,8 @@ export async function planRepairs(
 }
 
 /**
- * Picks the offset ranges that a lost page (index object) must have listed, because they are of its partition and lie within its offsets.
- * The candidates, `unnamed`, are the ranges of the objects that nothing refers to, in offset order. The picked ones are removed from that
- * set and returned.
+ * Works out which offset ranges a lost page (an index object) listed. `unnamed` has the ranges of all objects that nothing refers to, in
+ * offset order. Those that belong to the page's partition and lie within its offsets are removed from `unnamed` and returned.
  */
 function takeMembers({ range, log }: LostPage, unnamed: Set<UnnamedRange>): readonly UnnamedRange[] {
   const { topic, partition } = log!;
@@ -102,8 +104,8 @@ function takeMembers({ range, log }: LostPage, unnamed: Set<UnnamedRange>): read
 }
 
 /**
- * Returns the offset up to which the topic includes the records that are stored under the partition `storedAs`. That is the topic's own
- * partition, or one of a topic that it was forked from.
+ * Returns the offset up to which the topic includes the records that are stored under the partition `storedAs`. That is Infinity if
+ * `storedAs` is the topic's own partition. If the topic was cloned from that partition, it is the offset at which the clone ends.
  */
 function findSharedEnd({ topicId, fork }: TopicState, storedAs: StreamId): number {
   if (storedAs.topicId === topicId) return Number.POSITIVE_INFINITY;
@@ -113,7 +115,7 @@ function findSharedEnd({ topicId, fork }: TopicState, storedAs: StreamId): numbe
 
 /**
  * Turns the offset ranges that were found in the bucket into the entries of the rebuilt page (index object). Each entry is extended down to
- * where the previous one ends, so that the entries have no holes, as after log compaction. An entry that is itself a page keeps its own
+ * where the previous one ends. That closes the holes that log compaction leaves, for example. An entry that is itself a page keeps its own
  * offsets.
  */
 function toMembers(found: readonly UnnamedRange[], users: readonly LostPage[], numbers: FreeNumbers): readonly PageMember[] {
@@ -127,8 +129,8 @@ function toMembers(found: readonly UnnamedRange[], users: readonly LostPage[], n
     }
     const baseOffset = object.page === undefined ? (found[at - 1]?.endOffset ?? users[0]!.range.baseOffset) : range.baseOffset;
     const { nodeId, walId } = users[0]!.range.object;
-    // For records without a timestamp, retention uses their upload time, which was lost with the page. The newest timestamp of the whole
-    // page is used in its place.
+    // Retention normally uses the upload time for records without a timestamp. That time was lost with the page (the index object being
+    // rebuilt), so the page's newest record timestamp is used instead.
     const maxTimestampMs = range.maxTimestampMs < 0 ? users[0]!.range.maxTimestampMs : range.maxTimestampMs;
     return { ...range, baseOffset, maxTimestampMs, object: { ...object, nodeId, walId, number: numbers.takeFree(from, to, object.key) } };
   });
@@ -148,8 +150,8 @@ function findHoles(user: LostPage, found: readonly UnnamedRange[]): readonly Ref
 }
 
 /**
- * Hands out object numbers for the entries of rebuilt pages. The metadata log gives each object a rising number, and never reuses one. So
- * any number below `limit`, its next number, that no known object has is safe to use.
+ * Hands out object numbers for the entries of rebuilt pages (index objects). The metadata log numbers objects in rising order and never
+ * reuses a number. `limit` is the next number that it will assign. So a number below `limit` is safe to use if no known object has it.
  */
 class FreeNumbers {
   readonly #limit: number;

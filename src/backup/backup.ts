@@ -1,12 +1,12 @@
 /**
- * Opens a backup in its bucket: which cluster it belongs to, and which restore points it has (`point-format.ts`).
+ * Opens a backup in its bucket, and reads which cluster it belongs to and which restore points it has (`point-format.ts`).
  *
  * A restore point exists if its manifest and its objects do. Each manifest names the point before it. The unbroken sequence that ends with
  * the newest point is called the *chain*. Pruning deletes no object that a point of the chain needs.
  *
- * Other points are called *unverified*, and count only if all their objects are found. They have two origins. Release 0.2.0 leaves
- * manifests behind when it prunes. And a slow `weir backup create` may write a manifest under a number that has been used and pruned
- * meanwhile.
+ * Points outside the chain are called *unverified*, and count only if all their objects are found. They arise in two ways:
+ * - Release 0.2.0 leaves manifests behind when it prunes.
+ * - A slow `weir backup create` may write a manifest under a number that has meanwhile been used and pruned.
  */
 import { forEachAtOnce } from "../base/collections/lists.ts";
 import { isObject, tryParseJson } from "../base/text/json.ts";
@@ -23,7 +23,7 @@ import { decodePoint, encodePoint, POINT_PREFIX, type Point, pointKey, pointNumb
 import { KeySet, walkObjects } from "./point-objects.ts";
 
 export interface PointList {
-  /** The points, oldest first. */
+  /** The restore points, oldest first. */
   readonly points: readonly Point[];
   /** The numbers of the points whose manifests are damaged. */
   readonly damaged: readonly number[];
@@ -53,7 +53,7 @@ export class Backup {
     this.#world = world;
   }
 
-  /** Opens an existing backup. Rejects with the Trouble "backup-missing", or with one of the object store. */
+  /** Opens an existing backup. Rejects with the error code "backup-missing", or with an error of the object store. */
   static async open(store: ObjectStore, world: BackupWorld): Promise<Backup> {
     const bytes = await store.get(BACKUP_KEY);
     const ownerId = bytes === undefined ? await Backup.#findOwnerOfPoints(store, world) : decodeOwner(store, bytes);
@@ -62,12 +62,12 @@ export class Backup {
   }
 
   /**
-   * Opens the cluster's backup, or begins one if the store is empty. Rejects with Trouble "backup-foreign", "backup-not-empty", or the
-   * store's.
+   * Opens the cluster's backup, or begins one if the store is empty. Rejects with the error code "backup-foreign" or "backup-not-empty", or
+   * with an error of the object store.
    */
   static async openFor(clusterId: string, store: ObjectStore, world: BackupWorld): Promise<Backup> {
-    // List the bucket before reading `weir.backup`, the marker that a backup writes first. In the other order, a backup that another
-    // command begins in between would show objects but no marker, and be rejected as foreign data.
+    // List the bucket before reading `weir.backup`, the marker object that a backup writes first. Otherwise another command could begin a
+    // backup between the two steps. This one would then see objects but no marker, and reject them as foreign data.
     const [other] = (await store.list("")).objects;
     const bytes = await store.get(BACKUP_KEY);
     let ownerId = bytes === undefined ? await Backup.#findOwnerOfPoints(store, world) : decodeOwner(store, bytes);
@@ -82,9 +82,9 @@ export class Backup {
   }
 
   /**
-   * Returns the id of the backed-up cluster from the newest restore point. It is the fallback if the marker object `weir.backup`, which
-   * normally has that id, is missing. A bucket lifecycle rule deletes the marker first, because it is the oldest object, while the restore
-   * points may still be complete.
+   * Returns the id of the backed-up cluster from the newest restore point. This is the fallback if the marker object `weir.backup` is
+   * missing. A bucket lifecycle rule deletes that marker first, because it is the oldest object. The restore points may then still be
+   * complete.
    */
   static async #findOwnerOfPoints(store: ObjectStore, world: BackupWorld): Promise<string | undefined> {
     const unnamed = new Backup(store, "", world);
@@ -133,7 +133,8 @@ export class Backup {
     const numbers = await this.listNumbers();
     const read = new Map<number, Point | null | undefined>();
     await forEachAtOnce(numbers, PARALLEL_READS, async (number) => read.set(number, await this.#read(number)));
-    // If the newest listed manifest is gone, another command has added a point and pruned this one since the listing. So start again.
+    // The newest manifest in the listing may be gone by now, because another command has added a restore point and pruned the older one. In
+    // that case, start again.
     if (read.get(numbers.at(-1)!) === null && (await this.listNumbers()).at(-1) !== numbers.at(-1)) return this.readManifests();
     const damaged = numbers.filter((number) => read.get(number) === undefined);
     const points = numbers.flatMap((number) => read.get(number) ?? []);
@@ -141,8 +142,8 @@ export class Backup {
     const isLinked = (point: Point, next: Point | undefined): boolean =>
       next === undefined || (point.number >= floor && (follows(next, point) || damaged.includes(point.number + 1)));
     let start = points.findLastIndex((point, at) => !isLinked(point, points[at + 1])) + 1;
-    // Old restore points whose saved cluster metadata (image) is missing do not count as complete. They have been pruned, but a retried PUT
-    // has brought their manifest back. Checking the image is enough, because pruning deletes it before any data object.
+    // Skip old restore points whose copy of the cluster metadata (the image) is missing. Such a point was pruned, and then a retried PUT
+    // brought its manifest back. Checking the image is enough, because pruning deletes it before any data object.
     while (start < points.length - 1 && !(await this.#hasImage(points[start]!))) start += 1;
     return { unverified: points.slice(0, start), chain: points.slice(start), damaged };
   }
@@ -191,7 +192,7 @@ export class Backup {
 
   /**
    * Finds the newest restore point at or before `atMs`. Without a time it returns the newest point. If that point's manifest is damaged, it
-   * rejects instead of falling back to an older one. Rejects with a Trouble.
+   * rejects instead of falling back to an older one. Rejects with a `Trouble` error.
    */
   async find(atMs: number | undefined): Promise<Point> {
     const { unverified, chain, damaged } = await this.readManifests();
@@ -218,15 +219,15 @@ export class Backup {
     const stored = await createOrRead(this.store, pointKey(point.number), bytes);
     if (Buffer.compare(stored, bytes) !== 0) return false;
     if ((await this.listNumbers()).at(-1) === point.number) return true;
-    // The manifest was written, but a newer restore point already exists. Another command may have used this number and pruned it
-    // meanwhile, so that the key was free again. So this point counts only if the next point names it as its predecessor.
+    // The manifest was written, but a newer restore point already exists. Perhaps another command created a point with the same number and
+    // has since pruned it, which freed the key again. So this point counts only if the next point names it as its predecessor.
     const next = await this.tryRead(point.number + 1);
     return next !== undefined && next.floor <= point.number && follows(next, point);
   }
 
   /**
-   * Reads the cluster metadata that a restore point has saved. Rejects with the Trouble "backup-point-pruned" or "backup-damaged", or with
-   * one of the object store.
+   * Reads the cluster metadata that a restore point has saved. Rejects with the error code "backup-point-pruned" or "backup-damaged", or
+   * with an error of the object store.
    */
   async loadImage(point: Point): Promise<ClusterImage> {
     try {

@@ -28,7 +28,8 @@ export interface CompletionOptions extends Omit<WaitOptions, "later"> {
 
 export interface Completion extends Required<Pick<PointFacts, "timeMs" | "partialTransactions" | "unconfirmedBrokers">> {
   /**
-   * The metadata records that extend the restore point's partitions by the batches that were uploaded after its metadata image was taken.
+   * The metadata records that add newer batches to the restore point's partitions. Those batches were uploaded after the point's copy of
+   * the cluster metadata was taken.
    */
   readonly records: readonly MetadataRecord[];
 }
@@ -36,8 +37,8 @@ export interface Completion extends Required<Pick<PointFacts, "timeMs" | "partia
 const TOPICS_NAMED = 10;
 
 /**
- * Adds to a backup point the later records that it needs to be consistent, starting from the metadata log's current image. Rejects like
- * `readBatches`, or with the signal's reason.
+ * Makes a backup's restore point consistent by adding the later records that it needs. The point starts from the current cluster metadata.
+ * Rejects with the errors of `readBatches`, or with the signal's reason.
  */
 export async function completePoint(options: CompletionOptions, world: BackupWorld): Promise<Completion> {
   const { cluster, builder, hasWholeTransactions, readTimeMs } = options;
@@ -56,8 +57,9 @@ export async function completePoint(options: CompletionOptions, world: BackupWor
   const lastWait = new UploadWait(waiting, world);
   const search = { ...waiting, baseMs, pointMs: readTimeMs() };
   const tracker = hasWholeTransactions && !hasUploads ? undefined : await findCommits(search, world);
-  // Wait for one more round of uploads if the restore point has gained changelog records or transactions. Both mark input as processed,
-  // because a transaction may contain committed offsets. So the point also needs the output that was written before them.
+  // Wait for one more round of uploads if the restore point has gained changelog records or transactions. Changelog records mark an
+  // application's input as processed. So can a transaction, because it may contain committed offsets. The restore point must then also have
+  // the output that was written before them.
   if (changelogRanges.length > 0 || (hasUploads && tracker?.hasRecentCommits === true)) unconfirmed.push(...(await lastWait.run()));
   following.dispose();
 

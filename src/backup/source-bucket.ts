@@ -8,9 +8,7 @@ import { CLUSTER_KEY } from "../metadata/log/keys.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
 import type { Point, SourceBucket } from "./point-format.ts";
 
-/**
- * Identifies the cluster's bucket by its names and the time at which `weir.cluster` was written. Rejects with the object store's Trouble.
- */
+/** Identifies the cluster's bucket by its names and the time at which `weir.cluster` was written. Rejects with the object store's error. */
 export async function readSourceBucket(bucket: ObjectStore, names: SourceBucket["names"]): Promise<SourceBucket> {
   const lastModifiedMs = (await bucket.head(CLUSTER_KEY))?.lastModifiedMs ?? 0;
   return { names, foundedSeconds: Math.floor(lastModifiedMs / 1_000) };
@@ -25,8 +23,8 @@ export function isOfOtherBucket({ source: { bucket: former } }: Point, bucket: S
 }
 
 /**
- * Throws the Trouble "backup-other-bucket" if the previous point was made from another bucket. The operator can confirm that the cluster
- * has moved by passing that point's number as `movedAfter`.
+ * Throws an error with the code "backup-other-bucket" if the previous point was made from another bucket. The operator can confirm that the
+ * cluster has moved by passing that point's number as `movedAfter`.
  */
 export function refuseOtherBucket(previous: Point, bucket: SourceBucket, movedAfter: number | undefined): void {
   if (!isOfOtherBucket(previous, bucket) || movedAfter === previous.number) return;

@@ -94,7 +94,10 @@ function roundUp(bytes: number): number {
   return Math.ceil(bytes / step) * step;
 }
 
-/** Allocates uninitialized memory, for data that is written in full before it is read. It is not a Buffer, whose `slice` would not copy. */
+/**
+ * Allocates uninitialized memory, for data that is written in full before it is read. It returns a plain Uint8Array, because a Buffer's
+ * `slice` would not copy.
+ */
 export function allocateUnfilled(lengthBytes: number): Uint8Array {
   return new Uint8Array(Buffer.allocUnsafeSlow(lengthBytes).buffer);
 }

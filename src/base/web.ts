@@ -2,12 +2,12 @@
 import type { ClientTls } from "./transport.ts";
 
 export interface WebRequest {
-  /** `https:`, `http:` or `file:`. */
+  /** The URL to request. Its scheme is `https:`, `http:` or `file:`. */
   readonly url: string;
-  /** Sent as a form by POST; undefined: GET. */
+  /** The fields to POST as a form. Without them, the request is a GET. */
   readonly form?: Readonly<Record<string, string>>;
   readonly headers?: Readonly<Record<string, string>>;
-  /** Certificate authorities that the server's certificate must be from, as PEM; undefined: the public ones. */
+  /** The certificate authorities to trust for the server's certificate, as PEM. If undefined, the public ones are trusted. */
   readonly ca?: string | undefined;
 }
 
@@ -21,12 +21,12 @@ export type AskWeb = (request: WebRequest) => Promise<string>;
 export const WEB_TIMEOUT_MS = 5_000;
 
 export interface HttpRequest {
-  /** `https:` or `http:`. */
+  /** The URL to request. Its scheme is `https:` or `http:`. */
   readonly url: string;
   readonly method: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: Uint8Array;
-  /** Undefined: the public certificate authorities. */
+  /** The TLS settings. If undefined, the public certificate authorities are trusted. */
   readonly tls: ClientTls | undefined;
   readonly timeoutMs: number;
   readonly maxAnswerBytes: number;
@@ -35,5 +35,8 @@ export interface HttpRequest {
 /** Returns the error message with which `SendHttp` rejects a response that is larger than `maxAnswerBytes`. */
 export const describeLongAnswer = (maxAnswerBytes: number): string => `the response has more than ${maxAnswerBytes} bytes`;
 
-/** Returns any status, and follows no redirect. Rejects with an Error when there is no whole response in time. */
+/**
+ * Sends an HTTP request, and resolves with the response whatever its status. It follows no redirect. Rejects with an Error if the complete
+ * response does not arrive in time.
+ */
 export type SendHttp = (request: HttpRequest) => Promise<{ readonly status: number; readonly body: Uint8Array }>;

@@ -41,11 +41,11 @@ export function completeLoad(load: BenchLoad, brokerCount: number): BenchLoad & 
 }
 
 /**
- * Creates the run's topic, or rejects with a Trouble. "Already exists" counts as success. The name is random, so only an earlier attempt
- * whose response was lost can have created it.
+ * Creates the run's topic, or rejects with a `Trouble` error. "Already exists" counts as success. The name is random, so the topic must
+ * come from an earlier attempt whose response was lost.
  *
- * Resolves with `load`. The topic's `max.message.bytes` is added to its topic settings if that limit is too small for the planned batches
- * or records.
+ * Resolves with `load`. If the topic's `max.message.bytes` is too small for the planned batches or records, that limit is added to the
+ * topic settings in the result.
  */
 export async function createBenchTopic(client: KafkaClient, name: string, load: BenchLoad): Promise<BenchLoad> {
   const wanted = { name, partitions: load.partitions, replicationFactor: load.replicationFactor, settings: load.topicConfigs };
@@ -57,8 +57,8 @@ export async function createBenchTopic(client: KafkaClient, name: string, load: 
 }
 
 /**
- * Throws a Trouble if a single record exceeds the topic's `max.message.bytes`. With compression it never throws, because the compressed
- * record may fit.
+ * Throws a `Trouble` error if a single record exceeds the topic's `max.message.bytes`. With compression it never throws, because the
+ * compressed record may fit.
  */
 export function expectRecordsFit(load: BenchLoad): void {
   if (load.compression !== "none" || fitsRecord(load)) return;
@@ -75,8 +75,8 @@ function fitsRecord(load: BenchLoad): boolean {
 }
 
 /**
- * Deletes the run's topic and consumer groups. Resolves with a Trouble for each that could not be deleted. The topic is deleted without an
- * undo, because Weir would otherwise keep its records for a day.
+ * Deletes the run's topic and consumer groups. Resolves with a `Trouble` error for each that could not be deleted. The topic is deleted
+ * without an undo, because Weir would otherwise keep its records for a day.
  */
 export async function removeNames(patient: PatientClient, { topic, groups }: BenchNames): Promise<Trouble[]> {
   const remove = async (isGone: string, body: (client: KafkaClient) => Promise<void>): Promise<Trouble[]> => {

@@ -22,11 +22,11 @@ const UNREACHABLE_MS = 10_000;
 const REMOVAL_MS = 60_000;
 
 export interface BenchListener extends RunListener {
-  /** Everything is connected, and the load begins when this resolves. */
+  /** Called when all clients are connected. The load begins when the returned promise resolves. */
   onBegin(names: BenchNames, load: BenchLoad): Promise<void>;
   /** Called when the records have been verified, before the topic is deleted. It may amend the result, and resolves with the final one. */
   onEnd(result: BenchResult): Promise<BenchResult>;
-  /** The topic or a group could not be removed. */
+  /** Called if the run's topic or one of its consumer groups could not be deleted. */
   onLeftOver(names: BenchNames, trouble: Trouble): void;
 }
 
@@ -48,7 +48,7 @@ export class Bench {
     this.#listener = listener;
   }
 
-  /** Rejects with a Trouble if the load could not begin. Later failures are in the result. */
+  /** Rejects with a `Trouble` error if the load could not begin. Later failures are in the result. */
   async run(): Promise<BenchResult> {
     const { client: options } = this.#world;
     const client = new KafkaClient({ ...options, signal: this.#preparing.signal });

@@ -25,7 +25,7 @@ export interface FirstParts {
   readonly config: LiveConfig;
   readonly world: World;
   readonly logLevel: LiveLogLevel;
-  /** When the start began, by the monotonic clock. */
+  /** When the broker began to start, by the monotonic clock. */
   readonly startedMs: number;
   /** Whether `cluster.brokers=many` is set. */
   readonly isShared: boolean;
@@ -44,8 +44,8 @@ export interface StoreParts {
   readonly clusterStore: ObjectStore;
   readonly work: StoreWork;
   /**
-   * The object store without the tracking of stalled requests by `work`. Probes on behalf of another broker use it, so that their failures
-   * do not count as this broker's own.
+   * The same object store, except that `work` does not track its stalled requests. It is used for probes on behalf of another broker, so
+   * that their failures do not count as this broker's own.
    */
   readonly unwatchedStore: ObjectStore;
 }
@@ -65,8 +65,8 @@ export interface ServingParts extends RegisteredParts {
 }
 
 /**
- * Returns the options that the constructors of most services take. `peers` is left out on purpose, because some services need a wrapped
- * version that replies only after confirming that this broker was not failed over.
+ * Returns the options that the constructors of most services take. `peers` is left out on purpose. Some services need a wrapper around it,
+ * which confirms that this broker was not failed over before each reply.
  */
 export function toCommonOptions({ config, world, metadata, isShared, owned, decompress, clientState }: ServingParts) {
   const ranges = metadata.committedRanges;

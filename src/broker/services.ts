@@ -1,16 +1,14 @@
-/** The list of a broker's background services. `broker.ts` starts it, reports its warnings, and closes it. */
+/** The list of a broker's background services. `broker.ts` uses it to start the services, report their warnings, and close them. */
 import type { Condition } from "../protocol/causes/conditions.ts";
 
 /**
- * The stages of a drain, in their order. A service names the one at which it is closed.
+ * The stages of a broker's graceful shutdown (drain), in order. Each service names the stage at which it is closed.
  *
- * | Stage | At that moment |
- * |---|---|
- * | begun | The broker still owns its partitions and serves. |
- * | handed-over | Other brokers have the partitions, if there are any. Requests are still open. |
- * | answered | All requests are answered. The rest of the WAL is not uploaded yet. |
- * | uploaded | The WAL is closed. The broker has not signed off yet. |
- * | ended | The drain is complete, has failed, or has passed its deadline. In the last two cases, earlier stages may have been left out. |
+ * - "begun": The broker still leads its partitions and serves clients.
+ * - "handed-over": Other brokers, if there are any, lead the partitions now. Some requests are still in progress.
+ * - "answered": All requests are answered. The rest of the WAL is not uploaded yet.
+ * - "uploaded": The WAL is closed. The broker has not left the cluster yet.
+ * - "ended": The shutdown is complete, has failed, or has passed its deadline. In the last two cases, earlier stages may have been skipped.
  */
 const STAGES = ["begun", "handed-over", "answered", "uploaded", "ended"] as const;
 export type Stage = (typeof STAGES)[number];
@@ -54,8 +52,8 @@ export class Services {
   }
 
   /**
-   * Closes the services after the broker was fenced. Those of the stage "handed-over" are skipped, because they may store their last state
-   * when they close, and a fenced broker must write nothing.
+   * Closes the services after the broker was fenced. It skips the services that normally close at the shutdown stage "handed-over". They
+   * may store their last state when they close, and a fenced broker must write nothing.
    */
   fenceOff(): void {
     for (const stage of STAGES) if (stage !== "handed-over") this.reach(stage);

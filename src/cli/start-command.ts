@@ -1,7 +1,7 @@
 /**
  * `weir start` reads the configuration and runs one broker until a signal arrives. It can also run several brokers, each in a process that
- * runs this command again. The exit code is 0 after a drain, and 70 when fenced. Startup errors are thrown as Troubles with their own
- * codes.
+ * runs this command again. The exit code is 0 after a graceful shutdown, and 70 if the broker was fenced. A failure at startup throws a
+ * `Trouble` error with its own code.
  */
 
 import { readThreadCpuMs } from "../base/system/boot-clock.ts";
@@ -55,12 +55,13 @@ import { renderEnd, renderTrouble, writeLine } from "./terminal.ts";
 /** The time at which this process started, on the monotonic clock. It is 0 because that clock counts from the start of the process. */
 const PROCESS_STARTED_MS = 0;
 /**
- * After a cloud termination notice, a broker drains, and its process then restarts itself. Before that restart it waits this long for a
- * stop signal, which may have been sent at the end of the drain or in reaction to its last log line.
+ * After a cloud termination notice, a broker shuts down gracefully, and its process then restarts itself. Before restarting, the process
+ * waits this long in case a stop signal is on its way. Such a signal may have been sent at the end of the shutdown, or in reaction to the
+ * last log line.
  */
 const SIGNALS_ARRIVE_MS = 100;
 
-/** Runs `weir start` until the broker ends, and resolves with the exit code. Rejects with a Trouble if the broker cannot start. */
+/** Runs `weir start` until the broker ends, and resolves with the exit code. Rejects with a `Trouble` error if the broker cannot start. */
 export async function runStart(options: StartOptions): Promise<number> {
   const status = new StartStatus(options.parentId !== undefined);
   try {

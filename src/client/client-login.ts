@@ -16,9 +16,9 @@ export interface LoginConnection {
 }
 
 /**
- * Authenticates, and returns the session lifetime in ms, or 0 if it lasts as long as the connection. Rejects with Trouble
- * "sasl-authentication-failed", "unsupported-sasl-mechanism" or "illegal-sasl-state", or with a Trouble of the SASL mechanism. None of them
- * is retryable.
+ * Authenticates, and returns the session lifetime in ms, or 0 if the session lasts as long as the connection. Rejects with the error code
+ * "sasl-authentication-failed", "unsupported-sasl-mechanism" or "illegal-sasl-state", or with an error of the SASL mechanism. None of these
+ * errors is retryable.
  */
 export async function logIn(connection: LoginConnection, login: ClientLogin, random: Random): Promise<number> {
   const { mechanism } = login;

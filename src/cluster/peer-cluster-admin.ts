@@ -68,7 +68,7 @@ interface Status {
   readonly startedAtMs: number;
   readonly moves: readonly PartitionMove[];
   readonly isLeaving: boolean;
-  /** True while a new broker is taking its share of the partitions. Only older releases send it. */
+  /** True while a new broker is taking over its fair share of the cluster's partitions. Only older releases send this field. */
   readonly hasClaimed?: boolean;
   /** The broker's authorizer mode. Older releases do not send it. */
   readonly stance?: string;
@@ -143,9 +143,9 @@ export class PeerClusterAdmin implements ClusterAdmin {
   }
 
   /**
-   * Returns another broker to name to clients instead of broker `nodeId`, if that one has no partitions and is leaving or unreachable for
-   * clients. Clients send a Metadata request when its last partitions move, and then perhaps not for minutes. They would keep its address,
-   * which may vanish with its machine, and time out on it.
+   * Returns another broker to list in Metadata responses instead of the broker `nodeId`. That is done if `nodeId` has no partitions, and is
+   * either leaving or unreachable for clients. Clients refresh their metadata when its last partitions move, and then perhaps not again for
+   * minutes. They would keep its address, and time out on it once its machine is gone.
    */
   #findStandIn(nodeId: number): number | undefined {
     const { metadata, offline } = this.#options;

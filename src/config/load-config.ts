@@ -62,7 +62,7 @@ const COMMAND_LINE = "--override";
 
 type Given = Map<string, SetValue & { readonly shownKey?: string }>;
 
-/** Throws a Trouble with exit code 2 whose code begins with "config-". */
+/** Loads the configuration. If it is invalid, this throws a `Trouble` error with exit code 2, whose code begins with "config-". */
 export function loadConfig(input: ConfigInput): LoadedConfig {
   const world = { environment: input.environment, files: input.files ?? NO_FILES };
   const [ofFile, variables, ofCommandLine] = [readFileSettings(input.file), readEnvironment(input.environment), readCommandLine(input)];
@@ -93,7 +93,10 @@ export function overrideConfig(
   return new BrokerConfig(new Map([...values, ...changed]), memoryLimitBytes, hostName, cores);
 }
 
-/** Returns the settings that `--override` and `--memory` give on the command line. Throws Trouble "config-bad-value". */
+/**
+ * Returns the settings that `--override` and `--memory` give on the command line. Throws an error with the code "config-bad-value" if one
+ * is invalid.
+ */
 export function readCommandLine({ overrides, inMemory }: Pick<ConfigInput, "overrides" | "inMemory">): readonly GivenValue[] {
   const places = inMemory ? ["wal", "object.store"] : [];
   return [
@@ -112,7 +115,7 @@ interface Sources {
 
 function build(input: ConfigInput, sources: Sources): LoadedConfig {
   const { settings, environment, providers, world } = sources;
-  /** Runs a step that only matters to listeners. A command that opens no listener ignores its Trouble. */
+  /** Runs a step that only matters to listeners. If the command opens no listener, a configuration error in that step is ignored. */
   const forListeners = <T>(step: () => T): T | undefined => {
     try {
       return step();
@@ -130,7 +133,7 @@ function build(input: ConfigInput, sources: Sources): LoadedConfig {
     }
   };
 
-  // The settings of single listeners can be read only when the listeners are known.
+  // Per-listener settings (`listener.name.*`) are held back here, because they can be parsed only once the listeners are known.
   const isOfListener = ({ key }: GivenValue): boolean => key.startsWith("listener.name.");
   const derived = settings.some(({ key }) => key === "listeners") ? undefined : deriveListeners(environment, providers);
   add([...(derived === undefined ? [] : [derived]), ...settings.filter((each) => !isOfListener(each))], () => true);
@@ -200,7 +203,7 @@ function normaliseAll(given: Given, plan: ListenerPlan): { values: ReadonlyMap<s
       if (!isProviderKey(key)) withoutEffect.push(shownKey);
       continue;
     }
-    // An empty value of a setting without a default (KAFKA_X= in a compose file) is the same as none.
+    // For a setting without a default, an empty value counts as not set. An example is `KAFKA_X=` in a compose file.
     if (raw.trim() === "" && setting.default === null && setting.type !== "string") continue;
     // A private key is rejected in any setting that is not a password, because clients can read those settings.
     if (setting.type !== "password" && raw.includes("PRIVATE KEY-----")) {

@@ -14,8 +14,8 @@ export interface MemoryDefault {
   readonly key: SettingName;
   readonly value: string;
   /**
-   * The name of the setting that is the lower bound for `key`. If the user has set that bound, `key` keeps Kafka's default, because `value`
-   * might be below it.
+   * The name of the setting that holds the minimum for `key`. If the user has set that minimum, `value` might be below it, so `key` keeps
+   * Kafka's default.
    */
   readonly least?: SettingName;
 }
@@ -43,9 +43,9 @@ export function listMemoryDefaults(given: readonly GivenValue[]): readonly Given
 }
 
 /**
- * Returns how long an object is kept after a merge has replaced it. With `--memory` the default is 0, because such objects are kept for
- * restoring from the bucket, and no other process can read a bucket in memory. Objects that log compaction has replaced still follow the
- * setting, so `weir topic restore-uncleaned` works.
+ * Returns how long an object is kept after a merge has replaced it. Such objects are kept for restoring a cluster from its bucket. With
+ * `--memory` the default is 0, because no other process can read a bucket in memory. Objects that log compaction has replaced still follow
+ * the setting, so `weir topic restore-uncleaned` works.
  */
 export function getReplacedObjectRetentionMs(config: Pick<Config, "listSources" | "isSet" | "getNumber">): number {
   return isMemoryMode(config) && !config.isSet("replaced.object.retention.ms") ? 0 : config.getNumber("replaced.object.retention.ms");
@@ -59,7 +59,7 @@ export const MEMORY_UNDELETE_LIMITS = { topics: 1_000, partitions: 10_000, bytes
 
 const { topics, partitions, bytes } = MEMORY_UNDELETE_LIMITS;
 
-/** Describes `MEMORY_UNDELETE_LIMITS` in a sentence, for the log and for errors. */
+/** A sentence that describes `MEMORY_UNDELETE_LIMITS`, for the log and for errors. */
 export const MEMORY_UNDELETE_RULE = `With --memory, the oldest deleted topics are purged above ${topics} topics, ${partitions} partitions or ${bytes / 1024 ** 2} MiB.`;
 
 /**

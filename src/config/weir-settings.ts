@@ -12,7 +12,10 @@ const MEBIBYTE = 1024 ** 2;
 export const RELAY_MODES = ["none", "reads", "all"] as const;
 export type RelayMode = (typeof RELAY_MODES)[number];
 
-/** Settings that only Weir has. A "size" is a number of bytes, also written as 64MiB or 4GiB; null defaults derive from the memory limit. */
+/**
+ * The settings that only Weir has. A value of the type "size" is a number of bytes, and can also be written as 64MiB or 4GiB. A default of
+ * null is derived from the memory limit.
+ */
 export const WEIR_SETTINGS = [
   ours(
     "object.store",

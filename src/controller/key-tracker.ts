@@ -51,8 +51,8 @@ const REVIEW_EVERY_MS = 60_000;
 const WRITE_OFF_AFTER_MS = 300_000;
 const WARN_AFTER_MS = 900_000;
 /**
- * The shortest time between two reports in which a broker tells the controller which of its uploads are finished. An upload is finished
- * when its object is committed or marked for deletion. These reports are attached to requests that the broker sends anyway.
+ * The minimum interval at which a broker tells the controller which of its uploads are finished. An upload is finished when its object is
+ * committed or marked for deletion. These reports are attached to requests that the broker sends anyway.
  */
 const REPORT_EVERY_MS = 5_000;
 /** If a broker sends no other request to the controller for this long, it reports its finished uploads in a request of their own. */
@@ -82,8 +82,8 @@ export class KeyTracker {
       () => (this.#countUnreported() > 1 ? REPORT_ALONE_AFTER_MS : undefined),
       () => this.#report(),
     );
-    // Brokers report their finished uploads only once the cluster's storage format is new enough. Any metadata change may upgrade the
-    // format, so the reporting task is woken after each one.
+    // Wake the task that reports finished uploads after every metadata change. The change may have upgraded the cluster's storage format,
+    // and brokers report their uploads only if that format is new enough.
     log.onImage(() => this.#loneReports.wake());
     this.#reviews = this.#tasks.every(
       () => (this.#unsettled.size > 0 ? REVIEW_EVERY_MS : undefined),

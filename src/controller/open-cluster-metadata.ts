@@ -3,11 +3,12 @@
  *
  * 1. `openClusterMetadata` reads the cluster's id, the newest snapshot, and the log entries after it. It creates the cluster if there is
  * none and the WAL is blank. The caller then checks whether a former process with this node id is still alive (`previous`).
- * 2. `OpenedCluster.register` writes one log entry with "controller = me" and this broker's registration. The caller then scans the WAL
+ * 2. `OpenedCluster.register` writes one log entry that registers this broker and makes it the controller. The caller then scans the WAL
  * from the position up to which it is uploaded, and calls `recordWalOpened`.
  *
  * That position is final only after step 2. For example, the log ends at entry 20, and the former process is still writing entry 21 to
- * record an upload. If that PUT wins, this broker applies the entry and registers in entry 22. If the registration wins, that PUT fails.
+ * record an upload. If its PUT wins, this broker applies the entry and registers in entry 22. If the registration wins, the former
+ * process's PUT fails.
  *
  * README.md lists the requests to the object store.
  */
@@ -151,7 +152,7 @@ const DEFAULT_GARBAGE_GRACE_MS = 60_000;
 const DEFAULT_REPLACED_RETENTION_MS = 86_400_000;
 
 /**
- * Reads the cluster's metadata from the bucket. Rejects with an error of the object store, or with Trouble "cluster-missing",
+ * Reads the cluster's metadata from the bucket. Rejects with an error of the object store, or with the error code "cluster-missing",
  * "cluster-object-missing", "wal-foreign-cluster" or "metadata-...".
  */
 export async function openClusterMetadata(options: OpenClusterOptions): Promise<OpenedCluster> {
@@ -215,8 +216,8 @@ export class OpenedCluster {
   }
 
   /**
-   * Lists the WALs that this node id used before its current one, `walId`, and that may still hold records of some partitions which were
-   * never uploaded. Those partitions stay offline.
+   * Lists this node id's earlier WALs that may still hold records which were never uploaded. The partitions of those records stay offline.
+   * `walId` is the current WAL.
    */
   getOrphanedWals(walId: string): readonly WalState[] {
     const { image } = this.#log;
@@ -255,7 +256,7 @@ export class OpenedCluster {
   }
 
   /**
-   * Registers this process, which fences any former process with its node id. Rejects with one of these Troubles:
+   * Registers this process, which fences any former process with its node id. Rejects with one of these error codes:
    * - "broker-fenced" if the WAL belongs to another broker.
    * - "cluster-occupied" if the cluster allows only one broker, and another node id uses it.
    * - "registration-changed" if `expectedEpoch` is not the broker's current epoch.

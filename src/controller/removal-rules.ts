@@ -46,9 +46,8 @@ export function isSweptTwice({ belowSide, firstAtMs }: SweepNote): boolean {
 }
 
 /**
- * Returns whether a WAL whose records are all uploaded must still stay in the metadata. It must stay while partitions are assigned to it.
- * Removing a WAL also removes the broker that is registered with it. So it must also stay while that broker is running, has partitions, or
- * stores a replica of another broker's WAL.
+ * Returns whether a fully uploaded WAL must stay in the metadata. It must stay while partitions are assigned to it. Removing a WAL also
+ * removes its broker. So the WAL must also stay while that broker is running, has partitions, or stores a replica of another broker's WAL.
  */
 export function isStillNeeded(image: Dependents, remoteWals: Iterable<RemoteWal>, walId: string): boolean {
   if (image.hasPartitionsOf(walId)) return true;

@@ -13,8 +13,9 @@ import type { ChangeOutcome, RetentionNote } from "./changes.ts";
 import type { DraftEditor } from "./registration.ts";
 
 /**
- * Whenever a topic's retention is shortened, a clone of the topic is kept for `weir topic undelete`. This is the most such clones of one
- * topic. At the limit the second oldest is dropped. The oldest stays, because only it has the records that the first shortening deleted.
+ * Whenever a topic's retention is shortened, a clone of the topic is kept for `weir topic undelete`. One topic can have at most this many
+ * such clones. At the limit the second oldest is dropped. The oldest stays, because only it has the records that the first shortening
+ * deleted.
  */
 export const MAX_FORKS_PER_TOPIC = 4;
 

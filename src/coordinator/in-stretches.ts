@@ -1,7 +1,7 @@
 /**
  * Runs a long loop over a coordinator's state in short time slices, so that the event loop serves requests in between. Use it for work that
- * clients wait for, such as loading a partition of an internal topic. Background work uses `TimeSlices` instead, which takes a smaller
- * share of a busy event loop.
+ * clients wait for, such as loading a partition of an internal topic. Background work uses `TimeSlices` instead, which gets less time when
+ * the event loop is busy.
  */
 import type { Clock } from "../base/clock.ts";
 

@@ -30,7 +30,7 @@ export interface TransactionalProducer {
   readonly producerEpoch: number;
 }
 
-/** With a `producer`, the batch is part of its transaction. */
+/** Builds an uncompressed record batch. If `producer` is given, the batch is part of that producer's transaction. */
 export function buildPlainBatch(
   records: readonly PlainRecord[],
   nowMs: number,

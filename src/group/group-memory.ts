@@ -2,9 +2,9 @@
  * Charges the memory of the groups in one partition of __consumer_offsets to the broker's memory budgets for client state
  * (`flow/client-state.ts`). It also decides whether a request may make a group larger.
  *
- * The budgets count memory for each client application. A group is charged to the first application that adds to it at this coordinator,
- * its owner. What the group contained before that, for example from a load, is charged to no application. `update` charges the difference
- * between a group's size and what was last charged, so a missed call is corrected by the next one.
+ * The budgets count memory per client application. The first application that makes a group grow at this coordinator becomes the group's
+ * owner, and is charged for it. No application is charged for what the group held before, such as state loaded from the log. `update`
+ * charges the difference between a group's size and what was last charged, so a missed call is corrected by the next one.
  */
 
 import { isSameList } from "../base/collections/lists.ts";
@@ -156,7 +156,8 @@ export class GroupMemory {
     const isClassic = group.kind === "classic";
     const members = group.size + (isClassic ? group.pendingJoinCount : 0);
     const [committed, open] = [offsets.getSummary(groupId), pending.countOf(groupId)];
-    // The lag sampler's memory is charged only for a group with members. The sampler has its own limit for groups without members.
+    // The memory for sampling a group's lag is charged only if the group has members. For groups without members, the lag sampler has a
+    // limit of its own.
     const watchedBytes = members > 0 ? estimateWatchedBytes(group, committed) : 0;
     const storedBytes = members > 0 ? (stored.get(groupId)?.length ?? 0) : 0;
     const memberBytes = members * MEMBER_BYTES + watchedBytes + (isClassic ? group.roster.sizeBytes + storedBytes : group.memberBytes);
@@ -175,8 +176,8 @@ export class GroupMemory {
       states * estimateShareStateBytes(groupId),
     ];
     if (members > 0) return size;
-    // This saves memory. An application that abandons many groups mostly leaves them all with the same size. So consecutive empty groups of
-    // equal size share one array.
+    // Consecutive empty groups of equal size share one array, to save memory. This pays off when an application abandons many groups,
+    // because they mostly have the same size.
     if (!isSameList(size, this.#idleSize)) this.#idleSize = size;
     return this.#idleSize;
   }
@@ -197,6 +198,6 @@ export class GroupMemory {
 
 function hasMember(group: AnyGroup, memberId: string, instanceId: string | undefined): boolean {
   if (group.kind !== "classic") return (group.getMember(memberId) ?? group.getStaticMember(instanceId)) !== undefined;
-  // A join with a member id adds no member, because a classic group rejects ids that it has not assigned.
+  // In a classic group, a join that has a member id never adds a member, because the group rejects ids that it has not assigned.
   return memberId !== "" || (instanceId !== undefined && group.roster.staticMemberId(instanceId) !== undefined);
 }

@@ -13,8 +13,8 @@ const LAST_WORDS_WITHIN_MS = 500;
 const LAST_WORDS = "weir: ";
 
 /**
- * Starts a broker process. `writeError` gets what the broker writes to stderr while it runs, line by line. Throws the Trouble
- * "process-not-started".
+ * Starts a broker process. `writeError` gets each line that the broker writes to stderr. Throws an error with the code
+ * "process-not-started" if the process cannot be started.
  */
 export function startBrokerProcess(
   nodeId: number | undefined,

@@ -1,8 +1,8 @@
 /**
- * Detects a WAL on a network file system, which rules out automatic failover. A failover relies on the WAL's lock, which the kernel
- * releases only when its process has ended. On a network file system the lock is a lease of a server, or is not shared between mounts at
- * all. It can be free while its broker still writes, so such a WAL is never taken over. FUSE counts too, because nobody can tell what lies
- * behind it.
+ * Detects a WAL on a network file system, which rules out automatic failover. A failover relies on the WAL's file lock, which the kernel
+ * releases only when the broker's process has ended. On a network file system, the lock is only a lease from the server, or is not shared
+ * between mounts at all. The lock can then be free while the broker still writes, so such a WAL is never taken over. FUSE counts as a
+ * network file system too, because nobody can tell what lies behind it.
  */
 
 import { statfs } from "node:fs/promises";

@@ -1,7 +1,7 @@
 /**
- * The supervisor for `brokers=N`. It keeps the brokers of one command running, each as a process of its own. A broker that exits by itself
- * is started again. Its partitions are recovered from its WAL by itself or by the other brokers, whichever is first. The supervisor holds
- * no lock and no state. When it ends, the kernel ends its brokers, and the next supervisor starts over.
+ * The supervisor for `brokers=N`. It runs each broker as a process of its own, and restarts a broker that exits. The partitions of such a
+ * broker are recovered from its WAL, either by the restarted broker or by the other brokers, whichever is first. The supervisor holds no
+ * lock and no state. When it ends, the kernel ends its brokers, and the next supervisor starts over.
  */
 import { type Backoff, drawPauseMs } from "../base/backoff.ts";
 import type { Clock } from "../base/clock.ts";
@@ -32,11 +32,11 @@ export interface SupervisorParts {
   readonly nodeIds: readonly number[];
   /** Returns a broker's name for log lines, which is its real node id if `nodeId` is a placeholder. */
   readonly nameBroker: (nodeId: number) => number | string;
-  /** Throws a Trouble if the system starts no process. */
+  /** Starts a broker's process. Throws a `Trouble` error if the operating system cannot start it. */
   readonly start: (nodeId: number) => BrokerProcess;
   readonly writeError: (line: string) => void;
   readonly describeTrouble: (trouble: Trouble) => string;
-  /** Longest time between `stop` and the end of the last broker. */
+  /** The longest time from the call of `stop` until the last broker has ended. */
   readonly stopWithinMs: number;
 }
 
@@ -143,7 +143,7 @@ export class Supervisor {
   }
 
   private note({ exitCode, signal, lastWords }: BrokerEnd): void {
-    // The error that stops the supervisor was already printed, so the messages of other brokers with the same error are dropped.
+    // Once an error has stopped the supervisor, it has been printed. Do not print it again for each further broker that fails.
     if (this.exitCode !== 0) return;
     if (lastWords !== "") this.parts.writeError(lastWords);
     // During a shutdown, a broker's unclean exit makes the supervisor exit with 1. Being killed by SIGTERM does not count, because a

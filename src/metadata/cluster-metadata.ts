@@ -38,8 +38,8 @@ export interface TopicRetention {
 }
 
 /**
- * A partition leader's report to the controller of the retention settings that it applies to a topic. `isShortened` is true if they are
- * about to delete records that the previously recorded settings would keep.
+ * A partition leader sends this to the controller to report which retention settings it applies to a topic. `isShortened` is true if these
+ * settings will soon delete records that the settings on record would keep.
  */
 export interface RetentionUse {
   readonly topicId: string;
@@ -68,7 +68,7 @@ export interface HiddenState {
   readonly oldestMs: number | undefined;
 }
 
-/** A hidden copy (fork) of a topic, which only keeps records for `weir topic undelete`. It has the original's name, and no leaders. */
+/** A hidden copy of a topic. Its only purpose is to keep records for `weir topic undelete`. It has the original's name, and no leaders. */
 export interface HiddenTopic extends TopicView {
   readonly hidden: HiddenState;
   readonly partitions: readonly {
@@ -105,8 +105,8 @@ export interface CompactionView {
   /** The offset from which the partition still has every record. Log compaction has removed records only below it. */
   readonly completeFromOffset: number;
   /**
-   * The offset up to which log compaction has run. It is set only if a compaction run has ended inside a transaction. In that case it is
-   * lower than `completeFromOffset`, which is the offset from which compaction has removed nothing.
+   * The offset up to which log compaction has run. It is set only if a compaction run has ended inside a transaction, and is then lower
+   * than `completeFromOffset`.
    */
   readonly endOffset?: number;
   /**
@@ -156,8 +156,8 @@ export interface ImageView {
   getTopicById(topicId: string): TopicView | undefined;
   getPartition(topicId: string, partition: number): PartitionView | undefined;
   /**
-   * Returns the latest known time at which the partition's log compaction had not yet gone beyond `offset`, or undefined if none is known.
-   * The times of compaction runs are kept for at most `replaced.object.retention.ms`.
+   * Returns the latest known time at which log compaction had not yet passed `offset` in this partition, or undefined if none is known. The
+   * times of compaction runs are kept for at most `replaced.object.retention.ms`.
    */
   findCompactionMs(topicId: string, partition: number, offset: number): number | undefined;
   /**
@@ -289,9 +289,9 @@ export interface LogStart {
   readonly leaderEpoch: number;
   readonly offset: number;
   /**
-   * The offset below which the partition's data may be deleted from the bucket without a checkpoint of producer state. Normally, data below
-   * the log start offset is kept until a checkpoint has saved the state of the producers that wrote it. Below this offset, that state has
-   * expired. The value is at most the new log start offset.
+   * The partition's data below this offset may be deleted from the bucket even if no checkpoint has saved its producers' state. That state
+   * has expired anyway. Other data below the log start offset is kept until there is such a checkpoint. The value is at most the new log
+   * start offset.
    */
   readonly releaseBelow: number;
 }
@@ -314,8 +314,8 @@ export interface ClusterMetadata {
   readOn(): Promise<boolean> | undefined;
 
   /**
-   * Creates topics, and resolves once the outcome is certain. Rejects with a retryable Trouble if the controller cannot be reached within
-   * the deadline. The topics may or may not have been created in that case.
+   * Creates topics, and resolves once the outcome is certain. Rejects with a retryable `Trouble` error if the controller cannot be reached
+   * within the deadline. The topics may or may not have been created in that case.
    */
   createTopics(topics: readonly NewTopic[], deadlineMs: number): Promise<readonly TopicOutcome[]>;
   /** Deletes topics. A hidden copy of each is kept for undeletion, unless `isPurged` is set or the cluster keeps no such copies. */

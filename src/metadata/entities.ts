@@ -31,8 +31,8 @@ export type ResourceConfig = ValueOf<typeof ENTITY.config>;
 export interface ObjectState {
   readonly object: SegmentObject;
   /**
-   * How many offset ranges and producer state checkpoints in this segment object are still in use. Ranges that are kept to undo log
-   * compaction count too. An object with 0 references may be garbage-collected.
+   * The number of offset ranges and producer state checkpoints in this segment object that are still in use. Ranges that are kept so that
+   * log compaction can be undone count too. An object with 0 references may be garbage-collected.
    */
   readonly references: number;
   /**
@@ -57,9 +57,9 @@ export interface PartitionState {
    */
   readonly compactedEndOffset?: number;
   /**
-   * Log compaction removes a record if a later one has the same key. A clone of the partition that ended between the two would have
-   * neither, so no clone may end below this offset. If `compactedEndOffset` is higher, that is the limit instead. Metadata snapshots store
-   * this field separately from the partition.
+   * The lowest offset at which a clone of the partition may end. Log compaction removes a record if a later one has the same key, so a
+   * clone that ended between the two would have neither. If `compactedEndOffset` is higher, that is the limit instead. Metadata snapshots
+   * store this field separately from the partition.
    */
   readonly forkLimitOffset?: number;
   /**

@@ -4,10 +4,11 @@
  * A record is stored as three varints (type, version and body length), followed by the body. The body has the fields in the order in which
  * `RECORDS` declares them (`layout.ts`).
  *
- * Types from 18 on are written only under the cluster format that `cluster-format.ts` names for them, because release 0.1.0 rejects them.
+ * Release 0.1.0 rejects the record types from 18 on. So each of them is written only once the cluster has reached the format version that
+ * `cluster-format.ts` names for it.
  *
  * A reader rejects a type or version that it does not know, so that it never acts on a log that it only partly understands. The effect of a
- * record on the image never changes either, because each log entry states the hash of the resulting image.
+ * record on the metadata must never change, because each log entry contains the hash of the resulting metadata.
  */
 import { type ByteReader, ByteWriter, DamagedBytes } from "./byte-codec.ts";
 import {
@@ -70,8 +71,8 @@ const PAGE_RECORDS = {
    */
   "ranges-paged": record(35, { ...WRITTEN_PAGE, ...SHARED_PARTITION, baseOffset: VARINT, endOffset: VARINT }),
   /**
-   * Frees the memory that tracks data objects which only await deletion, because merging or log compaction has rewritten their records. The
-   * metadata forgets these objects, and tracks one new object in the bucket that lists them (a metadata page).
+   * Saves the memory that tracks old data objects, which only await deletion after merging or log compaction has rewritten their records.
+   * The metadata forgets these objects. Instead it tracks a single new object in the bucket that lists them (a metadata page).
    */
   "replaced-paged": record(36, { ...WRITTEN_PAGE, memberKeys: list(STRING) }),
   /**
@@ -168,8 +169,8 @@ const RECORDS = {
    */
   "fork-limit": record(25, { ...PARTITION, offset: VARINT }),
   /**
-   * Is written just before log compaction or a merge replaces a partition's offsets [baseOffset, endOffset). It keeps the references to the
-   * old objects, so that log compaction can later be undone (`uncleaned.ts`).
+   * This record is written just before log compaction or a merge replaces a partition's offsets [baseOffset, endOffset). It keeps the
+   * references to the old objects, so that log compaction can later be undone (`uncleaned.ts`).
    */
   "uncleaned-kept": record(26, { ...PARTITION, baseOffset: VARINT, endOffset: VARINT, replacedAtMs: I64 }),
   /**
@@ -189,7 +190,7 @@ const RECORDS = {
   "topic-hidden": record(40, { topicId: UUID, hidden: HIDDEN }),
   /**
    * Clones a topic whose retention was shortened, so that `weir topic undelete` can bring back the records that now expire. The clone has
-   * all records that the topic has uploaded so far. Clients do not see it.
+   * all of the topic's records that are uploaded so far. Clients do not see it.
    */
   "hidden-forked": record(41, { topicId: UUID, sourceTopicId: UUID, hidden: HIDDEN }),
   "retention-noted": record(42, { topicId: UUID, retention: RETENTION }),

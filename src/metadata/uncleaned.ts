@@ -50,8 +50,8 @@ export function undoSteps(partition: PartitionState): PartitionState {
 }
 
 /**
- * Returns the offset below which log compaction has removed a partition's records of aborted transactions for good. A compaction that can
- * still be undone does not count, because undoing it would bring those records back. The offset never decreases.
+ * Returns the offset below which log compaction has permanently removed the records of aborted transactions. A compaction that can still be
+ * undone does not count, because undoing it would bring those records back. The offset never decreases.
  */
 export function findPurgedEnd({ uncleaned, compactedEndOffset = 0 }: PartitionState): number {
   return uncleaned?.[0]?.compactedEndOffset ?? compactedEndOffset;

@@ -8,7 +8,7 @@ export interface CallQueueOptions {
   readonly clock: Pick<Clock, "schedule">;
   readonly maxRunning: number;
   readonly maxWaiting: number;
-  /** The timeout for the wait in the queue and the call together. */
+  /** The timeout of a call, including its wait in the queue. */
   readonly deadlineMs: number;
   readonly makeError: (cause: "full" | "late") => Error;
 }

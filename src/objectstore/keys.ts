@@ -1,6 +1,6 @@
 /**
  * Validates object keys where a store receives them. Weir's own code makes the keys, so an invalid key is a bug and fails an assertion. The
- * prefix is configured by the operator, so an invalid prefix causes a Trouble (`checkPrefix`).
+ * prefix is configured by the operator, so an invalid prefix causes a `Trouble` error (`checkPrefix`).
  *
  * The rules allow only keys that every known S3 server accepts and lists in the same order: ASCII, no empty part, no "." or ".." part.
  */

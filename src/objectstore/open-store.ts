@@ -20,7 +20,7 @@ export interface OpenStoreDependencies extends BodyParts {
   readonly bandwidth?: Bandwidth;
 }
 
-/** Opens the main object store without sending a request. Rejects with a Trouble that names the faulty setting. */
+/** Opens the main object store without sending a request. Rejects with a `Trouble` error that names the faulty setting. */
 export async function openObjectStore(place: StorePlace, dependencies: OpenStoreDependencies): Promise<ObjectStore> {
   const { clock, random, logger, metrics, storeUsage } = dependencies;
   const metered = new MeteredStore(await place.open(dependencies), clock, metrics, storeUsage);

@@ -1,7 +1,7 @@
 /**
- * Checks that an object store evaluates `If-None-Match: *` atomically, by racing several creates of one key. A store that first looks for
- * the key and writes it later passes `probe-store.ts`, but lets two brokers write the same metadata log entry. Such a store may also pass
- * this race by luck.
+ * Checks that an object store evaluates `If-None-Match: *` atomically, by sending several creates of one key at the same time. A faulty
+ * store may first check that the key is free, and write it later. Such a store passes the test in `probe-store.ts`, but lets two brokers
+ * write the same metadata log entry. It can also pass this test by luck.
  */
 import type { Random } from "../base/random.ts";
 import { Trouble } from "../base/trouble.ts";
@@ -16,14 +16,14 @@ export const RACERS = 8;
  */
 const BODY_BYTES = 16_384;
 /**
- * How often the race of concurrent creates is repeated to confirm that the store has failed it. There are several repetitions, because a
- * faulty store can pass a single race by luck.
+ * If the store fails a test with concurrent creates of one key, the test is repeated this often to confirm the fault. One repetition is not
+ * enough, because a faulty store can pass it by luck.
  */
 const CONFIRMING_RACES = 4;
 
 /**
  * Checks that only one of several simultaneous creates of a key succeeds. `store` must be scoped to the cluster's folder. Rejects with the
- * Trouble "store-no-conditional-writes", or with the store's error if every create has failed.
+ * error code "store-no-conditional-writes" if the store fails the check, or with the store's error if every create has failed.
  */
 export async function raceCreates(store: ObjectStore, random: Random, options?: StoreCallOptions): Promise<void> {
   try {

@@ -9,7 +9,7 @@ export const FLOW_COUNTS = 4;
 /** The traffic of all partitions that have had any since the previous sample. */
 export interface FlowSample {
   readonly flows: readonly Flow[];
-  /** `FLOW_COUNTS` values for each entry of `flows`. */
+  /** The traffic counters, `FLOW_COUNTS` of them for each entry of `flows`. */
   readonly counts: Float32Array;
 }
 
@@ -50,8 +50,8 @@ export class Flows {
 export class Flow {
   readonly topicId: string;
   /**
-   * The row in which the console's collector keeps this partition's counts. `rowEpoch` tells it whether that row is still valid. That saves
-   * a look-up for each sample.
+   * Caches the row in which the console's metrics collector keeps this partition's counts, to save a look-up for each sample. The collector
+   * uses `rowEpoch` to tell whether the cached row is still valid.
    */
   row = 0;
   rowEpoch = -1;

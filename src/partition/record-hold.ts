@@ -1,6 +1,6 @@
 /**
- * The interface through which an Iceberg table holds back retention and compaction for records that it does not have yet. `table/hold/`
- * implements it. DeleteRecords and the deletion of a topic ignore it.
+ * The interface through which an Iceberg table delays retention and compaction until it has received the records. `table/hold/` implements
+ * it. DeleteRecords and the deletion of a topic do not wait for the table.
  */
 import type { TopicView } from "../metadata/cluster-metadata.ts";
 
@@ -9,7 +9,8 @@ export type Removal = "retention" | "compaction";
 
 export interface RecordHold {
   /**
-   * Returns whether an Iceberg table may hold back records of the topic. It is cheap. If it returns false, `findLimit` need not be called.
+   * Returns whether an Iceberg table may delay the removal of this topic's records. The check is cheap. If it returns false, `findLimit`
+   * need not be called.
    */
   covers(topic: TopicView): boolean;
   /**

@@ -1,4 +1,6 @@
-/** A topic's configs as appends and reads need them, parsed once for each change of the topic or of the broker's configs. */
+/**
+ * The topic configs that appends and reads need, in parsed form. They are parsed again only when the topic or the broker's configs change.
+ */
 import type { Config } from "../config/config.ts";
 import { describeLargestBatch } from "../config/limits.ts";
 import { getTopicValue, type TopicSettingName, type TopicValues } from "../config/topic-settings.ts";
@@ -12,7 +14,7 @@ import { BATCH_HEADER_BYTES } from "../protocol/record-batch.ts";
 import type { BatchRules } from "./batch/batch-validation.ts";
 
 export interface TopicRules extends BatchRules {
-  /** `cleanup.policy` contains "delete". */
+  /** True if `cleanup.policy` contains "delete". */
   readonly isDeleted: boolean;
   /** `retention.ms` and `retention.bytes`. -1 means no limit. A value above 2^53 is a limit that nothing reaches. */
   readonly retentionMs: number;
@@ -52,7 +54,7 @@ export interface CompactionRules {
   readonly deleteRetentionMs: number;
   readonly minDirtyRatio: number;
   readonly segmentMs: number;
-  /** The size at which Kafka would roll a segment, and could then compact it. */
+  /** The size at which Kafka would roll a segment. Kafka can compact a segment only after it has rolled. */
   readonly segmentBytes: number;
 }
 

@@ -29,8 +29,8 @@ export type PeerMessage =
   | { readonly type: "failure"; readonly id: number; readonly code: string; readonly message: string; readonly retryable: boolean };
 
 /**
- * The kinds of requests in which some fields have another name on the wire than in the code. Renaming is safe in them, because a user
- * chooses none of their property names.
+ * The kinds of requests in which some fields have different names on the wire and in the code. Renaming the fields is safe for these kinds,
+ * because none of their property names comes from a user.
  */
 const RENAMED_CALLS: ReadonlySet<unknown> = new Set(["controller", "relay", "give", "share-state"]);
 const TO_WIRE: Renames = [
@@ -43,7 +43,9 @@ function isRenamed(message: unknown): boolean {
   return RENAMED_CALLS.has((message as { readonly kind?: unknown } | null)?.kind);
 }
 
-/** Encodes a message with its length prefix. Throws the Trouble "peer-message-too-large". */
+/**
+ * Encodes a message with its length prefix. Throws an error with the code "peer-message-too-large" if the message exceeds the size limit.
+ */
 export function encodeFrame(message: PeerMessage): Uint8Array {
   const body = encodeBody(message, isRenamed(message) ? TO_WIRE : []);
   if (body.length > MESSAGE_BYTES_MAX) {

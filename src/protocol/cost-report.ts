@@ -7,7 +7,7 @@ export interface TopicCostFields {
   readonly producedBytes: number;
   /** Bytes of record batches in the object store, before Weir's compression. */
   readonly storedBytes: number;
-  /** The stored bytes after Weir's compression. A broker of an earlier release sends neither this field nor the next two. */
+  /** The stored bytes after Weir's compression. Brokers of earlier releases omit this field and the two fields below it. */
   readonly objectBytes?: number;
   /** The size of the files in the current snapshot of the topic's Iceberg table. */
   readonly tableBytes?: number;
@@ -59,7 +59,7 @@ export interface TopicZoneFields {
   readonly shareFetched?: RecordPathFields;
   /** The part of `produced` that is in batches with a key. Brokers of earlier releases do not send it. */
   readonly keyedBytes?: number;
-  /** The number of relay objects (parcels) that the topic would need if it shared them with no other topic. */
+  /** How many relay objects (parcels) the topic would need if no object held records of other topics too. */
   readonly parcels: ParcelCountFields;
 }
 
@@ -74,7 +74,7 @@ export interface ZoneBucketFields {
   readonly reads: number;
   readonly sentBytes: number;
   readonly receivedBytes: number;
-  /** The part of `sentBytes` and `receivedBytes` that concerns the buckets of other zones. */
+  /** The part of `sentBytes` and `receivedBytes` that went to or came from buckets in other zones. */
   readonly crossedBytes: number;
   /** Whether the broker's own zone has a bucket for the temporary objects that carry relayed records. */
   readonly hasParcels: boolean;
@@ -82,8 +82,8 @@ export interface ZoneBucketFields {
 }
 
 /**
- * An estimate of the PUT requests and bytes that this broker's produce traffic would need if its WAL were replicated to a zone bucket
- * (`express:`). It is made whatever kind of WAL the broker really has.
+ * Estimates the PUT requests and bytes that this broker's produce traffic would need if its WAL were replicated to a zone bucket
+ * (`express:`). Every broker makes this estimate, whatever kind of WAL it really has.
  */
 export interface ExpressWalFields {
   readonly puts: number;
@@ -100,7 +100,7 @@ export interface ZoneCostFields {
   readonly pairs: readonly ZonePairFields[];
   /** The topics that have traffic. */
   readonly topics: readonly TopicZoneFields[];
-  /** The number of relay objects (parcels) that are needed if all topics share them. */
+  /** How many relay objects (parcels) are needed if one object may hold records of several topics. */
   readonly parcels: ParcelCountFields;
   /** The estimated usage of an `express:` WAL. It is absent if the broker is of an earlier release, or its cloud has no zone buckets. */
   readonly expressWal?: ExpressWalFields;
@@ -114,7 +114,7 @@ export interface CostReportFields {
    */
   readonly service?: string;
   readonly requests: { readonly writes: number; readonly reads: number; readonly deletions: number };
-  /** The part of `requests.writes` that stores the WAL in a bucket. It is absent if there is none. */
+  /** The number of `requests.writes` that store the WAL in a bucket. It is absent if there are none. */
   readonly walWrites?: number;
   readonly sentBytes: number;
   /** The compression ratio of this broker's uploads: the bytes of the objects divided by the bytes of the record batches in them. */

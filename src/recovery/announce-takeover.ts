@@ -1,13 +1,13 @@
 /**
- * Tells a fenced broker about its failover by writing a fence object into its WAL replica in a bucket. That broker may be unable to read
- * the metadata log, and keeps serving for as long as it finds no fence object in its replica (`storage/wal/sides/seal-check.ts`). A
- * failover normally creates one at the replica's next key, but in two cases it never would:
+ * Tells a broker that it has been failed over. That broker may be unable to read the metadata log. It keeps serving until it finds a fence
+ * object in its WAL replica in the bucket (`storage/wal/sides/seal-check.ts`). A failover normally creates such an object at the key that
+ * the broker would write next. In two cases that never happens:
  *
- * - The broker creates objects faster than the failover can follow them, so the fence at the next key always comes too late.
- * - No partition depends on the WAL, so the replica is not read at all.
+ * - The broker writes objects so fast that it always takes the next key first.
+ * - No partition depends on the WAL, so the failover does not read the replica at all.
  *
- * So the failover also creates a fence at the highest key, where the broker never writes. The durability of records does not depend on that
- * fence.
+ * So this file also creates a fence object at the highest possible key, where the broker never writes. The durability of records does not
+ * depend on that second fence.
  */
 import { keepTrouble } from "../base/trouble.ts";
 import type { RemoteWal } from "../metadata/takeovers/takeover-state.ts";
@@ -17,8 +17,8 @@ import { CLUSTER_STORE, describeSide } from "../storage/wal/sides/wal-side.ts";
 import type { SourceStep } from "./wal-sources.ts";
 
 /**
- * The deadline for writing the fence object. A bucket whose zone is down never responds, and the failover may not need that bucket
- * otherwise.
+ * The deadline for writing the fence object. Without it, a bucket in a zone that is down would block a failover that may not need that
+ * bucket for anything else.
  */
 const CALL = { deadlineMs: 5_000 };
 

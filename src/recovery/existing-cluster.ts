@@ -10,15 +10,15 @@ import { findClusterId } from "../metadata/log/cluster-id.ts";
 import { checkFromOutside } from "./outside-presence.ts";
 
 /**
- * The policy for retrying object store requests, shared within a process. It remembers whether the store has ever responded, because from
- * then on a failure means an outage and not a wrong setting.
+ * Each process's policy for retrying object store requests. The policy remembers whether the store has ever responded. Once it has, a
+ * failure means an outage and not a wrong setting.
  */
 const startRetries = new WeakMap<World, StartRetry>();
 
 /**
- * Returns this process's policy for retrying failed object store requests. Set `isStoreKnown` if the store's settings are known to work,
- * because a running broker uses them. An unreachable store then counts as an outage, not as a misconfiguration. The policy is created once,
- * so later calls ignore `isStoreKnown`.
+ * Returns this process's policy for retrying failed object store requests. Set `isStoreKnown` if a running broker uses the same store
+ * settings, so that they are known to work. An unreachable store then counts as an outage, not as a misconfiguration. The policy is created
+ * once, so later calls ignore `isStoreKnown`.
  */
 export function getStartRetry(world: World, isStoreKnown = false): StartRetry {
   const events = { failing: "recovery.waiting", working: "recovery.resumed" } as const;
@@ -45,8 +45,8 @@ export async function findCluster(world: World, undo: Undo, askedId?: string): P
 }
 
 /**
- * Returns a promise that rejects when a recovery command may no longer change the metadata in a failed broker's name, for example because
- * that broker has started again. The promise causes no unhandled rejection if nobody awaits it.
+ * A recovery command changes the metadata on behalf of a failed broker. The returned promise rejects when the command loses that right, for
+ * example because the broker has started again. It causes no unhandled rejection if nobody awaits it.
  */
 export function watchFence(metadata: Pick<BrokerMetadata, "onFenced">): Promise<never> {
   const { promise, reject } = Promise.withResolvers<never>();

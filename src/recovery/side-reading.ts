@@ -1,13 +1,14 @@
 /**
- * Reads a failed broker's WAL from all replicas (*sides*) that can be reached. No replica is trusted alone if another may have more.
+ * Reads a failed broker's WAL from all replicas (*sides*) that can be reached. It does not rely on one replica if another may have more
+ * records.
  *
  * The end of a WAL is *known* in these cases:
  * - The replica is in a bucket, where the object that fences the writer marks the end.
  * - The broker that stores the replica has closed it, and has written the end into its header.
  * - Both the failed broker's device and the remote replica were read.
  *
- * Otherwise the end is only *assumed*. For example, a device ends with commit 7. It may be an old snapshot of the volume, or commit 8 may
- * have been acknowledged and damaged later.
+ * Otherwise the end is only *assumed*. For example, the last valid write on a device is number 7. The device may be an old snapshot of the
+ * volume, or write 8 may have been acknowledged and damaged later.
  */
 import { Trouble } from "../base/trouble.ts";
 import type { World } from "../broker/world.ts";
@@ -96,8 +97,8 @@ export async function sealSources(sources: readonly WalSource[], from: WalPositi
 }
 
 /**
- * Logs a warning for each WAL replica that is damaged or outdated. Replicas may also differ by the WAL writes that were in flight at the
- * failure. That is normal and is not reported, because no later write shows that those were acknowledged.
+ * Logs a warning for each WAL replica that is damaged or outdated. Replicas may also differ by the WAL writes that were in flight when the
+ * broker failed. That is normal, and is not reported as long as no later write shows that they were acknowledged.
  */
 function reportDifferences(surveys: readonly SideSurvey[], { logger }: World): void {
   const releasedLsn = Math.max(...surveys.map(({ scan }) => scan.releasedLsn));

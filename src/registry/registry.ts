@@ -35,8 +35,8 @@ const IMPORT_WAIT = { checks: 12, pauseMs: 1_000 } as const;
 
 export class Registry implements RegistryPort {
   /**
-   * Waits until this cluster's `_schemas`, which a cluster link copies, has all records that the source cluster had at the time of the
-   * call. Resolves with whether it got there. The code for cluster links sets this field.
+   * For a `_schemas` topic that a cluster link copies: waits until the local copy has every record that the source cluster had at the time
+   * of the call. Resolves with whether the copy caught up. The code for cluster links sets this field.
    */
   catchUpCopy: ((topicId: string) => Promise<boolean>) | undefined;
   readonly #options: RegistryOptions;
@@ -48,8 +48,8 @@ export class Registry implements RegistryPort {
   constructor(options: RegistryOptions) {
     const { peers, metrics } = options;
     this.#options = options;
-    // Handle forwarded requests even with schema.registry.enable=false, because this broker may lead `_schemas`, and must then serve the
-    // others.
+    // Handle forwarded requests even with schema.registry.enable=false. This broker may lead `_schemas`, and must then serve the other
+    // brokers.
     peers.handle(REGISTRY_CALL, (_from, call) => this.#load().forwarding.serve(call));
     const help = "Schema registry requests that this broker has handled, by the class of their HTTP status.";
     const count = (digit: number): Counter => metrics.counter("weir_registry_requests_total", help, { status: `${digit}xx` });

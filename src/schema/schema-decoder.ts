@@ -1,7 +1,7 @@
 /**
  * The interface of the decoder, a child process that parses the schemas and records of users. Its methods are those of `SchemaFormat`.
  *
- * Each rejects with a Trouble:
+ * Each rejects with a `Trouble` error:
  * - "schema-invalid": a schema does not parse. The message says why.
  * - "schema-too-costly": the work has exceeded the limit of time or memory.
  * - "decoder-unavailable" (retryable): the process cannot be started, or too much work is waiting.

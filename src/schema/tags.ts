@@ -50,7 +50,8 @@ function writeTagsOf(object: ExactObject, tags: readonly string[]): void {
 }
 
 /**
- * Builds a `TaggedSchema` for Avro or JSON Schema, which are written in JSON. `objects` are parts of `root`. `print` changes them in place.
+ * Builds a `TaggedSchema` for an Avro schema or a JSON Schema. `root` is the schema's JSON. `objects` maps each record or field that can
+ * have tags to its object within `root`. The result's `print` changes those objects in place.
  */
 export function toTaggedSchema(root: ExactJson, objects: ReadonlyMap<Taggable, ExactObject>): TaggedSchema {
   return {

@@ -1,6 +1,6 @@
 /**
  * Turns the key store and trust store of a listener or client into the PEM texts that TLS needs, with Java's semantics. `stores/` reads the
- * formats. Everything here throws Trouble "tls-bad-certificate", which names the setting.
+ * file formats. All errors have the code "tls-bad-certificate", and name the faulty setting.
  */
 import { type KeyObject, X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
@@ -133,9 +133,9 @@ function pairUp(key: KeyObject, certificates: readonly X509Certificate[], name: 
 }
 
 /**
- * Chooses one key of a key store that has several. Java chooses at each handshake, but the runtime takes only one. The choice is the first
- * usable key whose certificate is valid now and has not signed another key's certificate. That skips the certificate authority's key, which
- * some stores also hold.
+ * Chooses one key from a key store that has several. Java chooses at each handshake, but this runtime accepts only one key. This function
+ * takes the first usable key whose certificate is valid now and has not signed another key's certificate. That skips the certificate
+ * authority's key, which some stores also hold.
  */
 function chooseKeyPair({ keys }: KeyStore, passwords: KeyPasswords, name: string, nowMs: number | undefined): KeyPair {
   const pairs: KeyPair[] = [];

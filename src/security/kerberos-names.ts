@@ -38,7 +38,7 @@ const MAX_COMPONENTS = 2 ** 31 - 1;
 
 /**
  * Parses `rules`, the value of `sasl.kerberos.principal.to.local.rules`. `defaultRealm` is the default realm of krb5.conf, or "" if there
- * is none. Throws Trouble "config-bad-value".
+ * is none. Throws an error with the code "config-bad-value" if a rule is invalid.
  */
 export function parseKerberosRules(rules: string, defaultRealm: string): KerberosNames {
   const texts = rules.trim() === "" ? [] : rules.split(",").map((text) => text.trim());

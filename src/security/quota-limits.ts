@@ -1,4 +1,6 @@
-/** Which quota is in force for a client: an index of the stored ones, with Kafka's precedence (DefaultQuotaCallback). */
+/**
+ * Finds the quota that applies to a client. It indexes the stored quotas, and follows Kafka's order of precedence (DefaultQuotaCallback).
+ */
 import { canonicalAddressOrLocalhost } from "../base/ip-address.ts";
 import type { MapSource } from "../metadata/maps/metadata-map.ts";
 import { QuotaKey, readQuotas } from "./quota-entity.ts";
@@ -9,7 +11,7 @@ type Part = string | null | undefined;
 export interface ClientLimit {
   /** The quota per second: bytes, percent of request time, or partition mutations. */
   readonly rate: number;
-  /** The user and the client id whose usage is counted together. Undefined means all users, or all client ids. */
+  /** Which clients share this quota: those with this user and this client id. Undefined stands for all users, or all client ids. */
   readonly user: string | undefined;
   readonly clientId: string | undefined;
 }
@@ -71,7 +73,7 @@ export class QuotaLimits {
     }
   }
 
-  /** New connections a second from an address. */
+  /** Returns the quota of new connections per second from an address, or undefined if there is none. */
   findConnectionRate(address: string): number | undefined {
     return this.#connections.size === 0 ? undefined : (this.#connections.get(address) ?? this.#connections.get(null));
   }

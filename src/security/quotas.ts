@@ -31,8 +31,8 @@ export interface QuotaClient {
     readonly activity?: { noteThrottled(throttleMs: number, throttling: Throttling): void } | undefined;
   };
   /**
-   * It is set if a broker in the client's availability zone has forwarded the request to this one. That broker has already counted it
-   * against the quotas.
+   * Set if a broker in the client's availability zone has forwarded the request to this broker. The forwarding broker has already counted
+   * the request against the quotas.
    */
   readonly relayed?: unknown;
 }
@@ -40,7 +40,7 @@ export interface QuotaClient {
 /** Why a client is throttled. */
 export interface Throttling {
   readonly quota: ClientQuota;
-  /** What the quota allows in a second. */
+  /** The quota's limit per second. */
   readonly rate: number;
   readonly isOfTenant: boolean;
 }
@@ -84,8 +84,8 @@ export class Quotas {
     this.tenants = new TenantQuotas(options);
     this.#sampleS = config.getNumber("quota.window.size.seconds");
     this.#windowS = Math.max(1, config.getNumber("quota.window.num") - 1) * this.#sampleS;
-    // As in Kafka, the burst that the controller mutation quota allows is its rate times all its windows. For the other quotas, computed
-    // above, it is one window less.
+    // As in Kafka, the controller mutation quota allows a burst of its rate times the length of all its windows. The other quotas
+    // (`#windowS`) count one window less.
     this.#mutationWindowS = config.getNumber("controller.quota.window.num") * config.getNumber("controller.quota.window.size.seconds");
     this.#throttled = mapKinds((kind) => new ThrottleMetrics(metrics, kind));
   }
@@ -110,7 +110,10 @@ export class Quotas {
     return this.tenants.limitsRequestTime || !this.#refresh().requestTime.isEmpty;
   }
 
-  /** Counts the time that a request has taken. See `countProduced`. As in Kafka, no throttle time is longer than a window. */
+  /**
+   * Counts the time that a request has taken, and returns the throttle time, like `countProduced`. As in Kafka, the throttle time is at
+   * most one quota window.
+   */
   countRequestTime(client: QuotaClient, usedMs: number): number {
     const percentOfSecond = usedMs / 10;
     const { requestTime } = this.#refresh();
@@ -151,7 +154,8 @@ export class Quotas {
     if (limit === undefined || client.relayed !== undefined) return UNLIMITED;
     const nowMs = this.#options.clock.monotonicMs();
     const roomBytes = this.#meters.fetch.get(keyOf(limit), nowMs).getRoom(nowMs, limit.rate, this.#windowS);
-    // The fetch gets at least one quota window's worth. Otherwise a client that is always at its quota would fetch a few bytes at a time.
+    // Allow the fetch at least as many bytes as the quota grants in one window. Otherwise a client that is always at its quota would fetch
+    // a few bytes at a time.
     if (roomBytes >= 0) return { maxBytes: Math.ceil(Math.max(roomBytes, limit.rate * this.#sampleS)), throttleMs: 0 };
     return { maxBytes: 0, throttleMs: this.#throttle(client, (-roomBytes / limit.rate) * 1000, "fetch", limit) };
   }

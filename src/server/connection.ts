@@ -4,10 +4,12 @@
  * The connection stops reading while it waits for request memory, has too many unanswered requests or too much unsent output, is above a
  * client quota, or is closing.
  *
- * Above a quota only the socket is paused. Requests that have arrived are served, and a request that is being assembled from several chunks
- * may complete. What remains is less than one chunk, the beginning of the next request. It does not count against the request memory, so
- * that throttled clients take no memory from other clients. For a tenant with limits, each request is copied out of its chunk only when the
- * tenant's rate limiter admits it. The rest of that chunk also waits without counting against the request memory.
+ * When a client exceeds its quota, only the socket is paused. Requests that have arrived are still served, and a request that spans several
+ * chunks may still be completed. Less than one chunk is then left over, with the beginning of the next request. Those bytes do not count
+ * against the request memory, so throttled clients take no memory from other clients.
+ *
+ * If the client's tenant has limits, a request is copied out of its chunk only when the tenant's rate limiter admits it. Until then the
+ * rest of the chunk waits, and does not count against the request memory either.
  *
  * Related files: `frame-cutter` (bytes to frames), `memory-gate` (memory for frames), `request-queue` (order of requests), `output-queue`
  * (bytes to send).
@@ -44,8 +46,8 @@ import { Throttle } from "./throttle.ts";
 const OUTPUT_HIGH_WATER_BYTES = 1024 * 1024;
 
 /**
- * The reason with which a connection's `closed` signal aborts. All connections share this one error, because creating a stack trace for
- * each would be much of the cost of closing one.
+ * The abort reason of a connection's `closed` signal. All connections share this one error, because creating a stack trace would be a large
+ * part of the cost of closing a connection.
  */
 const CLOSED = new Error("the connection was closed");
 
@@ -90,8 +92,8 @@ export class Connection implements ConnectionEvents, ConnectionView {
   usesStoredNames: boolean;
 
   /**
-   * The prefix that the user's tenant adds to names such as those of topics. It cannot become stale, because the connections of a tenant's
-   * users are closed when the tenant is created or closed.
+   * The prefix that is added to this user's topic names and other names if the user belongs to a tenant. The value cannot become stale,
+   * because creating or closing a tenant disconnects its users.
    */
   private tenantPrefix = "";
   private readonly transport: TransportConnection;
@@ -99,8 +101,8 @@ export class Connection implements ConnectionEvents, ConnectionView {
   private readonly meter: ConnectionMeter | undefined;
   private readonly shared: ServerShared<Connection>;
   /**
-   * Limits the memory of this connection's requests. Until the client has authenticated, it is the smaller limit that all unauthenticated
-   * clients share.
+   * Limits the memory of this connection's requests. Until the client has authenticated, the connection uses a smaller limit, which all
+   * unauthenticated clients share.
    */
   private gate: MemoryGate;
   /** Maps a client certificate to a principal name. It is undefined on a listener with SASL. */
@@ -215,7 +217,8 @@ export class Connection implements ConnectionEvents, ConnectionView {
 
   /** Begins to serve requests, because the broker is ready. */
   startServing(): void {
-    // Resolves the principal's tenant again, because the client may have sent its certificate before the broker knew the tenants.
+    // Resolve the principal's tenant again. The client may have authenticated with its certificate before the broker had loaded the
+    // tenants.
     this.setPrincipal(this.principal);
     this.servedSinceMs = this.shared.clock.monotonicMs();
     this.setPause(PAUSE_STARTING, false);
@@ -324,7 +327,9 @@ export class Connection implements ConnectionEvents, ConnectionView {
     if (!this.isClosed) this.transport.terminate();
   }
 
-  /** Ends the connection because its user was deleted. A client that has deleted its own user still gets that response. */
+  /**
+   * Ends the connection because its user was deleted. If the client has deleted its own user, it still gets the response to that request.
+   */
   endInvalidLogin(): void {
     if (this.queue.mayEndOwnLogin) this.login?.end();
     else this.terminate();
@@ -460,9 +465,9 @@ export class Connection implements ConnectionEvents, ConnectionView {
   }
 
   /**
-   * Replaces the current socket chunk by a copy of its unprocessed rest. The request memory that is reserved for the chunk is then released
-   * as soon as its earlier requests are done. That is needed before waiting for more memory, because connections that wait while they hold
-   * some could deadlock. Returns false if no memory is reserved for a chunk.
+   * Replaces the current socket chunk by a copy of its unprocessed rest. The chunk's memory reservation is then released as soon as its
+   * earlier requests are done. Call this before waiting for more memory, because connections that hold memory while they wait could
+   * deadlock. Returns false if no memory is reserved for the chunk.
    */
   private leaveChunk(): boolean {
     const chunk = this.chunks[0];
@@ -511,8 +516,8 @@ export class Connection implements ConnectionEvents, ConnectionView {
   private readonly recycleFrame = (buffer: Uint8Array): void => this.shared.frameBuffers.give(buffer);
 
   /**
-   * Pauses the socket while the connection holds received chunks that it cannot split into requests yet ("parked"), and resumes it
-   * afterwards. It reports the size of chunks without reserved request memory to the `MemoryGate`, unless the client is throttled.
+   * Pauses or resumes the socket. It is paused ("parked") while the connection holds received chunks that cannot be split into requests
+   * yet. If no request memory is reserved for those chunks, their size is reported to the `MemoryGate`, unless the client is throttled.
    */
   private settleParking(): void {
     if (this.isClosed) return;

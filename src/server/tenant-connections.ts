@@ -2,9 +2,9 @@
  * Limits the connections of each tenant on this broker. A connection counts once it has authenticated, because only then is its tenant
  * known.
  *
- * A tenant without a limit of its own loses connections only while the broker is at its connection limit, and only if the tenant has more
- * than half of them. With `max.connections=1000`, a tenant keeps 999 connections, and its next one is closed. If another client opens the
- * 1000th, the tenant's connection that has been idle for longest is closed. So other clients can always connect.
+ * A tenant without a limit of its own is restricted only if the broker is at its connection limit and the tenant has more than half of all
+ * connections. For example, with `max.connections=1000` a tenant can keep 999 connections, and its next one is closed. If another client
+ * opens the 1000th, the tenant's longest-idle connection is closed. So other clients can always connect.
  */
 
 import type { Tenant } from "../metadata/maps/tenants.ts";
@@ -30,7 +30,7 @@ export class TenantConnections<Connection extends Counted> {
     this.#findFull = findFull;
   }
 
-  /** Why a member of this tenant cannot have another connection now. */
+  /** Returns why the tenant may not open another connection on this listener now, or undefined if it may. */
   findRefusal(tenantName: string, listener: string): LoginRefusal | undefined {
     const tenant = this.findTenant(tenantName);
     if (tenant === undefined) return undefined;

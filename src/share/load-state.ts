@@ -33,8 +33,8 @@ export interface StateLoad {
 export async function loadState(parts: ShareParts, load: StateLoad): Promise<ShareState | ShareStateRefusal | "unreadable"> {
   const { state, clock, random, logger } = parts;
   const { key, holder, log, reset, signal } = load;
-  // The log end for `share.auto.offset.reset=latest` is read first. So records that arrive while the share coordinator responds are not
-  // skipped.
+  // Read the log end offset for `share.auto.offset.reset=latest` before asking the share coordinator. Otherwise the group would skip the
+  // records that arrive while it waits for the response.
   const endOffset = log.highWatermark;
   for (let failures = 1; !signal.aborted; failures++) {
     const stored = await state.read(key, holder);

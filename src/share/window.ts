@@ -51,7 +51,7 @@ interface OpenRange {
   deliveryCount: number;
   lock: Lock | undefined;
   /**
-   * The sequence number of the first write to the share coordinator that includes this range's current state. It is 0 once that state is
+   * The sequence number of the write to the share coordinator that will store this range's current state. It is 0 once that state is
    * stored.
    */
   change: number;
@@ -78,7 +78,10 @@ export interface WindowHost {
   count(what: Outcome | Loss, records: number): void;
 }
 
-/** "begins-beyond" and "ends-beyond" mean that the acknowledgement has offsets above the highest delivered offset. */
+/**
+ * Why a share consumer's acknowledgement is rejected. "begins-beyond" and "ends-beyond" mean that its offset range begins or ends above the
+ * highest delivered offset.
+ */
 export type AcknowledgeRefusal = "not-acquired" | "other-member" | "begins-beyond" | "ends-beyond";
 
 const NONE = Number.POSITIVE_INFINITY;
@@ -131,8 +134,8 @@ export class Window {
   }
 
   /**
-   * True if fewer records are in flight than `share.partition.max.record.locks`. Only a group with delayed delivery counts records like
-   * this. Other groups apply that setting to the distance from the start offset, as Kafka does (`spanEnd`).
+   * True if fewer records are in flight than `share.partition.max.record.locks`. Only a group with delayed delivery applies the setting to
+   * the number of records in flight. Other groups apply it to the distance from the start offset, as Kafka does (`spanEnd`).
    */
   get hasRoom(): boolean {
     return this.#openCount < this.#host.rules.maxLocks;
@@ -229,8 +232,8 @@ export class Window {
   }
 
   /**
-   * Prepares these offsets for a change of state. They must be the next unread offsets, or lie in an available range. They become an
-   * available range of their own in `#open`, whose index is returned.
+   * Gives the offsets a range of their own in `#open`, in the state AVAILABLE, so that the caller can change their state. Returns the index
+   * of that range. The offsets must be the next unread ones, or be available already.
    */
   #claim(firstOffset: number, lastOffset: number): number {
     if (firstOffset === this.nextUnread) {
@@ -252,7 +255,7 @@ export class Window {
 
   // --- delayed delivery ---
 
-  /** The last offset of the lowest range of offsets that were never delivered. It is Infinity if no higher offset was ever delivered. */
+  /** The last offset of the next range of undelivered offsets. It is Infinity if nothing above that range was ever delivered. */
   get lastUnread(): number {
     return this.#unread.at(-1)!.lastOffset;
   }
@@ -266,8 +269,8 @@ export class Window {
   }
 
   /**
-   * Makes held-back records whose delivery time has come available, the earliest first, as far as the limit of in-flight records allows. If
-   * delayed delivery has been switched off, all held-back records count as due.
+   * Releases the delayed records that are now due, the earliest first, up to the limit of in-flight records. If delayed delivery has been
+   * switched off, all delayed records count as due.
    */
   admitDue(wallMs: number): void {
     const { isDelayed } = this.#host.rules;
@@ -289,9 +292,9 @@ export class Window {
   // --- acknowledgements, expired locks and dead letters ---
 
   /**
-   * Applies either all of a member's acknowledgements, or none and returns the reason. They must be in ascending order, and those below the
-   * start offset have no effect. Returns the sequence number of the state write that must succeed before the member gets its response, or 0
-   * if nothing needs to be stored.
+   * Applies all of a member's acknowledgements, or applies none and returns the reason. They must be in ascending order. Those below the
+   * start offset have no effect. On success, it returns the sequence number of the state write that the member's response must wait for, or
+   * 0 if nothing needs to be stored.
    */
   acknowledge(memberId: string, acknowledgements: readonly Acknowledgement[], renewedUntilMs: number): number | AcknowledgeRefusal {
     const { startOffset } = this;
@@ -379,7 +382,8 @@ export class Window {
   }
 
   finishDeadLetter({ firstOffset, lastOffset }: Offsets): void {
-    // Retention may meanwhile have deleted the range, or its first offsets. So whatever is left of it is identified by its last offset.
+    // While the records were being written to the dead-letter topic, retention may have deleted all of them or the first few. So the
+    // remaining range is recognized by its last offset.
     const range = this.#open[findRangeIndex(this.#open, firstOffset)];
     if (range?.lastOffset === lastOffset) this.#change(range, ARCHIVED);
   }

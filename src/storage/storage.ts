@@ -49,7 +49,7 @@ export interface Storage {
   tryReserve(bytes: number, batches: number, sender?: object): Reservation | undefined;
   /**
    * Reserves space for an append, and waits until there is some. Callers are served in the order of their arrival. Rejects if `signal`
-   * aborts or storage has failed. A request that could never fit is rejected with the Trouble "batch-too-large".
+   * aborts or storage has failed. A request that could never fit is rejected with the error code "batch-too-large".
    */
   reserve(bytes: number, batches: number, signal?: AbortSignal, sender?: object): Promise<Reservation>;
   readonly admission: Pick<Admission, "mustBackgroundWait" | "throttle" | "silentMs" | "waitedMs"> & {
@@ -65,13 +65,14 @@ export interface Storage {
 
   /**
    * Lists the partitions for which WAL recovery has found records that are not uploaded yet, so that they can be opened first. It also
-   * lists the partitions that may have lost records in a damaged WAL. For those, `openStream` throws the Trouble "stream-damaged".
+   * lists the partitions that may have lost records in a damaged WAL. For those, `openStream` throws an error with the code
+   * "stream-damaged".
    */
   getRecoveredStreams(): readonly StreamId[];
 
   /**
    * Resolves when everything that was appended so far is durable and may be acknowledged. Appends reach that state strictly in WAL order.
-   * Rejects with a Trouble if storage has failed.
+   * Rejects with a `Trouble` error if storage has failed.
    */
   whenDurable(): Promise<void>;
 
@@ -89,7 +90,7 @@ export interface Storage {
 
   /**
    * Returns `offset` if it is a boundary between two uploaded batches, and otherwise the last such boundary below it. This broker need not
-   * lead the partition. Rejects with a Trouble if the batch cannot be read.
+   * lead the partition. Rejects with a `Trouble` error if the batch cannot be read.
    */
   findBorder(id: StreamId, offset: number): Promise<number>;
 
@@ -115,8 +116,8 @@ export interface MovableStorage extends Pick<Storage, "flushToObjects" | "openSt
   /** Returns the size of the partition's newest producer state checkpoint, from the index of its object. It is 0 if none is found there. */
   readCheckpointSize(id: StreamId): Promise<number>;
   /**
-   * Returns whether WAL recovery has found records of the partition that are not uploaded, or a possible loss of records, and the partition
-   * has not been opened since.
+   * Returns whether WAL recovery has left something to do for this partition, which has not been opened since. Recovery has either found
+   * records that are not uploaded, or found that records may be lost.
    */
   isRecovering(id: StreamId): boolean;
   /**

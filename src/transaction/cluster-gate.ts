@@ -27,9 +27,9 @@ interface VerifyBody extends VerificationRequest {
   /** The highest coordinator epoch of the producer's markers in these partitions, or -1. It is absent if the sender does not know it. */
   readonly markerEpoch?: number;
   /**
-   * True if the coordinator may delay its reply until the producer's previous transaction has ended. That transaction's marker then
-   * invalidates the sender's verification guard, so the sender must be able to verify again. Brokers of Weir 0.2 cannot, and would fail the
-   * producer's offset commit with the fatal INVALID_TXN_STATE. They do not set this field.
+   * True if the coordinator may delay its reply until the producer's previous transaction has ended. That transaction's marker invalidates
+   * the sender's verification guard, so the sender must be able to verify again. Weir 0.2 cannot do that, and would fail the producer's
+   * offset commit with the fatal INVALID_TXN_STATE. So its brokers do not set this field.
    */
   readonly mayBeHeld?: boolean;
 }
@@ -40,7 +40,10 @@ interface VerifyBody extends VerificationRequest {
  */
 export const VERIFY = peerCall<VerifyBody, readonly number[]>("verify");
 
-/** The timeout of a verification at another broker. The producer waits meanwhile. After a timeout its batch is rejected, and it retries. */
+/**
+ * How long to wait for a transaction coordinator on another broker to verify that a partition is part of a transaction. The producer waits
+ * meanwhile. After a timeout its batch is rejected, and it retries.
+ */
 const ANSWER_WITHIN_MS = 5_000;
 const MOVING_CODES: readonly number[] = [ErrorCodes.NOT_COORDINATOR, ErrorCodes.COORDINATOR_LOAD_IN_PROGRESS];
 /**
@@ -111,14 +114,17 @@ export class ClusterGate implements TransactionGate {
   }
 
   /**
-   * Returns whether a successful verification may be sent to another broker at once. Normally a reply first waits for proof that no
-   * failover has replaced this broker. A producer that sends one request for each partition would then wait for one such proof after
-   * another.
+   * Returns whether a successful verification may be sent to the requesting broker at once. Normally a reply first waits for proof that no
+   * failover has replaced this broker. That is slow for a producer that sends one request per partition, because each request waits for its
+   * own proof.
    *
-   * The reply is safe even from a replaced coordinator, under one condition. A verification succeeds only because of a durable record, so
-   * the new coordinator knows the transaction, and ends it with a marker in each verified partition. That marker has a higher coordinator
-   * epoch than this broker's. The condition is that no such marker had arrived when the verification was requested (`markerEpoch`). The
-   * marker then comes later, and either invalidates the verification guard, or ends the transaction of the appended batch.
+   * The reply is safe even if this coordinator has been replaced:
+   * 1. A verification succeeds only because of a durable record. So the new coordinator knows the transaction, and ends it with a marker in
+   * each verified partition.
+   * 2. That marker has a higher coordinator epoch than this broker's. `markerEpoch` shows whether such a marker had arrived when the
+   * verification was requested. If so, this method returns false.
+   * 3. Otherwise the marker arrives later. It then either invalidates the verification guard, or ends the transaction of the appended
+   * batch.
    */
   #isSafeIfStale({ transactionalId, markerEpoch }: VerifyBody, codes: readonly number[]): boolean {
     const { metadata, nodeId } = this.options;

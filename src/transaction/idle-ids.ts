@@ -16,7 +16,7 @@
  *    28    32  producer id, previous producer id, start and last update (8 each)
  *    60     L  the id in UTF-8
  *
- * Records are appended. A removed one keeps its place until the buffer is full or half empty, and is then left out of the copy.
+ * Records are appended. A removed one keeps its place until the buffer is full or half empty. The other records then move to a new buffer.
  */
 
 import {
@@ -60,7 +60,10 @@ export function fitsRecord(entry: TransactionEntry): boolean {
   return isIdle(entry) && entry.fields.partitions.size === 0 && entry.fields.nextProducerId === NO_PRODUCER_ID;
 }
 
-/** Returns the bytes of memory that an idle transactional id takes, with its share of the hash index and of the buffer's free space. */
+/**
+ * Returns the memory that an idle transactional id takes, in bytes. This includes an allowance for the hash index and for free space in the
+ * buffer.
+ */
 export function measureIdleId(transactionalId: string): number {
   return Math.ceil((ID + Buffer.byteLength(transactionalId)) * 1.125) + 4;
 }

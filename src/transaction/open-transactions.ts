@@ -64,8 +64,8 @@ export class OpenTransactions {
   }
 
   /**
-   * Lists the open transactions of the open partition logs. It sends no request unless a transaction has been open in its partition for
-   * `leastAgeMs`. The caller must still hide producers that its user may not see.
+   * Lists the open transactions in the partition logs that this broker has loaded. It asks no coordinator unless some transaction has been
+   * open in its partition for `leastAgeMs`. The caller must still hide producers that its user may not see.
    */
   async list(isWanted: (topic: string) => boolean, leastAgeMs = 0): Promise<OpenTransactionFields[]> {
     const { partitions, metadata, clock } = this.#options;

@@ -1,10 +1,11 @@
 /**
- * Turns the transactional ids of a __transaction_state partition back into records, to compact its log by appending the whole state again.
+ * Turns the in-memory state of a __transaction_state partition back into records. The partition is compacted by appending its whole state
+ * again. Three kinds of transactional id are special:
  *
- * - An id with a write in flight is skipped. A change is applied in memory only when it is durable, so its state in memory is older than
- *   that write. Skipping it loses nothing, because that write is too recent for compaction to delete it.
- * - An id whose markers are being written also has a pending change. But its last record may be old enough to be deleted, so it is written
- *   again.
+ * - An id with a write in flight is skipped. Memory is updated only when a write is durable, so it still has the older state. Nothing is
+ *   lost, because compaction does not delete such a recent write.
+ * - An id whose transaction markers are being written also has a pending change. But its last record may be old enough to be deleted, so it
+ *   is written again.
  * - An id that was never stored is skipped, because its first InitProducerId is still in progress.
  */
 

@@ -1,7 +1,7 @@
 /**
- * Decides whether a transaction has been open for longer than its producer's timeout. The transaction's start is a wall-clock time, which a
- * wrong clock may have put days into the future. It would then block read_committed consumers for days. So it also times out once this
- * coordinator has seen it open for the timeout, by the monotonic clock.
+ * Decides whether a transaction has been open for longer than its producer's timeout. The transaction's start is a wall-clock time, and a
+ * wrong clock may have put it days into the future. The transaction would then block read_committed consumers for days. So it also times
+ * out once this coordinator has seen it open for that long, measured by the monotonic clock.
  */
 import type { Clock } from "../base/clock.ts";
 import { NO_TIMEOUT_MS, type TransactionEntry } from "./transaction-entry.ts";

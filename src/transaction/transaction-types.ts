@@ -8,7 +8,7 @@ import type { TransactionState, TransactionVersion } from "./transaction-entry.t
 export type TransactionError =
   /** This broker does not lead the transactional id's partition of __transaction_state, or the topic does not exist. */
   | "not-coordinator"
-  /** The coordinator is loading the partition. */
+  /** The coordinator is loading the transactional id's partition of __transaction_state. */
   | "loading"
   /** The broker is stopping, the topic cannot be created now, or the wait for space in the log has timed out. */
   | "not-available"
@@ -23,7 +23,7 @@ export type TransactionError =
   | "invalid-pattern"
   /** KIP-939: two-phase commit is not enabled on this cluster. */
   | "two-phase-commit-refused"
-  /** KIP-939: Kafka 4.4 does not keep prepared transactions either. */
+  /** The request asks to keep a prepared transaction (KIP-939). That is not supported, in Kafka 4.4 either. */
   | "keep-prepared-unsupported"
   /**
    * The transactional id is new, and the client application has used up its memory budget for transactional ids. "too-many-producers" is
@@ -34,8 +34,8 @@ export type TransactionError =
   /** No producer id can be allocated now. */
   | "no-producer-id"
   /**
-   * The request has an earlier epoch of a producer id whose epochs are exhausted. Kafka fails an internal check here, and responds with
-   * UNKNOWN_SERVER_ERROR.
+   * The producer id has used up all its epochs, and the request has one of its earlier epochs. Kafka fails an internal check here, and
+   * responds with UNKNOWN_SERVER_ERROR.
    */
   | "epochs-exhausted"
   /** The transaction has more partitions than one batch of __transaction_state can name. */
@@ -81,8 +81,8 @@ export interface TransactionDescription extends ProducerIdentity {
 }
 
 /**
- * A request from a partition's leader to the coordinators, about a transaction that a lost WAL may have left open there
- * (`reconciliation.ts`).
+ * A partition's leader sends this request to the transaction coordinators. It asks about a transaction that may have been left open in the
+ * partition by the loss of a WAL (`reconciliation.ts`).
  */
 export interface ReviewRequest extends ProducerIdentity, TopicPartition {
   readonly isAtGap: boolean;
@@ -101,15 +101,15 @@ export interface ProducerReview {
   /** True if the producer's current transaction includes the partition, so that the coordinator will send a marker there. */
   readonly isActive: boolean;
   /**
-   * The outcomes of the transactions with this producer id and epoch that included the partition, oldest first. The list is not computed,
-   * and is empty, if `isActive` is true and the partition has lost no records since the transaction began.
+   * How this producer's transactions in the partition ended, oldest first. Only those with this producer id and epoch count. The list is
+   * left empty if `isActive` is true and the partition has lost no records since the current transaction began.
    */
   readonly endings: readonly Ending[];
 }
 
 export interface ReviewAnswer {
   readonly review: ProducerReview | null;
-  /** The partitions of __transaction_state that do not know the producer. */
+  /** The partitions of __transaction_state that were searched and do not know the producer. */
   readonly searched: readonly number[];
 }
 

@@ -10,8 +10,8 @@ const IPV4_HEADER_BYTES = 14 + 20 + 32;
 const IPV6_HEADER_BYTES = 14 + 40 + 32;
 const ETHERNET_SEGMENT_BYTES = 1448;
 /**
- * The kernel's TCP counters of a connection are read after this many socket writes and received chunks. A reading is a system call, so it
- * adds one system call to every 32.
+ * A connection's TCP counters are read from the kernel once per this many socket writes and received chunks. That adds one system call to
+ * every 32.
  */
 const READING_INTERVAL = 32;
 /** The number of segments that closing adds: a FIN, and the acknowledgement of the other side's FIN. */
@@ -61,8 +61,8 @@ export class WireMeter implements ConnectionMeter {
   readonly #sent = new Direction();
   readonly #received = new Direction();
   /**
-   * The number of socket writes and received chunks until the kernel's counters are read again. The first one causes a reading, which
-   * includes the TCP and TLS handshakes.
+   * How many more socket writes and received chunks pass before the kernel's TCP counters are read again. It starts at 1, so that the first
+   * reading comes early and captures the TCP and TLS handshakes.
    */
   #callsToReading = 1;
   #segmentBytes = ETHERNET_SEGMENT_BYTES;
@@ -84,7 +84,10 @@ export class WireMeter implements ConnectionMeter {
     if (--this.#callsToReading === 0) this.#read();
   }
 
-  /** Records the connection's end. The kernel is not asked again, because another socket may get the file descriptor. */
+  /**
+   * Records that the connection has ended. Its byte counts are not read from the kernel again, because another socket may reuse the file
+   * descriptor.
+   */
   ended(): void {
     this.#connection = {};
     this.#sent.noteClosing();

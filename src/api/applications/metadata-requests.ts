@@ -64,7 +64,7 @@ export class MetadataRequests {
   #retries = 0;
   #firstRetryMs = 0;
   #lastRetryMs = Number.NEGATIVE_INFINITY;
-  /** The last time at which the client had retried often and long enough to count as stuck. */
+  /** The last time at which the client counted as stuck, because it had retried Metadata often enough and for long enough. */
   #stuckMs = Number.NEGATIVE_INFINITY;
 
   /**

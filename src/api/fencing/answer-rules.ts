@@ -198,18 +198,18 @@ function confirmAnswers(
       if (kind !== "heartbeat" && !hasLease()) return refuse(request as never, context.apiVersion);
       const declared = await handler.handle(request, context);
       if (declared === undefined) return undefined;
-      // A lazy response builds its list entries only while it is encoded, and reads this broker's state then. So it is encoded now, because
-      // the check below that the broker was not fenced must come after the last such read.
+      // A lazy response reads this broker's state only while it is being encoded. Encode it now, because the fencing check below must come
+      // after the last such read.
       const response = isLazy(declared) ? await encodeResponse(clock, handler.api, declared, context) : declared;
       const isHarmless = kind !== "confirmed" && HARMLESS_CODES.has((response as { errorCode: number }).errorCode);
-      // If the handler itself has returned the "not leader" or "not coordinator" response, it is sent without proving that this broker was
-      // not fenced. A broker that has just given up a coordinator may be unable to prove that.
+      // If the handler's own response is already "not leader" or "not coordinator", send it without proving that this broker was not
+      // fenced. A broker that has just given up a coordinator may be unable to prove that.
       if (kind === "confirmed" && beginsAsRefusal(response)) {
         if (await isSameAsRefusal(clock, handler.api, response, refuse(request as never, context.apiVersion), context)) return response;
       }
       const isCurrent = isHarmless || (hasLease() && (await confirmations.confirm(arrival)));
-      // The lease, which bounds how long ago the broker last saw that it was not fenced, is checked once more. The process may have been
-      // suspended since the response was built.
+      // Check the lease again, because the process may have been suspended since the response was built. The lease is valid only if the
+      // broker has recently seen that it was not fenced.
       return isCurrent && hasLease() ? response : refuse(request as never, context.apiVersion);
     },
   };

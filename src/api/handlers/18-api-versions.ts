@@ -31,9 +31,9 @@ type Services = Pick<ApiServices, "config" | "fencing" | "metadata">;
 export const IDENTITY_CHECK_CLIENT_ID = "weir-start";
 
 /**
- * A client may reach this broker at an address where it expects another node id, that of a stopped broker. It is served, but its connection
- * is closed after this time. Otherwise the client would keep using the connection for that node id, even if the id returns at another
- * address.
+ * A client may connect to this broker while it expects the node id of a broker that has stopped. The client is served, but its connection
+ * is closed after this time. Otherwise it would keep using that connection for the old node id, even if a broker with that id comes back at
+ * another address.
  */
 const STAND_IN_MS = 5_000;
 const PRODUCE_KEY = 0;

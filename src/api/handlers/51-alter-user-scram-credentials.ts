@@ -31,7 +31,7 @@ type Services = Pick<ApiServices, "admin" | "authorizer" | "clock" | "config" | 
 
 /**
  * The maximum size of a SCRAM salt that a tenant's administrator may set. Salts are stored in the cluster metadata, which every broker
- * holds in memory and which a tenant must not fill.
+ * holds in memory. The limit keeps a tenant from filling that memory.
  */
 const MAX_TENANT_SALT_BYTES = 512;
 

@@ -57,8 +57,8 @@ export class ShareGroupDescribeHandler extends BaseHandler<Services, ShareGroupD
     const describing = collectSteps(found.members, (member) => this.#describeMember(member, image, isShown));
     const members = await runSplit(clock, context, describing);
     const assigned = members.values().flatMap(({ assignment }) => assignment.topicPartitions);
-    // Assigned topics get a second ACL check, which logs denials. The check in `isShown` does not log them. With `authorizer.log.only`, it
-    // also passes without an ACL, so only this check reports the missing ACL.
+    // Check the ACLs of the assigned topics again, this time logging denials, which `isShown` does not do. With `authorizer.log.only`,
+    // `isShown` passes even without an ACL, so only this second check reports that the ACL is missing.
     const mayDescribe = everyInSteps(assigned, ({ topicName }) => isAllowed(this.services, context, topic, topicName));
     if (!(await runSplit(clock, context, mayDescribe))) {
       const errorMessage = "The group has described topic(s) that the client is not authorized to describe.";

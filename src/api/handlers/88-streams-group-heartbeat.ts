@@ -39,8 +39,8 @@ export class StreamsGroupHeartbeatHandler extends BaseHandler<Services, StreamsG
   readonly minVersion = 0;
   readonly maxVersion = 1;
   /**
-   * A heartbeat shares WAL writes with the requests around it on the connection. Heartbeats arrive between the consumer's offset commits,
-   * which would otherwise have to wait until the heartbeat's write is durable.
+   * Lets a heartbeat share WAL writes with the neighbouring requests on its connection. Heartbeats arrive between the consumer's offset
+   * commits. Without this, those commits would have to wait until the heartbeat's write is durable.
    */
   readonly mayOverlap = true;
   readonly #topics = new StreamsTopics(this.services);

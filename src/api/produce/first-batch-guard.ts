@@ -30,9 +30,9 @@ import type { VerifiedAppend } from "./produce-verification.ts";
 type Services = Pick<ApiServices, "clock" | "relay">;
 
 /**
- * How long a batch that was rejected for an unknown partition blocks its producer's later batches. The batches that were in flight behind
- * it arrive within this time. The time is limited because the rejected batch may never be retried here, if the topic is created on another
- * broker.
+ * If a batch is rejected because its partition is unknown, its producer's later batches are rejected for this long too. That covers the
+ * batches that were already in flight. The block must expire, because the retry of the first batch never arrives here if the topic is
+ * created on another broker.
  */
 const EARLY_REMEMBERED_MS = 30_000;
 
@@ -58,11 +58,11 @@ export class FirstBatchGuard {
     if (isQuiet || log.knowsProducer(producerId)) return false;
     const nowMs = this.#services.clock.monotonicMs();
     const place = placeOf(append);
-    // After records were lost from the log with a WAL, the partition treats every producer as unknown. If the log still has this producer's
-    // preceding sequence number, this batch cannot overtake anything.
+    // If the loss of a WAL has left a gap in the log, the partition treats every producer as unknown. But if the log has the sequence
+    // number just before this batch, the batch cannot overtake an earlier one.
     if (log.hasSequenceOf({ ...place, lastSequence: baseSequence - 1 })) return false;
-    // If the log has lost records, rejections older than 30 s are forgotten. Another broker may have acknowledged the retry of the rejected
-    // batch, and then lost it. That retry would never arrive here.
+    // If the log has lost records, forget rejections that are older than 30 s. Another broker may have acknowledged the retry of a rejected
+    // batch, and then lost it. The producer would never send that batch again.
     if (log.hasGap) this.#refused.forgetBefore(place, nowMs - EARLY_REMEMBERED_MS);
     if (producerId >= 0) {
       const byName = { ...place, topicId: append.topic.name };

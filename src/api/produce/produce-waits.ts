@@ -24,7 +24,7 @@ export type ProduceWaitServices = Pick<
   "clock" | "config" | "fencing" | "gate" | "logger" | "metadata" | "partitions" | "storage"
 >;
 
-/** The error codes of a transaction verification that are fatal neither for the producer nor for its transaction. */
+/** A transaction verification that ends with one of these codes has failed neither the producer nor its transaction. */
 const PASSES_VERIFICATION: ReadonlySet<number> = new Set([
   ErrorCodes.NONE,
   ErrorCodes.NOT_ENOUGH_REPLICAS,
@@ -77,8 +77,9 @@ export class ProduceWaits {
       const reservation = await this.#reserve(produce, ready, timeoutMs);
       if (reservation === undefined) return;
       if (!hasLease(this.#services)) for (const { answer } of ready) answer.errorCode = ErrorCodes.NOT_LEADER_OR_FOLLOWER;
-      // During the wait, the partition may have been frozen for a move to another leader. The batch waits for the outcome instead of being
-      // rejected, because the move may be cancelled. The connection's next request would then be appended, and overtake the rejected batch.
+      // During the wait, the partition may have stopped taking appends because it is moving to another leader. Wait for the outcome instead
+      // of rejecting the batch. If the batch were rejected and the move then cancelled, the connection's next batch would be appended ahead
+      // of it.
       const frozen = ready.filter(isFrozen);
       if (frozen.length === 0) return this.#append(produce, reservation);
       reservation.release();
@@ -96,13 +97,14 @@ export class ProduceWaits {
     const former = append.log;
     append.log = undefined;
     await this.#openFor(produce, append);
-    // The batch is rejected if the partition was reopened or is frozen again. Its transaction was verified only for the former log object.
+    // Reject the batch if the partition has stopped taking appends again, or if its log was reopened. The batch's transaction was verified
+    // only for the former log object.
     if (append.log !== former || isFrozen(append)) append.answer.errorCode ||= ErrorCodes.NOT_LEADER_OR_FOLLOWER;
   }
 
   /**
-   * Checks the batches' schemas against the schema registry. This runs after the transaction verification, because a started verification
-   * keeps a transaction's later batches from overtaking one that must be retried.
+   * Checks the batches' schemas against the schema registry. The transaction verification must come first. Once it has begun, it keeps the
+   * transaction's later batches from overtaking one that must be retried.
    */
   async #confirmSchemas(produce: Produce, timeoutMs: number): Promise<void> {
     const { appends } = produce;
@@ -127,13 +129,13 @@ export class ProduceWaits {
   async #reserve(produce: Produce, ready: readonly PendingAppend[], timeoutMs: number): Promise<Reservation | undefined> {
     const { storage, clock } = this.#services;
     const sizeBytes = ready.reduce(addBytes, 0);
-    // Try to reserve WAL space without waiting first. Every batch of a topic that validates record values takes this slow path, although
+    // First try to reserve WAL space without waiting. If a topic validates record values, all its batches take this slow path, even though
     // the WAL usually has space.
     const atOnce = ready.some(hasValueCheck) ? storage.tryReserve(sizeBytes, ready.length, produce.context.connection) : undefined;
     if (atOnce !== undefined) return atOnce;
     // For a directly connected client, the timeout restarts whenever the queue of producers that wait for WAL space makes progress. A
-    // request that a zone proxy has forwarded gets a fixed timeout instead. The proxy gives up by itself, and its client cannot end the
-    // wait by closing this connection.
+    // request forwarded by a zone proxy gets a fixed timeout instead. The proxy stops waiting after a while anyway, and the client behind
+    // it cannot end the wait by closing this connection.
     const queue = produce.context.relayed === undefined ? storage.admission : undefined;
     const timeout = new CallTimeout(clock, clampDeadline(timeoutMs), produce.context.connection.closed, undefined, queue);
     const beganMs = clock.monotonicMs();

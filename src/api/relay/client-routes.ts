@@ -1,7 +1,7 @@
 /**
- * Directs a client to the zone proxy (relay) in its own availability zone, which is a broker that forwards requests to a leader in another
- * zone. That is done with the leader and replicas in Metadata, and with the preferred read replica (KIP-392). The leader epoch is always
- * the real leader's. A client whose zone has no proxy uses the real leader.
+ * Directs a client to the zone proxy (relay) in its own availability zone. That is a broker which forwards requests to a leader in another
+ * zone. The client is redirected through the leader and replicas in Metadata responses, and through the preferred read replica (KIP-392).
+ * The leader epoch is always the real leader's. A client whose zone has no proxy uses the real leader.
  */
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import { findBroker, findEndpoint } from "../answers.ts";
@@ -37,10 +37,9 @@ export function findLeaderFor(
 }
 
 /**
- * Sends a consumer back to the partition's leader, by returning the leader's node id as the preferred read replica. That is needed if this
- * broker may once have been the consumer's read replica, as a zone proxy, but now neither leads nor proxies the partition. An error would
- * not work, because franz-go and KafkaJS stay with a read replica that returns NOT_LEADER_OR_FOLLOWER. Returns undefined in all other
- * cases.
+ * Sends a consumer back to the partition's leader, by returning the leader's node id as the preferred read replica. This is for a broker
+ * that may have been the consumer's read replica as a zone proxy, but now neither leads nor proxies the partition. In all other cases it
+ * returns undefined. An error would not work, because franz-go and KafkaJS stay with a read replica that returns NOT_LEADER_OR_FOLLOWER.
  */
 export function findWayBack(services: Services, context: RequestContext, topic: TopicView, target: FetchTarget): number | undefined {
   const view = services.metadata.image.getPartition(topic.topicId, target.partition);

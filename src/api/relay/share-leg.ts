@@ -27,7 +27,7 @@ const NO_HEAD = new Uint8Array(0);
 export class ShareLeg {
   /** The partitions that the client fetches from this leader, by `streamKey`. */
   wanted: ReadonlyMap<StreamKey, PartitionPlace> = new Map();
-  /** The partitions that the session at the leader has. */
+  /** The partitions that the leader currently has in this share session. */
   known: ReadonlyMap<StreamKey, PartitionPlace> = new Map();
   readonly #memberId: string;
   #lane: RelayLane | undefined;
@@ -43,7 +43,7 @@ export class ShareLeg {
   }
 
   /**
-   * Sets the lane, which is the stream of this client's forwarded requests to the leader. Call it before each request. If the lane has
+   * Sets the stream (`lane`) on which this client's requests are forwarded to the leader. Call it before each request. If the stream has
    * changed, the leader has ended the old share session, so the next request opens a new one.
    */
   use(lane: RelayLane | undefined): void {

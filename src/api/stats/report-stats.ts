@@ -29,7 +29,10 @@ import { countUploadedBytes, surveyTopics, type TopicSurvey } from "./topic-surv
 type Services = Pick<ApiServices, "admin" | "authorizer" | "clock" | "config" | "metadata" | "partitions" | "ranges">;
 
 const BUSIEST_TOPICS = 20;
-/** The maximum number of topics whose histories are summed for a client that may not see all topics. */
+/**
+ * For a client that may see only some topics, the traffic histories of those topics are summed. This is the most topics for which that is
+ * done.
+ */
 const SUMMED_TOPICS_MAX = 1_000;
 const NAMED_PARTITIONS = 5;
 const NO_RATES = [0, 0, 0, 0] as const;

@@ -1,4 +1,7 @@
-/** Recognizes the records with which applications note how much of their input is done, such as committed offsets. Pure. */
+/**
+ * Recognizes the records in which applications note how much of their input they have processed, such as committed offsets. The functions
+ * do no I/O.
+ */
 import { tryParseJson } from "../../base/text/json.ts";
 import { parseTopicValue } from "../../config/topic-settings.ts";
 import { GROUPS_TOPIC, SHARE_STATE_TOPIC } from "../../config/topics/topic-names.ts";
@@ -37,8 +40,8 @@ export function isCompacted({ configs }: Pick<TopicState, "configs">): boolean {
 }
 
 /**
- * Returns whether all records of the batch look like Kafka Connect's source offsets, whose keys are `["CONNECTOR",{SOURCE PARTITION}]`. The
- * keys are tested because that topic may have any name.
+ * Returns whether all records of the batch look like Kafka Connect's source offsets, whose keys are `["CONNECTOR",{SOURCE PARTITION}]`. It
+ * goes by the keys, because Connect's offsets topic may have any name.
  */
 export function hasConnectOffsets(bytes: Uint8Array, decompress: Decompress): boolean {
   let isEach: boolean | undefined;

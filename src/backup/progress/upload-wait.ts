@@ -1,10 +1,11 @@
 /**
- * Makes a backup wait until the brokers have uploaded all records that they had acknowledged when a given entry (slot) of the metadata log
- * was created. This needs no clock. The key of each uploaded object names the newest entry that its broker knew when it chose the records
- * to upload (`storage/upload/object-keys.ts`). So an upload that names the given entry or a later one has all those records.
+ * Makes a backup wait for the brokers' uploads. It waits for all records that were acknowledged before a given entry (slot) of the metadata
+ * log was created. This needs no clock. The key of each uploaded object names the newest entry that its broker knew when it chose the
+ * records to upload (`storage/upload/object-keys.ts`). So once an upload names the given entry or a later one, that broker's records are
+ * all uploaded.
  *
- * An idle broker uploads nothing, and neither does one that is down or cannot reach the bucket. The two cannot be told apart, so both are
- * reported as unconfirmed.
+ * An idle broker uploads nothing. Neither does a broker that is down or cannot reach the bucket. These cases cannot be told apart, so all
+ * such brokers are reported as unconfirmed.
  */
 import type { AuditedCluster } from "../../audit/audited-cluster.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
@@ -48,11 +49,17 @@ export class UploadWait {
   readonly #image: ClusterImage;
   readonly #startMs: number;
   readonly #provenWalIds = new Set<string>();
-  /** For each broker's WAL id, when this wait last saw an upload from it. That extends the wait, because a further upload may follow. */
+  /**
+   * When the backup last saw an upload from each broker, by WAL id. Each upload extends the wait for that broker, because another may
+   * follow.
+   */
   readonly #heardMs = new Map<string, number>();
   #seenCount: number;
 
-  /** Begins a wait for the records that were acknowledged before the newest entry of the metadata log that has been read. */
+  /**
+   * Begins to wait for uploads. The wait covers all records that were acknowledged before the newest metadata log entry that the backup has
+   * read so far.
+   */
   constructor(options: WaitOptions, world: BackupWorld) {
     this.#options = options;
     this.#world = world;
@@ -62,8 +69,8 @@ export class UploadWait {
   }
 
   /**
-   * Waits for the uploads. Resolves with the partitions whose acknowledged records may still be missing. Rejects with the object store's
-   * Trouble, or the signal's reason.
+   * Waits for the brokers to upload their acknowledged records. Resolves with the partitions whose records may still be missing from the
+   * bucket. Rejects with the object store's error, or with the signal's reason.
    */
   async run(): Promise<readonly OwnedPartition[]> {
     const { cluster, later, uploadIntervalMs, signal } = this.#options;
@@ -81,16 +88,16 @@ export class UploadWait {
       readMs = clock.monotonicMs();
       await cluster.log.readToEnd();
     }
-    // The restore point may also lack records of a partition if the uploads that were tracked for it do not reach its current end offset,
-    // for example because its topic was deleted meanwhile.
+    // The restore point may also lack records if the backup has not seen all of a partition's uploads up to its current end offset. That
+    // happens if the topic was deleted meanwhile, for example.
     const isCutOff = (stream: StreamId): boolean =>
       later.getEnd(stream) !== cluster.log.image.getPartitionState(stream.topicId, stream.partition)?.committedEndOffset;
     return [...open, ...partitions.filter(isCutOff), ...this.#listCreated()];
   }
 
   /**
-   * Returns the partitions that were created after the point's metadata image and before this wait. They may hold the output of
-   * applications, and the point cannot include them.
+   * Returns the partitions that were created after the restore point's copy of the cluster metadata was taken, but before this wait began.
+   * They may hold the output of applications, and the restore point cannot include them.
    */
   #listCreated(): readonly OwnedPartition[] {
     const { base } = this.#options.later;
@@ -131,7 +138,7 @@ export class UploadWait {
 
   #isUploaded({ topicId, partition, nodeId, walId }: OwnedPartition): boolean {
     const { image } = this.#options.cluster.log;
-    // A partition gets another leader only after all its records have been uploaded.
+    // If the partition has moved to another leader, its records are uploaded, because a move requires that.
     if (this.#provenWalIds.has(walId) || image.getPartitionState(topicId, partition)?.ownerWalId !== walId) return true;
     const broker = image.getBroker(nodeId);
     return broker?.walId === walId && isEmptyWalNoted(image, broker);
@@ -139,11 +146,11 @@ export class UploadWait {
 }
 
 /**
- * Returns the ids of the WALs for whose next upload the backup need not wait, because the restore point is consistent without it.
+ * Returns the ids of the WALs whose next upload the backup need not wait for, because the restore point is consistent without it.
  *
- * One round of uploads (a cut) has all records that its WAL had acknowledged. Suppose that all committed offsets and similar progress
- * records in the metadata come from complete rounds of one WAL. The output that was written to that WAL before them is then uploaded too,
- * so that WAL is returned. That is typical of a single broker.
+ * A restore point is consistent if it has all output that was written before its progress records, such as committed offsets. A complete
+ * round of uploads has every record that its WAL had acknowledged by then. So if all uploaded progress records come from complete rounds of
+ * a single WAL, the earlier output in that WAL is uploaded too, and that WAL is returned. This is typical of a single broker.
  */
 function listSelfContained(image: ClusterImage): ReadonlySet<string> {
   const writers = new Set<string>();

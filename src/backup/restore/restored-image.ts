@@ -29,15 +29,15 @@ export interface NewCluster {
 }
 
 /**
- * A restored cluster skips this many leader epochs and producer ids. The original cluster kept running after the backup point, and clients
- * that have seen its later epochs and ids must not meet them again.
+ * A restored cluster skips this many leader epochs and producer ids. The original cluster kept running after the restore point, and clients
+ * have seen its later epochs and ids. The restored cluster must not use those again.
  */
 const SKIPPED_LEADER_EPOCHS = 10_000;
 const SKIPPED_PRODUCER_IDS = 1_000_000_000;
 
 /**
- * For each of Weir's own resource types in the cluster metadata, whether a restore drops its entries. Those that describe the original
- * cluster's brokers or Iceberg tables are dropped. The type of this table forces a decision for each new resource type.
+ * Says for each of Weir's own resource types in the cluster metadata whether a restore drops its entries. Entries that describe the
+ * original cluster's brokers or Iceberg tables are dropped. The compiler demands an entry here for each new resource type.
  */
 const IS_DROPPED: Readonly<Record<keyof typeof OwnResourceType, boolean>> = {
   ACL: false,
@@ -48,12 +48,12 @@ const IS_DROPPED: Readonly<Record<keyof typeof OwnResourceType, boolean>> = {
   SCHEMA_REGISTRY: false,
   TOPIC_HISTORY: false,
   CLUSTER_DEFAULT: false,
-  // A restore keeps these two. The cleanup of orphaned objects needs them. Without them, it would delete the objects that the metadata
-  // refers to only through index objects (pages).
+  // A restore keeps ENDED_EPOCHS and SETTLED_COUNT, because the cleanup of orphaned objects needs them. Without them, it would delete the
+  // objects that the metadata refers to only through index objects (pages).
   ENDED_EPOCHS: false,
   SETTLED_COUNT: false,
-  // The entries of cluster links are not dropped wholesale. The restore fails the links over and deletes them in a separate step, which
-  // keeps the entries that the failed-over topics still need.
+  // The metadata of cluster links is not dropped here. In a separate step, the restore fails each link over and deletes it. That step keeps
+  // the entries that the failed-over topics still need.
   LINK: false,
   LINKED_TOPIC: false,
   LINKED_GROUP: false,

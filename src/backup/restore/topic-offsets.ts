@@ -22,7 +22,7 @@ type Offsets = Map<string, GroupOffset & Pick<CommittedOffset, "topicId">>;
 
 /**
  * Returns the offsets that consumer groups had committed for the topic at the restore point. If `groups` is undefined, all groups are read.
- * Offsets in transactions that were not committed are left out. Rejects with a Trouble.
+ * Offsets in transactions that were not committed are left out. Rejects with a `Trouble` error.
  */
 export async function readGroupOffsets(
   source: TopicSource,

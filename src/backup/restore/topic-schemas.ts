@@ -20,13 +20,13 @@ import { listRanges, readTopic, type TopicSource } from "./topic-reader.ts";
 export interface NeededSchema {
   readonly part: RecordPart;
   readonly version: Version;
-  /** Whether its subject is the topic's own, `TOPIC-key` or `TOPIC-value`. */
+  /** Whether the schema's subject is the topic's own, `TOPIC-key` or `TOPIC-value`. */
   readonly isOwn: boolean;
 }
 
 /**
  * Loads the schema registry's state from the restore point's `_schemas` topic. Returns undefined if it has no schemas. Rejects with the
- * Trouble "backup-damaged", or with one of the object store.
+ * error code "backup-damaged", or with an error of the object store.
  */
 export async function readTopicSchemas(source: TopicSource, image: ClusterImage): Promise<TopicSchemas | undefined> {
   const topic = [...image.topics()].find(isRegistryTopic);
@@ -89,8 +89,8 @@ export class TopicSchemas {
         const version = this.#choose(id, own);
         return version === undefined ? [] : [{ version, count }];
       });
-      // Arbitrary bytes can look like a schema id. For example, the 64-bit key 16,777,216 begins like id 1. So an id of a subject other
-      // than the topic's own counts only if most of the topic's records begin with a known id.
+      // Arbitrary bytes can look like a schema id. For example, the 64-bit key 16,777,216 begins like the id 1. So a schema outside the
+      // topic's own subject counts only if most of the topic's records begin with a known id.
       const isUsual = 2 * named.reduce((sum, { count }) => sum + count, 0) > all;
       const versions = new Set(named.map(({ version }) => version).filter(({ subject }) => isUsual || subject === own));
       const latest = this.state.getVersions(own).findLast(({ isDeleted }) => !isDeleted);

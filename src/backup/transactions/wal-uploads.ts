@@ -19,8 +19,8 @@ export class WalUploads {
   }
 
   /**
-   * The record timestamp up to which every broker has uploaded its WAL: the minimum of each WAL's newest uploaded timestamp. An idle broker
-   * holds it back too, because it cannot be told from one that is unable to upload.
+   * The record timestamp up to which every broker has uploaded its WAL. It is the minimum, over all WALs, of the newest uploaded timestamp.
+   * An idle broker holds this time back too, because it looks the same as a broker that cannot upload.
    */
   get leastMs(): number {
     return Math.min(...this.#newestMs.values());

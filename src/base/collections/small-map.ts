@@ -5,7 +5,8 @@
  * An iterator may miss entries that are added after its creation. If the map had one entry then, the iterator has that entry.
  */
 export class SmallMap<Key extends string | number, Value> implements Map<Key, Value> {
-  // The runtime sizes an object by the assignments in its constructor. Class fields would double the size.
+  // These fields are only declared, and are assigned in the constructor. The runtime sizes an object by its constructor's assignments, and
+  // real class fields would double the size.
   declare private keyOrMap: Key | Map<Key, Value> | undefined;
   declare private value: Value | undefined;
 

@@ -11,7 +11,10 @@ export class RateLimiter {
   /** The monotonic time until which callers must wait, so that the bytes charged so far do not exceed the rate. */
   #paidMs: number;
 
-  /** If the rate is a function, it is called for each part. So a new rate also applies to an amount that is still being charged. */
+  /**
+   * If `bytesPerSecond` is a function, it is called again for every PART_BYTES that are charged. So a new rate also applies to a large
+   * amount that is still being charged.
+   */
   constructor(clock: Clock, bytesPerSecond: number | (() => number)) {
     this.#clock = clock;
     this.#getBytesPerSecond = typeof bytesPerSecond === "number" ? () => bytesPerSecond : bytesPerSecond;

@@ -1,6 +1,6 @@
 /**
- * Lets all callers that wait at the same time share one run of `work`, with the first one's arguments. Runs never overlap. A caller never
- * joins a run that began before its call, because that run may have missed what the caller is looking for.
+ * Wraps `work` so that all callers that are waiting at the same time share one run of it. That run gets the first caller's arguments. Runs
+ * never overlap. A caller never joins a run that began before its call, because that run may have missed what the caller is looking for.
  */
 export function shareNextRun<Args extends readonly unknown[], Result>(
   work: (...args: Args) => Promise<Result>,

@@ -19,7 +19,7 @@ export interface LeaderConnection {
 interface Entry {
   readonly place: Place;
   open: LeaderConnection | undefined;
-  /** When to connect again, by the monotonic clock. It is infinite while the connection opens. */
+  /** When to connect again, by the monotonic clock. It is Infinity while a connection is being opened. */
   retryMs: number;
 }
 

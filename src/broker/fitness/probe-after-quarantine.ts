@@ -1,7 +1,7 @@
 /**
  * Makes a restarted broker prove that it can write to its WAL's bucket before it registers. This applies if its previous process was failed
- * over because such writes failed, which the metadata log records as a quarantine. Such a broker is typically restarted every few seconds.
- * Without the probe, each registration would make it the controller, and would leave an unused node id and WAL behind.
+ * over because such writes failed. The metadata log records that as a *quarantine*. Such a broker is typically restarted every few seconds.
+ * Without the probe, it would become the controller each time that it registers, and leave an unused node id and WAL behind.
  */
 import { createAndDelete } from "../../cluster/fitness/store-probe.ts";
 import type { Config } from "../../config/config.ts";
@@ -14,8 +14,9 @@ import { chooseFirstSide } from "../wal/wire-sides.ts";
 import type { World } from "../world.ts";
 
 /**
- * Creates and deletes a test object in the WAL's bucket, if the metadata log records that this broker's previous process could not write to
- * the object store (a quarantine). It retries like the other requests of a start (`StartRetry`). Rejects with a Trouble.
+ * Checks that the WAL's bucket is writable, by creating and deleting a test object. It does so only if the metadata log records that this
+ * broker's previous process could not write to the object store (a quarantine). It retries like the other requests during a broker's start
+ * (`StartRetry`). Rejects with a `Trouble` error.
  */
 export async function probeAfterQuarantine(config: Config, world: World, image: ClusterImage, retry: StartRetry): Promise<void> {
   const place = chooseFirstSide(config)?.place;

@@ -1,6 +1,6 @@
 /**
- * Constructs the checks that this broker can use the object store, and that clients can reach it. With `cluster.brokers=one` there is no
- * other broker to compare with, so it only reports stalled object store requests.
+ * Constructs two health checks: that this broker can use the object store, and that clients can reach this broker. With
+ * `cluster.brokers=one` there is no other broker to compare with, so only stalled object store requests are reported.
  */
 
 import { PeriodicTasks } from "../../base/periodic.ts";
@@ -33,12 +33,12 @@ interface Findings extends Conditions {
 }
 
 export interface Fitness {
-  /** This is undefined with `cluster.brokers=one`. */
+  /** The check that this broker can use the object store. It is undefined with `cluster.brokers=one`. */
   readonly store: Pick<StoreFitness, "isYielding" | "cannotEvacuate"> | undefined;
   /** Returns why the balancer should not move more partitions to this broker, or undefined if there is no reason. */
   getDoubt(): string | undefined;
   describe(): Findings;
-  /** Call it when the broker serves. */
+  /** Starts the health checks. Call it when the broker begins to serve clients. */
   start(): void;
   /** Stops moving partitions to other brokers. Returns a promise for the hand-over in progress, which does not reject. */
   beginDrain(): Promise<unknown> | undefined;
@@ -86,8 +86,8 @@ export function wireFitness(parts: ServingParts, shared: { readonly meter: WorkM
 }
 
 /**
- * Sorts stalled object store requests by their severity for /readyz. Stalled reads are only a warning, because one object in an archive
- * storage class can make every read fail for a while. Stalled uploads are left out if the storage layer already reports their error.
+ * Decides how /readyz reports stalled object store requests. Stalled reads are only a warning, because one object in an archive storage
+ * class can make every read fail for a while. Stalled uploads are not reported if the storage layer already reports their error.
  */
 function describeStalls(stalls: StallWatch, { storage }: OwnedPartitions): Findings {
   const ofUploads = storage.storeTrouble === undefined ? stalls.describe("uploads", IMPAIRED_AFTER_MS) : undefined;
@@ -168,8 +168,8 @@ function wireAmongOthers(parts: ServingParts, stalls: StallWatch, meter: WorkMet
 }
 
 /**
- * Provides the cluster's folder in each bucket that is probed. A bucket other than the cluster's is opened for its first probe, and stays
- * open.
+ * Gives the health check access to the cluster's folder in each bucket that it probes. Buckets other than the cluster's main one are opened
+ * on first use, and stay open.
  */
 function openFolders({ world, metadata, unwatchedStore }: ServingParts) {
   const sideStores = new Map<string, ObjectStore>();

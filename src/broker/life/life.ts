@@ -2,11 +2,11 @@
  * Starts and stops a broker, and reacts to SIGTERM and to the cloud's notices that the machine will be terminated. `weir start` and the
  * simulator both run it.
  *
- * - Serving: the normal state.
- * - After SIGTERM the broker shuts down gracefully (drains), and ends with "stopped".
- * - After a termination notice the broker leaves the cluster, drains, and ends with "left". The process then does not exit, because its
- *   supervisor would start it again. It executes its program again instead, and is held.
- * - Held: the start is delayed until there has been no notice for 60 s. Any start that finds a termination notice is held too.
+ * - Normally the broker just serves clients.
+ * - After SIGTERM the broker shuts down gracefully (drains). The result is "stopped".
+ * - After a termination notice the broker leaves the cluster and drains. The result is "left". The process does not exit then, because its
+ *   supervisor would start it again. Instead it executes its program again, and that start is held.
+ * - A *held* start waits until there has been no notice for 60 s. Any start that finds a termination notice is held.
  */
 import type { Trouble } from "../../base/trouble.ts";
 import { NoticeWatch, type StandingNotice } from "../../cloud/notice-watch.ts";
@@ -27,12 +27,10 @@ export type LifeEnd =
   | { readonly kind: "fenced"; readonly trouble: Trouble };
 
 const QUIET_MS = 60_000;
-/**
- * The minimum time that is planned for a graceful shutdown after the cloud's termination notice, even if the notice's deadline has passed.
- */
+/** After the cloud's termination notice, a graceful shutdown is given at least this long, even if the notice's deadline has passed. */
 const LEAST_DRAIN_MS = 2_000;
 
-/** Resolves when the broker serves. Rejects with a Trouble if it cannot start. */
+/** Resolves when the broker serves. Rejects with a `Trouble` error if it cannot start. */
 export async function beginLife(config: Config, world: World, options: LifeOptions = {}): Promise<Life> {
   const cloud = world.findCloud();
   if (cloud === undefined) return new Life(await buildBroker(config, world, options), undefined, config, world);
@@ -121,8 +119,8 @@ export class Life {
 
   #judgeDrain(isClean: boolean): LifeEnd {
     if (this.#isStopping) return { kind: "stopped", isClean };
-    // After "left" the process stays alive. That is allowed only if the metadata log records the broker's stop. Otherwise the process must
-    // exit, because other brokers on its machine do not fail over a broker whose process is alive.
+    // The result "left" keeps the process alive although its broker has stopped. That is allowed only if the metadata log has recorded the
+    // stop. Otherwise the process must exit, because the other brokers on its machine do not fail over a broker whose process is alive.
     return isClean && this.broker.isStopRecorded ? { kind: "left" } : { kind: "stopped", isClean: false };
   }
 }

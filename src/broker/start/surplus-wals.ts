@@ -1,10 +1,11 @@
 /**
- * Uploads the WALs that this machine has no broker for any more, because `brokers` was lowered. The machine's first broker does that in
- * step 4 of its start. For example, a machine with three brokers crashes, and is started with two. The file `wal-3` then has the newest
- * records of the third broker, and the WAL replicas that the third broker held for other machines.
+ * Uploads the WALs that are left over on this machine after the setting `brokers` was lowered. The machine's first broker does that in step
+ * 4 of its start. For example, a machine with three brokers crashes, and is started with two. The file `wal-3` then has the newest records
+ * of the third broker, and the WAL replicas that the third broker held for other machines.
  *
- * A file with the right header may also be an old copy. So a WAL is used only if its broker last ran on this machine. Unless that broker's
- * process is known to be gone, it must also fail to respond when it is suspected in the metadata log. Nothing is deleted or formatted.
+ * A file with the right header could still be an old copy. So a WAL is used only if its broker last ran on this machine. That broker must
+ * also be dead: either its process is known to be gone, or it ignores a request in the metadata log to prove that it is alive. Nothing is
+ * deleted or formatted.
  */
 import { keepTrouble, Trouble } from "../../base/trouble.ts";
 import { getWalKind, tryWalKindAt } from "../../config/wal-kinds.ts";
@@ -39,8 +40,8 @@ interface SurplusWal {
 const STALL_MS = 60_000;
 
 /**
- * Uploads the WALs on this machine for which no broker is started any more, and returns their brokers' node ids. It logs a Trouble instead
- * of rejecting, because this broker's own partitions must not wait for a WAL that cannot be uploaded.
+ * Uploads the WALs on this machine for which no broker is started any more, and returns their brokers' node ids. A failed upload is only
+ * logged, because this broker's own partitions must not wait for it.
  */
 export async function retireSurplusWals(step: RenewalStep, wals: MachineWals, retry: StartRetry): Promise<readonly number[]> {
   const found = await findSurplus(step, wals);
@@ -93,8 +94,8 @@ async function findSurplus(step: RenewalStep, wals: MachineWals): Promise<readon
 }
 
 /**
- * Lists the registered brokers that last ran on this machine. A machine is identified by its boot id. So these are the brokers that ran in
- * the current boot, or in the same boot as the previous process on this broker's WAL.
+ * Lists the registered brokers that last ran on this machine, which is identified by its boot id. Two boots count: the current one, and the
+ * one in which this broker's WAL was last used.
  */
 function listFormerNeighbours({ config, world, cluster: { image, previous }, header }: RenewalStep): readonly BrokerState[] {
   const getBootId = (nodeId: number): string => image.getMember(nodeId)?.machineId ?? "";
@@ -104,8 +105,8 @@ function listFormerNeighbours({ config, world, cluster: { image, previous }, hea
 }
 
 /**
- * Reads the headers of this machine's WALs that no broker is started for, by location. These are the files numbered after the used ones,
- * such as `wal-3` with two brokers, and the spare devices.
+ * Reads the headers of the WALs on this machine that no broker uses, and returns them by location. These WALs are the spare devices and the
+ * surplus files, such as `wal-3` on a machine with two brokers.
  */
 async function readUnusedHeaders(
   { config, world, cluster: { image } }: RenewalStep,
@@ -120,8 +121,8 @@ async function readUnusedHeaders(
     return header !== undefined && !(header instanceof Trouble);
   };
   for (let index = used.length; await tryRead(tryWalKindAt(ownPlace)?.deriveForBroker(index)?.describe()); ) index++;
-  // Also reads the locations that the machine's former brokers registered. A device may have been removed from the configuration, and a
-  // file may be missing in the middle of the series.
+  // Also read the WAL locations that this machine's former brokers registered. A device may have been removed from the configuration, and
+  // the numbered WAL files may have a gap.
   const registered = neighbours
     .map(({ nodeId, walId }) => ({ place: image.getMember(nodeId)?.walPlace ?? "", walId }))
     .filter(({ place }) => place.startsWith("block:") || place.replace(/-\d+$/, "") === ownPlace);
@@ -135,8 +136,8 @@ async function readUnusedHeaders(
 }
 
 /**
- * Uploads a WAL for which no broker is started, and the replicas on its device. Returns false if the WAL's broker is alive after all.
- * Rejects with a Trouble.
+ * Uploads a leftover WAL for which no broker is started. It also uploads the replicas of other WALs on the same device. Returns false if
+ * the WAL's broker is alive after all. Rejects with a `Trouble` error.
  */
 async function retire({ world, cluster }: RenewalStep, { place, walId, nodeId }: SurplusWal, retry: StartRetry): Promise<boolean> {
   const { clock, logger, evacuators } = world;
@@ -160,8 +161,8 @@ async function retire({ world, cluster }: RenewalStep, { place, walId, nodeId }:
     if (exitCode !== 0) throw failed(stall.signal.aborted ? "its upload made no progress" : `its upload ended with exit code ${exitCode}`);
     await retry.run("reading the metadata log", () => cluster.log.readToEnd());
   }
-  // If the broker's registration no longer names this WAL, it may have been abandoned without an upload, so the message must not promise
-  // one.
+  // If the broker's registration no longer names this WAL, the WAL may have been abandoned without an upload. The message must then not
+  // claim that its records are in the object store.
   const state = broker?.walId === walId ? "its records are in the object store" : "the cluster no longer uses its WAL";
   logger.info("wal.surplus", `no broker is started for ${place}; ${state}, so it may be deleted`, { walId, nodeId });
   return true;

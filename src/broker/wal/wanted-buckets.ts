@@ -11,8 +11,8 @@ import type { SideTiming } from "../../storage/wal/sides/bucket-side.ts";
 import { CLUSTER_STORE } from "../../storage/wal/sides/wal-side.ts";
 
 /**
- * The minimum interval between WAL writes while the cluster's bucket replaces an unavailable zone bucket. It is the default of
- * `wal.s3.interval.ms`. At a zone bucket's write rate, the requests to the cluster's bucket would cost ten times as much.
+ * The minimum interval between WAL writes while they go to the cluster's bucket because a zone bucket is unavailable. It is the default of
+ * `wal.s3.interval.ms`. Writing to the cluster's bucket as often as to a zone bucket would cost ten times as much.
  */
 const STAND_IN_INTERVAL_MS = 50;
 
@@ -33,16 +33,16 @@ export function listOtherBuckets(config: BucketsConfig): readonly string[] {
 }
 
 /**
- * Lists the buckets, other than the cluster's, that are cleaned of the WAL replicas of departed brokers. It includes all of `zone.buckets`
- * even if this broker's WAL does not use them, because another broker's WAL may have.
+ * Lists the buckets from which the WAL replicas of departed brokers are deleted, apart from the cluster's main bucket. It includes all of
+ * `zone.buckets`. Even if this broker's WAL does not use them, another broker's WAL may have used them.
  */
 export function listSweptBuckets(config: BucketsConfig): readonly string[] {
   return [...new Set([...config.zoneBuckets.map(({ store }) => store), ...listOtherBuckets(config)])];
 }
 
 /**
- * `logged` is a bucket's URL from the metadata log. Returns the URL with which the same bucket is configured now, if its options have
- * changed, for example its endpoint. Returns undefined if the URL is unchanged, or the bucket is not configured.
+ * Returns a bucket's currently configured URL if its options, such as the endpoint, differ from those in `logged`, its URL in the metadata
+ * log. Returns undefined if the URL is unchanged, or if the bucket is not configured.
  */
 export function tryFindNewAddress(config: BucketsConfig, logged: string): string | undefined {
   const stores = listSweptBuckets(config);
@@ -67,7 +67,7 @@ export function findBucketFormatTrouble(config: BucketsConfig, image: FormatSour
   );
 }
 
-/** Why the WAL has no zone bucket to use. */
+/** Returns a message that says why the WAL has no zone bucket to use. */
 export function explainNoBucket({ rack, zoneBuckets }: Config): string {
   if (zoneBuckets.length === 0) return "zone.buckets is not set";
   return rack === undefined || rack === ""

@@ -1,4 +1,7 @@
-/** Constructs what watches and replaces the remote replica (side) of a mirrored or `express:` WAL while the WAL is open. */
+/**
+ * Constructs the components that monitor a WAL's remote replica, and replace it if necessary, while the WAL is open. Mirrored and
+ * `express:` WALs have such a replica.
+ */
 
 import type { Lease } from "../../cluster/lease.ts";
 import type { StreamSides } from "../../cluster/replicas/stream-sides.ts";

@@ -40,8 +40,8 @@ function findListeners(broker: BrokerFacts): Read<readonly ListenerConfig[]> {
   const values = pickSettings(broker, "listeners", "listener.security.protocol.map", "controller.listener.names");
   if (values instanceof Unread) return values;
   const [listeners, protocolMap, controllers] = values;
-  // `parseListeners` rejects 0.0.0.0 here, because without `advertised` it would have to advertise that address. So 0.0.0.0 and :: are
-  // replaced by an empty host, which also means all interfaces. The checks only need to know whether a host is loopback.
+  // Replace the hosts 0.0.0.0 and :: by an empty host, which also means all interfaces. `parseListeners` would reject 0.0.0.0, because it
+  // gets no advertised listeners here and would have to advertise that address. The checks only need to know whether a host is loopback.
   const opened = listeners.replace(/:\/\/(?:0\.0\.0\.0|\[?::\]?)(?=:\d+\s*(?:,|$))/g, "://");
   const input = { listeners: opened, advertised: null, protocolMap, controllerNames: splitList(controllers), sourceOf: () => "the broker" };
   return tryParse("listeners", () => parseListeners(input).listeners);
@@ -161,8 +161,8 @@ const AUTHORIZER: BrokerRule = {
 };
 
 /**
- * Returns whether an ACL for `User:ANONYMOUS` or `User:*` allows too much. Only an ACL for `User:*` on a single resource or prefix is
- * accepted, because that resource may be shared on purpose.
+ * Returns whether an ACL for `User:ANONYMOUS` or `User:*` allows too much. The only acceptable case is `User:*` on one named resource or
+ * prefix, which may be open to everyone on purpose.
  */
 const isTooWide = ({ principal, resourceType, resourceName }: Acl): boolean =>
   principal !== EVERY_USER || resourceType === AclResource.CLUSTER || resourceName === WILDCARD;

@@ -20,7 +20,7 @@ const DEFAULT_URL = "http://127.0.0.1:8080";
 const ASK_EVERY_MS = 200;
 const HTTP_WITHIN_MS = 10_000;
 
-/** Prints "ok" if the broker is serving. Otherwise rejects with the Trouble "not-serving". */
+/** Prints "ok" if the broker is serving. Otherwise rejects with the error code "not-serving". */
 export async function runHealth({ url, wait = 0 }: HealthFlags): Promise<void> {
   if (url !== undefined && !/^https?:$/.test(URL.parse(url)?.protocol ?? ""))
     throw invalidValue("--url", hideSecrets(url), `write the address of http.listener, such as ${DEFAULT_URL}`);

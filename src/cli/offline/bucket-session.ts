@@ -32,7 +32,7 @@ interface Stores {
   readonly open: OpenStore;
 }
 
-/** Opens the cluster in the configured bucket read-only, and runs `body` with it. Rejects with a Trouble. */
+/** Opens the cluster in the configured bucket read-only, and runs `body` with it. Rejects with a `Trouble` error. */
 export function withBucket<T>(options: StartOptions, body: (session: BucketSession) => Promise<T>): Promise<T> {
   const { config } = readConfig(options);
   const { objectStore } = config;

@@ -23,7 +23,9 @@ export interface RepairOptions extends StartOptions {
   readonly output: OutputForm;
 }
 
-/** Runs `weir object repair`. Rejects with a Trouble, for example if records would be lost and `--accept-data-loss` was not given. */
+/**
+ * Runs `weir object repair`. Rejects with a `Trouble` error, for example if records would be lost and `--accept-data-loss` was not given.
+ */
 export async function runRepair({ isLossAccepted, isDryRun, output, ...options }: RepairOptions): Promise<void> {
   const repairs = await withBucket(options, ({ cluster, world }) =>
     planRepairs(cluster, world.crc32c, makeProgress(world.clock, LOG_EVERY_MS)),

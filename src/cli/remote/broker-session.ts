@@ -1,6 +1,6 @@
 /**
- * The session of a subcommand that connects to a broker: a Kafka client from `--bootstrap-server` and `--command-config`, and the output
- * format. Its output waits for a slow reader, and stops when the reader has closed the pipe.
+ * The session of a subcommand that connects to a broker. It has the output format, and a Kafka client built from `--bootstrap-server` and
+ * `--command-config`. Printing waits if stdout's reader is slow, and stops when the reader has closed the pipe.
  */
 
 import { readProcessEnvironment } from "../../base/system/process-environment.ts";
@@ -70,7 +70,7 @@ export interface BrokerSession {
 
 /**
  * Reads the client settings from the flags and the properties file. `option` is the option that named the file, for error messages. Throws
- * a Trouble if they are invalid.
+ * a `Trouble` error if they are invalid.
  */
 export function readSettingsOf(
   flags: Omit<BrokerFlags, "output">,
@@ -99,7 +99,7 @@ function readSubcommandSettings(flags: BrokerFlags, use: RegistryUse | undefined
     if (use !== "optional" || !(error instanceof Trouble)) throw error;
     const settings = readSettingsOf(flags, "--command-config");
     const readHeaders = (): Promise<never> => Promise.reject(error);
-    // The registry settings are invalid, but the subcommand may not need a registry. So it gets one whose every request fails with the
+    // The registry settings are invalid, but the subcommand may not need a registry. So give it a registry whose requests all fail with the
     // settings' error. It must not fall back on the brokers' built-in registry, which may have other schemas under the same ids.
     return { ...settings, registry: { urls: [], readHeaders, tls: undefined } };
   }
@@ -108,7 +108,7 @@ function readSubcommandSettings(flags: BrokerFlags, use: RegistryUse | undefined
 /** A subcommand. It resolves with its exit code, or with nothing for 0. */
 export type Subcommand = (session: BrokerSession) => Promise<number> | Promise<void>;
 
-/** Runs a subcommand and returns its exit code. Rejects with a Trouble. */
+/** Runs a subcommand and returns its exit code. Rejects with a `Trouble` error. */
 export async function withBroker(
   flags: BrokerFlags,
   subcommand: Subcommand,
@@ -128,8 +128,8 @@ export async function withBroker(
 }
 
 /**
- * Returns the error with advice that suits a member of a tenant, if the user is one and the usual advice does not apply to members. The
- * broker is asked for the user's tenant only now, after a failure, and at most once for each client.
+ * Replaces the error's advice if the user belongs to a tenant and the usual advice does not apply to such users. The broker is asked for
+ * the user's tenant only after a failure, and at most once for each client.
  */
 export async function adviseMember(client: KafkaClient, error: Trouble): Promise<Trouble> {
   if (!dependsOnMembership(error.code)) return error;

@@ -135,7 +135,7 @@ export async function listBrokers({ client, output, print }: BrokerSession, { wi
       hasFailed: hasFailed(report),
       host: place?.host ?? null,
       port: place?.port ?? null,
-      // The broker's own count is preferred, because Metadata leaves out the topics that this user may not describe.
+      // Prefer the partition count that the broker reports. A count from Metadata would miss the topics that this user may not describe.
       partitions: partitions ?? leaders.filter((leaderId) => leaderId === report.id).length,
       wal: wal === "" ? null : wal,
       walId: walId === "" ? null : walId,

@@ -101,9 +101,9 @@ async function listVisibleTenants(client: KafkaClient): Promise<readonly TenantR
 }
 
 /**
- * Returns the resource type that a role needs and that `scope`, the resources of the grant, lacks. For example, the role "consumer" needs a
- * topic and a consumer group. Returns undefined if nothing is missing. Unlike `findMissingType`, it demands no group for a grant that
- * shares a topic with another tenant, because that tenant uses its own groups.
+ * Returns a resource type that the role needs but the grant's resources (`scope`) lack, or undefined if nothing is missing. For example,
+ * the role "consumer" needs a topic and a consumer group. Unlike `findMissingType`, it demands no group if the grant shares a topic with
+ * another tenant, because that tenant uses its own groups.
  */
 export async function findMissingScope(
   client: KafkaClient,
@@ -117,8 +117,8 @@ export async function findMissingScope(
   if (sharings.includes(undefined)) return missing;
   const visible = new Set((await listVisibleTenants(client)).map(({ name }) => name));
   const areOwned = sharings.every((sharing) => visible.has(sharing!.owner));
-  // The grant counts as sharing between tenants if the user can see all tenants that own the topics, or all tenants that will read them.
-  // The second case is an administrator who accepts a shared topic, and who can see only the reading tenant.
+  // The grant counts as sharing between tenants in two cases. Either the user can see all tenants that own the topics, or the user can see
+  // all tenants that will read them. The second case is an administrator of the reading tenant who accepts a shared topic.
   return areOwned || sharings.every((sharing) => visible.has(sharing!.reader)) ? undefined : missing;
 }
 

@@ -1,6 +1,6 @@
 /**
  * Finds the changes of topics that permanently destroy rows of their Iceberg tables. The command line and the HTTP API make such a change
- * only if the user accepts the loss. Each result is a sentence that describes the loss. The functions reject with a Trouble.
+ * only if the user accepts the loss. Each result is a sentence that describes the loss. The functions reject with a `Trouble` error.
  */
 import { Trouble } from "../../base/trouble.ts";
 import { TABLE_RETENTION_SETTING } from "../../config/tables/topic-table.ts";
@@ -15,14 +15,14 @@ import { findTableRisk } from "./table-fates.ts";
 import { dropTable, listTables, losesRows } from "./tables.ts";
 
 /**
- * The error codes of a dry run of a table drop that can be ignored. With them, either there is no table to lose, or deleting the topic will
- * fail too.
+ * The errors that can be ignored when the drop of a table is tested with a dry run. Each means either that there is no table to lose, or
+ * that deleting the topic will fail too.
  */
 const HARMLESS: ReadonlySet<string> = new Set(["no-table", "unknown-topic-or-partition", "topic-authorization-failed"]);
 
 /**
- * Describes the table rows that deleting these topics would lose. Nothing is lost if the deletion can be undone, and all brokers keep the
- * tables of deleted topics. A purge also removes earlier deleted topics of these names.
+ * Describes the table rows that deleting these topics would lose. Nothing is lost if the deletion can be undone and all brokers keep the
+ * tables of deleted topics. A purge also removes any topics of the same names that were deleted earlier.
  */
 export async function findDeletionLosses(client: KafkaClient, names: readonly string[], isPurged: boolean): Promise<string[]> {
   const deleted = await (isPurged ? client.retrying(() => listDeleted(client)) : tryInTime(client.options.clock, listDeleted(client)));

@@ -28,7 +28,7 @@ export interface CollectedReport {
   readonly parts: Readonly<Record<string, unknown>>;
 }
 
-/** Rejects with a Trouble if no broker accepts the connection and the login. */
+/** Rejects with a `Trouble` error if no broker accepts the connection and the login. */
 export async function collectReport({ options }: KafkaClient, timeoutMs: number): Promise<CollectedReport> {
   using run = new ReportRun(options, timeoutMs);
   const first = run.makeClient();

@@ -22,8 +22,8 @@ export const makeCache = <Value>(): LruCache<Value> => new LruCache(MAX_CHARACTE
 const invalid = (message: string): Trouble => nonRetryable("schema-invalid", message);
 
 /**
- * A cache of schemas for one user. It must not be shared, because they were read with that user's permissions. Its methods reject with a
- * Trouble.
+ * A cache of schemas for one user. It must not be shared, because the schemas were read with that user's permissions. Its methods reject
+ * with a `Trouble` error.
  */
 export class SchemaCache {
   readonly #registry: RegistryClient;

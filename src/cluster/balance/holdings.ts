@@ -1,4 +1,7 @@
-/** Which broker leads which partitions in one metadata image, and which of them the balancer may move. It is made for one plan. */
+/**
+ * An index of which broker leads which partitions, and which of them the balancer may move. It reflects one version of the metadata, and is
+ * built anew for each plan.
+ */
 
 import { forEachInSlices } from "../../base/collections/in-slices.ts";
 import type { TimeSlices } from "../../base/time-slices.ts";

@@ -41,7 +41,7 @@ export class Participant {
     this.#received = metrics.counter("weir_balance_partitions_total", "Partitions that were to move to this broker because it had joined.");
     brokers.handle(GIVE, (from, batches) => this.#giveAll(from, batches));
     brokers.handle(SHARE, async (_from, { asked }) => this.#noteShare(asked));
-    // If an operator moves partitions away from a new broker, the balancer must stop moving partitions to it for being new.
+    // The balancer fills a new broker with partitions. It must stop doing so once an operator has moved partitions away from that broker.
     moves.onRequested(() => {
       this.#share = "taken";
     });

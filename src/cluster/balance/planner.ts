@@ -1,4 +1,7 @@
-/** The loop of the broker that plans partition moves. It collects all brokers' load, cordons a slow one, and calls the balancer. */
+/**
+ * The balancer's main loop, which runs on the one broker that plans partition moves. It collects the load of all brokers, cordons any
+ * broker that is slow, and calls the balancer.
+ */
 import type { Clock } from "../../base/clock.ts";
 import { PeriodicTasks } from "../../base/periodic.ts";
 import { ignoreTrouble, Trouble } from "../../base/trouble.ts";
@@ -32,13 +35,16 @@ export interface PlannerOptions extends SurveyOptions {
   readonly onBug: (error: unknown) => void;
 }
 
-/** The request for the balancer's report, which any broker sends to the planner. The reply is null if the receiver is not the planner. */
+/**
+ * The request for the balancer's report. Any broker may send it to the broker that plans partition moves. The reply is null if the receiver
+ * is not that broker.
+ */
 export const BALANCE = peerCall<BalanceRequest, BalanceReport<StreamId> | null>("balance");
 
 const MARK_WITHIN_MS = 2_000;
 /**
- * If a broker's volume is still slow, its cordon is renewed this long before it expires. Without the renewal, partitions would return to
- * the broker for a moment.
+ * The balancer cordons a broker whose volume is slow, so that it gets no partitions. If the volume is still slow, the cordon is renewed
+ * this long before it expires. Otherwise partitions would return to the broker for a moment.
  */
 const RENEW_BEFORE_MS = 60_000;
 
@@ -46,7 +52,7 @@ export class Planner {
   readonly #options: PlannerOptions;
   readonly #tasks: PeriodicTasks;
   readonly #slow = new SlowBrokers();
-  /** The poller of all brokers' load. It exists only while this broker is the planner. */
+  /** The poller of all brokers' load. It exists only while this broker is the one that plans partition moves. */
   #survey: Survey | undefined;
 
   constructor(options: PlannerOptions) {
@@ -79,7 +85,7 @@ export class Planner {
     this.#tasks.nowAndEvery(getPauseMs, () => this.#tick());
   }
 
-  /** Asks the broker that plans partition moves for the balancer's report. Rejects with the Trouble "planner-unreachable". */
+  /** Asks the broker that plans partition moves for the balancer's report. Rejects with the error code "planner-unreachable". */
   async describe(question: BalanceRequest, deadlineMs: number): Promise<BalanceReport<StreamId>> {
     const { metadata, peers, brokers, nodeId } = this.#options;
     const plannerId = findPlanner(metadata.image, peers, nodeId) ?? nodeId;

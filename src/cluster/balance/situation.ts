@@ -34,16 +34,16 @@ export type IsHomeDue = (zone: string) => boolean;
 
 export interface PlanRequest {
   /**
-   * Returns whether the difference in load between two brokers has lasted long enough for partitions to move. It is not called if the
-   * target is a new broker.
+   * Returns whether the loads of two brokers have differed for long enough to move partitions from one to the other. It is not called if
+   * the receiving broker is new.
    */
   readonly isDue: IsDue;
   readonly isHomeDue: IsHomeDue;
   /** The zones into which partitions may be moved in this round, if a topic has too few partitions there. */
   readonly gapZones: readonly string[];
   /**
-   * Returns the last time at which the balancer found no movable partition on this overloaded broker, or 0 if that has never happened. Such
-   * brokers are considered last, because only a few brokers may give partitions away in one round.
+   * Returns when the balancer last failed to find a partition to move off this overloaded broker, or 0 if it never has. Such brokers are
+   * considered last, because only a few brokers may give partitions away in one round.
    */
   readonly getStuckMs: (nodeId: number) => number;
   /** Asks a broker for the load of its partitions that have traffic. Resolves with undefined if it does not respond. */
@@ -69,8 +69,8 @@ export class Situation {
   #gaps: ReadonlyMap<string, readonly string[]> | undefined;
 
   /**
-   * `isAnswering` tells whether a broker of an earlier release, which reports no load, is reachable. `localIds` has the ids of the topics
-   * whose producers stay in their own zones (`local-topics.ts`).
+   * `isAnswering` tells whether a broker is reachable. It is needed for brokers of earlier releases, which report no load. `localIds` has
+   * the ids of the topics whose producers stay in their own zones (`local-topics.ts`).
    */
   constructor(
     image: ClusterImage,
@@ -157,7 +157,7 @@ export class Situation {
       ? await planSpread({ usages: this.usages, mean, holdings, spread, gaps: this.listGaps(), zones, askWork })
       : [];
     if (fillings.length > 0) return { batches: fillings, obstacles: [] };
-    // A new broker may already have its share of the partitions, if it started with the others or has received some in a failover.
+    // A new broker may already lead its fair number of partitions, if it started together with the others or received some in a failover.
     const usages = this.usages.map((usage): Usage => {
       const hasShare = usage.share === "wanted" && !this.lacksPartitions(usage.nodeId, false);
       return hasShare ? { ...usage, share: "taken" } : usage;

@@ -2,8 +2,9 @@
 import { Trouble } from "../../base/trouble.ts";
 
 /**
- * Returns "store-full" if the error or any of its causes is a full object store, for example for a request that was held back because of
- * it. Returns "store" for other errors of the object store, and otherwise undefined.
+ * Returns "store-full" if the error, or any error in its chain of causes, says that the object store is full. Returns "store" for other
+ * errors of the object store, and otherwise undefined. The causes matter for a request that was only held back by a full store, for
+ * example.
  */
 export function findStoreCause(trouble: unknown): "store" | "store-full" | undefined {
   if (!(trouble instanceof Trouble)) return undefined;

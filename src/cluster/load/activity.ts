@@ -11,8 +11,8 @@ const ALL_SAMPLES = 2 ** 30 - 1;
 /** Clients count as regular if they were active in `activeSamples` samples that span at least `spanSamples`. Less could be one burst. */
 const REGULAR = { activeSamples: 3, spanSamples: 5 };
 /**
- * A partition's clients still count as regular if their current silence exceeds their longest earlier pause by up to this many samples of 2
- * s. The reason is that a slow partition move blocks the clients before the old leader reports their activity to the new one.
+ * A partition's clients still count as regular if their current silence is at most this many 2 s samples longer than their longest earlier
+ * pause. This allows for a slow partition move, which blocks the clients before the old leader reports their activity to the new one.
  */
 const HAND_OVER_SAMPLES = 2;
 

@@ -1,18 +1,18 @@
 /**
  * Detects that the volume of this broker's WAL is slow. It times all writes to the local device, including those for other brokers' WAL
- * replicas. No time that is spent on another machine is included. Brokers send each other their write latency, and whether their volume
- * counts as slow, in their responses to pings.
+ * replicas. Time spent on other machines is not included. In their responses to pings, brokers tell each other their write latency, and
+ * whether their volume counts as slow.
+ *
+ * A write's *delay* is its latency minus an allowance for load. The allowance is the time that the volume needs for the bytes in flight, at
+ * half its nominal throughput. For example, with 8 MB in flight on a volume of 125 MB/s, the allowance is 128 ms. A write of 100 ms then
+ * shows only load. Moving a replica to another volume would not help, because the load would move with it.
  *
  * The volume is slow if, in 60 of the last 80 s, its median write delay was at least 20 ms and at least three times the latency of the
  * other brokers' volumes. If all volumes are slow, none counts as slow, so nothing moves. If their delay reaches 100 ms, each broker only
  * warns.
  *
- * The delay of a write is its latency minus the time that the volume needs for the bytes in flight, at half its nominal throughput. For
- * example, 8 MB in flight on a volume of 125 MB/s excuse 128 ms. A write of 100 ms then shows only load, and that load would follow a
- * replica to the next volume.
- *
- * While any volume looks slow, every broker makes small test writes to its own. So an idle volume is not mistaken for a good one, and can
- * serve as a reference.
+ * While any volume looks slow, every broker makes small test writes to its own volume. That keeps an idle volume from being mistaken for a
+ * fast one, and lets it serve as a reference.
  */
 import type { Clock } from "../../base/clock.ts";
 import { HoldDown } from "../../base/hold-down.ts";
@@ -43,7 +43,7 @@ export const SLOW_WRITE = { leastMs: 20, timesOthers: 3 };
  * covers 2 s.
  */
 const SAMPLES = { window: 40, slow: 30, quick: 5 };
-/** The write delay that is slow for any kind of volume. No healthy volume takes this time for a write. */
+/** A write that takes this long is slow on any kind of volume. */
 const SLOW_FOR_ANY_MS = 100;
 const ALLOWED_RATE_SHARE = 0.5;
 
@@ -93,9 +93,9 @@ export class VolumeWatch {
   }
 
   /**
-   * The volume's write latency that this broker reports in pings, or undefined before the first write. A volume that counts as slow reports
-   * its last slow sample. It may be quick now only because other brokers have moved their WAL replicas away, and they would otherwise move
-   * them back at once.
+   * The volume's write latency that this broker reports in pings, or undefined before the first write. While the volume is classed as slow,
+   * its last slow sample is reported. The volume may be fast now only because other brokers have moved their WAL replicas off it. A fresh
+   * sample would make them move those replicas straight back.
    */
   get pulse(): VolumePulse | undefined {
     if (this.#verdict !== undefined) return { writeMs: this.#verdict.writeMs, isSlow: true };
@@ -113,8 +113,8 @@ export class VolumeWatch {
   }
 
   /**
-   * Sets the one listener that receives the delay of each write to the volume. The delay is the write's latency minus the time that the
-   * bytes in flight explain.
+   * Sets the one listener that receives the delay of each write to the volume. The delay is the write's latency minus the time needed to
+   * transfer the bytes that were in flight.
    */
   onDelay(listener: (delayMs: number) => void): void {
     this.#onDelay = listener;
@@ -140,8 +140,8 @@ export class VolumeWatch {
     this.#samples = [...this.#samples.slice(1 - SAMPLES.window), isSlow];
     this.#lateSamples = [...this.#lateSamples.slice(1 - SAMPLES.window), !isBusy && (delayMs ?? 0) >= SLOW_FOR_ANY_MS];
     if (isSlow) this.#noteSlow({ writeMs: writeMs!, othersMs: usualMs }, now.atMs);
-    // A sample counts towards the end of the "slow" state only if its writes were really quick. It is not enough that load explains the
-    // latency, that there were no writes, or that the other volumes have become slow too.
+    // A volume that is classed as slow recovers only through samples whose writes were really fast. A sample does not count just because
+    // load explains its latency, because it had no writes, or because the other volumes have become slow too.
     else if (writeMs !== undefined) this.#noteNotSlow(writeMs < SLOW_WRITE.leastMs || this.#isLike(writeMs, usualMs), now.atMs);
   }
 
@@ -153,8 +153,8 @@ export class VolumeWatch {
   }
 
   /**
-   * Returns whether this volume is about as quick as the others. It is compared with their latency when it was last found slow, or with
-   * their current latency if that is lower.
+   * Returns whether this volume is about as fast as the other brokers' volumes. The comparison uses their current latency, or their latency
+   * when this volume was last found slow, whichever is lower.
    */
   #isLike(writeMs: number, usualMs: number | undefined): boolean {
     return writeMs < 2 * Math.min(usualMs ?? Number.POSITIVE_INFINITY, this.#verdict?.othersMs ?? 0);
@@ -183,7 +183,10 @@ export class VolumeWatch {
     this.#options.logger.info("wal.volume-quick", "the volume of this broker's WAL is as quick as the others again", { slowMs });
   }
 
-  /** Returns for how much longer the volume counts as slow even if it is quick again. That time grows each time it becomes slow again. */
+  /**
+   * Returns how much longer the volume must stay classed as slow, even if its writes are fast again. This minimum period grows each time
+   * that the volume turns slow again.
+   */
   #getHoldMs(sinceMs: number): number {
     return sinceMs + this.#holdDown.holdMs - this.#options.clock.monotonicMs();
   }

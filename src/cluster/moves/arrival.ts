@@ -1,13 +1,14 @@
 /**
- * Keeps partitions away from a broker whose advertised address does not lead to it yet, as after a restart behind a DNS cache or a load
- * balancer. The broker is cordoned as `unproven` meanwhile. No client waits for this check.
+ * Keeps partitions away from a broker until its advertised address works. After a restart, a DNS cache or a load balancer may still send
+ * clients elsewhere. Meanwhile the broker is cordoned with the reason `unproven`, so it gets no partitions. No client waits for this check.
  *
- * - Brokers with partitions connect to this broker, on the listeners that their clients use. A failure counts only if this broker reaches
- *   the same listener of that broker. Otherwise the network keeps brokers from client listeners, and the failure says nothing.
+ * - Brokers that lead partitions try to connect to this broker, on the listeners that their own clients use.
+ * - If broker 2 cannot connect, that counts only if this broker can reach the same listener of broker 2. Otherwise the network probably
+ *   keeps all brokers away from client listeners, and the failure says nothing.
  * - If this broker's host name belonged to another machine before, it also waits until the clients' DNS caches have expired.
  * - The cordon expires. After that, `../fitness/reachability.ts` judges the broker by whether clients connect.
  *
- * The cordon `unreachable` ends by the same check. Decision 48 in docs/decisions has the reasons.
+ * The same check ends a cordon with the reason `unreachable`. Decision 48 in docs/decisions explains the design.
  */
 import type { Clock } from "../../base/clock.ts";
 import { formatHostAndPort, tryParseAddress } from "../../base/ip-address.ts";
@@ -26,7 +27,12 @@ import type { Logger } from "../../telemetry/telemetry.ts";
 
 type Listener = BrokerState["listeners"][number];
 
-/** Who advertised this broker's address before: nobody, a process that could be reached in the same way, or one on another machine. */
+/**
+ * Who advertised this broker's address before it started:
+ * - "none": nobody.
+ * - "same-place": a broker that clients reached by the same route.
+ * - "other-place": a broker on another machine, to which cached DNS entries may still point.
+ */
 export type Predecessor = "none" | "same-place" | "other-place";
 
 export interface ArrivalOptions {
@@ -55,7 +61,7 @@ export interface ArrivalOptions {
  */
 export const DIAL = peerCall<{ readonly slot: number; readonly names?: readonly string[] | undefined }, readonly string[]>("dial");
 
-/** This broker's wait until its advertised address works. The times are those of the monotonic clock. */
+/** The state of this broker while it waits for its advertised address to work. The times are from the monotonic clock. */
 interface Wait {
   readonly mark: "unproven" | "unreachable";
   readonly sinceMs: number;
@@ -71,28 +77,25 @@ const DIAL_WITHIN_MS = 2_000;
 const ASK_WITHIN_MS = DIAL_WITHIN_MS + 1_000;
 const MARK_WITHIN_MS = 5_000;
 const EVERY_MS = { untried: 100, waiting: 1_000 };
-/**
- * If no other broker has responded to the request to test this broker's advertised address within this time, the address is assumed to
- * work.
- */
+/** This broker asks the other brokers to test its advertised address. If none responds within this time, the address is assumed to work. */
 const TRIED_WITHIN_MS = 5_000;
 /**
- * The minimum time for which this broker's advertised address must fail before it hands its partitions over, so that one failed connection
- * does not cause that.
+ * This broker hands its partitions over only after its advertised address has failed for this long. So a single failed connection is not
+ * enough.
  */
 const SHED_AFTER_MS = 2_500;
 /** The time for which a listener counts as used after a client last reached it. It allows for clients that pause. */
 const USED_WITHIN_MS = 600_000;
 const LONGEST_WAIT_MS = 300_000;
 /**
- * The maximum time for which /readyz fails because this broker's advertised address does not work yet. There is a limit because a load
- * balancer may route only to ready brokers. It is below the two minutes that scripts commonly wait for readiness.
+ * /readyz fails for at most this long while this broker's advertised address does not work yet. A limit is needed because a load balancer
+ * may route only to ready brokers. The value is below the two minutes that scripts commonly wait for readiness.
  */
 const LONGEST_UNREADY_MS = 115_000;
 
 /**
- * Finds out who advertised this broker's addresses before. Call it before this broker registers, which may replace the former broker's
- * registration.
+ * Finds out whether an earlier broker advertised the same addresses as this one, and whether DNS may still point to that broker's host.
+ * Call it before this broker registers, because registering may overwrite the earlier broker's entry.
  */
 export function findPredecessor(image: ClusterImage, own: readonly Pick<Listener, "host" | "port">[], peerHost: string): Predecessor {
   const listShared = ({ listeners }: BrokerState) =>
@@ -122,13 +125,11 @@ export class Arrival {
   #steps: PeriodicTask | undefined;
   #wait: Wait | undefined;
   /**
-   * True once this broker has reported ready while its advertised address did not work yet. It then stays ready. Otherwise it would drop
-   * out of its load balancer when the next broker restarts.
+   * True once this broker has reported ready although its advertised address did not work yet. From then on it stays ready. Otherwise it
+   * would drop out of its load balancer when the next broker restarts.
    */
   #hasBeenReady = false;
-  /**
-   * True if the last wait for this broker's advertised address has ended, for example by a timeout, while the address still did not work.
-   */
+  /** True if this broker last gave up waiting for its advertised address to work, for example after a timeout. */
   #hasWaitedInVain = false;
 
   constructor(options: ArrivalOptions) {
@@ -138,13 +139,15 @@ export class Arrival {
     peers.handle(DIAL, async (from, { slot, names }) => {
       await metadata.reach(slot);
       const used = listReached(clock.monotonicMs() - USED_WITHIN_MS);
-      // If no client has used any listener here, try all of the sender's listeners. This broker may have received its partitions a
-      // moment ago, so that their clients have not come yet.
+      // Normally only the sender's listeners that clients use on this broker are tried. If clients have used none yet, try all of them.
+      // This broker may have received its partitions only a moment ago.
       return this.#listFailing(from, names ?? (used.length > 0 ? used : undefined));
     });
   }
 
-  /** Starts checking that this broker's advertised address leads to it. Call it when the broker begins to serve. */
+  /**
+   * Starts checking that connections to this broker's advertised address really reach this broker. Call it when the broker begins to serve.
+   */
   start(): void {
     const { metadata, predecessor, dnsTtlMs, clock } = this.#options;
     if (allows(metadata.image, "balance") && this.#listOwners().length > 0) {
@@ -161,8 +164,8 @@ export class Arrival {
   }
 
   /**
-   * Cordons this broker as `unreachable`. The cordon ends after `pauseMs`, or later when the advertised address works. Rejects with a
-   * Trouble.
+   * Cordons this broker with the reason `unreachable`, so that it gets no partitions. The cordon ends once `pauseMs` has passed and the
+   * advertised address works. Rejects with a `Trouble` error.
    */
   async markUnreachable(pauseMs: number): Promise<void> {
     const sinceMs = this.#options.clock.monotonicMs();
@@ -170,8 +173,8 @@ export class Arrival {
     try {
       await this.#mark(wait);
     } finally {
-      // Start the wait that later removes the cordon even if the write has failed, because a write that timed out may still take effect.
-      // This replaces any wait for the cordon `unproven`, and removes that cordon too when it ends.
+      // Start waiting to remove the cordon even if recording it has failed, because a request that timed out may still take effect. This
+      // wait replaces any wait for the cordon `unproven`. When it ends, both cordons are removed.
       this.#wait = wait;
       this.#steps?.wake();
     }
@@ -190,7 +193,7 @@ export class Arrival {
   }
 
   /**
-   * True if this broker is cordoned as `unreachable`, its backoff has passed, and it now only waits for its advertised address to work.
+   * True if only the test of its advertised address still keeps this broker cordoned as `unreachable`, because its backoff has passed.
    * /readyz must succeed then. Otherwise a load balancer might never route to the broker, and the address would never work.
    */
   get awaitsReadiness(): boolean {
@@ -199,8 +202,8 @@ export class Arrival {
   }
 
   /**
-   * The reason why /readyz fails, if this broker is still waiting for its advertised address to work. That pauses a rolling restart, for as
-   * long as stopping the next machine would leave too few brokers that clients can reach.
+   * The reason why /readyz fails while this broker waits for its advertised address to work. Failing /readyz pauses a rolling restart. It
+   * fails only for as long as stopping the next machine would leave too few brokers that clients can reach.
    */
   get problem(): string | undefined {
     const { metadata, nodeId } = this.#options;
@@ -253,7 +256,10 @@ export class Arrival {
     wait.isMarked = true;
   }
 
-  /** Ends the wait for the advertised address and removes its cordon, including one whose write had timed out. */
+  /**
+   * Ends the wait for this broker's advertised address, and uncordons the broker. It also removes a cordon that took effect although the
+   * request to record it had timed out.
+   */
   async #end(wait: Wait): Promise<void> {
     const { metadata, isAddressTaken } = this.#options;
     const own = getOwnRegistration(this.#options);
@@ -283,8 +289,8 @@ export class Arrival {
     // Prefer brokers on other machines, because a connection from this machine passes no firewall.
     const remote = answering.filter(({ nodeId }) => !shareMachine(metadata.image, ownId, nodeId));
     const asked = (remote.length > 0 ? remote : answering).slice(0, ASKED_BROKERS);
-    // A broker of an earlier release does not support the `DIAL` request. While no listener is known to fail (`names` is undefined), its
-    // error counts as a report that all listeners work.
+    // A broker of an earlier release rejects the `DIAL` request as unsupported. That error counts as a report that all listeners work, but
+    // only while no listener is known to fail (`names` is undefined).
     const excuse = (error: unknown) => (keepTrouble(error).code === "peer-unsupported" && names === undefined ? [] : undefined);
     const responses = await Promise.all(asked.map((owner) => ask(owner).catch(excuse)));
     if (responses.some((failed) => failed !== undefined)) return [...new Set(responses.flatMap((failed) => failed ?? []))];

@@ -35,8 +35,8 @@ export class OfflinePartitions {
    */
   #downSlots = new Map<number, number>();
   /**
-   * The timing of the error messages about a down broker's offline partitions, by the id of its WAL. `firstMs` is when the first one may be
-   * logged. `nextMs` has, for each cause of the delay, when it may be logged again.
+   * Says when to log that a failed broker's partitions are offline, by the id of that broker's WAL. `firstMs` is the earliest time for the
+   * first message. `nextMs` has the earliest time for the next message, separately for each reason why the failover is delayed.
    */
   #logTimes = new Map<string, { readonly firstMs: number; readonly nextMs: Map<WalWait["cause"], number> }>();
 

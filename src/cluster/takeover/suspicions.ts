@@ -6,8 +6,8 @@
  * 3. If the log has no response after `takeover.wait.ms`, broker 2 may be failed over.
  *
  * This file opens suspicions, responds to those against this broker, and says when a suspect's time is up.
- * It writes nothing below cluster format 6. It also writes nothing before this broker serves, because a broker's first change must be the
- * one that records its WAL as open.
+ * It writes nothing while the cluster's format version is below 6. It also writes nothing until this broker serves clients, because a
+ * broker's first metadata change must be the one that records its WAL as open.
  */
 import { longestPauseMs } from "../../base/backoff.ts";
 import type { Clock } from "../../base/clock.ts";
@@ -40,11 +40,11 @@ export interface SuspicionsOptions {
 
 export interface OpenSuspicion {
   readonly slot: number;
-  /** The time left for a broker that is suspected of having failed to show that it is alive. It is 0 or less after the deadline. */
+  /** How much longer the suspected broker has to show that it is alive. It is 0 or less after the deadline. */
   readonly leftMs: number;
   /**
-   * True if the suspicion that the other broker has failed was written to the metadata log before this broker registered, and this broker
-   * has since watched it go unanswered for `takeover.wait.ms`.
+   * True if the metadata log already reported the other broker as unresponsive before this broker registered. In addition, this broker must
+   * itself have waited `takeover.wait.ms` in vain for a response.
    */
   readonly isInherited: boolean;
 }
@@ -65,9 +65,9 @@ interface Watched {
   heardMs: number;
   wellMs: number;
   /**
-   * True if a broker that is suspected of having failed gets extra time to prove that it is alive. It gets that time if a third of the
-   * brokers have just failed, because overload may be the cause. The value is fixed when the suspicion is first seen. Otherwise brokers
-   * that fail together would delay each other's failover.
+   * True if the suspected broker gets extra time to prove that it is alive. It gets that time if a third of the brokers have just failed,
+   * because overload may be the cause. This is decided once, when this broker first sees the suspicion. Otherwise brokers that fail
+   * together would delay each other's failover.
    */
   readonly isProtected: boolean;
 }
@@ -84,20 +84,20 @@ interface Doubt {
   /** The earliest monotonic time at which a broker that seems to have failed may again be asked to prove that it is alive. */
   nextMs: number;
   /**
-   * True if a broker that does not respond to pings has nevertheless written to the metadata log. It has either reported another broker as
-   * unresponsive, or responded to such a report about itself. So it is alive, and the network between the brokers is at fault.
+   * True if the broker ignores pings, but has written to the metadata log. It has either reported another broker as unresponsive, or
+   * responded when it was reported itself. So it is alive, and the network between the brokers is at fault.
    */
   hasSpoken: boolean;
 }
 
 /**
- * A broker that is suspected of having failed normally has `takeover.wait.ms` to show that it is alive. It gets at least this long when it
- * is likely to be slow, such as after an outage of the bucket.
+ * A suspected broker normally has `takeover.wait.ms` to show that it is alive. It gets at least this long if it is likely to be slow, for
+ * example after an outage of the bucket.
  */
 export const LONG_WAIT_MS = 10_000;
 /**
- * A broker that is suspected of having failed gets at least this long to show that it is alive if its network was saturated. Such a broker
- * may lose several packets in a row.
+ * If a suspected broker's network was saturated, it gets at least this long to show that it is alive. Such a broker may lose several
+ * packets in a row.
  */
 const BUSY_WAIT_MS = 5_000;
 /**
@@ -112,8 +112,8 @@ const FIRST_CONTACT_MS = 1_000;
  */
 const JOINING_MS = 3_000;
 /**
- * After this broker regains access to the bucket, it waits this long before it suspects other brokers that still report having no access.
- * The outage may have hit all brokers, and the others need a moment to recover.
+ * After this broker regains access to the bucket, it waits this long before it treats other brokers without access as failed. The outage
+ * may have hit all brokers, and the others need a moment to recover.
  */
 const AFTER_OUTAGE_MS = 2_000;
 /**
@@ -134,8 +134,8 @@ export class Suspicions {
   readonly #sent: Counter;
   readonly #answered: Counter;
   /**
-   * By node id, `#watched` has the brokers that were asked for a sign of life through the metadata log and have not responded yet.
-   * `#doubts` has the brokers whose pings suggest that they have failed.
+   * Both maps are keyed by node id. `#watched` has the brokers that were asked through the metadata log to prove that they are alive, and
+   * have not responded yet. `#doubts` has the brokers whose pings suggest that they have failed.
    */
   readonly #watched = new Map<number, Watched>();
   #doubts = new Map<number, Doubt>();
@@ -162,8 +162,8 @@ export class Suspicions {
   }
 
   /**
-   * True while this broker deliberately ignores a request in the metadata log to prove that it is alive, so that it is failed over. It does
-   * that when it cannot reach most brokers. Its pings then report that it is cut off.
+   * True while this broker wants to be failed over, because it cannot reach most brokers. It then deliberately ignores a request in the
+   * metadata log to prove that it is alive, and its pings report that it is cut off.
    */
   get isWithholding(): boolean {
     return this.#isWithholding;
@@ -203,8 +203,8 @@ export class Suspicions {
       Math.max(waitMs, isLong ? LONG_WAIT_MS : 0, report.isBusy ? BUSY_WAIT_MS : 0) -
         (observer.nowMs - (isHeard(report) ? watched.wellMs : watched.heardMs)),
       LONG_WAIT_MS - observer.sinceOutageMs,
-      // If the bucket fails most reads of all brokers, one broker may by chance get no successful read for 15 s. So a broker that reports
-      // having no access to the bucket gets more time if this broker's own polls of the metadata log have recently failed too.
+      // The silent broker may report that it cannot reach the bucket. Give it more time if this broker's own reads of the metadata log have
+      // recently failed too. When the bucket fails most reads, any broker may by chance go 15 s without a successful one.
       report.contact === "cut-off" ? LONG_WAIT_MS - observer.sinceGapMs : Number.NEGATIVE_INFINITY,
     );
     return { slot, leftMs, isInherited: slot < metadata.brokerEpoch && openMs >= waitMs };
@@ -273,8 +273,8 @@ export class Suspicions {
     // A broker whose WAL has no remote replica never lets itself be failed over, because no other machine could recover its WAL. So it
     // always responds when it is asked to show that it is alive.
     const hasRemoteSide = metadata.image.getRemoteWal(own.walId) !== undefined;
-    // A broker that cannot reach the bucket should be failed over. So it stays silent when it is asked to prove that it is alive. A
-    // response would prevent the failover, because the controller would write it to the metadata log on the broker's behalf.
+    // A broker that cannot reach the bucket should be failed over, so it stays silent when it is asked to prove that it is alive. If it
+    // responded, the controller would write the response to the metadata log for it, and that would prevent the failover.
     if (hasRemoteSide && observer.isCutOff) return;
     if (this.#options.isYielding()) return;
     const { senderNodeId: peer, slot } = watched.suspicion;
@@ -307,8 +307,8 @@ export class Suspicions {
     const { metadata, fencer, observer } = this.#options;
     if (contact === "answering" || contact === "none") return undefined;
     const hasRemoteSide = metadata.image.getRemoteWal(broker.walId) !== undefined;
-    // A broker that reports being cut off from the bucket or from most brokers is suspected of having failed only if its WAL has a remote
-    // replica to fail over from. Without one, it keeps serving until its WAL is full.
+    // The other broker reports that it cannot reach the bucket or most brokers. Treat it as possibly failed only if its WAL has a remote
+    // replica from which a failover can recover. Without one, that broker keeps serving until its WAL is full.
     if (contact === "cut-off") return hasRemoteSide && observer.sinceGapMs >= AFTER_OUTAGE_MS ? 0 : undefined;
     const member = metadata.image.getMember(broker.nodeId);
     if (member !== undefined && (hasRemoteSide ? fencer.isGone(member) : fencer.canReach(member))) return NEIGHBOUR_MS;
@@ -329,8 +329,8 @@ export class Suspicions {
     const { nodeId, brokerEpoch } = report.broker;
     const doubt = this.#getDoubt(report.broker);
     if (this.#watched.has(nodeId) || this.#sending.has(nodeId)) {
-      // After a broker has proved that it is alive, a pause must pass before it is asked for such proof again. The pause should begin with
-      // its response, so the pause is restarted here for as long as the request is unanswered.
+      // This broker has already asked the other one to prove that it is alive, and has no response yet. Keep postponing the next such
+      // request, so that the pause between two requests counts from the response.
       if (doubt.sentCount > 0) doubt.nextMs = clock.monotonicMs() + longestPauseMs(PAUSE, doubt.sentCount);
       return;
     }

@@ -14,8 +14,8 @@ export const NO_CHECK_VARIABLE = "NODE_TLS_REJECT_UNAUTHORIZED";
 const UNSAFE_OPTION = /^--tls-(keylog|min-v1\.[01])(?==|$)/;
 
 /**
- * Throws Trouble "config-security-ignored" if an option of the JavaScript runtime would weaken TLS. The runtime takes `options` from the
- * environment variable BUN_OPTIONS.
+ * Throws an error with the code "config-security-ignored" if an option of the JavaScript runtime would weaken TLS. The runtime takes
+ * `options` from the environment variable BUN_OPTIONS.
  */
 export function refuseUnsafeRuntimeOptions(options: readonly string[]): void {
   for (const option of options) {
@@ -30,8 +30,8 @@ export function refuseUnsafeRuntimeOptions(options: readonly string[]): void {
 }
 
 /**
- * Returns the warning that NODE_TLS_REJECT_UNAUTHORIZED is ignored. Unless the variable turns certificate checks off, `names` is empty, and
- * the caller drops the warning.
+ * Returns the warning that NODE_TLS_REJECT_UNAUTHORIZED is ignored. Its list `names` has the variable's name only if the variable tries to
+ * turn certificate checks off. If the list is empty, the caller drops the warning.
  */
 export function warnOfNoCheckVariable(environment: Readonly<Record<string, string | undefined>>) {
   return {

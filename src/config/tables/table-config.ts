@@ -11,11 +11,14 @@ export const TABLE_NAME = new RegExp(`^[a-z0-9_]{1,${MAX_TABLE_NAME_LENGTH}}$`);
 /** The settings `weir.table*` of a topic that is kept as an Iceberg table. */
 export interface TopicTable {
   readonly mode: TableMode;
-  /** Lower-case letters, digits and `_`. */
+  /** The table's name. It consists of lower-case letters, digits and `_`. */
   readonly name: string;
   readonly intervalMs: number;
   readonly historyMs: number;
-  /** Whether the topic sets `weir.table.history.ms` itself. Only then does it apply in a catalog that expires snapshots on its own. */
+  /**
+   * Whether the topic sets `weir.table.history.ms` explicitly. In a catalog that expires snapshots by itself, only an explicit value is
+   * applied.
+   */
   readonly isHistorySet?: boolean;
   /** For how long rows are kept in the table, from `weir.table.retention.ms`. -1 means no limit. */
   readonly retentionMs: number;
@@ -25,7 +28,7 @@ export interface OutsideCatalogConfig {
   readonly uri: string;
   readonly warehouse: string | undefined;
   readonly auth: "none" | "bearer" | "oauth2" | "sigv4";
-  /** The token, or `CLIENT_ID:SECRET`. */
+  /** The credential for the external catalog: a token, or `CLIENT_ID:SECRET`. */
   readonly credential: string | undefined;
   readonly oauth2Uri: string | undefined;
   readonly oauth2Scope: string | undefined;
@@ -42,6 +45,6 @@ export interface TableConfig {
   readonly workerMemoryBytes: number;
   readonly holdMs: number;
   readonly credentialsRole: string | undefined;
-  /** Undefined selects the built-in catalog. */
+  /** The external catalog, or undefined for the built-in catalog. */
   readonly catalog: OutsideCatalogConfig | undefined;
 }

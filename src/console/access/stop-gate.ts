@@ -1,5 +1,5 @@
 /**
- * Rejects new HTTP requests when the broker stops. It waits for running requests that change something, so that their callers learn the
+ * Rejects new HTTP requests when the broker stops. It lets requests that change something run to their end, so that their callers learn the
  * outcome.
  */
 import type { Clock } from "../../base/clock.ts";

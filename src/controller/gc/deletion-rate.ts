@@ -1,7 +1,7 @@
 /**
- * Chooses how many bulk delete requests, of 1,000 objects each, the garbage collector sends to the bucket in a second. The rate grows with
- * the number of objects to delete, up to a limit. S3 raises the request rate that it allows for a prefix only gradually, and uploads share
- * that rate. So the limit rises slowly while the collector runs at it, and is halved when the store throttles.
+ * Chooses how many bulk delete requests per second the garbage collector sends to the bucket. Each request deletes 1,000 objects. The rate
+ * grows with the number of objects to delete, up to a limit. S3 raises a prefix's allowed request rate only gradually, and uploads need
+ * part of it. So the limit rises slowly while the collector is using all of it, and is halved when the store throttles.
  */
 import { type DeletionResult, MAX_KEYS_PER_REQUEST } from "./limited-deletion.ts";
 

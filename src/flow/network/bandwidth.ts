@@ -1,15 +1,17 @@
 /**
  * How one process shares its network (docs/decisions/0043-the-network-is-a-resource.md). Each path to a bucket or a peer has a priority.
- * The network is *full* while the bytes of producers queue in it, which `../bottleneck.ts` finds out.
+ * The network counts as *full* while produced bytes queue in it. `../bottleneck.ts` detects that.
  *
- * | Priority     | Bytes in flight                                       | While the network is full                    |
- * |--------------|-------------------------------------------------------|----------------------------------------------|
- * | `metadata`   | never waits                                           |                                              |
- * | `wal`        | 0.4 s of delivery, kept by `../admission.ts`          | no second copies                             |
- * | `parcels`    | 0.4 s                                                 | no second copies                             |
- * | `uploads`    | 4 s. Producers wait when more than that is waiting    | no more at once than the WAL has             |
- * | `reads`      | 1 s                                                   |                                              |
- * | `background` | 4 s                                                   | as `uploads`, and 1/64 of the WAL's rate     |
+ * A limit of "4 s" means as many bytes as the network delivers in 4 s.
+ *
+ * | Priority     | Limit on bytes in flight                 | While the network is full                                |
+ * |--------------|------------------------------------------|----------------------------------------------------------|
+ * | `metadata`   | none                                     |                                                          |
+ * | `wal`        | 0.4 s, enforced by `../admission.ts`     | late requests are not sent a second time                 |
+ * | `parcels`    | 0.4 s                                    | late requests are not sent a second time                 |
+ * | `uploads`    | 4 s. Producers wait if more is queued    | no more bytes in flight than the WAL's limit             |
+ * | `reads`      | 1 s                                      |                                                          |
+ * | `background` | 4 s                                      | like `uploads`, and at most 1/64 of the WAL's rate       |
  */
 import type { Clock } from "../../base/clock.ts";
 import { Progress } from "../../base/waits/progress.ts";
@@ -17,7 +19,7 @@ import { DeliveryWindow, type WindowShape } from "./delivery-window.ts";
 import { OptionalRateLimiter } from "./optional-rate-limiter.ts";
 import { TransferQueue, type TransferQueueOptions } from "./transfer-queue.ts";
 
-/** The priorities whose transfers may wait. `background`: merging, log compaction, tables and backfills. */
+/** The priorities whose transfers may have to queue. `background` is for merging, log compaction, tables and backfills. */
 export const QUEUES = ["parcels", "uploads", "reads", "background"] as const;
 export type Priority = "metadata" | "wal" | (typeof QUEUES)[number];
 
@@ -26,7 +28,10 @@ const MEBIBYTE = 1024 * 1024;
 export const FULL_FOR_MS = 3_000;
 /** The time for which `wasFull` and `isCongested` stay true after the last sign of a full network. */
 const LATELY_MS = 15_000;
-/** The share of the WAL's rate that background work gets on a full network. Its pauses are capped, so that it never stops completely. */
+/**
+ * On a full network, background work gets the fraction `share` of the WAL's write rate. Its pauses are capped, so that it never stops
+ * completely.
+ */
 const BACKGROUND = { share: 1 / 64, longestPauseMs: 60_000 };
 /**
  * How long a request may make no progress on a full network. Such a network loses packets, and TCP retransmits after 0.2 s, 0.4 s, 0.8 s
@@ -34,8 +39,9 @@ const BACKGROUND = { share: 1 / 64, longestPauseMs: 60_000 };
  */
 const PAUSE_WHILE_FULL_MS = 3_000;
 /**
- * If a request's socket cannot be observed, its timeout allows for sending at `share` of the known rate. That assumed rate is capped at 1
- * MB/s (`fastestBytesPerMs`), except for writes to a WAL's remote replica and for relayed records.
+ * Sets the timeout of a request whose socket's progress cannot be observed. The timeout assumes that the request is sent at the fraction
+ * `share` of the measured rate, and at no more than 1 MB/s (`fastestBytesPerMs`). That cap does not apply to writes to a WAL's remote
+ * replica, or to relayed records.
  */
 const UNWATCHED = { share: 1 / 4, fastestBytesPerMs: 1_000 };
 
@@ -51,7 +57,10 @@ export class Bandwidth {
    */
   readonly backgroundLimiter: OptionalRateLimiter;
   readonly #clock: Clock;
-  /** When the network was last full. The time can be in the future, because throttled producers send nothing that could queue. */
+  /**
+   * When the network last counted as full. The time can be set in the future while producers are throttled, because they then send nothing
+   * that would show that the network is still full.
+   */
   #fullMs = Number.NEGATIVE_INFINITY;
   #sideQueuedMs = Number.NEGATIVE_INFINITY;
   #lateMs = Number.NEGATIVE_INFINITY;
@@ -64,13 +73,13 @@ export class Bandwidth {
     const makeQueue = (shape: WindowShape, rules?: Partial<TransferQueueOptions>): TransferQueue =>
       new TransferQueue({ ...shape, clock, onLate, isNetworkFull: () => this.isFull, getLimitBytes: () => Infinity, ...rules });
     this.parcels = makeQueue({ queueMs: 400, firstBytes: 8 * MEBIBYTE });
-    // Uploads get an extra limit on their bytes in flight only while writes to the WAL's remote replica queue in the network. If producers
-    // wait only for uploads, fewer parallel uploads would make that worse.
+    // Limit the uploads' bytes in flight further only while the network is delaying writes to the WAL's remote replica. At other times
+    // producers may be waiting for the uploads themselves, and fewer parallel uploads would make them wait longer.
     const getLimitBytes = (): number => (clock.monotonicMs() - this.#sideQueuedMs < FULL_FOR_MS ? this.wal.bytes : Infinity);
     this.uploads = makeQueue({ queueMs: 4_000, firstBytes: 512 * MEBIBYTE }, { getLimitBytes });
     this.reads = makeQueue({ queueMs: 1_000, firstBytes: 16 * MEBIBYTE });
-    // On a full network, background work gets a share of the WAL's rate or of the upload rate, whichever is lower. A WAL without a remote
-    // replica can be written faster than the network could carry.
+    // On a full network, background work gets a fraction of the WAL's write rate or of the upload rate, whichever is lower. The WAL's rate
+    // alone would not do, because a WAL without a remote replica can be written faster than the network could carry.
     const getBytesPerMs = (): number => BACKGROUND.share * Math.min(this.wal.bytesPerMs, this.uploads.window.bytesPerMs);
     this.backgroundLimiter = new OptionalRateLimiter(clock, BACKGROUND.longestPauseMs, () => (this.wasFull ? getBytesPerMs() : Infinity));
     const yielding = { limiter: this.backgroundLimiter, getLimitBytes: () => (this.isFull ? this.wal.bytes : Infinity) };
@@ -95,7 +104,10 @@ export class Bandwidth {
     return this.#clock.monotonicMs() - Math.max(this.#fullMs, this.#lateMs) < LATELY_MS;
   }
 
-  /** Records that producers wait although bytes are being delivered. `forMs` is the throttle time that they were given. */
+  /**
+   * Records that the network is full: producers have to wait although bytes are being delivered. `forMs` is the throttle time that the
+   * producers were given.
+   */
   noteFull(forMs = 0): void {
     this.#fullMs = Math.max(this.#fullMs, this.#clock.monotonicMs() + forMs);
   }
@@ -111,8 +123,8 @@ export class Bandwidth {
     const window = priority === "wal" ? this.wal : this[priority === "metadata" ? "uploads" : priority].window;
     const fastest = priority === "wal" || priority === "parcels" ? Number.POSITIVE_INFINITY : UNWATCHED.fastestBytesPerMs;
     return new Progress(this.#clock, {
-      // A proxy acknowledges bytes long before they arrive, so even a request with an observed socket gets extra time for sending. That
-      // time is kept short, because the estimate of the network's rate may be out of date.
+      // Even if the socket's progress can be observed, the request gets extra time for sending, because a proxy acknowledges bytes long
+      // before they arrive. That time is kept short, because the estimate of the network's rate may be out of date.
       getSendingMs: (isWatched) =>
         isWatched ? window.targetMs * Math.min(2, bytes / window.bytes) : bytes / Math.min(fastest, UNWATCHED.share * window.bytesPerMs),
       getPauseMs: () => (this.isFull || isPeerFull?.() === true ? PAUSE_WHILE_FULL_MS : 0),

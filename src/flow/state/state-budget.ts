@@ -2,11 +2,12 @@
  * The memory budget for one kind of client state, such as producer ids. It tracks how much each application has, and decides who may add
  * more.
  *
- * Below the limit, every application may. Above it, growth comes from a reserve of a quarter of the limit. An application may grow by a
+ * Below the limit, every application may add state. Above the limit, there is a reserve of a further 25%. An application may grow by a
  * quarter of what is left of that reserve. For example, with a limit of 100 MB, an application that keeps growing is stopped after 5 MB,
  * and the next one after 4 MB. So the reserve never runs out, and an application that only replaces its state is never rejected.
  *
- * The rule does not depend on who has filled the broker. So it also works after a restart or a failover, when that is unknown.
+ * The rule does not depend on which application has used up the budget. So it also works after a restart or a failover, when that is
+ * unknown.
  */
 
 import { MAX_OWNERS, type StateOwner, UNKNOWN_OWNER } from "./state-owners.ts";
@@ -15,7 +16,7 @@ const RESERVE_SHARE = 1 / 4;
 const OWNER_SHARE = 1 / 4;
 
 export interface BudgetHost {
-  /** Whether all kinds together have reached their limit. */
+  /** Returns whether all kinds of client state together have reached their memory limit. */
   isFull(): boolean;
   onRejected(owner: StateOwner): void;
   explain(owner: StateOwner): string;
@@ -61,15 +62,18 @@ export class StateBudget {
       return true;
     }
     if (this.#reserveBytes === undefined) {
-      // Above the memory limit, state may still grow into a reserve, which starts afresh after each restart of the broker. The further the
-      // state is above its limit, the smaller that reserve is, so that restarts cannot fill the memory step by step.
+      // State that has reached its memory limit may still grow into a reserve. Each restart of the broker grants a new reserve, so repeated
+      // restarts could fill the memory step by step. To prevent that, the reserve is smaller the further the state is above its limit.
       this.#reserveBytes = this.limitBytes * RESERVE_SHARE * Math.min(1, this.limitBytes / this.bytes) ** 2;
       this.#grownBytes.fill(0);
     }
     return owner === UNKNOWN_OWNER || bytes <= 0 || this.#grownBytes[owner]! + bytes <= this.#reserveBytes * OWNER_SHARE;
   }
 
-  /** Like `hasRoom`, but false is counted and logged as a rejection. After true, the caller calls `add` when it creates the state. */
+  /**
+   * Like `hasRoom`, but if there is no room, it also counts and logs a rejection. If it returns true, the caller must call `add` when it
+   * creates the state.
+   */
   admit(owner: StateOwner, bytes: number): boolean {
     if (this.hasRoom(owner, bytes)) return true;
     this.noteRejected(owner);

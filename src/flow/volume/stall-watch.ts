@@ -15,13 +15,13 @@ const OVERDUE_FACTOR = 3;
 /** The shortest interval between two polls for overdue writes. */
 const CHECK_INTERVAL_MS = 1;
 /**
- * Polling for stalled writes continues for this long after a write was overdue. A write that is overdue for longer than this counts as
+ * How long the timer keeps polling for stalled writes after a write becomes overdue. A write that is still unfinished by then counts as
  * hanging, and is no longer polled.
  */
 const WATCH_MS = 3_000;
 /**
- * The volume's usual write time is measured in periods of this length. It is the duration of the fastest write in the current and the
- * previous period.
+ * The volume's usual write time is the duration of its fastest write in the current and the previous period. This is the length of one
+ * period.
  */
 const USUAL_PERIOD_MS = 30_000;
 

@@ -21,13 +21,16 @@ const PERIODIC_STALLED_SHARE = 0.05;
  */
 const PERIOD_TOLERANCE = 0.1;
 /**
- * A write stall counts as long from this duration on. Three long stalls at regular intervals show that the volume throttles. Shorter stalls
- * can also come from the CPU scheduler, so four of them are needed.
+ * A write stall of at least this duration counts as long. Three long stalls at regular intervals show that the volume throttles. Shorter
+ * stalls can also come from the CPU scheduler, so four of them are needed.
  */
 const LONG_STALL_MS = 15;
-/** Write stalls count as throttling by a queue in the volume only if they span at least this time. */
+/** Write stalls must go on for at least this long to count as "queued" throttling, in which the volume serves requests at a fixed rate. */
 const QUEUED_SPAN_MS = 500;
-/** Write stalls count as throttling by a queue only if they cover at least this share of the measured time, or of the writes in it. */
+/**
+ * Write stalls count as "queued" throttling only if they cover at least this fraction of the measured time, or of the writes during that
+ * time.
+ */
 const QUEUED_SHARE = 0.5;
 /** The fewest stalls that form a pattern. Three stalls have two intervals, which can be compared. */
 const FEWEST_STALLS = 3;
@@ -72,8 +75,8 @@ export class ThrottleDetector {
   }
 
   /**
-   * Counts one operation on the volume. Call it directly for a write whose duration is not measured. That write is left out when the share
-   * of stalled writes is computed.
+   * Counts one operation on the volume. For a write whose duration is not measured, call this instead of `countWrite`. Such a write then
+   * does not affect the fraction of writes that have stalled.
    */
   countRequest(bytes: number): void {
     this.#totals.operations += countOperations(bytes);
@@ -100,8 +103,8 @@ export class ThrottleDetector {
 }
 
 function findPeriodic(marks: readonly Mark[], last: Mark): Throttling | undefined {
-  // This function looks for periodic throttling of the volume, which causes write stalls of similar length. So it ignores stalls that are
-  // shorter than a third of the latest one.
+  // Periodic throttling of a volume causes write stalls of similar length. So ignore the stalls that are shorter than a third of the latest
+  // one.
   const alike = marks.filter(({ lengthMs }) => lengthMs >= last.lengthMs / 3);
   const stalls = takeNewest(alike, last, last.lengthMs >= LONG_STALL_MS ? FEWEST_STALLS : FEWEST_STALLS + 1, PERIODIC_SPAN_MS);
   const [first] = stalls;

@@ -28,7 +28,7 @@ export interface PatternContext extends PatternScope {
 
 /** The topics that the patterns of one group can match. */
 interface PatternScope {
-  /** The prefix of the group's tenant, or empty. */
+  /** The name prefix of the tenant that the group belongs to, or "" if it has no tenant. */
   readonly namePrefix: string;
   /** Lists the topics that other tenants share with the group's tenant. */
   listSharedTopics(grants: Grants): readonly string[];
@@ -63,7 +63,8 @@ export function updatePatterns(
   if (counts.size === 0 && known.size === 0) return { changes: [], resolved: known, haveTopicsChanged: false };
   const changes: GroupChange[] = [];
   for (const pattern of known.keys()) if (!counts.has(pattern)) changes.push({ kind: "pattern", pattern, value: undefined });
-  // If matching the patterns would block the event loop for long, it runs in the background, and a later heartbeat does the refresh.
+  // Decide whether to match all regex subscriptions against the topics again now. If that would block the event loop for long, the matching
+  // runs in the background, and a later heartbeat applies its result.
   const isAllDue = isRefreshDue(group, context) && context.patterns.isReady(counts.keys(), context.namePrefix);
   const resolved = new Map<string, ResolvedPattern>();
   let haveTopicsChanged = false;
@@ -85,10 +86,10 @@ export function updatePatterns(
 }
 
 /**
- * Adds to `own` the topics that match the pattern among those that other tenants share with the group's tenant. The pattern is applied to
- * the topic name that this tenant's clients see, as a classic consumer would apply it.
- * Normally only shared topics that the tenant has accepted are considered, so a mere offer causes no rebalance. If the pattern explicitly
- * asks for topics of other tenants, all shared topics are considered.
+ * Returns `own` plus the matching topics that other tenants share with the group's tenant. The pattern is matched against the name that
+ * this tenant's clients see, as a classic consumer would do.
+ * Normally a shared topic counts only once this tenant has accepted it, so that a mere offer causes no rebalance. If the pattern explicitly
+ * asks for other tenants' topics, all shared topics count.
  */
 function addShared(own: readonly string[], pattern: string, context: PatternContext): readonly string[] {
   const shared = context.listSharedTopics(asksForOtherTenants(pattern) ? "all" : "accepted");

@@ -34,7 +34,7 @@ export function applyOffset(
   }
 }
 
-/** Returns the offsets that the marker has committed. */
+/** Applies a transaction marker to the producer's pending offsets. Returns the offsets that it has committed. */
 export function applyMarker({ offsets, pending }: OffsetState, producerId: number, isCommit: boolean): readonly EndedOffset[] {
   const ended = pending.end(producerId, isCommit);
   for (const { groupId, at, committed } of ended) offsets.put(groupId, at, committed);

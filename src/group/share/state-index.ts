@@ -11,8 +11,8 @@ type ByTopic = ReadonlyMap<string, NamedPartitions>;
 export const NO_STATES: StateIndex = { initializing: new Map(), initialized: new Map(), deleting: new Map() };
 
 /**
- * Marks the partitions of `wanted` that have no state yet as initializing. A topic whose state is being deleted must wait until that has
- * finished.
+ * Marks the partitions in `wanted` as initializing if they have no delivery state yet. A topic whose state is being deleted is skipped
+ * until the deletion has finished.
  */
 export function beginInitializing(index: StateIndex, wanted: ByTopic): StateIndex {
   const fresh = without(without(wanted, index.initialized), index.initializing);

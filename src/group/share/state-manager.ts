@@ -52,7 +52,7 @@ export class StateManager {
   readonly #lastOrders = new Map<string, Promise<unknown>>();
   /** The groups with unfinished initializations or deletions of state, for which a job is queued or a retry timer runs. */
   readonly #unsettled = new Map<ShareGroup, Timer | undefined>();
-  /** The wall-clock time of the last check for lost state. */
+  /** When each group was last checked for share-partitions whose delivery state was lost, by the wall clock. */
   readonly #checkedMs = new WeakMap<ShareGroup, number>();
 
   constructor(options: StateManagerOptions) {
@@ -80,9 +80,11 @@ export class StateManager {
   }
 
   /**
-   * Checks at most every CHECK_EVERY_MS whether partitions of the group have lost their state in __share_group_state, and initializes it
-   * again. Otherwise their records would never be delivered again. The state can be lost while the group survives, because the two are in
-   * different topics. A lost WAL or the deletion of __share_group_state does that. Call it for a group with members.
+   * Checks whether partitions of the group have lost their delivery state in __share_group_state, and initializes the state again if so.
+   * Otherwise their records would never be delivered again. The check runs at most every CHECK_EVERY_MS. Call it for a group with members.
+   *
+   * The state can be lost while the group survives, because the two are in different topics. That happens if a WAL is lost, or if
+   * __share_group_state is deleted.
    */
   watchForLoss(group: ShareGroup, nowMs: number): void {
     const checkedMs = this.#checkedMs.get(group);
@@ -102,8 +104,8 @@ export class StateManager {
       const summaries = await calls.summarize(groupId, starts);
       return starts.filter((_, index) => summaries[index] === "not-initialized");
     };
-    // First check for lost state without joining the group's queue of jobs. If the share coordinator is unavailable, the check then does
-    // not delay an administrator's job.
+    // Make a first check for lost delivery state outside the group's job queue. Inside the queue, it would delay administrators' jobs while
+    // the share coordinator is unavailable.
     if ((await findLost()).length === 0) return;
     await this.#enqueue(groupId, async () => {
       const lost = await findLost();
@@ -134,16 +136,16 @@ export class StateManager {
   // --- within a job ---
 
   /**
-   * Sets new start offsets for a share group, which may not be stored yet. The state gets a higher state epoch, so that partition leaders
-   * can no longer write the in-flight records of the old state.
+   * Sets new start offsets for a share group. The group itself need not be stored yet. Its delivery state gets a higher state epoch, so
+   * that partition leaders can no longer write the in-flight records of the old state.
    */
   async replaceStarts(group: ShareGroup, starts: readonly NewStart[]): Promise<Outcome> {
     const { calls, commit } = this.#options;
     const { groupId } = group;
     const unfinished = group.index.deleting.size === 0 ? undefined : await this.#finishDeleting(group);
     if (unfinished !== undefined) return unfinished;
-    // The new state epoch must exceed the stored ones too. A late request of a deleted group with the same id may have left state with a
-    // higher epoch than this group's.
+    // The new state epoch must exceed the epochs in the stored state, and not just the group's epoch. A deleted group with the same id may
+    // have left state with a higher epoch, through a request that arrived late.
     const summaries = await calls.summarize(groupId, starts);
     if (summaries.includes("not-now")) return "not-available";
     const epoch =
@@ -151,7 +153,8 @@ export class StateManager {
     const named = toNamedPartitions(starts);
     const failure = await commit(group, [
       { kind: "group-epoch", value: { epoch, metadataHash: group.metadataHash } },
-      // An empty group gets its target epoch here. In a group with members, the next heartbeat computes the target.
+      // For an empty group, the epoch of the target assignment is set here. In a group with members, the next heartbeat computes the target
+      // assignment.
       ...(group.size > 0 ? [] : [{ kind: "target-epoch", value: { epoch, timestampMs: 0 } } as const]),
       { kind: "state-index", value: beginInitializing(group.index, named) },
     ]);
@@ -188,9 +191,9 @@ export class StateManager {
   }
 
   /**
-   * Creates the delivery state of the partitions that the group lists as initializing. A topic's partitions are marked as initialized only
-   * all together. Otherwise the remaining ones would later look like partitions that were added to the topic, which start at offset 0
-   * instead of by `share.auto.offset.reset`.
+   * Creates the delivery state of the partitions that the group lists as initializing. A topic's partitions are marked as initialized all
+   * at once. If only some were marked, the rest would later look like newly added partitions. They would then start at offset 0 and ignore
+   * `share.auto.offset.reset`.
    */
   async #finishInitializing(group: ShareGroup): Promise<Outcome> {
     const { initializing, initialized } = group.index;
@@ -225,8 +228,8 @@ export class StateManager {
       return typeof summary === "object" ? [{ ...partition, createdMs: summary.createdMs }] : [];
     });
     if (states.length > 0) {
-      // The group's record is written again before the states are deleted. If that succeeds, this broker is still the group's coordinator.
-      // So the states that it has just read cannot have been created by a newer coordinator, and may be deleted.
+      // Write the group's record again before deleting the share-partitions' state. A successful write proves that this broker is still the
+      // group's coordinator. So no newer coordinator can have created the state that was just read, and it is safe to delete.
       const failure = await this.#store(group, { ...group.index });
       if (failure !== undefined) return failure;
     }

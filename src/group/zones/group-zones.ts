@@ -41,7 +41,7 @@ export type Readings = Iterable<readonly [memberId: string, partitions: Iterable
 export interface ReviewedGroup {
   readonly members: readonly ZonedMember[];
   readonly targetEpoch: number;
-  /** True if the target is older than ZONE_REBALANCE_INTERVAL_MS. */
+  /** True if the group's target assignment is older than ZONE_REBALANCE_INTERVAL_MS. */
   readonly isTargetOld: boolean;
   listTargets(): Readings;
   /** Runs the assignor with these zones, and returns the partitions that each member would get. It does not change the group. */
@@ -49,8 +49,8 @@ export interface ReviewedGroup {
 }
 
 /**
- * What a rebalance would gain in zone locality. Of the `assigned` partitions, `local` have their leader in the availability zone of their
- * member now. After a rebalance, that number would be `possible`.
+ * What a rebalance would gain in zone locality. A partition is local if its leader is in the same availability zone as the member that
+ * reads it. Of the `assigned` partitions, `local` are local now, and `possible` would be after a rebalance.
  */
 export interface ZoneGain {
   readonly local: number;
@@ -72,14 +72,17 @@ export function readOwnerZones(image: Pick<ImageView, "brokers" | "getPartition"
 }
 
 export class GroupZones {
-  /** The number of assigned partitions whose leader is in another availability zone than their member, as of the last call of `review`. */
+  /**
+   * How many assigned partitions have their leader in a different availability zone from the member that reads them, as of the last call of
+   * `review`.
+   */
   crossing = 0;
   /** The zone of the connection of each member that this coordinator has heard from. */
   readonly #heard = new SmallMap<string, Zone>();
   #reviewedMs = Number.NEGATIVE_INFINITY;
   #reviewedEpoch: number | undefined;
   /**
-   * A hash of the target epoch and of the zones of all members and partitions, from the last time when the assignor could not improve zone
+   * A hash of the target epoch and of the zones of all members and partitions. It is taken when the assignor fails to improve zone
    * locality. While the hash stays the same, the assignor is not run again.
    */
   #settledHash: number | bigint | undefined;

@@ -28,5 +28,5 @@ export interface LinkControllerReport {
 
 export const LINK_CONTROLLER_CALL = peerCall<LinkControllerRequest, LinkControllerReport>("link-status");
 
-/** Sends a request to the link controller, on whichever broker it runs. Rejects with a Trouble. */
+/** Sends a request to the link controller, on whichever broker it runs. Rejects with a `Trouble` error. */
 export type AskLinkController = (question: LinkControllerRequest, deadlineMs: number) => Promise<LinkControllerReport>;

@@ -64,8 +64,8 @@ export class SourceUseTask implements LinkTask {
       }
     }
     if (warnings.length === 0) return {};
-    // The source cluster may now have a reverse link, which copies a topic from this cluster. Such a topic grows there with this cluster's
-    // records, and its consumers there receive them. So its warnings are dropped.
+    // The source cluster may now have a reverse link, which copies a topic from this cluster. Such a topic is expected to grow and to have
+    // consumers at the source, so no warnings are reported for it.
     const copiedBack = await readCopiedBack(source, image.clusterId).catch(ignoreTrouble);
     return { warnings: warnings.filter(({ topic = "" }) => copiedBack?.has(topic) !== true) };
   }

@@ -75,8 +75,8 @@ export class CopiedPartition implements StreamId {
   readonly #clock: Clock;
   readonly #waiters = new Set<Waiter>();
   /**
-   * The samples of the source's end offset that the copy has not reached durably yet, oldest first. They are used to compute the lag in
-   * time.
+   * Samples of the source's end offset, oldest first. A sample is kept until the local copy has durably reached that offset. The samples
+   * are used to compute the lag in time.
    */
   readonly #marks: Mark[] = [];
   #currentAtMs: number | undefined;
@@ -137,8 +137,8 @@ export class CopiedPartition implements StreamId {
       this.#currentAtMs = Math.max(askedAtMs, this.#currentAtMs ?? askedAtMs);
       return;
     }
-    // The newest sample of the source's end offset is replaced if it has the same offset, or if the list is full. Losing a sample can only
-    // overstate the lag, never understate it.
+    // Replace the newest sample of the source's end offset if it has the same offset as this one, or if the list is full. Losing a sample
+    // can only overstate the lag, never understate it.
     if (this.#marks.length >= MAX_MARKS || this.#marks.at(-1)?.endOffset === endOffset) this.#marks.pop();
     this.#marks.push({ endOffset, askedAtMs });
   }
@@ -189,8 +189,8 @@ export class CopiedPartition implements StreamId {
   }
 
   /**
-   * Returns the partition's progress for the link's status. `stored` has its offsets from the cluster metadata. The end offset there is
-   * used if the log is not open.
+   * Returns the partition's progress for the link's status. `stored` has the partition's offsets as the cluster metadata records them. Its
+   * end offset is used only if the log is not open.
    */
   report(stored: { readonly logStartOffset: number; readonly committedEndOffset: number }): PartitionCopy {
     const { topicId, partition, log, lagMs, lagRecords, skippedOffsets, sourceEndOffset = null } = this;

@@ -17,7 +17,7 @@ interface Range {
 const ANSWER_GRACE_MS = 2_000;
 /**
  * The maximum sizes of the two lists that match copied batches with forwarded ones. If an entry is dropped, its batch counts as written
- * directly to the source. That is the safe error, because it can only delay a promotion.
+ * directly to the source. That errs on the safe side, because it can only delay a promotion.
  */
 const MAX_UNCLAIMED = 256;
 const MAX_ACKNOWLEDGED = 4_096;

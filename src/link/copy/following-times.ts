@@ -12,7 +12,7 @@ export interface FollowingTimesOptions extends Pick<CopyOptions, "metadata" | "t
   readonly copies: Pick<ClusterCopies, "report">;
 }
 
-/** How often the time at which a topic was last caught up is recorded again. Each renewal costs a write to the metadata log. */
+/** How often the link controller records again that a topic is caught up with its source. Each time costs a write to the metadata log. */
 const RENEWAL_MS = 10 * 60_000;
 const DEADLINE_MS = 4_000;
 const MAX_CLOCK_ERROR_MS = 10 * 60_000;
@@ -34,8 +34,8 @@ export class FollowingTimes implements LinkTask {
       const { isCompacted, compaction } = topicRules.get(topic);
       const renewalMs = isCompacted ? Math.min(RENEWAL_MS, compaction.deleteRetentionMs / 4) : RENEWAL_MS;
       const dueInMs = (followingAtMs ?? Number.NEGATIVE_INFINITY) + renewalMs - nowMs;
-      // A topic's last caught-up time is also rewritten when half of its renewal interval has passed, if another topic needs a write to the
-      // metadata log anyway.
+      // Also include a topic whose caught-up time is only halfway to its renewal. It is then renewed early if another topic needs a write
+      // to the metadata log anyway.
       return dueInMs <= renewalMs / 2 ? [{ topicId, revision, sourceEnds, partitionCount: topic.partitionCount, isDue: dueInMs <= 0 }] : [];
     });
     if (!topics.some(({ isDue }) => isDue)) return {};
@@ -43,9 +43,8 @@ export class FollowingTimes implements LinkTask {
     const following = new Set(
       topics.filter(({ topicId, partitionCount }) => reported.get(topicId)?.filter(isFollowing).length === partitionCount),
     );
-    // The time at which topics were last caught up is not recorded while the wall clock is unreliable. A time that is too late would
-    // understate the lag. One that is too early could make a compacted topic seem behind for longer than `delete.retention.ms`, which stops
-    // its copying.
+    // While the wall clock is unreliable, do not record when topics were last caught up. Recording too late a time would understate the
+    // lag. Too early a time could make a compacted topic seem more than `delete.retention.ms` behind, and the link would stop copying it.
     const isClockSuspect = clock.latestWallMs() - clock.earliestWallMs() > MAX_CLOCK_ERROR_MS;
     if (isClockSuspect || !following.values().some(({ isDue }) => isDue)) following.clear();
     const edits = topics.flatMap((topic): LinkedTopicEdit[] => {
@@ -55,7 +54,8 @@ export class FollowingTimes implements LinkTask {
       return Object.keys(set).length === 0 ? [] : [{ topicId, revision, set }];
     });
     for (let at = 0; at < edits.length; at += TOPICS_AT_ONCE) {
-      // The edit is rejected if one of its topics has changed its state meanwhile. That is ignored, because this task runs again in 5 s.
+      // The controller rejects the edit if one of its topics has changed state meanwhile. A rejection is ignored, because this task runs
+      // again in 5 s.
       await metadata.editLinks({ op: "change-topics", edits: edits.slice(at, at + TOPICS_AT_ONCE), nowMs }, DEADLINE_MS);
     }
     return {};

@@ -1,7 +1,8 @@
 /**
- * After a leader change, asks the former leader of a linked partition whether produced batches that it forwarded may still reach the source
- * cluster. A promotion must wait while they may. A broker that starts or becomes the leader assumes that they may, until it has the answer.
- * If the former leader has no unacknowledged batch, the wait ends at once.
+ * The leader of a linked partition forwards produced batches to the link's source cluster. A promotion must wait while such a batch may
+ * still arrive there. So after a leader change, the new leader asks the former one about its batches. Until it has the answer, it assumes
+ * that some may still arrive. A broker that has just started assumes the same. If the former leader has no unacknowledged batch, the wait
+ * ends at once.
  */
 import type { Clock } from "../../base/clock.ts";
 import { ignoreTrouble } from "../../base/trouble.ts";
@@ -33,8 +34,8 @@ interface OutcomesRequest {
 }
 
 /**
- * The call from a new leader of linked partitions to their former leader. The response says for each partition for how many more
- * milliseconds a batch that the former leader forwarded may still reach the source cluster.
+ * The new leader of linked partitions sends this request to their former leader. The former leader may have forwarded batches to the source
+ * cluster. For each partition, the response says for how many more milliseconds such a batch may still arrive there.
  */
 export const LINK_DOUBTS = peerCall<OutcomesRequest, readonly number[]>("link-doubts");
 
@@ -65,7 +66,7 @@ export class FormerOwners {
       if (entry === undefined) return [];
       const { leaderEpoch } = image.getPartition(topicId, partition)!;
       const before = this.#before.getPartition(topicId, partition);
-      // The former leader is known only if this broker has seen the previous leader epoch. Otherwise it is -1.
+      // The partition's former leader is known only if this broker saw the previous leader epoch. Otherwise `former` is -1.
       const former = before?.leaderEpoch === leaderEpoch - 1 ? before.ownerNodeId : -1;
       if (leaderEpoch === entry.firstTerm || former === nodeId) return [];
       return [{ id: { topicId, partition }, former, correct: forwarder.inheritUnknownOutcome(topicId) }];
@@ -83,8 +84,8 @@ export class FormerOwners {
   }
 
   /**
-   * Responds to the new leader. It first waits until this broker has read the leader change from the metadata log, because until then it
-   * could forward further batches.
+   * Tells the new leader of linked partitions how much longer the batches that this broker forwarded may still reach the source cluster. It
+   * first waits until this broker has read the leader change from the metadata log, because until then it could forward more batches.
    */
   async #answer({ partitions, slot }: OutcomesRequest): Promise<number[]> {
     const { metadata, forwarder, clock } = this.#options;

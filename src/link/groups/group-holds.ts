@@ -1,7 +1,8 @@
 /**
- * Makes the clients of a consumer group wait until its cluster link has moved the group here for their topics. It runs at every group
- * coordinator, and also handles the link controller's requests. Requests for the same topics share one attempt to move the group, and a
- * failed attempt is not repeated for 250 ms.
+ * While a cluster link copies a consumer group's offsets, the group still lives at the source cluster. This file makes the group's clients
+ * wait until the link has moved the group to this cluster for the topics that they use. It runs at every group coordinator, and also
+ * handles the link controller's requests. Requests for the same topics share one attempt to move the group, and a failed attempt is not
+ * repeated for 250 ms.
  */
 import { forEachAtOnce } from "../../base/collections/lists.ts";
 import { keepTrouble, Trouble } from "../../base/trouble.ts";
@@ -30,8 +31,8 @@ import { LocalGroup } from "./local-group.ts";
 const CHANGE_WAIT_MS = 4_000;
 const HELD_REUSE_MS = 250;
 /**
- * How long the result of an attempt to move a consumer group here from the source cluster is remembered. If the source has no such group,
- * it is not asked again in that time. If the group must wait, `weir link status` shows it for that time.
+ * How long a broker remembers the result of trying to move a consumer group here from a link's source cluster. During that time, it does
+ * not ask the source again about a group that the source does not have. `weir link status` shows a waiting group for the same time.
  */
 const REMEMBER_MS = 10_000;
 const MAX_REPORTED_HOLDS = 20;
@@ -51,8 +52,8 @@ interface Outcome {
   readonly link: string;
   readonly atMs: number;
   /**
-   * Identifies the version of the linked topics' metadata when the attempt to move the group began. It changes whenever any linked topic
-   * does, and the attempt's result is then outdated.
+   * A token for the state of all linked topics when the attempt to move the group began. If any linked topic changes, the token changes,
+   * and the attempt's result is outdated.
    */
   readonly token: object;
   /** Why the group's clients must wait. It is undefined if the source has no such group. */
@@ -104,8 +105,8 @@ export class GroupHolds implements GroupGate {
   }
 
   /**
-   * Tries to move the group to this cluster for each link that the request depends on. Returns why its clients must still wait, or
-   * undefined.
+   * Tries to move the group to this cluster, once for each cluster link that the request depends on. Returns why the group's clients must
+   * still wait, or undefined if they need not.
    */
   async #admit(request: Request, local: LocalGroup): Promise<Trouble | undefined> {
     await this.#writer.tryAwaitChanges(request.groupId);
@@ -113,15 +114,16 @@ export class GroupHolds implements GroupGate {
       const hold = await this.#attempt(link, request);
       if (hold !== undefined) return hold;
     }
-    // Checks again that the group has now moved here for all topics of the request. Topics for which the link has recorded nothing about
-    // the group are ignored this time. Nothing is ever recorded if the source has no such group, or if the topic is not linked yet.
+    // Check that the group has now moved to this cluster for all topics of the request. This time, ignore a topic if the link has no entry
+    // for the group and that topic. Such an entry never appears if the source has no such group, or if the topic is not linked yet.
     return this.#listConcerned(request, local, false).length > 0 ? UNDECIDED : undefined;
   }
 
   /**
-   * Returns the cluster links for which a consumer group must move here before this request may proceed, because their source may have
-   * offsets or members of the group. `local` is the group's state at this coordinator. Without it, the result may have too many links. With
-   * `countsUnknown`, a linked topic counts even if the link has recorded nothing about the group for it.
+   * Returns the cluster links that must first move the consumer group to this cluster, before this request may proceed. These are the links
+   * whose source cluster may have offsets or members of the group.
+   * - `local` is the group's state at this coordinator. Without it, the result may have too many links.
+   * - With `countsUnknown`, a linked topic counts even if the link has no entry for this group and that topic.
    */
   #listConcerned({ groupId, use, topics }: Request, local?: LocalGroup, countsUnknown = true): readonly Link[] {
     const { image } = this.#options.metadata;
@@ -131,8 +133,8 @@ export class GroupHolds implements GroupGate {
       if (isOfOtherLink(image, entry, link) || !mayHaveGroup(image, link, groupId)) return false;
       if (topics === "any") {
         if (entry === undefined) return countsUnknown && use !== "administration" && !isOwn && hasCopies(image, link);
-        // The request names no topics, and the group has already moved to this cluster, so its members may join. They wait later, if they
-        // fetch the offsets of a topic for which the group has not moved yet.
+        // The request names no topics, and the group has already moved to this cluster, so its members may join. The move may still be
+        // incomplete for some topics. A member then waits later, when it fetches the offsets of such a topic.
         if (entry.state === "moved" && use !== "administration") return false;
         if (listGroupTopics(image, link, entry, isFollowed).length > 0) return true;
         return entry.state === "copying" && hasCopies(image, link);
@@ -141,8 +143,8 @@ export class GroupHolds implements GroupGate {
         const topic = image.getTopic(name);
         const state = topic && getGroupState(image, entry, topic.topicId);
         if (!isOpen(getTopicState(image, link, name), state)) return false;
-        // "resynced" means that `weir link resync` has made the topic a copy again. Existing members of the group need not wait then. Their
-        // commits are replaced by the source's offsets once they have left.
+        // The state "resynced" means that `weir link resync` has turned the topic back into a copy of the source. The group's existing
+        // members may then carry on. Once they have left, the source's offsets replace their commits.
         if (state !== undefined) return state !== "resynced" || use !== "member";
         if (!countsUnknown) return false;
         return topic === undefined ? !isOwn && entry?.state !== "moved" && use !== "member" : local?.owns(topic, entry) !== true;
@@ -155,8 +157,8 @@ export class GroupHolds implements GroupGate {
     const key = JSON.stringify([link.name, request.groupId, request.topics]);
     const last = this.#outcomes.get(key);
     const ageMs = clock.monotonicMs() - (last?.atMs ?? Number.NEGATIVE_INFINITY);
-    // A recent or running attempt to move this group is reused, but only if no linked topic has changed since it began. After a link
-    // failover, clients must not keep waiting for an older attempt, because the source may never respond to it.
+    // Reuse a recent or running attempt to move this group here, but only if no linked topic has changed since that attempt began. After a
+    // link failover, clients must not keep waiting for an older attempt, because the source cluster may never respond to it.
     const token = LINKED_TOPICS.getToken(metadata.image);
     const running = this.#attempts.get(key);
     if (last?.hold !== undefined && last.token === token && ageMs < HELD_REUSE_MS) return Promise.resolve(last.hold);
@@ -217,7 +219,7 @@ export class GroupHolds implements GroupGate {
     return { results, holds: [...holds.values()] };
   }
 
-  /** Carries out one request of the link controller for a group. `name` is the link's name. Rejects with a Trouble. */
+  /** Carries out one request of the link controller for a group. `name` is the link's name. Rejects with a `Trouble` error. */
   async #carryOut(name: string, order: GroupOrder): Promise<OrderResult> {
     const { groups, metadata } = this.#options;
     const { groupId } = order;
@@ -245,8 +247,8 @@ export class GroupHolds implements GroupGate {
   }
 
   /**
-   * Moves a consumer group to this cluster for those of its topics that were promoted or failed over, so that the link stops copying those
-   * offsets. A group with no recorded topics moves when the link copies no topic any more.
+   * Stops the link from copying a consumer group's offsets for topics that were promoted or failed over. For those topics, the group moves
+   * to this cluster. If the link has recorded no topics for the group, the group moves once the link has stopped copying all topics.
    */
   async #release(link: Link, groupId: string): Promise<Trouble | undefined> {
     const { image } = this.#options.metadata;

@@ -29,7 +29,10 @@ export interface PermissionsPlan extends Findings {
   readonly quotaCount: number;
 }
 
-/** Reads the source's ACLs and quotas, and returns those that the link would copy, with warnings and obstacles. Rejects with a Trouble. */
+/**
+ * Reads the source's ACLs and quotas, and returns those that the link would copy, with warnings and obstacles. Rejects with a `Trouble`
+ * error.
+ */
 export async function planPermissions(
   options: PermissionsPlanOptions,
   link: PlannedLink,

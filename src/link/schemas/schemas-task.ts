@@ -49,8 +49,8 @@ export class SchemasTask implements LinkTask {
   }
 
   /**
-   * Wraps the link's group operations, so that a promotion, failover or deletion also finishes the schema import itself. The next poll
-   * cannot be relied on for that, because the link may be deleted before it.
+   * Wraps the link's consumer group operations, so that a promotion, a failover or a deletion also finishes the schema import. Leaving that
+   * to this task's next poll is not safe, because the link may be deleted first.
    */
   extend(groups: SwitchedGroups): SwitchedGroups {
     const has = ({ tenant }: Link, topics: readonly string[]) => tenant !== undefined && topics.includes(toTenantSchemasTopic(tenant));

@@ -24,7 +24,9 @@ interface Parsed {
   readonly contents: ReadonlyMap<string, Uint8Array>;
 }
 
-/** The link names for which a file is looked up. They have no slash, so the path cannot lead out of `link.dir`. */
+/**
+ * The pattern that a link's name must match before its file is looked up. It allows no slash, so the path cannot lead out of `link.dir`.
+ */
 const FILE_NAME = /^[\w.-]+$/;
 /** The maximum number of parsed link settings files in the cache. A limit is needed because dry runs can use any number of link names. */
 const MAX_PARSED = 100;
@@ -50,7 +52,7 @@ export class LinkFiles {
 
   /**
    * Returns the client settings from the link's file `NAME.properties`. The result is cached, and is the same object until a file changes.
-   * Throws the Trouble "link-file-missing" or "link-file-invalid".
+   * Throws an error with the code "link-file-missing" or "link-file-invalid".
    */
   read(name: string): ClientSettings {
     const known = this.#parsed.get(name);

@@ -1,9 +1,10 @@
 /**
  * The messages between the event loop and the job thread, which does background work such as uploads. Bytes are not copied. An array is
- * passed as its address, and the job thread works in the event loop's memory. The pools can therefore free that memory at once, which a
- * SharedArrayBuffer would not allow.
+ * passed by its address, and the job thread works directly in the event loop's memory. Unlike with a SharedArrayBuffer, the buffer pools
+ * can then free that memory at once.
  *
- * Invariant: the event loop refers to each lent array until the step is answered, and the job thread detaches its views before it answers.
+ * Invariant: the event loop keeps a reference to each such array until the job thread has replied. The job thread detaches its views of the
+ * array before it replies.
  */
 import { type Pointer, ptr, toArrayBuffer } from "bun:ffi";
 import { AssertionFailure } from "../../base/assert.ts";
@@ -45,7 +46,9 @@ export interface SentError {
   readonly cause: SentError | undefined;
 }
 
-/** The placeholder that is sent between the threads for a byte array, or a part of one, that the job thread uses in place. */
+/**
+ * Stands in for a byte array, or a part of one, in a message between the threads. The job thread uses the array in place, without a copy.
+ */
 interface LentPart {
   /**
    * The property that identifies a placeholder. Its value is undefined, which JSON cannot express, so parsed JSON cannot be mistaken for a
@@ -60,7 +63,8 @@ interface LentPart {
 const MAX_CAUSES = 4;
 
 /**
- * Returns a step's input with each byte array replaced by a placeholder, for sending to the job thread. The arrays are added to `arrays`.
+ * Returns a copy of a job step's input for sending to the job thread. Each byte array is replaced by a placeholder, and is added to
+ * `arrays`.
  */
 export function lendArrays(input: unknown, arrays: Uint8Array[]): unknown {
   return mapArrays(input, (bytes): LentPart => {

@@ -78,7 +78,10 @@ const MAX_DELETE_RETENTION_MS = 100 * 365 * 86_400_000;
  */
 const MAX_RECORDS_BYTES = 3 * MAX_DECOMPRESSED_BATCH_BYTES;
 
-/** Returns the records of a batch, decompressed if necessary. Throws the Trouble "batch-unreadable" if they cannot be decompressed. */
+/**
+ * Returns the records of a batch, decompressed if necessary. Throws an error with the code "batch-unreadable" if they cannot be
+ * decompressed.
+ */
 export function openRecords(bytes: Uint8Array, attributes: number, decompress: Decompress): Uint8Array {
   const codec = attributes & COMPRESSION_MASK;
   if (codec === CODEC_NONE) return bytes.subarray(BATCH_HEADER_BYTES);
@@ -131,8 +134,8 @@ export function compactBatch(bytes: Uint8Array, options: BatchCompactionOptions)
 
 /**
  * Returns the time after which a batch's tombstones may be removed (its delete horizon), which is now plus `delete.retention.ms`. The
- * horizon replaces the batch's base timestamp. So undefined is returned if it is too far away to store the records' timestamps relative to
- * it.
+ * horizon replaces the batch's base timestamp, and the records' timestamps are stored relative to it. Returns undefined if the horizon is
+ * too far away for that.
  */
 function chooseHorizon({ baseTimestampMs }: StoredBatch, { latestMs, deleteRetentionMs }: BatchCompactionOptions): number | undefined {
   const horizonMs = latestMs + deleteRetentionMs;

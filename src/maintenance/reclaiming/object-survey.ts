@@ -4,8 +4,8 @@
  * read once, and again only when the references to the object have changed. So a cluster in which nothing is deleted causes no further
  * requests.
  *
- * Old objects whose metadata has moved to an index object in the bucket (a page) have no dead parts, and are not read. Nor is the page
- * (rules P3 and I4 of `metadata/pages/README.md`).
+ * The metadata of old objects may have moved to an index object in the bucket (a page). Such objects have no dead parts, so neither they
+ * nor the page are read (rules P3 and I4 of `metadata/pages/README.md`).
  *
  * The measurements are only in memory. A new process, or the new leader of a partition, measures again.
  */
@@ -34,7 +34,9 @@ export interface ObjectSurveyOptions {
 /** The time since which an object holds deleted records, by the monotonic clock. */
 export interface DeletionTime {
   readonly sinceMs: number;
-  /** This is false if the records were already deleted when this broker first checked the object, so that the real time is unknown. */
+  /**
+   * False if the real time of the deletion is unknown, because the records were already deleted when this broker first checked the object.
+   */
   readonly isKnown: boolean;
 }
 
@@ -78,9 +80,9 @@ interface Tally {
   isPinned: boolean;
   isMovable: boolean;
   /**
-   * Identifies each offset range in this object that begins below its partition's log start offset, and so has deleted records. An id is
-   * the partition and the range's base offset. It stays the same when log compaction or merging copies the range, so the time of the
-   * deletion is remembered for the copy too.
+   * Identifies the offset ranges in this object that contain deleted records, because they begin below the log start offset. An id consists
+   * of the partition and the range's base offset. It stays the same when log compaction or merging copies the range, so the copy inherits
+   * the time of the deletion.
    */
   cutRanges: string[] | undefined;
   /**
@@ -93,16 +95,16 @@ interface Tally {
 interface Hold {
   readonly hiddenAtMs: number;
   /**
-   * Some records of the object may be kept only for a hidden copy from which a topic can be undeleted. Once that copy is gone, they count
-   * as deleted since this time.
+   * Since when the records in a hidden copy of a topic count as deleted. Such a copy keeps records so that the topic can be undeleted. This
+   * time applies once the copy has been removed.
    */
   readonly deletion: DeletionTime;
 }
 
 interface Measured extends Liveness {
   /**
-   * The hash of which parts of the segment object were in use when its dead bytes were measured. It is undefined if the object's index
-   * could not be read, so that the next survey tries again.
+   * A hash of the references to the segment object when its dead bytes were measured. It is undefined if the object's index could not be
+   * read, so that the next run measures the object again.
    */
   readonly signature: number | undefined;
   readonly copyBytes: number;
@@ -125,8 +127,8 @@ export class ObjectSurvey {
    */
   #deletions = new Map<string, DeletionTime>();
   /**
-   * Maps the key of a segment object to the oldest hidden copy of a topic that used it at the last survey. Such a copy keeps deleted
-   * records, so that the deletion can be undone.
+   * Deleted records are kept in a hidden copy of their topic, so that the deletion can be undone. For each segment object, by key, this map
+   * has the oldest hidden copy that used the object when the objects were last measured.
    */
   #holds = new Map<string, Hold>();
   #last: { readonly atMs: number; readonly nextObjectNumber: number; readonly keys: ReadonlySet<string> } | undefined;
@@ -136,8 +138,8 @@ export class ObjectSurvey {
   }
 
   /**
-   * Returns the live and dead bytes of each segment object with data of this broker's partitions. Rejects with a Trouble if the object
-   * store fails. The objects that were measured before the failure need not be measured again by the next call.
+   * Returns the live and dead bytes of each segment object with data of this broker's partitions. Rejects with a `Trouble` error if the
+   * object store fails. The objects that were measured before the failure need not be measured again by the next call.
    */
   async run(image: ClusterImage, signal: AbortSignal): Promise<readonly SurveyedObject[]> {
     const atMs = this.#options.clock.monotonicMs();
@@ -194,9 +196,10 @@ export class ObjectSurvey {
   }
 
   /**
-   * A hidden copy of a topic keeps deleted records, so that the deletion can be undone. Returns the time from which those records count as
-   * deleted, which is when the copy was made. If the copy already existed at this process's first survey, the time is marked as unknown.
-   * That shortens the wait before the records are removed, because a full wait would begin again at each restart.
+   * Works out since when the records in a hidden copy of a topic count as deleted. Such a copy keeps deleted records, so that the deletion
+   * can be undone. They count as deleted from when the copy was made. If the copy already existed when this process first measured the
+   * objects, that time is marked as unknown. The records are then removed after a shorter wait, because the full wait would begin again at
+   * each restart.
    */
   #makeHold(hiddenAtMs: number): Hold {
     const { clock } = this.#options;

@@ -1,6 +1,6 @@
 /**
- * Finds the folders that clusters have left under a bucket prefix that has no `weir.cluster`, the object that stores the cluster id. An S3
- * lifecycle rule can cause this, because `weir.cluster` is the oldest object and so expires first.
+ * Finds leftover cluster folders under a bucket prefix whose `weir.cluster` is missing. That object stores the cluster id. An S3 lifecycle
+ * rule can remove it and leave the rest, because it is the oldest object and so expires first.
  */
 import { mayBeLate, mistake } from "../../base/trouble.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";

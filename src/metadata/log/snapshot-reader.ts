@@ -30,7 +30,7 @@ export async function readSnapshot(store: ObjectStore, manifest: SnapshotManifes
   }
 }
 
-/** Reads an object that must exist. Rejects with the Trouble "metadata-damaged" if it is missing. */
+/** Reads an object that must exist. Rejects with the error code "metadata-damaged" if it is missing. */
 export async function requireObject(store: ObjectStore, key: string): Promise<Uint8Array> {
   const bytes = await store.get(key);
   if (bytes === undefined) throw troubleOf(new DamagedBytes("is missing"), key);

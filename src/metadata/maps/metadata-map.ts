@@ -24,8 +24,8 @@ export interface ResourceSource extends ConfigSource {
 }
 
 /**
- * Read access to the configs in the cluster metadata, plus a token by which a cache can tell whether they have changed. Only finished
- * versions of the metadata implement this interface. A version that is still being modified (a draft) has no token.
+ * Read access to the configs in the cluster metadata, plus a token that tells a cache whether they have changed. A draft of the metadata,
+ * which is still being modified, has no token and so does not implement this interface.
  */
 export interface MapSource extends ResourceSource {
   getConfigsToken(resourceType: number): object;
@@ -131,9 +131,9 @@ export class MetadataMap<Key, Value> {
   }
 
   /**
-   * Returns a request to the controller that sets several keys of this map in one atomic compare-and-set. All the keys must be stored under
-   * the same config resource, `resource`. The controller rejects the request if any of the keys no longer has the value that it has in
-   * `source`, even a key whose value the request would not change.
+   * Builds a request to the controller that sets several keys of this map in one atomic compare-and-set. All the keys must be stored under
+   * the same config resource, `resource`. The expected values come from `source`. The controller rejects the request if any of the keys has
+   * changed since, even one that the request would leave as it is.
    */
   change(source: ConfigSource, resource: string, edits: readonly MapEdit<Key, Value>[]): ConfigChange {
     const texts = this.getTexts(source, resource);

@@ -19,9 +19,9 @@ import type { MetadataRecord } from "../records.ts";
 import { type ConfigSource, MetadataMap } from "./metadata-map.ts";
 
 /**
- * The upload counters of the brokers that share one broker epoch. All uploads of a broker with a sequence number below its counter were
- * committed or recorded for deletion. The map's key identifies the broker, by the part of its WAL id that appears in its object keys. A
- * broker that is not in the map stopped before the cluster began to store counters, so its counter is 0.
+ * The upload counters of the brokers that share one broker epoch. A counter of 100 means that the broker's uploads numbered below 100 are
+ * all committed or recorded for deletion. The map's key is the part of the broker's WAL id that appears in its object keys. A broker that
+ * is missing from the map stopped before the cluster began to store counters, so its counter is 0.
  */
 export type WriterCounts = ReadonlyMap<string, number>;
 
@@ -33,9 +33,9 @@ export interface WriterSource extends ConfigSource {
 }
 
 /**
- * A broker's upload counter says below which sequence number its objects are all committed or recorded for deletion. The counter is set to
- * this maximum after the last cleanup of a stopped broker's uncommitted objects. It stays in the metadata until the other brokers with the
- * same broker epoch have been cleaned up too.
+ * The value of a stopped broker's upload counter after the final cleanup of its uncommitted objects. It means that all of the broker's
+ * objects are committed or recorded for deletion. The counter stays in the metadata until the other brokers with the same broker epoch have
+ * been cleaned up too.
  */
 export const ALL_SETTLED = Number.MAX_SAFE_INTEGER;
 const RESOURCE = "";
@@ -79,9 +79,9 @@ export function isBelowSettled(source: ConfigSource, key: string): boolean {
 }
 
 /**
- * Returns whether the object `key` is safe from the cleanup that deletes objects which were uploaded but never recorded in the metadata
- * log. It is safe if its sequence number is below its broker's upload counter, or if no counter is stored for its broker epoch any more.
- * The result is meaningful only in cluster format 11 or later.
+ * Returns whether the object `key` is safe from the cleanup of orphans, which are objects that were uploaded but never recorded in the
+ * metadata log. It is safe if its sequence number is below its broker's upload counter, or if no counter is stored for its broker epoch any
+ * more. The result is meaningful only in cluster format 11 or later.
  */
 export function isSettled(source: ConfigSource, key: string): boolean {
   return findSettledCount(source, key) === undefined || isBelowSettled(source, key);
@@ -99,9 +99,10 @@ export function listUnsweptWriters(source: WriterSource, epoch: number): readonl
 }
 
 /**
- * Lists the broker epochs for which the bucket must still be searched for objects that were uploaded but never committed. An epoch is
- * listed if one of its brokers has stopped and that broker's objects have not been cleaned up yet. It is also listed if the metadata has a
- * set of per-broker upload counters for the epoch, but the set is empty.
+ * Lists the broker epochs whose objects still need a cleanup, which searches the bucket for objects that were uploaded but never committed.
+ * An epoch is listed in two cases:
+ * - A broker with that epoch has stopped, and its objects have not been cleaned up yet.
+ * - The metadata has an entry for the epoch's upload counters, but the entry is empty.
  */
 export function listUnsweptEpochs(source: WriterSource): readonly number[] {
   const epochs = Array.from(SETTLED_COUNTS.getTexts(source, RESOURCE).keys(), Number);

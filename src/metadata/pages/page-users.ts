@@ -45,8 +45,8 @@ export function judgeRun(source: PageSource, stream: StreamId, run: readonly Ran
 }
 
 /**
- * Returns an error message if the cleanup of uncommitted uploads may still check one of these objects. Such an object must stay listed in
- * the in-memory metadata, because the cleanup deletes the objects that it does not find there (rule P5 in `README.md`).
+ * Returns an error message if the cleanup of uncommitted uploads has yet to finish with one of these objects. Such an object must stay
+ * listed in the in-memory metadata, because the cleanup deletes any object that it does not find there (rule P5 in `README.md`).
  */
 export function findUnsettled(source: ConfigSource, states: readonly ObjectState[]): string | undefined {
   const found = states.find(({ object }) => !isSettled(source, object.key));
@@ -54,9 +54,9 @@ export function findUnsettled(source: ConfigSource, states: readonly ObjectState
 }
 
 /**
- * Lists the topics that refer to `page`, an index object in the bucket that says which data objects hold a part of a partition. Clones of a
- * topic share such pages, and so do the hidden copies from which deleted topics can be restored. `baseOffset` is the first offset that the
- * page covers.
+ * Lists the topics that refer to `page`. A page is an index object in the bucket. It lists the data objects for a range of a partition's
+ * offsets, starting at `baseOffset`. Clones of a topic share its pages, and so do the hidden copies from which deleted topics can be
+ * restored.
  */
 export function findPageUsers(source: PageSource, stream: StreamId, page: ObjectState, baseOffset: number): readonly TopicState[] {
   const namesPage = ({ partitions }: TopicState): boolean =>

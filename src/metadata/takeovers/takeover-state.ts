@@ -52,7 +52,7 @@ export type TakeoverAttempt = ValueOf<typeof ATTEMPT>;
 /** The state of a WAL that has a remote replica (side). A WAL that exists only on a local device has no such state. */
 export const REMOTE_WAL = struct({
   walId: STRING,
-  /** The WAL's current remote replica. It has every acknowledged write above the position up to which the WAL is uploaded. */
+  /** The WAL's current remote replica. It has every acknowledged write that is not uploaded yet. */
   side: SIDE,
   listedSlot: VARINT,
   /** All buckets that have ever held a replica of this WAL, except the cluster's own bucket. */
@@ -79,7 +79,7 @@ export const ACCUSATION = {
    * the node id of the unresponsive broker instead.
    */
   senderNodeId: VARINT,
-  /** How many brokers are reachable from the broker that reports another as unresponsive. The count includes the reporting broker. */
+  /** When a broker reports another one as unresponsive, this is how many brokers the reporter can reach, including itself. */
   reachedCount: VARINT,
 };
 

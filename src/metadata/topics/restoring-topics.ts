@@ -1,9 +1,9 @@
 /**
  * Identifies a topic that `weir restore --topic` is still filling (`api/own/restore-request.ts`). No client may read or write such a topic.
  *
- * Such a topic has the setting `weir.restore`, whose value is "LEADER_EPOCH SOURCE". The partitions begin with that leader epoch, which is
- * above the epochs of the restored batches. SOURCE names the backup, the restore point and the topic. Only the restore command interprets
- * SOURCE.
+ * Such a topic has the setting `weir.restore`, whose value is "LEADER_EPOCH SOURCE". LEADER_EPOCH is the partitions' first leader epoch,
+ * and is higher than the epoch of any restored batch. SOURCE names the backup, the restore point and the topic. Only the restore command
+ * interprets SOURCE.
  */
 import { RESTORE_SETTING } from "../../config/topic-settings.ts";
 import type { TopicView } from "../cluster-metadata.ts";

@@ -93,8 +93,8 @@ export function passTableOn(
   if (kept !== undefined) {
     const holder = TABLE_POINTERS.getUncached(source, name);
     if (TABLE_POINTERS.getText(source, name) !== undefined && (holder === undefined || isLiving(holder.topicId))) return "name-taken";
-    // The undeleted topic needs a table name that the Iceberg table of another deleted topic still has. The controller has not dropped that
-    // other table yet, so it is renamed to free the name.
+    // The undeleted topic needs its table's name back. The Iceberg table of another deleted topic may still hold that name, because the
+    // controller has not dropped it yet. Rename that other table to free the name.
     if (holder !== undefined) records.push(TABLE_POINTERS.record(toKeptName(name, holder.location.slice(-36)), holder));
     records.push(...move(kept, name, { ...TABLE_POINTERS.getUncached(source, kept)!, topicId: topic.topicId }));
   }

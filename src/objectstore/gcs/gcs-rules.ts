@@ -17,13 +17,13 @@ import { quoteService, sendForToken } from "./token-requests.ts";
 const BROKERS_AT_FIRST = 20;
 const DAY_SECONDS = 86_400;
 /**
- * A bucket lifecycle rule with one of these conditions cannot delete an object that Weir still uses. They match only noncurrent versions,
- * or objects with the metadata field `customTime`, which Weir never sets.
+ * A bucket lifecycle rule with one of these conditions cannot delete an object that Weir still uses. The conditions match only noncurrent
+ * versions, or objects with the metadata field `customTime`, which Weir never sets.
  */
 const SPARING_CONDITIONS = ["daysSinceNoncurrentTime", "noncurrentTimeBefore", "daysSinceCustomTime", "customTimeBefore"];
 /**
- * The conditions of a bucket lifecycle rule that every noncurrent version of an object eventually meets. A delete rule with only these
- * conditions is sure to clean up the old versions in a versioned bucket.
+ * The lifecycle rule conditions that every noncurrent object version meets sooner or later. A delete rule with only these conditions is
+ * sure to clean up the old versions in a versioned bucket.
  */
 const PASSING_CONDITIONS = ["age", "daysSinceNoncurrentTime", "isLive", "matchesPrefix"];
 

@@ -46,8 +46,8 @@ export class BulkRequests {
   }
 
   /**
-   * Registers work on the job thread (`step`) that uses the memory of the store call with this signal. It must be called for all such work,
-   * so that the store call does not end, and its memory is not reused, before the work has ended (`whenReturned`).
+   * Registers `step` as work on the job thread that uses a store call's memory. `signal` identifies the call. All such work must be
+   * registered, so that the call waits for it before it ends and its memory is reused (`whenReturned`).
    */
   track<Result>(signal: AbortSignal | undefined, step: Promise<Result>): Promise<Result> {
     if (signal !== undefined) this.#steps.set(signal, Promise.allSettled([this.#steps.get(signal), step]));
@@ -55,8 +55,8 @@ export class BulkRequests {
   }
 
   /**
-   * Returns a promise that resolves when the job thread has finished all work for the store call with this signal, and so no longer uses
-   * its memory. Returns undefined if the call has started no work there. Once its signal has aborted, a call can start no further work.
+   * Waits until the job thread has finished its work for a store call, and so no longer uses the call's memory. `signal` identifies the
+   * call. Returns undefined if the call has started no work on that thread. Once the signal has aborted, the call can start no more.
    */
   whenReturned(signal: AbortSignal): Promise<unknown> | undefined {
     return this.#steps.get(signal);

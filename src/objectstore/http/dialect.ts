@@ -14,12 +14,12 @@ export interface HttpAnswer {
   readonly operation: HttpOperation;
   readonly status: number;
   readonly headers: Headers;
-  /** The body. It is "" for a successful "get". */
+  /** The response body. It is "" for a successful "get". */
   readonly text: string;
 }
 
 /**
- * What an error response means. It is a Trouble code or one of these:
+ * What an error response means. It is either one of the store's error codes (`StoreTroubleCode`), or one of these:
  *
  * - `exists`: a create has failed because the key exists.
  * - `missing`: the bucket exists and the object does not. A read returns undefined, and a deletion counts as done.
@@ -86,7 +86,7 @@ export interface Dialect<Held extends Expiring> {
   toDelete(key: string): HttpRequest;
   /** Builds a request that deletes 2 to `MAX_LIST_PAGE` keys. Without this method, each key is deleted by its own request. */
   toDeleteMany?(keys: readonly string[]): BulkDeletion;
-  /** Called once before each deletion. Returns how many milliseconds it must wait. */
+  /** Called once before each deletion. Returns how many milliseconds the deletion must wait. */
   delayDeletion?(): number;
 
   /** Classifies a response with a status of 300 or more. */
@@ -97,8 +97,8 @@ export interface Dialect<Held extends Expiring> {
    */
   judgeObject?(answer: HttpAnswer): Verdict | undefined;
   /**
-   * Returns whether the response comes from the store, and is not a proxy's own page. It is called for a write, a "get" or a deletion with
-   * a status below 300.
+   * Returns whether the response comes from the store, and is not a page that a proxy has generated. It is called only if the status is
+   * below 300, and only for a write, a "get" or a deletion.
    */
   isFromStore(answer: HttpAnswer): boolean;
   /**

@@ -51,7 +51,7 @@ export abstract class ServerStore<Call extends ServerCall> implements Store.Obje
   protected readonly warmth: KeepWarm;
   protected abstract readonly checksum: Checksum;
 
-  /** Creates the store without sending a request. Throws the Trouble "store-bad-prefix" if the prefix is invalid. */
+  /** Creates the store without sending a request. Throws an error with the code "store-bad-prefix" if the key prefix is invalid. */
   constructor(options: StoreCallsOptions, describe: (prefix: string) => string) {
     this.calls = new StoreCalls(options, describe);
     this.description = this.calls.description;
@@ -59,7 +59,7 @@ export abstract class ServerStore<Call extends ServerCall> implements Store.Obje
     this.warmth = new KeepWarm(options.clock, () => this.warmUp());
   }
 
-  /** Runs one object store call (`act`) within the concurrency limit and the deadline, and converts its failure to a Trouble. */
+  /** Runs one object store call (`act`) within the concurrency limit and the deadline. A failure is converted to a `Trouble` error. */
   protected abstract run<Result>(
     operation: string,
     key: string,

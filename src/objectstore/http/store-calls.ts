@@ -22,7 +22,7 @@ export interface StoreCallsOptions extends Pick<BodyParts, "clock" | "credential
   readonly maxConcurrentRequests?: number;
   /** The timeout of a call that has no deadline of its own. */
   readonly defaultDeadlineMs?: number;
-  /** Maps Trouble codes to remedies in the cloud vendor's terms, which replace the general remedies. */
+  /** Advice for operators for each error code, in the cloud vendor's terms. It replaces the general advice. */
   readonly remedies?: Partial<Record<StoreTroubleCode, string>>;
 }
 
@@ -60,8 +60,8 @@ export class StoreCalls {
   readonly #progresses = new WeakMap<AbortSignal, Progress>();
 
   /**
-   * `describe` builds the store's description from the validated key prefix. Throws the Trouble "store-bad-prefix" if the prefix is
-   * invalid.
+   * Throws a `Trouble` error with the code "store-bad-prefix" if the key prefix is invalid. `describe` builds the store's description from
+   * the validated prefix.
    */
   constructor(options: StoreCallsOptions, describe: (prefix: string) => string) {
     const prefix = options.isForTables === true ? options.prefix : checkPrefix(options.prefix);
@@ -134,10 +134,10 @@ export class StoreCalls {
   }
 
   /**
-   * Returns whether a read is sent from a worker thread (the job thread) instead of the event loop.
-   * - A read of a part of an object, `lengthBytes` long, is sent from there, unless it is latency-critical and at most 1 MiB. Only segment
-   *   objects are read in parts, hundreds at a time.
-   * - A read of a whole object (`lengthBytes` is undefined) is sent from there only for table files. Other whole objects are metadata.
+   * Returns whether a read is sent from the job thread (a worker thread) instead of the event loop.
+   * - A ranged read of `lengthBytes` uses the job thread, unless it is latency-critical and at most 1 MiB. Only segment objects are read in
+   *   ranges, hundreds at a time.
+   * - A read of a whole object (`lengthBytes` is undefined) uses the job thread only for table files. Other whole objects are metadata.
    */
   isBulkRead(lengthBytes: number | undefined, signal: AbortSignal): boolean {
     if (this.bulk === undefined) return false;
@@ -233,7 +233,7 @@ export function findObjectSize(contentRange: string | undefined, receivedBytes: 
  */
 export function endingWith<T>(signal: AbortSignal, call: Promise<T>): Promise<T> {
   return new Promise((resolve, reject) => {
-    // The signal is that of this one call, so the listener need not be removed.
+    // The signal belongs to this one call, so the listener need not be removed.
     if (signal.aborted) reject(signal.reason);
     else signal.addEventListener("abort", () => reject(signal.reason));
     call.then(resolve, reject);

@@ -11,7 +11,7 @@ export interface OssBucket {
 }
 
 const WITHOUT_SECRETS = "without credentials; they come from ALIBABA_CLOUD_ACCESS_KEY_ID and the like";
-/** The public, the internal and the dual-stack host of a region. */
+/** Matches a region's public, internal and dual-stack host names. */
 const REGIONAL_HOST = /^(?:oss-([a-z]{2,3}-[a-z0-9-]+?)(?:-internal)?|([a-z]{2,3}-[a-z0-9-]+)\.oss)\.aliyuncs\.com$/;
 
 /**

@@ -62,8 +62,8 @@ export class AwsChain implements CredentialSource<Credentials> {
   #identity = "";
 
   /**
-   * If `given` has credentials, they are used instead of the AWS default chain. Throws the Trouble "tls-bad-certificate" if the file in
-   * `AWS_CA_BUNDLE` cannot be used.
+   * If `given` has credentials, they are used instead of the AWS default chain. Throws an error with the code "tls-bad-certificate" if the
+   * file in `AWS_CA_BUNDLE` cannot be used.
    */
   constructor(given?: Credentials, access: S3Access = {}) {
     this.id = given === undefined ? `aws ${access.profile ?? ""}` : "given";
@@ -102,8 +102,8 @@ export class AwsChain implements CredentialSource<Credentials> {
         // Like the AWS SDK, this loop tries the next credential source even if the AWS profile exists but has failed. The profile's error
         // is saved, and is reported if no later source exists.
         if (misses.length === 0 && !isUnresolved(error)) ofProfile = toSourceError(link, error);
-        // If the failing AWS profile has given credentials before, the later sources are not tried. They would switch the process to the
-        // machine's identity, which has other permissions.
+        // If the AWS profile has given credentials before and fails now, do not try the remaining sources. They would switch the process to
+        // the machine's identity, which has other permissions.
         if (ofProfile !== undefined && this.#access.source === link.name) break;
         misses.push(`${link.name}: ${quote(error)}`);
       }
@@ -193,8 +193,8 @@ function toSourceError({ name, remedy }: Link, error: unknown): SourceError {
 }
 
 /**
- * Returns an error's message in a form that is safe to log. Only its first line is kept. JSON syntax errors and the command line of a
- * `credential_process` are replaced. All the omitted text may contain secrets.
+ * Returns an error's message in a form that is safe to log. It keeps only the first line, and replaces JSON syntax errors and the command
+ * line of a `credential_process`. All of that omitted text could contain secrets.
  */
 function quote(error: unknown): string {
   if (error instanceof SyntaxError) return "the response is not JSON";

@@ -15,14 +15,13 @@ import type { StreamId } from "../../storage/types.ts";
 import type { PartitionRegistry } from "../partition-registry.ts";
 
 /**
- * The stored bytes of producer state that a failover may always load for one group of partitions that it hands over. The partitions share
- * this amount equally. Loaded state takes three times as much memory, and a failover hands over four groups at once, so this costs about 25
- * MiB.
+ * A failover hands partitions over in groups. For each group it may always load this many stored bytes of producer state, divided equally
+ * among the partitions. That costs about 25 MiB, because loaded state is three times as large, and four groups are handed over at once.
  */
 const LOADED_STATE_BYTES = 2 * 1024 * 1024;
 /**
- * A failover may load additional producer state for a partition, up to this fraction of the bytes that the partition has only in the WAL.
- * Without a new checkpoint, the new leader would have to replay those bytes, which would take longer.
+ * Lets a failover load more producer state for a partition that has much data only in the WAL: up to this fraction of that data's size.
+ * Loading the state lets the failover write a checkpoint. Without one, the new leader would have to replay the data, which takes longer.
  */
 const STATE_SHARE_OF_TAIL = 1 / 4;
 
@@ -35,22 +34,22 @@ export interface StatelessTailOptions {
 }
 
 /**
- * If the partition's producer state is too large to load, this queues its records in the WAL for an upload without a checkpoint, and
- * returns true. Otherwise it returns false, and the caller must open the log. `tailCount` is the number of partitions with records in the
- * WAL that are handed over together. Rejects with a Trouble.
+ * Queues a partition's records in the WAL for upload without a checkpoint of its producer state, if that state is too large to load.
+ * Returns false if the state is small enough, and the caller must then open the log. `tailCount` is how many of the partitions in this
+ * hand-over have records in the WAL. Rejects with a `Trouble` error.
  */
 export async function tryQueueWithoutState(id: StreamId, tailCount: number, options: StatelessTailOptions): Promise<boolean> {
   const { partitions, storage, metadata, loadedStateBytes = LOADED_STATE_BYTES } = options;
   const ranges = metadata.committedRanges;
   const place = ranges.getCheckpoint(id);
-  // Two kinds of partition are always opened. One without a checkpoint has only a small producer state. A forked partition that still uses
-  // its source's checkpoint must store its own with its first upload.
+  // The log is always opened in two cases. A partition without a checkpoint has only a small producer state, which is cheap to load. A
+  // cloned partition that still uses its source's checkpoint must store a checkpoint of its own with its first upload.
   if (place === undefined || place.storedAs !== undefined || place.endOffset <= (ranges.getForkedEnd(id) ?? -1)) return false;
   const allowedBytes = loadedStateBytes / tailCount + storage.getWaitingBytes([id]) * STATE_SHARE_OF_TAIL;
   const replayedBytes = sumRanges(ranges, id, place.endOffset, allowedBytes);
   if (replayedBytes <= allowedBytes && replayedBytes + (await storage.readCheckpointSize(id)) <= allowedBytes) return false;
   const view = metadata.image.getPartition(id.topicId, id.partition);
-  // During the read, the partition may have been deleted or opened, or have got another leader.
+  // While the checkpoint's size was being read, the partition may have been deleted, opened, or moved to another leader.
   if (view === undefined || partitions.find(id.topicId, id.partition) !== undefined || !storage.isRecovering(id)) return false;
   const { leaderEpoch, logStartOffset, committedEndOffset } = view;
   // Opening the storage stream queues its recovered records for upload. It can be closed at once, because storage uploads the records of a

@@ -2,9 +2,9 @@
  * Decides when the open partitions forget a producer. That happens after `producer.id.expiration.ms`, and earlier if a partition or the
  * broker has too many producers. A forgotten producer can keep writing, but a retry of its last batches would be stored twice.
  *
- * So a producer is kept for `RETRY_MINUTES` after its last write, unless the config is shorter. That time is counted by timers, and starts
- * again when the partition is opened. No record timestamp can shorten it. The wall clock can shorten it only in `trimLoaded`. If the
- * broker's memory is full of producers that must be kept, Produce rejects new ones instead (decision 0072).
+ * So a producer is kept for at least `RETRY_MINUTES` after its last write, unless `producer.id.expiration.ms` is shorter. Timers measure
+ * that period, and it starts again when the partition is opened. Record timestamps cannot shorten it. The wall clock can shorten it only in
+ * `trimLoaded`. If the broker's memory is full of producers that must be kept, Produce rejects new producers instead (decision 0072).
  */
 
 import { forEachInSlices } from "../../base/collections/in-slices.ts";
@@ -29,8 +29,8 @@ const MINUTE_MS = 60_000;
  */
 const IDLE_MINUTES = [640, 320, 160, 80, 40, 20, RETRY_MINUTES];
 /**
- * When producer state takes this share of its memory limit, idle producers are forgotten early. So an application with a steady rate of new
- * producers is not rejected.
+ * Idle producers are forgotten early once producer state fills this fraction of its memory limit. That leaves room, so that an application
+ * that steadily creates new producers is not rejected.
  */
 const CROWDED_SHARE = 7 / 8;
 /**
@@ -40,8 +40,8 @@ const CROWDED_SHARE = 7 / 8;
 const SPARED_SHARE = 1 / 4;
 
 /**
- * Producer state may exceed its memory limit by this factor before producers are dropped from newly opened logs. A failover can double a
- * broker's producers. More than that can only come from checkpoints that still hold forgotten producers.
+ * Once producer state exceeds its memory limit by this factor, producers are dropped from logs as they are opened. A failover can double a
+ * broker's producers. Any growth beyond that must come from checkpoints that still list producers which were already forgotten.
  */
 const OVERFULL_FACTOR = 2;
 
@@ -79,8 +79,8 @@ export class IdleProducers implements ProducerMemory {
 
   /**
    * Drops idle producers from a log that has just been opened, if the broker's producer state is far above its memory limit. That can
-   * happen because the checkpoint of an idle partition still has the producers that were forgotten since. This is the only case in which
-   * the stored wall-clock time of a producer's last write is trusted by itself.
+   * happen because an idle partition's checkpoint still lists producers that were forgotten after it was written. This is the only place
+   * that judges idleness solely by the stored wall-clock time of a producer's last write.
    */
   trimLoaded(log: Pick<PartitionLog, "expireProducers">): void {
     if (this.budget.bytes > this.budget.limitBytes * OVERFULL_FACTOR)

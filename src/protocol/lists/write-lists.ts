@@ -1,10 +1,13 @@
 /**
- * Writes the lazy and the long lists of a message in steps, after the message's codec has skipped them (`Writer.deferList`). The result has
- * the same bytes as if the codec had written everything at once.
+ * Writes a message's lazy or long lists in steps. The message's codec skips those lists (`Writer.deferList`). The result has the same bytes
+ * as if the codec had written everything at once.
  *
- * For each such list, the bytes that follow it are first set aside. Its entries are then built and written one by one, and may defer lists
- * of their own. Finally the list's length is inserted before the entries, and the bytes that were set aside are appended. Whenever the
- * writer holds 64 KiB, those bytes are moved into a separate output buffer (a piece).
+ * Each list is written in three stages:
+ * 1. The bytes that follow the list are set aside.
+ * 2. The entries are built and written one by one. An entry may defer lists of its own.
+ * 3. The list's length is inserted before the entries, and the bytes that were set aside are appended.
+ *
+ * Whenever the writer holds 64 KiB, those bytes are moved into a separate output buffer (a piece).
  */
 import { ELEMENTS_IN_STEP, MICROTASK, type Steps } from "../../base/work/steps.ts";
 import { type DeferredList, Writer, type WrittenError } from "../writer.ts";
@@ -19,8 +22,8 @@ const PIECE_BYTES = 64 * 1024;
 /** The most entries of one list that may be begun but not yet written, for example while they wait for the bucket. */
 export const MAX_PENDING_ENTRIES = 256;
 /**
- * The maximum number of errors in one response for which the writer keeps a reference to the list entry that has the error. Further errors
- * are only counted by error code, so that their entries can be garbage-collected.
+ * A response keeps references to at most this many of its list entries that have an error. Further errors are only counted by error code,
+ * so that their entries can be garbage-collected.
  */
 export const MAX_KEPT_ERRORS = 256;
 
@@ -162,8 +165,8 @@ class ListWriter {
   }
 
   /**
-   * Is called after the codec has written a struct, which is the last one in `within`. It takes over the error codes that the codec has
-   * recorded in the writer, and pushes the lists that it has deferred onto the stack of open lists.
+   * Collects what the codec has left in the writer after writing a struct, which is the last element of `within`. It notes the struct's
+   * error codes, and pushes its deferred lists onto the stack of open lists.
    */
   #takeOver(within: readonly object[]): void {
     const writer = this.#writer;

@@ -10,8 +10,8 @@ export interface TablesRequest {
   readonly topics: readonly string[] | null;
   readonly hasDetail: boolean;
   /**
-   * If true, only the enabled Iceberg tables that need attention are returned: those that lack records (have a gap), and those whose state
-   * is not "current".
+   * If true, only enabled Iceberg tables that need attention are returned. A table needs attention if it lacks some records, or if its
+   * state is not "current".
    */
   readonly isForHealth?: boolean;
 }
@@ -78,7 +78,7 @@ export interface DroppedTable {
   readonly isRebuilt: boolean;
   /** The number of offsets that the topic no longer has. It is the sum of the partitions' log start offsets. */
   readonly deletedOffsets: number;
-  /** Whether the table has a row for each record while log compaction has removed some of those records from the topic. */
+  /** True if the table has one row per record, but log compaction has removed some of those records from the topic. */
   readonly isCompacted: boolean;
   /**
    * Whether the Iceberg table may be impossible to rebuild because a schema is gone. It is true if the table has typed columns, and any
@@ -91,8 +91,8 @@ export interface DroppedTable {
 export type DropAnswer = { readonly dropped: DroppedTable } | { readonly problem: TableProblem };
 
 /**
- * The response to `weir table resume`. `passed` is the problem that had stopped the table, and that the table now continues past. After a
- * dry run, it still stops the table. `problem` says why the request was rejected.
+ * The response to `weir table resume`. On success, `passed` is the problem that had stopped the table and is now skipped. After a dry run,
+ * the table is still stopped. On failure, `problem` says why the request was rejected.
  */
 export type ResumeAnswer = { readonly passed: TableProblem } | { readonly problem: TableProblem };
 

@@ -14,7 +14,8 @@ import { EMPTY, ownField } from "../own-tags.ts";
 export const STORED_NAMES = ownField(10_181, EMPTY);
 
 /**
- * Puts the tenant's prefix before a name. An empty name stays empty, because it often means that there is no name, as beside a topic id.
+ * Puts the tenant's prefix before a name. An empty name stays empty, because it often means "no name", for example in a request that has a
+ * topic id instead.
  */
 export function addPrefix(prefix: string, shortName: string): string {
   return shortName === "" ? "" : prefix + shortName;
@@ -77,8 +78,8 @@ export function toShortName(prefix: string, storedName: string): string {
 }
 
 /**
- * Returns the tenant name in a stored subject, such as `shop` for `:.shop:orders-value` and `shop.orders-value`. A tenant of that name
- * need not exist. It does not check that `shop.orders` is a valid topic name, which `TenantSubjects` also requires of a tenant's subject.
+ * Returns the tenant name in a stored subject, such as `shop` for both `:.shop:orders-value` and `shop.orders-value`. That tenant need not
+ * exist. Unlike `TenantSubjects`, this function does not check that `shop.orders` is a valid topic name.
  */
 export function tryReadSubjectTenant(subject: string): string | undefined {
   if (subject.startsWith(":.")) return /^:\.([^:]+)/.exec(subject)?.[1];

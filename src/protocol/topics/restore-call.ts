@@ -34,8 +34,8 @@ export type RestoreRequest =
    */
   | { readonly verb: "append"; readonly topicId: string; readonly pieces: readonly RestorePiece[] }
   /**
-   * Completes partitions. Each piece has a partition's log start offset, its end offset, and its producer state and leader epochs at that
-   * end. Success means that the whole partition is uploaded.
+   * Completes the restore of some partitions. Each entry of `pieces` has a partition's log start offset and end offset, and its producer
+   * state and leader epochs as of that end offset. Success means that the whole partition is uploaded.
    */
   | { readonly verb: "checkpoint"; readonly topicId: string; readonly pieces: readonly RestorePiece[] }
   /** Ends the restore and applies the settings. It is sent after the "checkpoint" requests of all partitions. */
@@ -46,7 +46,10 @@ export interface RestoreAnswer {
   readonly topicId?: string;
   /** The backup point and topic that the restore reads. It is missing if the topic is not being restored. */
   readonly source?: string;
-  /** In the response to "begin", the retention that the restored topic's settings will result in on this cluster. -1 means no limit. */
+  /**
+   * The retention that the restored topic will have on this cluster, given its settings. -1 means no limit. It is sent in the response to
+   * "begin".
+   */
   readonly retention?: { readonly ms: number; readonly bytes: number };
   /** In the response to "append", this has the log end offset of each piece's partition. */
   readonly endOffsets?: readonly number[];

@@ -93,8 +93,7 @@ class Printer {
 
   #writeDefault({ type, default: value }: Field): ExactJson | undefined {
     if (value === undefined || !this.#isSorted) return value;
-    // An integer default of a float or double is normalized to have a fraction, because JavaScript clients send 0 where the author wrote
-    // 0.0.
+    // If a float or double has an integer default, add a fraction to it. JavaScript clients send 0 where the schema's author wrote 0.0.
     if ((type.kind === "float" || type.kind === "double") && value instanceof ExactNumber && !value.text.includes(".")) {
       return new ExactNumber(toCanonicalNumber(/[eE]/.test(value.text) ? value.text : `${value.text}.0`));
     }

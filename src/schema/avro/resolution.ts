@@ -39,7 +39,7 @@ export interface Check {
   hasFailed: boolean;
 }
 
-/** Avro's type promotions. It maps a reader's type to the other writer's types that it can read. */
+/** Avro's type promotions. For each reader type, it lists the other types that the writer may have used. */
 const PROMOTIONS: Readonly<Partial<Record<AvroType["kind"], readonly string[]>>> = {
   long: ["int"],
   float: ["int", "long"],
@@ -49,7 +49,8 @@ const PROMOTIONS: Readonly<Partial<Record<AvroType["kind"], readonly string[]>>>
 };
 const MAX_STEPS = 4_000_000;
 /**
- * How many steps of the work budget (`MAX_STEPS`) the check of one pair of types costs. It costs more than one, because it stays in memory.
+ * Checking one pair of types uses up this many steps of the work budget (`MAX_STEPS`). It costs more than one step, because the check stays
+ * in memory.
  */
 const CHECK_STEPS = 16;
 
@@ -71,8 +72,8 @@ function listUsableAliases({ aliases, namespace }: NamedType): string[] {
 }
 
 /**
- * Returns the lookup keys of a reader's union branch. It matches a writer's branch if one of these keys is among `listWriterKeys`. Names
- * are compared without their namespace, and aliases with it.
+ * Returns the lookup keys of a branch of the reader's union. The branch matches a writer's branch if `listWriterKeys` returns one of the
+ * same keys. Names are compared without their namespace. Aliases are compared with their namespace.
  */
 function listReaderKeys(type: Branch): string[] {
   if (!isNamed(type)) return [type.kind, ...(PROMOTIONS[type.kind] ?? [])];

@@ -61,8 +61,8 @@ export function createDecimalMeaning(precision: number, scale: number): DecimalM
 }
 
 /**
- * Handles a decimal that has a scale but no precision. Its column gets Iceberg's maximum precision of 38. Tables that release 0.2.0 created
- * have a string column for such a decimal, so it can be written to that too.
+ * Handles a decimal that has a scale but no precision. Its column gets Iceberg's maximum precision of 38. Release 0.2.0 created a string
+ * column for such a decimal instead, so the value can also be written as a string.
  */
 export function createWidestDecimalMeaning(scale: number): DecimalMeaning {
   const [decimal, text] = [createDecimalMeaning(MAX_PRECISION, scale), createDecimalMeaning(Number.NaN, scale)];

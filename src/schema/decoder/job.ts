@@ -1,6 +1,7 @@
 /**
- * One call of the schema decoder process, from its first request to its result. A job consists of steps: one for each schema, and then one
- * for the task or one for each record. The limits apply to each step. A job with records can take several requests.
+ * One call to the schema decoder process, from its first request to its result. A job runs in steps. It first parses each schema, one per
+ * step. It then runs its task in one step, or in one step per record if it has records. The decoder's limits apply to each step separately.
+ * A job with records can take several requests.
  */
 import { nonRetryable, type Trouble } from "../../base/trouble.ts";
 import { MAX_DECODED_BYTES } from "../limits.ts";
@@ -72,7 +73,8 @@ export class Job<Value = unknown> {
   }
 
   /**
-   * Fails the job, or its next records, if the same input has recently exceeded the time or memory limit. The child process is not asked.
+   * Fails the job, or its next records, if identical input has recently exceeded the decoder's time or memory limit. That input is then not
+   * sent to the decoder process again.
    */
   applyRefusals(): void {
     for (const step of [...this.#order.schemas.keys(), "task" as const]) {
@@ -131,8 +133,8 @@ export class Job<Value = unknown> {
       this.#refusals.add(this.#getRecordKey(this.#results.length), message);
       this.#refusals.add(this.#getTaskKey(), message);
     } else {
-      // The schema is remembered as too expensive only if it was the first one that the job parsed. When two schemas are compared, the
-      // first may have used up the memory that the second needed. In that case only this comparison is remembered.
+      // Remember a schema as too expensive only if it was the first one that the job parsed. If the job compares two schemas, the first may
+      // have used up the memory that the second needed. So if the second one fails, only this comparison is remembered as too expensive.
       this.#refusals.add(this.#parsedCount === 0 ? this.#getSchemaKeys()[0]! : this.#getTaskKey(), message);
     }
     this.refuseStep("schema-too-costly", message);
@@ -180,8 +182,8 @@ export class Job<Value = unknown> {
     const record = this.#order.records[index];
     if (record === undefined) return undefined;
     if (record.length > MAX_DECODED_BYTES && this.task.verb !== "check") return `The record has more than ${MAX_DECODED_BYTES} bytes.`;
-    // Hashing a record is avoided where possible. Whenever a record exceeds a time or memory limit, the key of its task (the operation and
-    // its schemas) is remembered too. So if the task's key is absent, the record cannot be known to fail.
+    // Check the task's key first, to avoid hashing the record. Whenever a record exceeds a time or memory limit, the key of its task (the
+    // operation and its schemas) is remembered too. So if the task's key is absent, no failure of this record is remembered either.
     if (this.#refusals.tryGet(() => this.#getTaskKey()) === undefined) return undefined;
     return this.#refusals.tryGet(() => this.#getRecordKey(index));
   }

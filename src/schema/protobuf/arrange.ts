@@ -41,8 +41,8 @@ export function arrangeMembers(
       waiting.push(message);
       continue;
     }
-    // This message is the implicit entry type of a map field, or the type of a group. Any map field may supply the entry type at this
-    // position, because a record never names an entry type as its message type.
+    // `message` is declared implicitly, either as the entry type of a map field or as the type of a Protobuf group. It does not matter
+    // which map field declares the entry type at this position, because a record never has an entry type as its message type.
     const taken = group === undefined ? fieldQueue.takeNextMap(isShort) : (group.extendee ? extensionQueue : fieldQueue).takeThrough(group);
     if (taken.length === 0) continue;
     add([...taken.slice(0, -1), ...waiting, taken.at(-1)!]);
@@ -109,8 +109,8 @@ function gatherOneofs(fields: readonly Field[]): (Field | Block)[] {
 }
 
 /**
- * Groups consecutive extensions of the same message into `extend` blocks. A Protobuf group begins a new block, because a nested message may
- * have to be printed just before it.
+ * Combines consecutive extensions of the same message into `extend` blocks. A field of Protobuf's `group` type begins a new block, because
+ * a nested message may have to be printed just before it.
  */
 function gatherExtensions(extensions: readonly Field[]): Block[] {
   const blocks: Block[] = [];

@@ -16,9 +16,9 @@ export type LoginFault =
   | "tenant-closed"
   | "tenant-connections";
 
-/** Why a login, or a request before it, is rejected. */
+/** The reason for rejecting a SASL login, or a request that a client sent before it logged in. */
 export interface LoginRefusal {
-  /** The reason for the log. It is one of a few fixed texts. */
+  /** The reason that is logged. It is one of a few fixed texts. */
   readonly reason: string;
   readonly fault?: LoginFault | undefined;
 }
@@ -27,9 +27,8 @@ export const WRONG_PASSWORD: LoginRefusal = { reason: "wrong password", fault: "
 export const UNKNOWN_USER: LoginRefusal = { reason: "unknown user", fault: "unknown-user" };
 
 /**
- * The value that stands for the server's final message in a SASL mechanism that has none. After SaslHandshake v0 nothing at all is sent for
- * it, whereas an ordinary empty message is sent as a length of 0. So callers must compare with this very object, and not test for an empty
- * array.
+ * The final server message of a SASL mechanism that has no such message. After SaslHandshake v0, nothing at all is sent for it, whereas an
+ * ordinary empty message is sent as a length of 0. So callers must compare with this object by identity, and not test for an empty array.
  */
 export const NO_MESSAGE = new Uint8Array(0);
 
@@ -62,7 +61,7 @@ export type SaslStep =
        */
       readonly user?: string;
       readonly advice?: LoginAdvice;
-      /** The error message that the client receives. It has the same wording as Kafka's. */
+      /** The error message that the client receives, in the same wording as Kafka's. */
       readonly answer: string;
       readonly message?: Uint8Array;
     });

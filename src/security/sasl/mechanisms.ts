@@ -41,8 +41,8 @@ export interface Accounts {
 }
 
 /**
- * Opens GSSAPI for the listeners that offer it, or returns undefined if none does. Rejects with a Trouble if the library, a rule or a
- * keytab cannot be used.
+ * Opens GSSAPI for the listeners that offer it, or returns undefined if none does. Rejects with a `Trouble` error if the library, a rule or
+ * a keytab cannot be used.
  */
 export function tryOpenKerberos({ listeners }: Pick<Config, "listeners">, getGssapi: () => Gssapi): Promise<MechanismFactory> | undefined {
   const configs = listeners.flatMap(({ name, security }) => (security?.sasl?.kerberos ? [[name, security.sasl.kerberos] as const] : []));

@@ -1,4 +1,4 @@
-/** Private keys: decrypted, and of a type that TLS can use here. Everything throws Trouble "tls-bad-certificate". */
+/** Decrypts private keys, and checks that TLS can use their type. All errors have the code "tls-bad-certificate". */
 import { createPrivateKey, type KeyObject } from "node:crypto";
 import { messageOf } from "../../base/trouble.ts";
 import { Asn1 } from "./asn1.ts";

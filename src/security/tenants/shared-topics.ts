@@ -31,7 +31,10 @@ interface Shared {
   /** The index of the ACLs that share topics with this tenant, including DENY entries. */
   readonly index: AclIndex;
   readonly grants: readonly Acl[];
-  /** The same index for only those topic shares that the reading tenant has accepted. It is undefined if it has accepted all of them. */
+  /**
+   * Like this object, but only for the shared topics that the reading tenant has accepted. It is undefined if the tenant has accepted all
+   * of them.
+   */
   readonly accepted?: Shared;
   readonly names: ReadonlySet<string>;
   readonly prefixes: readonly string[];
@@ -49,7 +52,10 @@ const isOpen = (source: ConfigSource, tenant: string | undefined): boolean => TE
 
 export const isSharedOperation = (operation: number): boolean => operation === Operation.READ || operation === Operation.DESCRIBE;
 
-/** Returns the owning and the reading tenant if the ACL has the form of a topic share. It does not check that those tenants exist. */
+/**
+ * If the ACL gives one tenant access to another tenant's topics, returns the tenant that owns them and the one that reads them. It does not
+ * check that those tenants exist.
+ */
 export function tryReadSharing({ resourceType, resourceName, principal }: Acl): Sharing | undefined {
   const member = tryReadMemberTenant(principal);
   const reader = member !== undefined && principal === toAllMembers(member) ? member : tryReadPrincipalTenant(principal);
@@ -78,7 +84,7 @@ function indexWithAccepted(source: SharingSource, acls: readonly Acl[]): Shared 
   return { ...indexShared(acls), ...(accepted.length < acls.length && { accepted: indexShared(accepted) }) };
 }
 
-/** Which topic shares to consider: all of them, or only those that the reading tenant has accepted. */
+/** Which of the topics that other tenants share to consider: all of them, or only those that the reading tenant has accepted. */
 export type Grants = "all" | "accepted";
 
 function findShared(source: SharingSource, reader: string | undefined, grants: Grants = "all"): Shared | undefined {
@@ -106,8 +112,8 @@ export function mayUseShared(source: SharingSource, who: Who, operation: Operati
 }
 
 /**
- * Returns whether the principal of an ACL that shares a topic has already accepted a READ share from the same owning tenant. If so, its
- * regex subscriptions may be expecting further topics of that tenant.
+ * `acl` shares a topic with a principal of another tenant. Returns whether that principal has already accepted READ access to any topic
+ * from the same owning tenant. If so, its regex subscriptions may be expecting further topics of that tenant.
  */
 export function isFromAcceptedOwner(source: SharingSource, acl: Acl): boolean {
   const { owner, reader } = tryReadSharing(acl) ?? {};
@@ -124,8 +130,8 @@ export function isSharedWith(source: SharingSource, reader: string | undefined, 
 }
 
 /**
- * Returns whether the topic's tenant has granted READ on it to at least one user or user group of the tenant `reader`. A share that only
- * allows DESCRIBE does not count.
+ * Returns whether the topic's tenant has granted READ on it to at least one user or user group of the tenant `reader`. A grant of DESCRIBE
+ * alone does not count.
  */
 export function isSharedForReading(source: SharingSource, reader: string | undefined, topic: string): boolean {
   const allowsReading = ({ operation, patternType, resourceName }: Acl): boolean =>

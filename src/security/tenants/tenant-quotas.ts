@@ -10,7 +10,7 @@ import type { Metrics } from "../../telemetry/telemetry.ts";
 import { getTenantName, type User } from "../authorizer.ts";
 import { TENANT_QUOTAS, TenantLimiter, type TenantQuota } from "./tenant-limiter.ts";
 
-/** The maximum number of series of each metric. */
+/** The maximum number of time series of each per-tenant metric. */
 export const MAX_TENANT_SERIES = 5_000;
 
 /** What a tenant has used since the broker started. */
@@ -67,7 +67,8 @@ export class TenantQuotas {
 
   #makeUse(name: string): TenantUse {
     const none = () => ({ amount: 0, throttles: 0, throttleMs: 0 });
-    // If the tenant is not found, the rate limiter sees no limits. That happens if a request is still queued when its tenant is deleted.
+    // If the tenant no longer exists, its rate limiter applies no limits. That happens if a request is still queued when its tenant is
+    // deleted.
     const limiter = new TenantLimiter(this.#clock, () => this.#getUses().get(name)?.limits ?? {});
     return { limits: {}, limiter, counts: { produce: none(), fetch: none(), request: none() } };
   }

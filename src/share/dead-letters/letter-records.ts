@@ -57,8 +57,8 @@ export function toLetterRecord(
 }
 
 /**
- * Reads from a dead letter's headers which record it came from, and for which group. The names get their tenant's prefix back. Any producer
- * can write such a record, so the caller must check each field.
+ * Reads a dead letter's headers, which name the original record and the group that failed to process it. It adds the tenant's prefix to the
+ * topic and group names. Any producer can write such headers, so the caller must check each field.
  */
 export function readLetterOrigin(
   { headers }: Pick<DecodedRecord, "headers">,

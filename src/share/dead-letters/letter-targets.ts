@@ -74,12 +74,15 @@ export class LetterTargets {
     return getShareLevel(image) < DEAD_LETTERS_LEVEL ? "" : toLetterTopic(image, groupId, this.getSetting(groupId, NAME_SETTING));
   }
 
-  /** Returns the target partition, or a string that says which setting is wrong. Rejects with a Trouble that may be transient. */
+  /**
+   * Returns the partition of the dead-letter topic to write to, or a string that says which setting is wrong. Rejects with a `Trouble`
+   * error, which may be transient.
+   */
   async find(key: SharePartitionKey): Promise<LetterTarget | string> {
     const { config, metadata } = this.#options;
     const known = this.#check(key);
     if (typeof known === "object") return known;
-    // Refresh the metadata first, so that letters are not dropped for a setting that another broker has just corrected.
+    // Refresh the metadata first. Otherwise dead letters could be dropped because of a setting that another broker has just corrected.
     if ((await metadata.readOn()) === false) throw notNow("the metadata log cannot be read");
     const current = this.#check(key);
     if (current !== undefined) return current;

@@ -35,7 +35,7 @@ interface Update {
 }
 
 const MAX_RECORD_RANGES = 2_000;
-/** The size of a snapshot without its ranges and its group's name. */
+/** The size of a share-partition's snapshot record, without its offset ranges and its group id. */
 const SNAPSHOT_BYTES = 110;
 /**
  * Writes of share state are rejected while this many batches are not durable yet. Partition leaders retry a write that has timed out, and
@@ -149,15 +149,15 @@ export class StateWriter implements StateRecords<StateRecord> {
       const ranges = state.ranges.list();
       state.snapshotEpoch = (state.snapshotEpoch + 1) | 0;
       yield encodeSnapshot(state, ranges.slice(0, most), this.#options.clock.latestWallMs());
-      // Ranges that do not fit into the snapshot follow as update records. They come from the copy above, which may be outdated by the time
-      // they are written. That is harmless, because a load merges all records, and an offset's newer state wins in any order.
+      // Ranges that do not fit into the snapshot follow as update records. `ranges` is a copy, and may be outdated by the time they are
+      // written. That is harmless, because loading merges all records, and an offset's newer state wins whatever the order.
       for (let at = most; at < ranges.length && isCurrent(); at += most) yield encodeUpdate(state, ranges.slice(at, at + most), false);
     }
   }
 
   /**
-   * Builds the batches that compaction appends in the same synchronous step. Changes that are not appended yet are flushed first. They may
-   * belong to an older version of a state than these records, and must not come after them in the log.
+   * Builds the batches that compaction appends. The caller appends them without yielding. Pending changes are flushed first, because they
+   * may be older than these records, and so must not follow them in the log.
    */
   build(records: readonly StateRecord[]): readonly CheckedBatch[] {
     this.#flush();

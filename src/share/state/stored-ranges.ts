@@ -10,8 +10,8 @@ import { findRangeIndex } from "../sorted-ranges.ts";
 
 /**
  * Once a share-partition has this many stored ranges, adjacent acknowledged or archived ranges are joined even if their state or delivery
- * count differs. The joined range gets the higher values. Only delayed delivery can cause so many ranges. There, a record that is not due
- * holds back the start offset while any number of later records finish.
+ * count differs. The joined range gets the higher values. Only delayed delivery can cause so many ranges: a record that is not due yet
+ * holds back the start offset, while any number of later records finish.
  */
 export const EXACT_RANGES = 10_000;
 
@@ -53,7 +53,7 @@ export class StoredRanges {
     return this.#ranges.slice();
   }
 
-  /** `ranges` may overlap, and may be in any order. */
+  /** Merges stored changes into the delivery state. `ranges` may overlap, and may be in any order. */
   merge(startOffset: number, ranges: readonly StateRange[]): void {
     if (startOffset > this.#startOffset) this.#raiseStart(startOffset);
     for (const range of ranges) {

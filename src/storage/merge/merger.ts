@@ -125,15 +125,15 @@ interface Pass {
 const SMALL_SHARE = 1 / 4;
 /**
  * A merge keeps the whole index of each input object in memory, including the entries for data that is already deleted or merged. This is
- * the extra memory for such entries, as a share of the target object size (`objectBytes`). Once it is used up, the merge takes no more
+ * the memory allowed for such entries, as a fraction of the target object size (`objectBytes`). Once it is used up, the merge takes no more
  * input objects.
  */
 const DEAD_INDEX_SHARE = 1 / 4;
 const MAX_INDEXES_AT_ONCE = 16;
 /**
- * If the rate limit of merging is above this value, merged objects are made proportionally smaller than the target size, and are uploaded
- * in parallel. The reason is that S3 accepts only about 90 MB/s in one request. MIN_PIECE_SHARE is the smallest share of the target size.
- * It is 1.5 times the size from which an offset range is too large to be merged again.
+ * S3 accepts only about 90 MB/s in one request. So if merging's rate limit is above this value, merged objects are made proportionally
+ * smaller than the target size, and are uploaded in parallel. They shrink to no less than MIN_PIECE_SHARE of the target size. That is 1.5
+ * times the size at which an offset range becomes too large to be merged again.
  */
 const WHOLE_OBJECTS_BYTES_PER_SECOND = 300 * 1024 * 1024;
 const MIN_PIECE_SHARE = 3 / 16;
@@ -309,9 +309,9 @@ export class Merger {
   }
 
   /**
-   * Merges the oldest of the objects `inputs`. It takes as many objects as there is memory for their indexes. With `mustCompress`, blocks
-   * that uploads left uncompressed are compressed even if CPU time is scarce. Rejects with a Trouble if the object store or the metadata
-   * log fails, or with `signal.reason`.
+   * Merges the oldest objects in `inputs`, as many as there is memory for their indexes. With `mustCompress`, it compresses any
+   * uncompressed blocks even if CPU time is scarce. Rejects with a `Trouble` error if the object store or the metadata log fails, and with
+   * `signal.reason` on an abort.
    */
   async merge(
     streams: readonly MergeStream[],
@@ -345,7 +345,7 @@ export class Merger {
 
   /**
    * Writes one object with new content for the producer state checkpoints of some partitions. Returns for each checkpoint whether it has
-   * replaced the old one. Rejects with a Trouble if the object store or the metadata log fails, or with `signal.reason`.
+   * replaced the old one. Rejects with a `Trouble` error if the object store or the metadata log fails, or with `signal.reason`.
    */
   async restate(checkpoints: readonly RestatedCheckpoint[], signal: AbortSignal): Promise<readonly boolean[]> {
     const { writer, replacements, crc32c } = this.#options;
@@ -444,8 +444,8 @@ export class Merger {
       .flatMap((run) => planRun(run, (key) => indexes.get(key)!, sizes, keepFrom))
       .map((run) => ({ ...run, isAlone: isAlone(run.ranges) }));
     if (chosen !== undefined) return planned.filter((run) => run.ranges.length > 1 || run.isAlone);
-    // This detects a partition with a short retention. A merged offset range may span at most an eighth of the retention time or size. So
-    // if the new uploads since the last merge already need several ranges (`found`), the records will expire within a few merge intervals.
+    // Detect a partition with a short retention. One merged offset range may span at most an eighth of the retention time or size. If the
+    // uploads since the last merge already need several such ranges (`found`), their records will expire within a few merge intervals.
     const isShortLived =
       found.length > 1 && Number.isFinite(Math.min(limits.maxSpanMs, limits.maxBytes)) && !isMergedKey(found[0]![0]!.objectKey);
     return planned.map((run) => ({ ...run, isShortLived }));
@@ -453,8 +453,8 @@ export class Merger {
 
   /**
    * Returns whether merging may copy a partition's producer state checkpoint to a new object. A cloned partition uses its source's
-   * checkpoint until it has its own. That checkpoint is not copied, because whoever opens the clone must be able to tell that it is the
-   * source's.
+   * checkpoint until it has its own. Such a borrowed checkpoint is not copied, because the code that opens the clone must be able to tell
+   * that it belongs to the source.
    */
   #canMove(stream: StreamId, { storedAs, objectKey }: CheckpointPlace): boolean {
     return storedAs === undefined && this.canCopy(stream, objectKey);

@@ -1,16 +1,14 @@
 /**
- * Reads older records for lagging consumers: from the WAL device, the block cache or the bucket, in this order. The results (slices) count
- * against their own memory budget, so such reads compete only with each other and never with reads of the newest records.
+ * Reads older records for lagging consumers. It tries the WAL device, the block cache and the bucket, in this order. The result of a read
+ * is called a *slice*. There are three kinds of memory budget:
  *
- * A response that is being built may hold several slices while it waits for memory for one more. Such responses could deadlock, so a wait
- * for the slice budget times out with Trouble "catch-up-busy".
- *
- * A slice of recent records only refers to the WAL's memory buffer (the ring), and may be overwritten there before it is sent. It is then
- * loaded when it reaches the head of its connection's output queue. These loads have a separate budget, whose memory is freed just by
- * sending.
- *
- * Allocations above LARGE_BATCH_BYTES have separate budgets too. Only a larger batch or a long slice of recent records needs one. It may
- * need a whole budget, so in a shared budget it would wait until all slow readers of smaller slices had finished.
+ * - Slices have a budget of their own, so these reads never compete with reads of the newest records. A response may hold several slices
+ *   while it waits for memory for one more. Such responses could deadlock, so the wait times out with the error code "catch-up-busy".
+ * - A slice of recent records only points into the WAL's memory buffer (the ring), and may be overwritten before it is sent. Its records
+ *   are then loaded when it reaches the head of its connection's output queue. These loads have a separate budget, whose memory is freed
+ *   just by sending.
+ * - Allocations above LARGE_BATCH_BYTES, for a large batch or a long slice of recent records, have separate budgets too. One such
+ *   allocation may need a whole budget. In a shared budget, it would wait until all slow readers of smaller slices had finished.
  */
 import { allocateUnfilled } from "../../base/buffer-pool.ts";
 import type { Clock } from "../../base/clock.ts";
@@ -42,14 +40,14 @@ const DEVICE_READ_PLACES = 128;
 /** The longest time that a read waits for memory before it fails. */
 const BUDGET_WAIT_MS = 5_000;
 /**
- * How many uncompressed bytes are prefetched from the bucket for one sequential consumer: the usual limit, and the limit for a consumer
- * that still has to wait.
+ * The most uncompressed bytes that are prefetched from the bucket for one sequential consumer. WINDOW_USUAL_BYTES is the normal limit.
+ * WINDOW_MAX_BYTES applies if the consumer has to wait for the bucket despite the prefetching.
  */
 const WINDOW_USUAL_BYTES = 16 * 1024 * 1024;
 const WINDOW_MAX_BYTES = 256 * 1024 * 1024;
 /**
- * The most attempts of one read for a consumer. Batches can be overwritten in the WAL while they are being read. The read is then repeated,
- * from the WAL device instead of memory, or from the bucket instead of the device.
+ * The maximum number of attempts for one consumer read. Batches can be overwritten in the WAL while they are being read. The read is then
+ * repeated, from the WAL device instead of memory, or from the bucket instead of the device.
  */
 const MOVE_ATTEMPTS = 8;
 
@@ -79,8 +77,8 @@ export function selectTail(
   for (; sequence < end; sequence += 1) {
     const length = index.lengthBytes(sequence);
     if (index.lastOffset(sequence) >= limits.endOffset) break;
-    // Batches without records are not sent to consumers, and a selection cannot have a hole. So a selection ends before an empty batch. If
-    // it begins with empty batches, it consists only of those: it has no bytes, and just advances `nextOffset`.
+    // Batches without records are not sent to consumers, and the batches selected for one read must be contiguous. So the read stops before
+    // an empty batch. If it starts with empty batches, it takes only those: it returns no bytes, and just advances `nextOffset`.
     const isEmpty = length === limits.emptyBatchBytes;
     if (isEmpty ? sizeBytes > 0 : sizeBytes === 0 && sequence > firstSequence) break;
     if (isEmpty) {
@@ -267,8 +265,8 @@ export class CatchUpReader implements TailSource {
   }
 
   /**
-   * Reads the selected batches from the WAL into their own memory. The method takes over the memory reservation `lease`, and either passes
-   * it to the result or releases it.
+   * Reads the selected batches from the WAL into a new buffer. `lease` is the memory reservation for it. This method either passes the
+   * reservation on in its result, or releases it.
    */
   async #readSelected(
     log: StreamLog,
@@ -305,8 +303,8 @@ export class CatchUpReader implements TailSource {
   }
 
   /**
-   * Copies batches from the WAL's memory buffer or its device into `target`. Returns false if some of them are in neither place any more.
-   * It also returns false if they are damaged and the first is already uploaded, because the bucket then has a good copy.
+   * Copies batches from the WAL's memory buffer or its device into `target`. Returns false if some of the batches are no longer in the WAL.
+   * It also returns false if the batches are damaged and the first of them is already uploaded, because the bucket then has a good copy.
    */
   async copyTail(log: StreamLog, firstSequence: number, endSequence: number, target: Uint8Array): Promise<boolean> {
     const { index } = log;
@@ -411,12 +409,12 @@ export class CatchUpReader implements TailSource {
   }
 
   /**
-   * Copies exactly the batches [firstOffset, nextOffset) into `target`. It is called for a Fetch response that referred to the WAL's memory
-   * buffer, if the batches were overwritten there before they were sent. By now, the first ones may be only in segment objects, and the
-   * last ones only in the WAL.
+   * Copies exactly the batches [firstOffset, nextOffset) into `target`. A Fetch response may point into the WAL's memory buffer. This is
+   * called if the batches were overwritten there before they were sent. By now, the first ones may be only in segment objects, and the last
+   * ones only in the WAL.
    *
-   * Segment objects are not used below the offset up to which the partition is compacted. Compaction may have changed the batches there,
-   * and a response that is half sent cannot continue with different bytes.
+   * Segment objects are not used for offsets that log compaction has reached. Compaction may have changed those batches, and a response
+   * that is half sent cannot continue with different bytes.
    */
   readonly loadTail = async (log: StreamLog, firstOffset: number, nextOffset: number, target: Uint8Array): Promise<void> => {
     let offset = firstOffset;
@@ -463,8 +461,8 @@ export function copySelection(selection: Selection, target: Uint8Array): void {
 }
 
 /**
- * Returns the total size of the cached blocks that a response would keep in memory if it referred to these batches without copying them.
- * The memory budget counts only the bytes that are sent, which can be far fewer.
+ * Returns how much cached memory a response would pin if it referred to these batches instead of copying them. That is the total size of
+ * their cache blocks. The memory budget counts only the bytes that are sent, which can be far fewer.
  */
 function heldBytes(selection: Selection): number {
   const { pieces } = selection;

@@ -1,7 +1,7 @@
 /**
  * Decides which partitions stay offline after a part of the WAL is found unreadable (a *gap*). A partition is unharmed only if it has an
  * entry after the last gap, and its offsets have no hole. Any other partition may have lost acknowledged records without a trace, and is
- * not opened. Meanwhile the position up to which the WAL counts as uploaded does not advance, so that a restart finds the gap again.
+ * not opened. While such a partition is offline, the WAL's uploaded position does not advance, so that a restart finds the gap again.
  *
  * A partition that was created after the broker started cannot have entries in a gap.
  */
@@ -51,7 +51,7 @@ export class DamageHold {
     this.#held.delete(key);
   }
 
-  /** Throws the Trouble "stream-damaged" if the partition is kept offline because a damaged WAL may have lost its records. */
+  /** Throws an error with the code "stream-damaged" if the partition is kept offline because a damaged WAL may have lost its records. */
   refuse(key: StreamKey): void {
     if (!this.#held.has(key)) return;
     const message = `partition ${key} is offline: the WAL cannot be read at LSN ${this.#gaps}, and acknowledged records of the partition may be lost there`;

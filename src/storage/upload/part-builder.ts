@@ -63,8 +63,8 @@ interface Effort {
    */
   readonly groupBytes: number;
   /**
-   * An upload copies and compresses blocks in groups, and a group is complete at this many batches. The limit bounds the time of the event
-   * loop, which lists all batches of a group in one iteration.
+   * An upload copies and compresses blocks in groups, and a group is complete at this many batches. The limit keeps the event loop from
+   * being blocked for long, because it lists all batches of a group in one iteration.
    */
   readonly groupBatches: number;
   /** How many blocks are read from the WAL device in parallel. */
@@ -102,8 +102,8 @@ const MEMORY_IDLE_MS = 12_000;
  */
 const RETAINED_OBJECTS = 2.5;
 /**
- * The times for the log message that uploads skip compression for lack of CPU time. After a skip, the condition counts as present for
- * `countsMs`, which is just over the default upload interval. It is logged once it has been present for `loggedAfterMs`. So a single upload
+ * Controls the log message that uploads are skipping compression for lack of CPU time. Each skip counts for `countsMs`, which is just over
+ * the default upload interval. The message is logged once skips have counted without a break for `loggedAfterMs`. So a single upload
  * without compression is not logged.
  */
 const YIELDING = { countsMs: 12_000, loggedAfterMs: 15_000 };
@@ -112,8 +112,7 @@ export class PartBuilder {
   readonly #options: PartBuilderOptions;
   readonly #buffers: BufferPool;
   /**
-   * Maps a partition whose records have compressed poorly to the number of its next blocks that are stored without an attempt to compress
-   * them.
+   * For each partition whose records have compressed poorly, how many more blocks to store uncompressed before compression is tried again.
    */
   readonly #untriedBlocks = new WeakMap<StreamLog, number>();
   readonly #yieldedBytes: Counter;
@@ -166,8 +165,8 @@ export class PartBuilder {
     let seenLsn = wal.headLsn;
     for (let next = 0; next < blocks.length; ) {
       const effort = isUrgent() ? URGENT : USUAL;
-      // Blocks are processed in groups, and each group takes several event-loop iterations, which are slow on a busy broker. To stay ahead
-      // of producers, each group is made twice as large as what they appended to the WAL during the previous group.
+      // Make each group of blocks twice as large as what producers appended to the WAL during the previous group. That keeps the upload
+      // ahead of the producers, although each group takes several event-loop iterations, which are slow on a busy broker.
       const wantedBytes = 2 * (wal.headLsn - seenLsn) * WAL_BLOCK_BYTES;
       seenLsn = wal.headLsn;
       const groupBytes = Math.min(Math.max(effort.groupBytes, wantedBytes), MAX_GROUP_BYTES);

@@ -8,8 +8,8 @@ import { compareStreams, indexBytes } from "../segment/segment-writer.ts";
 import type { StreamLog } from "../stream/stream-log.ts";
 
 /**
- * One partition's share of an upload. It has the batches with the sequence numbers [firstSequence, endSequence), at least one, which cover
- * the offsets [baseOffset, endOffset).
+ * The batches of one partition that go into an upload. There is at least one. They have the sequence numbers [firstSequence, endSequence)
+ * in the partition's batch index, and cover the offsets [baseOffset, endOffset).
  */
 export interface CutRun {
   readonly log: StreamLog;

@@ -14,8 +14,8 @@ export interface Commit {
   /** When this WAL commit began to collect appends, by the monotonic clock. */
   readonly openedMs: number;
   /**
-   * The WAL's running total of acknowledged bytes at the moment when this write began to collect appends. The growth of that total until
-   * this write is acknowledged gives a sample of the throughput.
+   * The WAL's total of acknowledged bytes when this write began to collect appends. When this write is acknowledged, the increase since
+   * then gives a throughput sample.
    */
   readonly releasedBeforeBytes: number;
   blockCount: number;

@@ -81,8 +81,8 @@ export class GroupCommitWal implements Wal {
   readonly maxPayloadBytes: number;
   /**
    * How many of the WAL's newest blocks can still be read back. For a WAL on a disk, that is the device's capacity. A WAL without a disk
-   * can read back only from its memory buffer. For it, this is at most the buffer's size minus the largest write, because up to that much
-   * is unused where the buffer wraps around.
+   * can read back only from its memory buffer. The value is then at most the buffer's size minus the size of the largest write, because
+   * that much may stay unused where the buffer wraps around.
    */
   readonly #keptBlocks: number;
 
@@ -98,8 +98,8 @@ export class GroupCommitWal implements Wal {
   #allowedInFlightBytes: number;
   #allowing: Promise<void> | undefined;
   /**
-   * An upper bound for the length of any write in this WAL, in blocks. At least that many blocks of the device stay free, so that the last
-   * write whose records are uploaded is not overwritten. Recovery compares that write with the metadata log.
+   * An upper bound for the length of any write in this WAL, in blocks. At least that many blocks of the device are kept free. They protect
+   * the newest write that is already uploaded from being overwritten, because recovery compares that write with the metadata log.
    */
   #longestBlocks: number;
   /**
@@ -200,9 +200,9 @@ export class GroupCommitWal implements Wal {
       // Appends may reserve all of the WAL's in-memory ring buffer except a margin. A commit must be contiguous, so up to one commit's size
       // is wasted at the buffer's end. The margin also has room for the one-block marker that is written when the WAL wraps around on disk.
       ringBlocks: () => options.ring.capacityBlocks - Math.min(this.#allowedBlocks, options.largestCommitBlocks) - 2,
-      // Appends may use all of the WAL device except the space for two writes of the maximum size. One is for the blocks that are skipped
-      // because a write cannot wrap around the device's end. The other protects the last write whose records are uploaded, which the next
-      // recovery compares with the metadata log.
+      // Appends may use all of the WAL device except the space for two writes of the maximum size. One of those spaces covers the blocks
+      // that are skipped at the device's end, where a write cannot wrap around. The other protects the newest write that is already
+      // uploaded, because the next recovery compares it with the metadata log.
       deviceBlocks: () => Math.min(options.header.capacityBlocks - 2 * this.#allowedBlocks, this.#keptBlocks),
       maxPayloadBytes: this.maxPayloadBytes,
       heldRingBlocks: () => this.#ring.heldBlocks,
@@ -391,8 +391,8 @@ export class GroupCommitWal implements Wal {
   }
 
   /**
-   * Returns the newest WAL write that is not acknowledged yet. Once it is, all appends so far are durable. Returns undefined if all writes
-   * are acknowledged.
+   * Returns the newest WAL write that is not acknowledged yet, or undefined if there is none. Once that write is acknowledged, all appends
+   * so far are durable.
    */
   #tryNewestUnreleased(): Commit | undefined {
     const last = this.#commits.at(-1);
@@ -485,8 +485,8 @@ export class GroupCommitWal implements Wal {
 
   #pumpAfterAppend(commit: Commit): void {
     if (commit.usedBytes >= OPERATION_BYTES) this.#pumpAfterEvent();
-    // Schedules an attempt to write the appended records to the WAL's device at the end of this event-loop iteration. No attempt is needed
-    // if the write is being delayed on purpose and a timer for it is already set.
+    // Schedule a write to the WAL's device for the end of this event-loop iteration. Skip that if the write is being delayed on purpose and
+    // its timer is already running.
     if (this.#delayTimer === undefined || this.#commits.at(-2)?.isSubmitted === false || !this.#isDelayed(commit)) this.#deferPump();
   }
 

@@ -54,7 +54,7 @@ export type WalLayout = Partial<Pick<WalHeader, "walId" | "claimedBy" | "regionB
 
 /**
  * Formats the device as a new, empty WAL by overwriting its header. Replicas of other brokers' WALs on the device are not touched. Rejects
- * with Trouble "wal-device-too-small" if a WAL does not fit.
+ * with the error code "wal-device-too-small" if a WAL does not fit.
  */
 export async function formatWal(device: WalDevice, crc32c: Crc32c, random: Random, layout: WalLayout = {}): Promise<WalHeader> {
   const { maxBytes = Number.POSITIVE_INFINITY, ...fields } = layout;
@@ -64,8 +64,8 @@ export async function formatWal(device: WalDevice, crc32c: Crc32c, random: Rando
     const message = `WAL ${device.description} has ${device.capacityBytes} bytes; at least ${neededBytes} are needed`;
     throw mistake("wal-device-too-small", message);
   }
-  // The reserved blocks between the header and the data area are zeroed too. The format sets one of them aside for a marker that would
-  // block the WAL's writer. Old data on the device must never be mistaken for such a marker.
+  // Also zero the reserved blocks between the header and the data area. The WAL format reserves one of them for a marker that fences the
+  // WAL's writer. Old data on the device must never be mistaken for that marker.
   await device.write(new Uint8Array((DATA_START_BLOCK - 2) * WAL_BLOCK_BYTES), 2 * WAL_BLOCK_BYTES);
   return writeBothHeaders(device, crc32c, {
     walId: randomUuid(random),
@@ -83,7 +83,7 @@ export async function formatWal(device: WalDevice, crc32c: Crc32c, random: Rando
 
 /**
  * Opens the WAL and recovers its records. If the WAL is rejected, for example because it belongs to another broker, the device stays
- * unchanged, and the Trouble names the cause and a remedy.
+ * unchanged, and the error names the cause and a remedy.
  */
 export async function openWal(options: OpenWalOptions): Promise<OpenedWal> {
   const { device, crc32c, clock, logger } = options;
@@ -206,9 +206,9 @@ type CommitLimits = Pick<GroupCommitOptions, "writeDepth" | "maxCommitBlocks" | 
 type ScanLimits = Pick<WalHeader, "maxInFlightBytes" | "maxCommitBlocks">;
 
 /**
- * Returns two limits for the header of a WAL without a remote replica: the largest size of one write (commit), and the most bytes in
- * flight. Crash recovery relies on them when it scans the device. They never shrink, because writes made under the old limits may still be
- * there. They do not yet allow for an oversized record batch. The WAL raises them when the first one arrives.
+ * Returns two limits for the header of a WAL without a remote replica: the largest size of one write, and the most bytes in flight. Crash
+ * recovery relies on these limits when it scans the device. They never shrink, because the device may still hold writes made under the old
+ * limits. They leave no room for an oversized record batch. The WAL raises them when the first such batch arrives.
  */
 function raiseLimits(header: WalHeader, limits: CommitLimits): ScanLimits {
   return {

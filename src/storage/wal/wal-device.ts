@@ -10,12 +10,13 @@ export interface WalDevice {
    * Writes `bytes`, and resolves only when they are durable. Their length and `deviceOffset` must be multiples of WAL_BLOCK_BYTES. The
    * caller must not change `bytes` until the promise settles. Concurrent writes may complete in any order.
    *
-   * A failed write rejects with a Trouble, and leaves unknown content in the range. The caller must then write the same bytes to the same
-   * place again, or stop acknowledging for good.
+   * A failed write rejects with a `Trouble` error, and leaves unknown content in the range. The caller must then write the same bytes to
+   * the same place again, or stop acknowledging for good.
    */
   write(bytes: Uint8Array, deviceOffset: number): Promise<void>;
   /**
-   * Reads a range into a new buffer that belongs to the caller. The range need not be aligned. Rejects with a Trouble if the read fails.
+   * Reads a byte range into a new buffer that belongs to the caller. The range need not be aligned. Rejects with a `Trouble` error if the
+   * read fails.
    */
   read(deviceOffset: number, lengthBytes: number): Promise<Uint8Array>;
   /**

@@ -3,22 +3,22 @@
  * their files after a day (`folder-sweep.ts`).
  *
  * A folder is recorded before its table is removed from the catalog. The folder of a new table is recorded before its first file is
- * written. So a crash leaves no folder behind that neither the catalog nor this list knows. A recorded folder is not emptied while a table
- * in the catalog still uses it.
+ * written. So even after a crash, every folder is known either to the catalog or to this list. A recorded folder is not emptied while a
+ * table in the catalog still uses it.
  */
 import { isObject, tryParseJson } from "../../base/text/json.ts";
 import { MetadataMap } from "../../metadata/maps/metadata-map.ts";
 import { OwnResourceType } from "../../metadata/own-resources.ts";
 
-/** The record of a folder that is to be emptied. It is stored as JSON in the metadata log. */
+/** An entry for a table folder whose files are to be deleted. It is stored as JSON in the metadata log. */
 export interface DroppedTable {
-  /** The cause is "dropped", or "unfinished" while the table is being created. */
+  /** Why the folder is to be emptied: "dropped" if its table was dropped, or "unfinished" while the table is being created. */
   readonly cause: string;
-  /** When the folder was recorded, as an upper bound of the wall time (`Clock.latestWallMs`). */
+  /** When this entry was created, as an upper bound of the wall time (`Clock.latestWallMs`). */
   readonly notedAtMs: number;
   /**
-   * The URI of the `object.store` of the cluster that created the table. It keeps a copy of that cluster from deleting the table's files
-   * (`table-home.ts`).
+   * The `object.store` URI of the cluster that created the table. If another cluster is started from a copy of that bucket, this field
+   * tells it not to delete the table's files (`table-home.ts`).
    */
   readonly home?: string | undefined;
 }

@@ -1,5 +1,5 @@
 /**
- * The state machine of the catalog requests that load and commit to an Iceberg table. It does no I/O. `table-committer.ts` makes the
+ * The state machine for the catalog requests that load an Iceberg table and commit to it. It does no I/O. `table-committer.ts` makes the
  * requests, and reports what happens as events.
  *
  * - One series of requests runs at a time. Its phases are idle, requesting, optionally loading and requesting again, and idle.
@@ -92,14 +92,18 @@ export function advance(state: RequestState, event: RequestEvent): RequestState 
 
 function endRequests(state: RequestState, { outcome, nowMs, pauseMs }: Extract<RequestEvent, { type: "requests-ended" }>): RequestState {
   if (outcome === "done") return { ...state, phase: "idle", trouble: undefined, failures: 0 };
-  // The first failure is retried without a backoff in two cases. A conflict only needs the new version of the table. And if a reload was
-  // requested meanwhile, the cause of the failure may be gone.
+  // The first failure is retried without a backoff in two cases:
+  // - It was a commit conflict, which only requires loading the new version of the table.
+  // - A reload was requested meanwhile, so the cause of the failure may be gone.
   const isAtOnce = state.failures === 0 && (outcome === "conflict" || state.version === "stale");
   const trouble = outcome instanceof Trouble ? outcome : undefined;
   return { ...state, phase: "idle", version: "stale", trouble, failures: state.failures + 1, retryAtMs: nowMs + (isAtOnce ? 0 : pauseMs) };
 }
 
-/** Whether jobs may start. A job is based on the loaded version of the table, so none starts while that version may be replaced. */
+/**
+ * Returns whether jobs on the Iceberg table may start. A job works on the loaded version of the table, so none may start while that version
+ * might be replaced by a reload.
+ */
 export function mayStartJobs({ phase, version, trouble }: RequestState): boolean {
   return phase !== "loading" && version !== "stale" && trouble === undefined;
 }

@@ -1,6 +1,7 @@
 /**
- * The interface to the files of one Iceberg table. Iceberg names a file by its URI. Each method rejects with a Trouble, also for a URI that
- * it may not touch. Only the table's folder is read, and only the names of `file-names.ts` are written and deleted.
+ * The interface to the files of one Iceberg table. Iceberg names a file by its URI. Only files in the table's folder may be read, and only
+ * files with a name from `file-names.ts` may be written or deleted. Each method rejects with a `Trouble` error if it fails, or if it is
+ * given any other URI.
  */
 import type { StorageAccess } from "../../objectstore/kinds/store-kind.ts";
 
@@ -23,7 +24,7 @@ export interface ListedFile {
 export interface TableFiles {
   /** Writes a file. A name is never used for different contents, so a write may safely be retried. */
   write(path: string, bytes: Uint8Array, signal?: AbortSignal): Promise<void>;
-  /** Reads the whole file, or its bytes [start, end). A file that is not there is the Trouble "table-file-missing". */
+  /** Reads the whole file, or its bytes [start, end). Rejects with the error code "table-file-missing" if the file does not exist. */
   read(path: string, range?: { start: number; end: number }, signal?: AbortSignal): Promise<Uint8Array>;
   /** Lists pages of the files whose URI begins with `prefix` and sorts after `after`, in byte order. */
   list(prefix: string, after?: string): AsyncIterable<readonly ListedFile[]>;

@@ -1,11 +1,11 @@
 /**
- * The properties in which Weir stores its progress in an Iceberg table. Those from `weir.offsets` on change only together with a snapshot.
- * All survive the commits of other engines. This is a stored format.
+ * The properties in which Weir stores its progress in an Iceberg table. `weir.offsets` and the properties listed below it change only
+ * together with a snapshot. All properties survive the commits of other engines. This is a stored format.
  *
  * | Property | Value |
  * |---|---|
  * | `weir.topic-id` | the topic that the offsets belong to. An undeletion or a resync changes it, and may lower them without a snapshot. |
- * | `weir.mode` | as at the table's creation |
+ * | `weir.mode` | the topic's `weir.table` when the table was created |
  * | `weir.home` | in an outside catalog, the URI of the cluster's `object.store`. An operator changes it after a move. |
  * | `weir.ahead-of-log` | why the table has stopped for good. It is usually missing. |
  * | `weir.offsets` | the next offset of each partition, in their order, with commas: `17,,40`. Partition 1 has none yet. |
@@ -13,10 +13,10 @@
  * | `weir.complete-ms` | the table has all offsets that were uploaded before this time. It may be missing. |
  * | `weir.marks` | each `CompactionMark` as JSON: `[[PARTITION, END_OFFSET, AT_MS], ...]`. It may be missing. |
  * | `weir.gaps` | the newest gaps as JSON: `[[PARTITION, FROM, TO, COMMITTED_MS], ...]` |
- * | `weir.error-rows` | how many were ever written |
+ * | `weir.error-rows` | how many error rows were ever written |
  * | `weir.unfit-values` | how many values were ever written as null, because their columns could not hold them. It may be missing. |
  * | `weir.keys` | see `../rows/key-history.ts`. It may be missing. |
- * | `weir.floor` | see `history.ts` |
+ * | `weir.floor` | the sequence number below which unused files may be deleted (`history.ts`) |
  * | `weir.kept` | expired snapshots whose files stay, as JSON: `[[SEQUENCE, REPLACED_MS, MANIFEST_LIST], ...]` |
  * | `weir.snapshot`, `weir.sequence`, `weir.rows` | the id, sequence number and rows of Weir's last snapshot, to notice a rollback |
  */

@@ -85,8 +85,8 @@ export class ConvertAttempt {
   }
 
   /**
-   * Converts the records, uploads the new files, and returns the job's result. Rejects with a Trouble, or with BrokenProtocol if the worker
-   * process sends an invalid response.
+   * Converts the records, uploads the new files, and returns the job's result. Rejects with a `Trouble` error, or with BrokenProtocol if
+   * the worker process sends an invalid response.
    */
   async run(): Promise<JobResult> {
     const { workers, signal } = this.#context;
@@ -137,7 +137,7 @@ export class ConvertAttempt {
     const { onBug } = this.#context;
     await worker.order("convert", this.task, NOTHING);
     for (let chunk: Chunk | undefined = first; chunk !== undefined; ) {
-      // The next read runs while the worker converts.
+      // Start the next read now, so that it runs while the worker process converts the current one.
       const next = chunks.next();
       next.catch(onBug);
       this.sentEnds.set(chunk.reader.partition, chunk.to);
@@ -179,7 +179,7 @@ export class ConvertAttempt {
     this.recordCount += recordCount;
     this.#inputBytes += to === chunk.to ? bytes.length : Math.round((bytes.length * (to - from)) / (chunk.to - from));
     this.#pass(chunk, to);
-    // The next job begins with this partition again, so that it shows whether the new table schema lets the partition advance.
+    // Make the next job begin with this partition again. That job then shows whether the new table schema lets the partition advance.
     if (wantedSchema !== undefined && to === from) this.#context.history.lastPartition = reader.partition - 1;
   }
 

@@ -14,8 +14,8 @@ const MAX_ATTEMPTS = 4;
 export async function runConvertJob(job: ConvertJob, context: JobContext): Promise<JobResult> {
   const { clock, history, logger, metadata, meters, schemas } = context;
   const { topicId } = job.table;
-  // If this broker does not see the table as enabled, its metadata is outdated. It must catch up, because the same change of the topic's
-  // settings may also choose the schemas of the records.
+  // If this broker does not see the table as enabled, its metadata is outdated. Catch up first, because the settings change that enabled
+  // the table may also have chosen the records' schemas.
   if (readTableMode(metadata.image.getTopicById(topicId)?.configs ?? new Map()) === undefined) await metadata.readOn();
   const topic = metadata.image.getTopicById(topicId);
   if (topic === undefined) return { partitions: [], added: [], removed: [], gaps: [], errorRows: 0 };

@@ -6,7 +6,10 @@ import { mergeFiles } from "./merge-files.ts";
 import type { ParquetFiles } from "./parquet-files.ts";
 import { readDeletes, writeDeletes } from "./position-deletes.ts";
 
-/** Loads the Parquet addon. Call it before the process enters its sandbox. Throws the Trouble "addon-missing" or "addon-unloadable". */
+/**
+ * Loads the Parquet addon. Call it before the process enters its sandbox. Throws an error with the code "addon-missing" or
+ * "addon-unloadable".
+ */
 export function loadParquetFiles(): ParquetFiles {
   const addon = loadParquetAddon();
   return {

@@ -39,7 +39,7 @@ export function damaged(what: string, problem: string): Trouble {
   );
 }
 
-/** Runs `call`, which uses the native Parquet addon on the file `what`. Any error of it is thrown as the Trouble "table-file-damaged". */
+/** Runs `call`, which uses the native Parquet addon on the file named `what`. Any error is rethrown with the code "table-file-damaged". */
 export function decode<Value>(what: string, call: () => Value): Value {
   try {
     return call();

@@ -1,6 +1,6 @@
 /**
- * For Iceberg upsert tables, which identify a row by the bytes of its key. Those bytes change with the key's schema id. This file detects
- * how each key is serialized (its *form*). It also computes the bytes that the same key had in earlier forms, so that its old row can be
+ * Iceberg upsert tables identify a row by the bytes of its key, but those bytes change with the key's schema id. This file detects how each
+ * key is serialized (its *form*). It also computes the bytes that the same key had in earlier forms, so that the key's old row can be
  * replaced.
  */
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
@@ -25,10 +25,13 @@ interface Wrapper {
   readonly after: Buffer;
 }
 
-/** A class of keys that are serialized alike. They have the same bytes around their fields, and the same schema id in a header or none. */
+/**
+ * A class of keys that are serialized alike. They have the same bytes around their fields. If they have a schema id in a header, that id is
+ * the same too.
+ */
 interface Kind extends Wrapper {
   readonly headerId: SchemaId | undefined;
-  /** The description of this key serialization that is stored in the table. It is undefined if the schema of these keys is not known. */
+  /** How these keys are serialized, in the form that the table stores. It is undefined if their schema is not known. */
   readonly form: KeyForm | undefined;
   others: readonly Wrapper[];
   /** The number of known key forms when `others` was computed. `others` is computed again when that number changes. */
@@ -41,7 +44,7 @@ const PLAIN_JSON: KeyLayout = { name: "", layout: "json" };
 
 export class KeyForms {
   readonly added: NewKeyForm[] = [];
-  /** Whether a new serialization of keys was found that may encode the same logical keys as an earlier one. */
+  /** True if a new key serialization was found, and it may encode the same logical keys as an earlier one. */
   hasChanged = false;
   readonly #forms: KeyForm[];
   readonly #findSchema: (id: SchemaId) => FoundSchema;
@@ -56,8 +59,8 @@ export class KeyForms {
   }
 
   /**
-   * Records how the record's key is serialized. The key must not be null. Returns the bytes that the same key has in the other known
-   * serializations, if those encode its fields identically and differ only in the bytes around them, such as the schema id.
+   * Returns the other byte sequences that stand for this record's key, such as the same fields under an older schema id. Only
+   * serializations that encode the fields identically count. It also remembers this key's serialization. The key must not be null.
    */
   findAliases(record: RecordView): readonly Uint8Array[] {
     const kind = this.#findKind(record);
@@ -123,9 +126,10 @@ export class KeyForms {
 }
 
 /**
- * Builds the description of a key serialization that is stored in the table. Normally, keys of two serializations with the same `layout`
- * hash are converted into each other by swapping the bytes around their fields. Two cases get a unique hash, which rules that out:
- * - The bytes around the fields are too long to store.
+ * Describes how a key is serialized, in the form that the Iceberg table stores. A key consists of its fields and a wrapper around them,
+ * such as the schema id. If two serializations have the same `layout` hash, swapping the wrapper converts a key from one to the other. A
+ * serialization gets a hash of its own, and so is never converted, in two cases:
+ * - The wrapper is too long to store.
  * - The schema id is in a record header, which also holds Protobuf's message indexes.
  */
 function toForm({ name, layout }: KeyLayout, wrapper: Wrapper, hasHeader: boolean): KeyForm {

@@ -16,7 +16,7 @@ export interface RecordView {
   valueStart: number;
   valueEnd: number;
   headerCount: number;
-  /** Four numbers for each header: start and end of its key, and of its value. */
+  /** Four numbers for each header: the start and end of its key, and the start and end of its value. */
   headerBounds: Int32Array;
 }
 
@@ -30,8 +30,10 @@ export interface Choice {
 }
 
 /**
- * The result of a schema lookup. With a `refusal`, a value becomes an error row, and a key is stored only as raw bytes. Undefined means
- * that there is no schema, and the key or value is stored as raw bytes.
+ * The result of a schema lookup for a record's key or value:
+ * - With `source`, the schema was found.
+ * - With `refusal`, a value becomes an error row, and a key is stored only as raw bytes.
+ * - Undefined means that there is no schema, so the key or value is stored as raw bytes.
  */
 export type FoundSchema = { readonly source: SchemaSource; readonly chosen?: Choice } | { readonly refusal: string } | undefined;
 
@@ -52,9 +54,9 @@ export interface RowOptions {
 /**
  * What a record has become in the table:
  * - "row" or "error-row": one row was added. In an upsert table it replaces the earlier rows of the record's key.
- * - "lone-error-row": an error row was added that replaces no row, and that no row replaces. Its `_kafka_key` is null.
+ * - "lone-error-row": an error row with a null `_kafka_key` was added. It neither replaces a row nor is ever replaced.
  * - "deletion": no row was added, and the key's earlier rows are deleted. This never occurs in an append table.
- * - a schema: nothing was added, because the record needs these columns. The ids of new fields are provisional.
+ * - a `TableSchema`: nothing was added, because the table first needs the columns of that schema. The ids of new fields are provisional.
  */
 export type RowOutcome = "row" | "error-row" | "lone-error-row" | "deletion" | TableSchema;
 
@@ -66,7 +68,7 @@ export interface RowBuilder {
    */
   addError(record: RecordView, problem: string): "error-row" | "lone-error-row";
   readonly lastError: string | undefined;
-  /** The number of values of all rows that are null, because their columns cannot hold them. */
+  /** How many values, over all rows, were stored as null because they do not fit their column's type. */
   readonly unfitValues: number;
   /** The offset of the last change event that says that the source table was truncated. */
   readonly truncatedOffset: number | undefined;

@@ -2,7 +2,8 @@
  * Receives metrics of clients (KIP-714). A client asks which metrics it should push and how often, and then pushes them. The rules are
  * those of Kafka's ClientMetricsManager.
  *
- * Any broker accepts the pushes of any client. It derives what it does not know about a client from the subscriptions.
+ * Any broker accepts the pushes of any client. If it has not seen the client before, it works out from the subscriptions what the client
+ * should push.
  */
 
 import type { Clock } from "../../base/clock.ts";
@@ -110,7 +111,7 @@ export class ClientMetrics {
     return this.#options.maxBytes;
   }
 
-  /** Returns what a client should push, or undefined if it asks more often than it should. */
+  /** Returns the metrics that a client should push, or undefined if the client asks too often. */
   subscribe(instanceId: string, client: MetricsClient): RequestedMetrics | undefined {
     const instance = this.#find(instanceId, client);
     const nowMs = this.#options.clock.monotonicMs();
@@ -163,7 +164,8 @@ export class ClientMetrics {
       const requested = this.#request(id, client);
       instance = { requested, token, series, askedMs: never, pushedMs: never, isTerminating: false, refusal: undefined, expiresMs: 0 };
     } else if (instance.token !== token) {
-      // As in Kafka, the client may ask or push at once after the subscriptions have changed.
+      // As in Kafka, once the subscriptions have changed, the client may request its subscription or push metrics without waiting for the
+      // interval.
       const never = Number.NEGATIVE_INFINITY;
       Object.assign(instance, { requested: this.#request(id, client), token, askedMs: never, pushedMs: never, refusal: undefined });
     }
@@ -174,8 +176,9 @@ export class ClientMetrics {
   }
 
   /**
-   * Removes expired clients, starting with the one that has been silent longest, and evicts clients at MAX_INSTANCES. It stops at the first
-   * client that may stay. So an expired client with a shorter push interval remains until it reaches the front of the map.
+   * Removes expired clients, starting with the one that has been silent longest. It also evicts clients while there are MAX_INSTANCES of
+   * them. It stops at the first client that may stay. So a client with a short push interval can outlive its expiry, until it reaches the
+   * front of the map.
    */
   #expire(): void {
     const nowMs = this.#options.clock.monotonicMs();

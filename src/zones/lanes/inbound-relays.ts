@@ -1,4 +1,7 @@
-/** The connections that zone proxies (relays) have opened to this leader, with the client connections (lanes) that they carry. */
+/**
+ * The connections that zone proxies (relays) have opened to this partition leader. Each carries the requests of several client connections,
+ * which are called lanes.
+ */
 import type { ConnectionEvents, TransportConnection } from "../../base/transport.ts";
 import type { LaneContent, LaneMessage } from "./lane-messages.ts";
 import { LaneStream } from "./lane-stream.ts";

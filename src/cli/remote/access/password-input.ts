@@ -7,7 +7,7 @@ import { decodeSecret, describeFileError } from "../../../config/sources/config-
 
 const LONGEST = 1000;
 
-/** Reads and validates a password. It comes from stdin if `file` is undefined or "-". Rejects with the Trouble "usage". */
+/** Reads and validates a password. It comes from stdin if `file` is undefined or "-". Rejects with the error code "usage". */
 export async function readNewPassword(file: string | undefined): Promise<string> {
   const isStdin = file === undefined || file === "-";
   const password = !isStdin ? readFile(file) : process.stdin.isTTY ? await askTwice() : decodeSecret(await Bun.stdin.bytes());

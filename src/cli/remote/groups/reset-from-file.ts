@@ -1,7 +1,7 @@
 /**
- * `weir group reset --from-file`: sets the offsets of one or several groups to those of a CSV file. All rows and all groups are checked before
- * the first group is changed. Kafka's tool creates a group that does not exist. Here that needs --create, because a name that an editor has
- * changed would otherwise become a new group, and the real group would keep its offsets.
+ * `weir group reset --from-file`: sets the offsets of one or several groups to those of a CSV file. All rows and all groups are checked
+ * before the first group is changed. Kafka's tool creates a group that does not exist, but this command does so only with --create.
+ * Otherwise a group name that was mangled while editing the file would become a new group, and the real group would keep its offsets.
  */
 
 import { listSome } from "../../../base/text/list-some.ts";
@@ -121,8 +121,8 @@ function renderPlan({ group: { group }, created, partitions }: GroupPlan, dryRun
 }
 
 /**
- * Returns an error handler that puts `context` before the message. It rethrows the same Trouble object, because the remedy for a member of
- * a tenant depends on the error's class and on its list of missing permissions.
+ * Returns an error handler that puts `context` before the error's message. It rethrows the same error object, because the advice for a
+ * tenant's user depends on the error's class and on its list of missing permissions.
  */
 const addContext =
   (context: string) =>

@@ -16,8 +16,8 @@ const SAMPLE_BYTES = 16 * 1024;
 const SAMPLE_RECORDS = 50;
 const FETCH_WAIT_MS = 500;
 /**
- * How long `weir produce` may spend on reading sample keys from the topic before it writes. Old records come from the object store, and a
- * slow one must not hold up the write.
+ * How long `weir produce` may spend reading sample keys from the topic before it writes. Old records come from the object store, and a slow
+ * store must not hold up the write.
  */
 const SAMPLE_WITHIN_MS = 3000;
 
@@ -43,8 +43,8 @@ async function readSample(client: KafkaClient, name: string): Promise<readonly S
   const sample: SampledKey[] = [];
   for (const places of [oldest, newest]) {
     const consumer = new Consumer(client, topic, new Map(places), loadAddon());
-    // One poll may not return records of every partition, because a Fetch response exceeds its size limit for at most one batch. So the
-    // loop polls until each partition has been read once.
+    // Poll until each partition has been read once. One poll may not be enough, because a Fetch response has a size limit, which only a
+    // single batch may exceed.
     while (consumer.positions.size > 0 && !client.options.signal?.aborted) {
       const before = new Map(consumer.positions);
       for (const records of Map.groupBy(await consumer.poll(FETCH_WAIT_MS, SAMPLE_BYTES), ({ partition }) => partition).values())

@@ -89,8 +89,8 @@ function copyRecord(record: ConsumedRecord): ConsumedRecord {
 }
 
 /**
- * Yields the records that arrive in `rounds` in the order that `places` lists. If they exceed the memory limits in `most`, they are yielded
- * as they arrive instead, which keeps only the order within each partition.
+ * Yields the records from `rounds`, sorted into the order that `places` lists. If sorting would exceed the memory limits in `most`, the
+ * records are yielded as they arrive, and so are in order only within each partition.
  */
 export async function* putInOrder(
   places: readonly RecordPlace[],

@@ -16,7 +16,7 @@ export interface Placement {
   readonly topic: string;
   /** The partition that all records go to. If it is undefined, a record goes to the partition of its key, or to any partition. */
   readonly partition: number | undefined;
-  /** If undefined, the partitioner that placed the topic's existing keys is used. */
+  /** The partitioner to use. If undefined, it is the one that placed the topic's existing keys. */
   readonly partitioner: PartitionerName | undefined;
 }
 
@@ -73,9 +73,9 @@ export class ProduceChecks {
   }
 
   /**
-   * Must be called after the last record. It warns if the imported records name partitions that their keys would not hash to in this topic,
-   * as after an export from a topic with fewer partitions. There is no warning if a record names this topic's last partition. That is known
-   * only at the end, because an export often begins with the first partitions.
+   * Call this after the last record. It warns if the imported records name partitions that their keys would not hash to in this topic. That
+   * happens after an export from a topic with fewer partitions. If any record names this topic's last partition, there is no warning. That
+   * can be decided only at the end, because an export often begins with the first partitions.
    */
   finish(): void {
     if (this.#split !== undefined && !this.#namesLastPartition) this.#warn([this.#split]);

@@ -9,7 +9,7 @@ import { openCodec, openRegistry } from "./open-registry.ts";
 import { parseVersionName, readSchemaFile } from "./schema-input.ts";
 import type { PartSchema, RecordSchemas } from "./schema-options.ts";
 
-/** Looks up or registers the schemas, and returns an encoder for the input lines. Rejects with a Trouble. */
+/** Looks up or registers the schemas, and returns an encoder for the input lines. Rejects with a `Trouble` error. */
 export async function openLineEncoder(
   session: BrokerSession,
   topic: string,

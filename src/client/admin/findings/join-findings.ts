@@ -31,8 +31,8 @@ export interface ListFilter {
 }
 
 /**
- * Selects the diagnosed problems (findings) to show next to a list of applications. Those of the listed applications are always shown. The
- * others are shown only if the list is not filtered by application, and if they match any topic filter.
+ * Selects the diagnosed problems (findings) to show next to a list of applications. The findings of the listed applications are always
+ * shown. Other findings are shown only if the list is not filtered by application. If it is filtered by topic, they must match that topic.
  */
 export function pickFindings(findings: readonly Finding[], listed: readonly ExplainedApplication[], filter: ListFilter): Finding[] {
   const ofListed = new Set(listed.flatMap((application) => application.findings));

@@ -1,8 +1,9 @@
 /**
- * Attributes the errors that client applications got to consumer groups. An error that names a group belongs to that group. An error of a
- * read request, such as Fetch, names only a topic. It belongs to each of the application's groups that reads this topic.
- * If the application has only one group, all its read errors belong to that group, whatever the topic. The reason is that librdkafka leaves
- * a topic that does not exist out of its subscription.
+ * Works out which consumer group each client error belongs to:
+ * - An error that names a group belongs to that group.
+ * - An error of a read request, such as Fetch, names only a topic. It belongs to each of the application's groups that reads this topic.
+ * - If the application has only one group, all its read errors belong to that group, whatever the topic. That is because librdkafka leaves
+ *   a topic that does not exist out of its subscription.
  */
 import { sumSteps } from "../../../base/rates/trend.ts";
 import { ignoreTrouble } from "../../../base/trouble.ts";
@@ -57,8 +58,8 @@ export class GroupErrors {
   }
 
   /**
-   * Returns whether the consumer group may have errors. If it returns false, `list` returns none for any topics, so the caller need not
-   * look up the group's topics.
+   * Returns whether the consumer group may have errors. If not, `list` would return nothing for any topic, so the caller need not look up
+   * the group's topics.
    */
   mayHave(group: string): boolean {
     return this.#byGroup.has(group);
@@ -86,12 +87,12 @@ export class GroupErrors {
 }
 
 /**
- * Reads the client applications that have errors, and those with the given `ids`, and attributes their errors to consumer groups. An
- * application with read errors is requested a second time, from all brokers. A partition's leader knows those errors, but only the
- * coordinator knows the application's groups.
+ * Reads the client applications that have errors, plus those with the given `ids`, and attributes their errors to consumer groups. An
+ * application with read errors is requested a second time, from all brokers. That is needed because only a partition's leader knows the
+ * read errors, and only the coordinator knows the application's groups.
  *
- * If the user may see only some applications, the result is marked as incomplete. A caller that knows that the user sees all applications
- * of its group can prevent that with `mayBeRestricted`.
+ * If the user may see only some applications, the result is marked as incomplete. Set `mayBeRestricted` to prevent that if the user is
+ * known to see all applications of the group in question.
  */
 export async function readGroupErrors(
   kafka: KafkaClient,

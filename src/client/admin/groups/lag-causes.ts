@@ -11,7 +11,9 @@ import { type OpenTransaction, readOpenTransactions } from "../open-transactions
 import { type AssignedPartition, keyOf } from "./group-view.ts";
 import { noteMissing, type OnMissing } from "./partition-bounds.ts";
 
-/** The minimum age of an open transaction that counts as a cause of lag. A healthy producer has a younger one open nearly all the time. */
+/**
+ * An open transaction counts as a cause of lag only once it is this old. A healthy producer nearly always has a younger transaction open.
+ */
 const HOLDS_FROM_MS = 2_000;
 
 export interface LagCause {
@@ -59,8 +61,8 @@ export interface LagRow extends AssignedPartition {
 export function fitToRow(measured: PartitionLagFields, row: LagRow): PartitionLagFields {
   if (row.lag === 0n) return { ...measured, lagMs: 0, next: null, stuckMs: 0 };
   if (row.offset === null || measured.offset <= Number(row.offset)) return measured;
-  // The group has committed since `row` was read. The record at the row's offset has waited at least as long as the later one that was
-  // measured.
+  // The group has committed since `row` was read, so the coordinator measured a later record. The record at the row's offset has waited at
+  // least as long as that one.
   return { ...measured, lagMs: measured.lagMs === null ? null : Math.max(1, measured.lagMs), next: Number(row.offset), stuckMs: 0 };
 }
 

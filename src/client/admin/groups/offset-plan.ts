@@ -49,7 +49,7 @@ export interface OffsetPlan {
   readonly change: OffsetChange;
   readonly group: ChangedGroup;
   readonly partitions: readonly OffsetMove[];
-  /** The number of partitions in which the requested offset is out of range, so that their start or end offset is used. */
+  /** The number of partitions in which the requested offset is out of range. They get their log start offset or log end offset instead. */
   readonly outOfRange: number;
   readonly warnings: readonly string[];
   /** The end offsets of the chosen partitions. */
@@ -117,8 +117,8 @@ export async function planOffsets(
   if (moves.partitions.length === 0) throw noOffsets(failure, origin, wanted);
   const partitions = moves.partitions.map((each) => {
     const { offset, metadata } = offsets.get(keyOf(each)) ?? {};
-    // A copy keeps the commit metadata only if it keeps the offset, because the metadata describes that offset. A share group cannot store
-    // any.
+    // When offsets are copied from another group, the commit metadata is copied only if the offset stays the same, because the metadata
+    // describes that offset. A share group cannot store commit metadata.
     const isKept = source !== undefined && metadata && offset === each.to && group.type !== "share";
     return { topic: each.topic, partition: each.partition, from: getOffset(before, each), to: each.to, ...(isKept ? { metadata } : {}) };
   });
@@ -173,8 +173,8 @@ export function expectNoMembers({ members }: ChangedGroup, failure: string): voi
 }
 
 /**
- * Rejects if the group's offsets have changed since the dry run that produced `moves`. Each must still be its `from`, or already be its
- * `to`. Kafka has no conditional offset commit, so a commit between this check and the write goes unnoticed.
+ * Rejects if the group's offsets have changed since the dry run that produced `moves`. Each partition's offset must equal either `from` or
+ * `to` of its move. Kafka has no conditional offset commit, so a commit between this check and the write goes unnoticed.
  */
 export async function expectUnchanged(client: KafkaClient, group: ChangedGroup, moves: readonly OffsetMove[], failure: string) {
   if (moves.length === 0) return;
@@ -186,8 +186,8 @@ export async function expectUnchanged(client: KafkaClient, group: ChangedGroup, 
 }
 
 /**
- * Reads the group `groupId`. If it does not exist, returns the description of an empty group with `isNew`, and creates nothing. That group
- * has the type `type`, or `usual` if `type` is undefined. Throws if the group exists and is not of the type `type`.
+ * Reads the group `groupId`, and throws if it is not of the type `type`. A missing group is not created. Instead, the result has `isNew`
+ * set and describes an empty group of the type `type ?? usual`.
  */
 export async function findOrNameGroup(
   client: KafkaClient,

@@ -43,7 +43,10 @@ export async function readShareStarts(client: KafkaClient, groupId: string, onMi
   return toShareStarts(group, onMissing);
 }
 
-/** Extracts the start offsets from one group of a DescribeShareGroupOffsets response. Throws a Trouble if the group has an error code. */
+/**
+ * Extracts the start offsets from one group of a DescribeShareGroupOffsets response. Throws a `Trouble` error if the group has an error
+ * code.
+ */
 export function toShareStarts(group: DescribeShareGroupOffsetsResponseGroup | undefined, onMissing: OnMissing): readonly ShareStart[] {
   if (group === undefined || group.errorCode === ErrorCodes.UNSUPPORTED_VERSION || group.errorCode === ErrorCodes.GROUP_ID_NOT_FOUND)
     return [];
@@ -83,7 +86,7 @@ export async function alterShareStarts(
   );
 }
 
-/** Deletes the start offsets of all partitions of the topics in `deleted`. `failure` begins the message of the Trouble. */
+/** Deletes the start offsets of all partitions of the topics in `deleted`. If that fails, the error's message begins with `failure`. */
 export async function deleteShareStarts(
   client: KafkaClient,
   groupId: string,
@@ -164,7 +167,8 @@ async function readAges(
       }
     }
   } catch (error) {
-    // Two errors only leave the ages unknown. The user may lack READ on the topic, or retention may have deleted the offset meanwhile.
+    // Two errors are tolerated, and just leave the records' ages unknown: the user lacks READ on the topic, or retention has deleted the
+    // offset meanwhile.
     if (!(error instanceof Trouble) || !["topic-authorization-failed", "offset-out-of-range"].includes(error.code)) throw error;
   }
   return ages;

@@ -11,8 +11,8 @@ export type Subscription = GroupSubscription;
 const ABSENT: readonly number[] = [ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, ErrorCodes.INVALID_TOPIC_EXCEPTION];
 
 /**
- * Returns the topics that a member subscribes to. For a member with a pattern, its assigned topics count too, because the coordinator
- * assigns only matching ones.
+ * Returns the topics that a member subscribes to. For a regex subscription it includes the member's assigned topics, because the
+ * coordinator assigns only topics that match.
  */
 function listSubscribed({ subscribed, pattern, assigned }: MemberView): Set<string> {
   return new Set([...(subscribed ?? []), ...(pattern === null ? [] : assigned.map(({ topic }) => topic))]);

@@ -148,7 +148,7 @@ function addHistory(api: ApiRouter): void {
     }),
     async (context) => {
       const { kafka } = context.var;
-      // This call rejects if the user may not describe the group.
+      // Look up the coordinator as a permission check. It rejects if the user may not describe the group.
       await kafka.retrying(() => kafka.coordinator(idOf(context)));
       return context.json(await readLagHistory(kafka, context.req.valid("query").range, idOf(context)), 200);
     },
@@ -285,7 +285,7 @@ function addDeadLetters(api: ApiRouter, limits: RecordLimits): void {
       if (throttleMs > 0) throw throttled(throttleMs);
       using claim = new Claim(limits.reads);
       if (!claim.tryGrow(STEP_BYTES_MAX)) throw busy("too many requests are reading dead letters");
-      // These clients stay open if the user disconnects, because the request must still commit how far it has sent the dead letters.
+      // These Kafka clients stay open even if the user disconnects. The request resends dead letters, and must still commit its progress.
       const ended = new AbortController();
       const scope = {
         ...context.var,

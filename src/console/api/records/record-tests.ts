@@ -1,4 +1,7 @@
-/** Cheap tests before a record search applies its filter: whether the key can match, and whether a schema must decode the record. */
+/**
+ * Cheap checks that a record search makes before it applies its filter: whether the record's key can match at all, and whether the record
+ * must first be decoded with a schema.
+ */
 import { isOneOf } from "../../../client/records/key-filter.ts";
 import type { RecordFilter } from "../../../client/records/record-filter.ts";
 import type { RecordBody } from "../../../protocol/records.ts";
@@ -8,9 +11,9 @@ import type { IndexedBatch } from "./indexed-batch.ts";
 type KeyTest = (bytes: Uint8Array, start: number, end: number) => boolean;
 
 /**
- * Returns a test for `IndexedBatch.findKey` that rules out records by the raw bytes of their keys. Returns undefined if this search cannot
- * be decided by those bytes. If the search decodes records by their schemas (`decodes`), every key with a schema id passes the test,
- * because it may match once it is decoded.
+ * Returns a test for `IndexedBatch.findKey` that rules out records by the raw bytes of their keys. Returns undefined if raw keys are not
+ * enough to rule out records for this search. If the search decodes records by their schemas (`decodes`), every key with a schema id passes
+ * the test, because it may match once it is decoded.
  */
 export function tryMakeKeyTest({ keyForms }: RecordFilter, batch: IndexedBatch, decodes: boolean): KeyTest | undefined {
   if (keyForms === undefined || (decodes && batch.contains(SCHEMA_ID_HEADERS.key))) return undefined;

@@ -107,7 +107,7 @@ function addDrop(api: ApiRouter): void {
           { remedy },
         );
       }
-      // The drop is not retried, because a second attempt could drop the new table that is already being rebuilt.
+      // Dropping the table is not retried. The table may already be being rebuilt, and a second attempt could drop the new one.
       const dropped = dryRun === "true" ? planned : await dropTable(kafka, topic);
       const { topic: _, deletedOffsets, ...rest } = dropped;
       return context.json({ ...rest, deletedOffsets: String(deletedOffsets), summary: describeDrop(dropped) }, 200);

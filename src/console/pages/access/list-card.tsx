@@ -1,4 +1,4 @@
-/** What the lists of the console's page "Access" share: a search, a paged table, and a button that adds a row. */
+/** The parts that all lists on the console's page "Access" have in common: a search, a paged table, and a button that adds a row. */
 import type { ComponentChildren } from "preact";
 import type { AccessRules } from "../../api/permissions/permission-schemas.ts";
 import { Button, Card, type Column, Empty, PagedTable, type Query, SearchField, useApi, useList } from "../kit/kit.ts";

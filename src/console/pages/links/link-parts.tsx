@@ -1,6 +1,6 @@
 /**
- * What the pages and dialogs of cluster links share. Names come from the source cluster and are untrusted, so they are always rendered
- * through `UserText`.
+ * The components that the pages and dialogs for cluster links have in common. Names come from the source cluster and are untrusted, so they
+ * are always rendered through `UserText`.
  */
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
@@ -33,7 +33,7 @@ export const isCopy = (state: LinkedTopicRow["state"]): boolean => ["copying", "
 
 export const formatSource = ({ name, from }: LinkRow): string => from ?? `${name}.properties`;
 export const formatSeconds = (seconds: number | null): string => formatDuration(seconds === null ? null : seconds * 1000);
-/** Formats a share as a percentage. It rounds down, so that only a complete copy shows 100%. */
+/** Formats how much a link has copied, a fraction from 0 to 1, as a percentage. It rounds down, so that only a complete copy shows 100%. */
 export const formatShare = (share: number | null): string => (share === null ? UNKNOWN : `${Math.floor(share * 100)}%`);
 export const splitPatterns = (text: string): string[] => text.split(/[\s,]+/).filter((pattern) => pattern !== "");
 

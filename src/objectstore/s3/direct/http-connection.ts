@@ -55,13 +55,13 @@ interface Exchange extends PromiseWithResolvers<HttpAnswer> {
 /** The connect timeout, which includes the name lookup and the TLS handshake. A lost SYN is retransmitted after a second. */
 const CONNECT_MS = 3_000;
 /**
- * How long a connection stays open to receive the response to an upload that the caller has aborted. That is typically the slower of two
- * hedged (duplicate) requests. Its response usually arrives a moment later, and waiting for it is cheaper than a new TLS handshake.
+ * If the caller aborts an upload, the connection stays open this long to receive the response anyway. Typically the upload is the slower of
+ * two hedged (duplicate) requests. Its response usually arrives a moment later, and waiting for it is cheaper than a new TLS handshake.
  */
 const ABANDONED_MS = 1_000;
 /**
- * Received chunks of at least this size are freed at once, so that the next chunk reuses the memory. With garbage collection, each would
- * need new memory.
+ * Received chunks of at least this size are freed at once, so that the next chunk reuses the memory. If they were left to the garbage
+ * collector, each chunk would need new memory.
  */
 const FREED_CHUNK_BYTES = 16 * 1024;
 /** A scratch buffer in which the headers and the body of a small request are joined, so that one system call sends both. */

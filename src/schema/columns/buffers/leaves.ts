@@ -205,8 +205,8 @@ export class BytesColumn extends Column {
   }
 
   /**
-   * Copies the bytes to the end of the column's buffer, and checks on the way whether they are ASCII. They are ASCII if the result has none
-   * of the bits of `HIGH_BITS`. A value longer than `SHORT_BYTES` is not checked, and returns `HIGH_BITS`.
+   * Appends the bytes to the column's buffer, and checks while copying whether they are ASCII. They are ASCII if the result has none of the
+   * bits in `HIGH_BITS`. A value longer than `SHORT_BYTES` is not checked, and the result is then `HIGH_BITS`.
    */
   #copy(source: Source, start: number, end: number): number {
     this.#reserve(end - start);

@@ -64,8 +64,8 @@ class Mapping {
   }
 
   /**
-   * Creates the column type and the reader for the values of one JSON type, such as strings, that the subschemas `declaring` allow. `types`
-   * is that type as a bit mask. For numbers it also says whether fractions are allowed.
+   * Creates the column type and the reader for one JSON type, such as string. `types` is that type as a bit mask. For numbers, the mask
+   * also says whether fractions are allowed. `declaring` has the subschemas that allow the type.
    */
   #shapeKind(types: number, declaring: readonly SchemaNode[]): Shape {
     const nodes = this.#listApplying(declaring, types);

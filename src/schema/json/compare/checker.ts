@@ -7,9 +7,11 @@ import type { Writer } from "./writer.ts";
 export interface Checker {
   readonly budget: Budget;
   /**
-   * A stricter variant of this compatibility checker. Like Confluent's registry, the normal one passes two changes although the reader's
-   * schema then rejects some of the writer's values: a new required property with a default, and a `oneOf` whose branches overlap. The
-   * strict one passes neither. Use it where the result is negated, as under `not`.
+   * A stricter variant of this compatibility checker. Use it where the result is negated, as under `not`. Like Confluent's registry, the
+   * normal checker accepts two changes although the reader's schema then rejects some of the writer's values. The strict one accepts
+   * neither:
+   * - a new required property with a default
+   * - a `oneOf` whose branches overlap
    */
   readonly strict: Checker;
   /** Whether the writer's records are assumed to lack any property that only the reader declares. That is so under the policy LENIENT. */

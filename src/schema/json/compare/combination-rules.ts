@@ -41,9 +41,9 @@ export function demandUnion(checker: Checker, whole: Writer, reader: SchemaNode,
 }
 
 /**
- * Whether each of the writer's values must be proved to match only one branch of the reader's `oneOf`. Normally not, because Confluent's
- * registry accepts the first branch that fits even if others overlap with it. That leniency does not apply to a change from `anyOf` to
- * `oneOf`, or in the strict checker.
+ * Returns whether the check must prove that each of the writer's values matches only one branch of the reader's `oneOf`. Normally it need
+ * not, because Confluent's registry accepts the first branch that fits even if others overlap with it. The proof is needed for a change
+ * from `anyOf` to `oneOf`, and in the strict checker.
  */
 function needsExclusiveBranches(checker: Checker, writer: Writer, branches: readonly SchemaNode[]): boolean {
   const hasSameBranches = (own: readonly SchemaNode[]) =>

@@ -15,9 +15,9 @@ interface Wording {
    */
   readonly rule: string | readonly [string, string];
   readonly reason: string;
-  /** The remedy if the reader is the new schema. */
+  /** The advice to show if the reader's schema is the new one. */
   readonly loosen: string;
-  /** The remedy if the writer is the new schema. */
+  /** The advice to show if the writer's schema is the new one. */
   readonly tighten: string;
 }
 

@@ -17,7 +17,7 @@ const PARALLEL_READS = 8;
 
 /**
  * Yields the intact record batches from `fromLsn` on, in LSN order and in groups of bounded size. All `objects` must belong to the same WAL
- * replica. Rejects with a Trouble if the bucket cannot be read.
+ * replica. Rejects with a `Trouble` error if the bucket cannot be read.
  */
 export async function* readLeftBatches(
   store: ObjectStore,

@@ -18,8 +18,8 @@ export interface CommitSource {
 const READ_BLOCKS = (4 * 1024 * 1024) / WAL_BLOCK_BYTES;
 
 /**
- * Reads WAL writes (commits) from the device, from the position `fromLsn` on and at most up to `toLsn`. Both positions must be boundaries
- * between writes. It returns up to 4 MiB, or a single write if that is larger. Rejects with a Trouble if the device fails, and with
+ * Reads WAL writes (commits) from the device, from the position `fromLsn` up to at most `toLsn`. Both positions must be boundaries between
+ * writes. It returns up to 4 MiB, or a single write if that is larger. Rejects with a `Trouble` error if the device fails, or with the code
  * "wal-damaged" if a write is invalid.
  */
 export async function readCommits(source: CommitSource, fromLsn: Lsn, toLsn: Lsn): Promise<readonly SideCommit[]> {

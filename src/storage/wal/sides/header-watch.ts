@@ -1,11 +1,12 @@
 /**
- * Detects that a bucket has lost a WAL replica, as can happen in the outage of a zone. PUTs still succeed there, but a failover rejects a
+ * Detects that a bucket has lost a WAL replica, as can happen in the outage of a zone. PUTs still succeed then, but a failover rejects a
  * replica whose header object is missing. So the header is checked within a second of each write. Acknowledgements do not wait for that
  * check.
  *
  * If the header is gone, a WAL that can switch replicas does so. Any other WAL writes the header again, but only after it has uploaded
- * everything that the bucket may have lost. For example, the loss is noticed when objects up to LSN 500 were sent. The header returns once
- * everything below 500 is in segment objects. With an earlier header, a failover would take the remaining objects for the complete replica.
+ * everything that the bucket may have lost. For example, the loss is noticed when objects up to LSN 500 were sent. The header is rewritten
+ * once everything below 500 is in segment objects. If it were rewritten sooner, a failover would mistake the remaining objects for the
+ * complete replica.
  */
 import { type PeriodicOptions, type PeriodicTask, PeriodicTasks } from "../../../base/periodic.ts";
 import { ignoreTrouble, Trouble } from "../../../base/trouble.ts";
@@ -32,8 +33,8 @@ export interface HeaderWatchOptions extends PeriodicOptions {
    */
   readonly confirmByLog: () => Promise<void>;
   /**
-   * Is called when the bucket has lost the WAL replica's header object, without which no failover can use the replica. The callback
-   * switches the WAL to a new replica. It is undefined if the WAL cannot switch.
+   * Called when the header object of the WAL's replica has vanished from the bucket. A failover cannot use a replica without its header, so
+   * the callback switches the WAL to a new replica. It is undefined if the WAL cannot switch.
    */
   readonly onLost: ((trouble: Trouble) => void) | undefined;
   readonly logger: Logger;

@@ -13,7 +13,7 @@ import { isOpenFile, type TableLayout } from "./table-layout.ts";
 export interface SnapshotIds {
   readonly id: bigint;
   readonly parentId: bigint | undefined;
-  /** The snapshot's sequence number. The names of its new manifests and of its manifest list have this number minus one. */
+  /** The snapshot's sequence number. The file names of its new manifests and of its manifest list contain this number minus one. */
   readonly sequenceNumber: number;
 }
 
@@ -25,7 +25,8 @@ export interface BuiltFile {
 export interface BuiltManifest extends BuiltFile {
   readonly manifest: Manifest;
   /**
-   * The summary of the manifest's entries, for the cache. It is set only for a manifest of the kind "open", whose files jobs may replace.
+   * A summary of the manifest's entries, for the cache. It is set only for an "open" manifest, which lists files that jobs may still
+   * replace.
    */
   readonly digest: ManifestDigest | undefined;
 }

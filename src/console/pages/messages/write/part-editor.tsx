@@ -32,7 +32,10 @@ import {
 
 const PLAIN_FORMATS = PLAIN_DECODERS.map((name) => [name, name === "text" ? "text or JSON" : nameDecoder(name)] as const);
 
-/** The remedies for write warnings, in the words of this page. The API's own remedies name query parameters. */
+/**
+ * The advice shown with each warning about a write. It replaces the HTTP API's advice, which names query parameters instead of this page's
+ * controls.
+ */
 const REMEDIES: Partial<Record<Warnings[number]["code"], string>> = {
   "key-placement": "A search for the key shows its partition.",
   "key-type": "Check the kind of the key.",

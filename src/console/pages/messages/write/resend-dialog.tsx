@@ -1,4 +1,7 @@
-/** "Edit and resend": appends a copy of a record to any topic. It reads the record again, because a list truncates a long one. */
+/**
+ * The dialog "Edit and resend", which appends a copy of a record to any topic. It fetches the record again, because the record list
+ * truncates long records.
+ */
 import { useState } from "preact/hooks";
 import { isTopicName } from "../../../../config/topics/topic-names.ts";
 import type { TopicRecord } from "../../../api/records/record-schemas.ts";
