@@ -70,7 +70,7 @@ export interface LagSources {
  * handler could leave out a service that its helper needs, and the compiler would not notice.
  */
 export interface ApiServices {
-  // The process.
+  // Basic facilities of this process.
   readonly config: Config;
   readonly clock: Clock;
   readonly random: Random;
@@ -115,7 +115,10 @@ export interface ApiServices {
   // Groups and transactions.
   readonly groups: GroupCoordinator;
   readonly transactions: TransactionCoordinator;
-  /** Verifies a transaction before its first batch in a partition. It is the coordinator, or a proxy that asks the coordinator. */
+  /**
+   * Verifies a transaction before its first batch is appended to a partition. This is either the transaction coordinator, or a proxy that
+   * asks the coordinator.
+   */
   readonly gate: TransactionGate;
   readonly markers: MarkerWriter;
   /** Stores the state of share-partitions, in the partitions of `__share_group_state` that this broker leads. */
@@ -129,7 +132,7 @@ export interface ApiServices {
   readonly links: LinkServices;
   readonly tables: TableCommands;
 
-  // Reports.
+  // The sources of reports and statistics.
   readonly storeUsage: StoreUsage;
   /** Tracks what each client application does. Its reports are not filtered by ACLs, so the caller must do that. */
   readonly applications: Applications;
@@ -138,12 +141,13 @@ export interface ApiServices {
   /** Collects the metrics that clients push (KIP-714). It is undefined with `client.metrics.enable=false`. */
   readonly clientMetrics: ClientMetrics | undefined;
   /**
-   * The traffic stats for the web console. They are undefined only in the simulator, where their timers would change what each seed does.
+   * The traffic stats for the web console. They are undefined only in the deterministic simulator, where their timers would change the run
+   * that each random seed produces.
    */
   readonly stats: StatsSources | undefined;
   /**
-   * Measures consumer lag and lists open transactions. It is undefined only in the simulator, where its timers would change what each seed
-   * does.
+   * Measures consumer lag and lists open transactions. It is undefined only in the deterministic simulator, where its timers would change
+   * the run that each random seed produces.
    */
   readonly lag: LagSources | undefined;
   /** Takes CPU profiles. It is undefined only in the simulator, whose brokers have no process of their own. */

@@ -24,7 +24,10 @@ export interface WalObjectReport {
   readonly damage: readonly string[];
 }
 
-/** Turns a URL or a path that a user has copied into a key in the cluster's folder. Returns undefined if it names no object of a WAL. */
+/**
+ * Extracts a WAL object's key, relative to the cluster's folder, from a URL or path that the user has pasted. Returns undefined if the text
+ * names no WAL object.
+ */
 export function tryParseWalKey(text: string): string | undefined {
   const key = /(?:^|\/)(wal\/[^/]+\/[^/]+\/[^/]+)$/.exec(text.trim())?.[1];
   return key !== undefined && parseSideKey(key) !== undefined ? key : undefined;

@@ -1,8 +1,8 @@
 /**
- * Extends the partitions of a backup's restore point with batches that were uploaded after its metadata image was taken
- * (`complete-point.ts`). All batches keep their offsets. So a batch that is too new for the point is replaced instead of dropped. The
- * commit marker of a transaction that committed after the point becomes an abort marker. Newer committed offsets, and similar records of an
- * application's progress, become an empty batch.
+ * Extends a backup's restore point with batches that were uploaded after its metadata snapshot was taken (`complete-point.ts`). All batches
+ * keep their offsets, so a batch that is too new for the restore point is replaced instead of dropped:
+ * - If a transaction committed after the restore point, its commit marker becomes an abort marker.
+ * - Newer committed offsets, and similar records of an application's progress, become an empty batch.
  */
 
 import { TRANSACTIONS_TOPIC } from "../config/topics/topic-names.ts";
@@ -31,20 +31,27 @@ export interface ExtensionStep {
   readonly store: ObjectStore;
   readonly builder: SegmentBuilder;
   readonly later: LaterRanges;
-  /** Tells which committed transactions belong to the backup point. It is undefined if none needs batches from later uploads. */
+  /**
+   * Tells which committed transactions belong to the restore point. It is undefined if no transaction needs batches that were uploaded
+   * after the point's metadata snapshot.
+   */
   readonly tracker: CommitTracker | undefined;
-  /** The offset ranges of Kafka Streams changelog topics that were uploaded after the point's metadata image, and belong to the point. */
+  /**
+   * The offset ranges of Kafka Streams changelog topics that the restore point must include, although they were uploaded after its metadata
+   * snapshot was taken.
+   */
   readonly changelogRanges: readonly PartitionRange[];
   /**
-   * Whether the restore point takes all later records of ordinary topics, which may be the output of applications. If this is false, a
-   * partition is extended only up to the last marker of a transaction that belongs to the point.
+   * Whether the restore point includes all records of ordinary topics that were uploaded after its metadata snapshot, since they may be the
+   * output of applications. If this is false, a partition is extended only up to the last marker of a transaction that belongs to the
+   * point.
    */
   readonly takesOutput: boolean;
 }
 
 /**
- * Writes the later batches to the backup. Resolves with the metadata records that add them to the point's image. Rejects like
- * `readBatches`.
+ * Writes the batches that were uploaded after the restore point's metadata snapshot to the backup. Resolves with the metadata records that
+ * add them to that snapshot. Rejects with the errors of `readBatches`.
  */
 export async function extendPartitions(step: ExtensionStep, world: BackupWorld): Promise<readonly MetadataRecord[]> {
   const { store, builder, later, tracker, takesOutput } = step;
@@ -59,8 +66,8 @@ export async function extendPartitions(step: ExtensionStep, world: BackupWorld):
     return Math.max(markerEnds?.get(key) ?? 0, changelogEnds.get(key) ?? 0);
   };
   const isLeftOut = (topic: TopicView, key: string, { bytes, baseOffset }: RepackedBatch): boolean => {
-    // `tracker` knows which transactions belong to the restore point. Without it, later transactional batches are left out, because the
-    // point may lack the coordinator state that would end their transaction.
+    // `tracker` knows which transactions belong to the restore point. Without a tracker, leave out all transactional batches that were
+    // uploaded later. The restore point may lack the coordinator state that would end their transactions.
     if ((readStoredBatch(viewOf(bytes), 0).attributes & TRANSACTIONAL_BIT) !== 0) return tracker === undefined;
     if (isChangelog(topic)) return baseOffset >= (changelogEnds.get(key) ?? 0);
     return isGroupLog(topic) || (isCompacted(topic) && hasConnectOffsets(bytes, unpack));

@@ -32,7 +32,7 @@ export interface GssContext {
   step(token: Uint8Array): Promise<GssStep>;
   /** Signs a message. */
   wrap(message: Uint8Array): Uint8Array;
-  /** Checks the signature, and gives the message. */
+  /** Verifies the signature of a token from the other side, and returns the message inside it. */
   unwrap(token: Uint8Array): Uint8Array;
   /** Frees the context. It may be called repeatedly, and also while a step is in progress. */
   close(): void;

@@ -8,7 +8,7 @@
  * - A zone (`%eth0`) is dropped, because its name differs from one broker's machine to the next.
  */
 
-/** The leading bits that the addresses of a network share. An IPv6 network contains no IPv4 address, and the other way round. */
+/** An IP network, given by an address and a prefix length. An IPv6 network never contains an IPv4 address, and vice versa. */
 export interface IpNetwork {
   /** The address, in 4 or 16 bytes. Bits after the prefix may be set, and are ignored. */
   readonly bytes: Uint8Array;
@@ -50,24 +50,27 @@ export function canonicalAddress(text: string): string | undefined {
   return bytes.length === 4 ? bytes.join(".") : tryShortenIpv6(joinGroups(bytes));
 }
 
-/** Like `canonicalAddress`, for limits and quotas, where Kafka resolves host names. Weir resolves none, but recognizes `localhost`. */
+/**
+ * Like `canonicalAddress`, but also accepts `localhost`. It is for the addresses in limits and quotas. Kafka resolves any host name there,
+ * and Weir resolves no other.
+ */
 export function canonicalAddressOrLocalhost(text: string): string | undefined {
   return text.toLowerCase() === "localhost" ? "127.0.0.1" : canonicalAddress(text);
 }
 
-/** An address as Java and therefore Kafka write it: IPv6 with all eight groups. Other text is returned as it is. */
+/** Formats an IP address as Java and Kafka do, which write all eight groups of an IPv6 address. Any other text is returned unchanged. */
 export function toJavaAddress(text: string): string {
   const bytes = tryParseAddress(text);
   if (bytes === undefined) return text;
   return bytes.length === 4 ? bytes.join(".") : joinGroups(bytes);
 }
 
-/** The other end of a connection: `127.0.0.1:50000` or `[::1]:50000`. */
+/** Formats the address and port of a connection's other end, such as `127.0.0.1:50000` or `[::1]:50000`. */
 export function formatRemote(address: string, port: number): string {
   return formatHostAndPort(canonicalAddress(address) ?? address, port);
 }
 
-/** An IPv6 address is put in brackets. */
+/** Formats "HOST:PORT", with brackets around an IPv6 address. */
 export function formatHostAndPort(host: string, port: number): string {
   return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 }

@@ -1,11 +1,11 @@
 /**
- * The network as the code sees it: byte streams that are accepted, read by events and written without buffering. Implementations:
- * `server/bun-transport.ts` (sockets) and the simulator's.
+ * The network interface of Weir's code. Connections are byte streams that deliver received data as events, and do not buffer writes.
+ * `server/bun-transport.ts` implements it with sockets, and the simulator has its own implementation.
  */
 import type { Movement } from "./waits/progress.ts";
 
 export interface TransportConnection {
-  /** "127.0.0.1:51234", "[::1]:51234". */
+  /** The address and port of the other end, such as "127.0.0.1:51234" or "[::1]:51234". */
   readonly remoteAddress: string;
   /**
    * The subject of the client's TLS certificate, in the form that Java prints (RFC 2253). It is available once the `secured` event has
@@ -17,7 +17,10 @@ export interface TransportConnection {
   /** Stops reading from the socket. No `data` event occurs until `resume` is called. */
   pause(): void;
   resume(): void;
-  /** Returns a chunk of `data` for reuse, once no view of it is needed. Chunks that are not returned are garbage collected. */
+  /**
+   * Hands back a chunk that a `data` event has delivered, so that its memory can be reused. No view of the chunk may be in use. Chunks that
+   * are not handed back are garbage collected.
+   */
   recycle?(chunk: Uint8Array): void;
   /** Closes the connection after the bytes that `write` has accepted are sent. */
   close(): void;
@@ -42,7 +45,10 @@ export interface TcpMovement extends Movement {
   readonly isSending: boolean;
 }
 
-/** The kernel's counts since a connection began. Bytes include TLS. Segments include bare acknowledgements, and count modulo 2^32. */
+/**
+ * The kernel's TCP counters since a connection was opened. The byte counts include TLS overhead. The segment counts include pure ACKs, and
+ * wrap around at 2^32.
+ */
 export interface TcpCounts {
   readonly sentBytes: number;
   readonly sentSegments: number;
@@ -64,7 +70,7 @@ export interface ConnectionMeter {
  * `close`.
  */
 export interface ConnectionEvents {
-  /** The TLS handshake of an accepted connection is complete. Comes before the first `data`, and not at all without TLS. */
+  /** Called when the TLS handshake of an accepted connection is complete, before the first `data` event. It is never called without TLS. */
   secured?(): void;
   /**
    * Delivers received bytes. The callee owns the chunk, and may keep it. Once it no longer needs the chunk, it may free it early with
@@ -85,7 +91,7 @@ export interface TlsSettings {
   readonly key: string;
   /** The certificate authorities that may sign client certificates. If this is undefined, the runtime's default ones apply. */
   readonly ca?: string | undefined;
-  /** Whether clients are asked for a certificate. One that is not valid is rejected in any case. */
+  /** Whether clients are asked for a certificate. An invalid certificate is rejected even with "requested". */
   readonly clientAuth: "none" | "requested" | "required";
   readonly minVersion: TlsVersion;
   readonly maxVersion: TlsVersion;
@@ -106,21 +112,21 @@ export interface ClientTls {
   readonly verify: "host" | "chain" | "nothing";
   /** The host name for SNI and for verifying the server's certificate. It is needed if the connection is made to an IP address. */
   readonly serverName?: string;
-  /** The one version that may be used. Undefined: TLS 1.2 or 1.3. */
+  /** The only TLS version that may be used. If it is undefined, both TLS 1.2 and 1.3 are allowed. */
   readonly version?: TlsVersion;
   /** The TLS 1.2 cipher suites, in OpenSSL's names and separated by colons. */
   readonly ciphers?: string;
 }
 
 export interface ListenOptions {
-  /** "" is every interface. */
+  /** The address to listen on, or "" for all interfaces. */
   readonly host: string;
-  /** 0: any free port. */
+  /** The port to listen on, or 0 for any free port. */
   readonly port: number;
   readonly backlog: number;
-  /** The setting that error messages name. The default is "listeners". */
+  /** The name of the setting that configures this listener, for error messages. The default is "listeners". */
   readonly setting?: string;
-  /** Undefined: connections are not encrypted. */
+  /** The listener's TLS settings. Without them, connections are not encrypted. */
   readonly tls?: TlsSettings | undefined;
 }
 
@@ -154,8 +160,8 @@ export interface AcceptEvents {
 export interface TransportListener {
   readonly port: number;
   /**
-   * While `isHeld` is true, new connections wait in the backlog. If it is called from inside `accept`, the current connection is accepted
-   * and the next one waits. The method is absent where nothing limits connections (the simulator).
+   * Pauses or resumes accepting. While paused, new connections wait in the backlog. A call from inside `accept` takes effect after the
+   * current connection. The simulator lacks this method, because it does not limit connections.
    */
   hold?(isHeld: boolean): void;
   /**

@@ -31,7 +31,7 @@ const MAX_UNREAD_BYTES = 32 * 1024 * 1024;
 const POOL = { retainedBytes: 32 * 1024 * 1024, idleMs: 5_000 };
 const POLL_MS = 10;
 const PARTITIONS_NAMED = 10;
-/** The intervals between progress reports. They grow later, so that a run of days does not fill its log. */
+/** Progress is reported every `oftenMs` at first, and every `laterMs` after `oftenUntilMs`, so that a run of days does not fill its log. */
 const PROGRESS = { oftenMs: 5_000, oftenUntilMs: 600_000, laterMs: 60_000 };
 
 export interface BenchProgress {
@@ -43,13 +43,16 @@ export interface BenchProgress {
   readonly unread: number;
   readonly stallCount: number;
   readonly violationCount: number;
-  /** Whether the producers have finished, and the groups are reading the rest. */
+  /** Whether the producers have finished, and the consumer groups are reading the remaining records. */
   readonly isFinishing: boolean;
 }
 
 export interface ReadingProgress {
   readonly atMs: number;
-  /** The number of acknowledged records that the reading after the load has dealt with: read, skipped as deleted, or reported missing. */
+  /**
+   * After the load, the bench reads the whole topic again. This is how many acknowledged records that pass has read, skipped as deleted, or
+   * reported missing.
+   */
   readonly passed: number;
   readonly total: number;
   readonly violationCount: number;
@@ -183,7 +186,7 @@ export class BenchRun {
     for (const { plan } of this.#producers) plan.endEarly(this.#measurements.nowMs);
   }
 
-  /** Ends the run without the rest of the check. */
+  /** Ends the run at once as failed. Records that are not checked yet stay unchecked. */
   fail(trouble: Trouble): void {
     if (!this.#ending.signal.aborted) this.#failure = trouble;
     this.close();
@@ -280,7 +283,8 @@ export class BenchRun {
     const isUnread = this.#readers.some(({ check }) => check.readCount === 0 && check.skippedCount > 0);
     const failure = this.#failure?.message ?? doubt ?? (isUnread ? "all records were deleted before a group had read one" : null);
     const [load, { acknowledgedCount, abortedCount, batchCount }, violations] = [this.#load, this.#writes, this.#violations];
-    // A complete run counts at least its planned duration, because at a low rate the last record is due well before the end.
+    // The elapsed time of a completed run is at least its planned duration. At a low rate, the last record is sent well before the planned
+    // end.
     const elapsedMs = Math.round(isLoadComplete ? Math.max(producedMs, this.#producers[0]!.plan.endMs) : producedMs);
     const recordsPerSecond = (1000 * acknowledgedCount) / Math.max(1, elapsedMs);
     return {

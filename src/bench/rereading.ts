@@ -28,7 +28,7 @@ export class Rereading {
     );
   }
 
-  /** The number of records that the reading after the load has moved past, or undefined if that reading has not begun. */
+  /** How many records the final read of the whole topic has passed so far. It is undefined until that read begins, after the load. */
   get passedCount(): number | undefined {
     return this.#second?.check.passedCount;
   }
@@ -79,8 +79,8 @@ export class Rereading {
       if (!isFinished) continue;
       const { matchingCount, differing } = writes.ledger.compare(partition);
       atOffsets += matchingCount;
-      // Records at wrong offsets are not reported if the partition already has a violation. A lost or duplicate record explains the
-      // difference too.
+      // Do not report records at wrong offsets if the partition already has another violation. A lost or duplicated record would cause the
+      // same mismatch.
       if (differing.length === 0 || violations.concern(partition) || retention.excusesGap(partition)) continue;
       for (const { first, last } of differing) violations.add("moved", "", partition, first, last + 1 - first);
     }
@@ -110,8 +110,8 @@ export class Rereading {
   }
 
   /**
-   * Returns whether the reader that stays far behind may read this offset now. It may when half of the record's retention has passed, by
-   * time or by size, and after `MAX_BEHIND_MS` at the latest.
+   * Returns whether the reader that trails far behind the producers may read this offset now. It may once the record is halfway to being
+   * deleted by time or size retention, or is `MAX_BEHIND_MS` old.
    */
   #isDue(partition: number, offset: number): boolean {
     const { writes, retention, leaders, load } = this.#options;

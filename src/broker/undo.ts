@@ -1,4 +1,7 @@
-/** Closes what a broker has opened if its start fails, newest first. Errors of closing are dropped, since the first one matters. */
+/**
+ * Closes what a broker has opened if its startup fails, newest first. Errors from closing are dropped, so that the original error is
+ * reported.
+ */
 export class Undo {
   private readonly steps: { readonly run: () => unknown }[] = [];
 

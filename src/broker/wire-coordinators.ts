@@ -1,5 +1,5 @@
 /**
- * Constructs the coordinators of groups and transactions, and what connects them with each other and with those of other brokers. The
+ * Constructs the group and transaction coordinators, and connects them with each other and with the coordinators on other brokers. The
  * schema registry is built from the same parts.
  */
 
@@ -47,8 +47,9 @@ export function wireCoordinators(parts: ServingParts): Coordinators {
     gate,
     shareState: shareParts.shareState,
     shareOwners: shareParts.shareOwners,
-    // The group coordinator gets the plain connections to other brokers, without the check that this broker was not failed over. It uses
-    // them only to announce that a group has moved, and the responses reveal no state that this broker owns.
+    // Normally a broker checks that it has not been failed over before it answers another broker. The group coordinator gets the
+    // connections without that check. It uses them only to announce that a group has moved, and the responses reveal no state that this
+    // broker owns.
     peers: parts.peers,
     reachSlot: (slot) => metadata.reach(slot),
   });
@@ -75,7 +76,7 @@ export function wireCoordinators(parts: ServingParts): Coordinators {
       transactions.loadOwned();
       shareParts.shareCoordinator.loadOwned();
     },
-    // Reconciliation ends the transactions that a lost WAL has left open.
+    // Start the task that ends the transactions that a lost WAL has left open.
     start: () => reconciliation.start(),
     // When a graceful shutdown begins, stop only the cleanup of transactions that a lost WAL has left open (`reconciliation`). The
     // coordinators keep answering while the partitions are handed over.

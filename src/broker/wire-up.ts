@@ -11,9 +11,9 @@
  *   6. Scan the WAL from its committed position, claim it, and record where the scan ended.
  *   7. Construct storage, partitions and handlers, and serve the connections.
  *
- * A service is added in `wireServices`. A step fails with a Trouble, and what the earlier steps took is then released. An unavailable
- * object store is not a failure. Steps 2 and 4 wait for it (`start/start-retry.ts`), longer if the WAL belongs to a cluster. The later
- * steps wait by themselves.
+ * Add new services in `wireServices`. If a step fails, everything that the earlier steps opened is released. An unavailable object store is
+ * not a failure. Steps 2 and 4 wait for it (`start/start-retry.ts`), and wait longer if the WAL belongs to a cluster. The later steps wait
+ * by themselves.
  */
 
 import type { Trouble } from "../base/trouble.ts";
@@ -84,25 +84,25 @@ import type { World } from "./world.ts";
 export { Broker } from "./broker.ts";
 
 export interface StartOptions {
-  /** When the start began, by the monotonic clock. `broker.started` counts from it. */
+  /** When the startup began, by the monotonic clock. The log event `broker.started` reports the time since then. */
   readonly startedMs?: number;
-  /** Users that are created if they are missing, before any client is served. */
+  /** The users to create before any client is served, unless they already exist. */
   readonly firstUsers?: readonly FirstUser[];
   /**
-   * The WAL locations of all brokers on this machine. It is set only for the first or only broker of `weir start`, which uploads any
-   * leftover WALs for which no broker is started any more.
+   * The WAL locations of all brokers on this machine. It is set only for the first (or only) broker of `weir start`. That broker uploads
+   * the WALs of any brokers that are no longer started.
    */
   readonly machineWals?: MachineWals | undefined;
   /** Called when the node id is known. A broker without `node.id` chooses it during the start. */
   readonly onNodeId?: (nodeId: number) => void;
   /**
-   * Called when the start has learned whether the existing WAL device may hold records that are not yet in the bucket. It can be called
+   * Called when the starting broker has learned whether its WAL device may hold records that are not yet in the bucket. It can be called
    * twice.
    */
   readonly onDeviceJudged?: (mayBeNeeded: boolean) => void;
 }
 
-/** What all steps of one start share. */
+/** The state that all steps of a broker's startup share. */
 interface Start extends StartOptions {
   readonly undo: Undo;
   readonly steps: StepTimes;
@@ -110,12 +110,12 @@ interface Start extends StartOptions {
   readonly httpServer: Pick<HttpAddress, "host" | "port"> | undefined;
 }
 
-/** What the HTTP listeners report. They open before there is a broker. */
+/** The broker's status for the HTTP listeners. They open early in the startup, before the `Broker` object exists. */
 class Status implements HttpStatus {
   broker: Broker | undefined;
   metadata: HttpStatus["metadata"];
   handlers: HttpHandlers | undefined;
-  /** Returns the error that currently delays the start. */
+  /** Returns the error that currently delays the broker's startup, if there is one. */
   getAwaited = (): Trouble | undefined => undefined;
   readonly #hangs: HangWatch;
 
@@ -158,7 +158,7 @@ export async function buildBroker(startConfig: Config, world: World, options: St
   const undo = new Undo();
   const steps = new StepTimes(clock, startedMs);
   try {
-    // Step 1 of the start: check the Kafka listeners, open the HTTP listeners, and lock the WAL if it exists.
+    // Step 1 of startup: check the Kafka listeners, open the HTTP listeners, and lock the WAL if it exists.
     const traffic = new ZoneTraffic(config, world);
     const stateLimits = deriveClientStateLimits(config.memoryBytes, config.get("cluster.brokers") === "one");
     const clientState = new ClientState({ ...world, limits: stateLimits });
@@ -188,11 +188,11 @@ export async function buildBroker(startConfig: Config, world: World, options: St
     const lockUndo = undo.push(() => lock.release());
     steps.done("openMs");
 
-    // Steps 2 to 4 of the start: open the object store, read the WAL's header, and read the metadata log.
+    // Steps 2 to 4 of startup: open the object store, read the WAL's header, and read the metadata log.
     const start = { ...options, undo, steps, status, httpServer: http?.servers.get("http") };
     const { stores, cluster, device, header, advertisedBy, formerNeighbours } = await prepareRegistration(first, lock, start);
 
-    // Step 5 of the start: register the broker. Until then, no record is written to a WAL that the metadata log does not know.
+    // Step 5 of startup: register the broker and its WAL in the metadata log. No record is written to a new WAL before that.
     const { walId } = header;
     const wasKnown = cluster.image.getWal(walId) !== undefined;
     const { parts, ...registered } = await register({ ...first, ...stores }, cluster, { header, wasKnown, formerNeighbours }, start);
@@ -201,7 +201,7 @@ export async function buildBroker(startConfig: Config, world: World, options: St
     followConfigs(parts);
     const logins = undo.add(wireLogins(parts, kerberos));
 
-    // Step 6 of the start: open the WAL, and recover its records.
+    // Step 6 of startup: open the WAL, and recover its records.
     const { nodeId } = cluster;
     const lease = undo.add(wireLease(parts, replicas.peerSides));
     const sides = undo.add(await wireSides(parts, lease));
@@ -217,7 +217,7 @@ export async function buildBroker(startConfig: Config, world: World, options: St
       wireMirror({ ...parts, buckets: sides, peerSides: replicas.peerSides, wal, lease, isYielding: membership.isYielding }),
     );
 
-    // Step 7 of the start: construct the storage and the request handlers, and begin to serve clients.
+    // Step 7 of startup: construct the storage and the request handlers, and begin to serve clients.
     const deadlineMs = config.getNumber("request.timeout.ms");
     await logins.setUpUsers(firstUsers);
     const firstTopics = new FirstTopicCreation(parts);
@@ -245,7 +245,7 @@ async function prepareRegistration({ config, world }: FirstParts, lock: DeviceLo
   const { clock, random, logger } = world;
   const { undo, steps, status } = start;
 
-  // Step 2 of the start: open the object store, and check that it supports conditional writes.
+  // Step 2 of startup: open the object store, and check that it supports conditional writes.
   const firstHeader = await tryReadHeader(lock.device, world);
   const retry = new StartRetry({ clock, random, logger, isWalClaimed: firstHeader?.claimedBy !== undefined });
   start.onDeviceJudged?.(firstHeader?.claimedBy !== undefined);
@@ -259,11 +259,11 @@ async function prepareRegistration({ config, world }: FirstParts, lock: DeviceLo
   const advertisedBy = await chooseAdvertisedHost(config, world.routes, store.serverUrl);
   steps.done("findStoreMs");
 
-  // Step 3 of the start: lock the WAL, and read or format its header.
+  // Step 3 of startup: lock the WAL, and read or format its header.
   const foundDevice = await lock.take();
   const foundHeader = await readOrFormatHeader(config, world, foundDevice);
 
-  // Step 4 of the start: read the metadata log, and upload what earlier processes have left in their WALs.
+  // Step 4 of startup: read the metadata log, and upload what earlier processes have left in their WALs.
   const cluster = await retry.run("opening the metadata log", () => openCluster({ config, world, store, header: foundHeader, found }));
   config.assignNodeId(cluster.nodeId);
   start.onNodeId?.(cluster.nodeId);
@@ -287,7 +287,7 @@ async function prepareRegistration({ config, world }: FirstParts, lock: DeviceLo
 }
 
 /**
- * Step 5 of the start: opens the Kafka listeners, and registers the broker. `wasKnown` is true if the metadata log already knows the WAL.
+ * Step 5 of startup: opens the Kafka listeners, and registers the broker. `wasKnown` is true if the metadata log already knows the WAL.
  */
 async function register(
   found: FirstParts & StoreParts,
@@ -322,7 +322,10 @@ async function register(
   return { parts, listeners, advertised, missingWalIds };
 }
 
-/** The components that a broker's start has constructed before its background services and request handlers (`wireServices`). */
+/**
+ * The components that a starting broker has constructed by the time it calls `wireServices`, which adds the background services and request
+ * handlers.
+ */
 interface EarlyParts extends RegisteredParts, Pick<BrokerParts, "http" | "lease" | "sides" | "owned" | "fencing" | "firstTopics"> {
   readonly replicas: Replicas;
   readonly membership: Membership;
@@ -332,8 +335,8 @@ interface EarlyParts extends RegisteredParts, Pick<BrokerParts, "http" | "lease"
 }
 
 /**
- * Step 7 of the start: constructs the services, which later start in the order in which they are added. Each is added with the stage of a
- * graceful shutdown at which it is closed (`services.ts`).
+ * Step 7 of startup: constructs the services. They later start in the order in which they are added here. The first argument of `add` is
+ * the stage of a graceful shutdown at which the service is closed (`services.ts`).
  */
 function wireServices(early: EarlyParts, status: Status): BrokerParts {
   const { world, metadata, owned, server } = early;
@@ -371,8 +374,8 @@ function wireServices(early: EarlyParts, status: Status): BrokerParts {
     services,
   );
   metadata.onChange(() => {
-    // Records the newest entry (slot) of the metadata log in the WAL's header. An error is ignored here, because it shows in the WAL's
-    // own state.
+    // Record the number of the newest metadata log entry in the WAL's header. An error can be ignored here, because the WAL's own state
+    // reports it.
     owned.wal.noteMetadataSlot(metadata.image.slot, hashText(metadata.image.hash)).catch(() => {});
   });
   const stopGate = new StopGate(world.clock, server.closed);

@@ -30,6 +30,6 @@ function write(text: string): void {
   try {
     writeSync(STDERR, text);
   } catch {
-    // The work goes on without its terminal.
+    // Ignore a failed write. The command keeps running if its terminal is gone.
   }
 }

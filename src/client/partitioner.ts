@@ -25,7 +25,7 @@ export function murmur2(bytes: Uint8Array): number {
   return hash ^ (hash >>> 15);
 }
 
-/** 0 <= result < partitionCount. */
+/** Returns the partition for a record key, from 0 to `partitionCount` - 1. */
 export function partitionOfKey(key: Uint8Array, partitionCount: number): number {
   return (murmur2(key) & 0x7fffffff) % partitionCount;
 }

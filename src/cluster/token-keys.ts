@@ -30,7 +30,8 @@ export async function compareTokenKeys({ metadata, tokens, nodeId, clock, logger
   const markOf = (id: number): string | undefined => TOKEN_KEY_NOTES.get(metadata.image, id);
   const former = markOf(nodeId);
   try {
-    // The fingerprint is stored before the comparison. So of two brokers that start at once, at least one sees the other's.
+    // Store this broker's key fingerprint before comparing it. If two brokers start at once, at least one then sees the other's
+    // fingerprint.
     if (former !== mark) await metadata.alterConfigs(TOKEN_KEY_NOTES.planChanges(metadata.image, [[nodeId, mark]]), deadlineMs);
   } catch (error) {
     if (!(error instanceof Trouble)) throw error;

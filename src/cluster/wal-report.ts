@@ -85,8 +85,8 @@ function reportWal(evidence: Evidence, report: BrokerReport): Omit<WalReport, "w
 }
 
 /**
- * Returns a caveat if the broker's object store or WAL device is on a file system in memory. A replica in a bucket makes up for a device in
- * memory. A replica on another broker does not, because that broker's device may be in memory too.
+ * Returns a caveat if the broker's object store or WAL device is on an in-memory file system. An in-memory WAL device needs no caveat if
+ * the WAL has a replica in a bucket. A replica on another broker is not enough, because that broker's device may be in memory too.
  */
 function judgeMemory({ inMemory = {} }: BrokerReport, remote?: SideListing["place"]): Partial<WalReport> {
   const describe = (what: string, name: string) => ({ caveat: describeMemoryRisk(what, name), needsMemory: true }) as const;

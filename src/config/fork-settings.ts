@@ -10,7 +10,7 @@ export const FORK_SOURCE = "weir.fork.source";
  */
 export const FORK_AT = "weir.fork.at";
 
-/** "true": the fork also has the records that log compaction has removed from the source, as far as they are kept. */
+/** If this is "true", the fork also gets the records that log compaction has removed from the source, as far as they are still stored. */
 export const FORK_UNCLEANED = "weir.fork.uncleaned";
 
 /**
@@ -26,7 +26,7 @@ export const FORK_COMPLETE_FROM = "weir.fork.complete.from";
 export const FORK_INHERITED = "weir.fork.inherited";
 
 /**
- * Appears in the CreateTopics response if the source is kept as an Iceberg table and the new topic is not. Its value is the source's
+ * Appears in the CreateTopics response if the source topic has an Iceberg table and its fork has none. Its value is the source's
  * `weir.table`.
  */
 export const FORK_LEFT_TABLE = "weir.fork.left.table";

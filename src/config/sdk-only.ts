@@ -12,24 +12,27 @@ import { HEADER_OPTIONS, renderHeaderOptions } from "../objectstore/s3/s3-header
 import type { Config, SideBucket } from "./config.ts";
 
 /**
- * Splits `sdkOnly` and the header options (`side-headers.ts`) off a bucket's URL, so that the metadata log can record the URL without them.
- * `place` is the parsed `url`.
+ * Removes the option `sdkOnly` and the options for HTTP headers (`side-headers.ts`) from a bucket's URL, and returns them separately. The
+ * metadata log records the URL without them. The second argument is the parsed `url`.
  */
 export function toSideBucket(url: string, { sdkOnly, headerOptions }: StorePlace): SideBucket {
   const store = [SDK_ONLY, ...HEADER_OPTIONS].reduce(removeOption, url);
   return { store, ...(sdkOnly === undefined ? {} : { sdkOnly }), ...(headerOptions === undefined ? {} : { headerOptions }) };
 }
 
-/** The inverse of `toSideBucket`. */
+/** Builds a bucket's URL with all its options, which undoes `toSideBucket`. */
 export function renderSideBucket({ store, sdkOnly, headerOptions }: SideBucket): string {
   const url = renderHeaderOptions(headerOptions).reduce(addOption, store);
   return sdkOnly === undefined ? url : addOption(url, `${SDK_ONLY}=${sdkOnly}`);
 }
 
 /**
- * Returns whether a bucket for WAL replicas must be accessed only through the AWS SDK. `store` is its URL, or "" for the cluster's bucket.
- * It may come from the metadata log, such as the bucket of a failed broker. If the settings do not name it, the SDK is used if any
- * configured bucket uses it. That costs only CPU time, whereas Weir's own client might not work there and would stop a failover.
+ * Returns whether a bucket for WAL replicas must be accessed only through the AWS SDK. `store` is the bucket's URL, or "" for the cluster's
+ * bucket.
+ *
+ * The URL may come from the metadata log and be missing from this broker's settings, as with the bucket of a failed broker. Then the SDK is
+ * used if any configured bucket uses it. The SDK costs only CPU time, whereas Weir's own HTTP client might fail on that bucket and so block
+ * a failover.
  */
 export function isSideSdkOnly(config: Pick<Config, "objectStore" | "walRemote" | "zoneBuckets">, store: string): boolean {
   const { objectStore, walRemote, zoneBuckets } = config;

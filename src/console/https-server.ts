@@ -194,8 +194,8 @@ async function send({ status, headers, body }: Response, response: ServerRespons
   gone.addEventListener("abort", stop);
   try {
     gone.throwIfAborted();
-    // The responses of a streaming produce are sent without delay, because the producer may wait for a record's delivery report before it
-    // sends the next.
+    // A streaming produce request gets a stream of delivery reports. Send them without buffering, because the producer may wait for one
+    // record's report before it sends the next record.
     const isReports = response.req.method === "POST" && headers.get("x-accel-buffering") === "no";
     const isLive = isReports || headers.get("content-type")?.startsWith("text/event-stream") === true;
     const next = async (): Promise<Uint8Array | undefined> => (await reader?.read())?.value;

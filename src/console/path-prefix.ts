@@ -7,13 +7,13 @@
  */
 const ESCAPED_TWICE = "weir-escaped-twice";
 
-/** Returns the request without the prefix, or the redirect from "/weir" to "/weir/". */
+/** Returns the request with the path prefix removed. For the bare prefix, such as "/weir", it returns a redirect to "/weir/" instead. */
 export function removePrefix(request: Request, prefix: string): Request | Response {
   const url = prefix === "" ? null : URL.parse(request.url);
   if (url === null) return request;
   if (url.pathname === prefix) return new Response(null, { status: 307, headers: { location: `${prefix}/${url.search}` } });
-  // The prefix is removed if the path still has it. Otherwise a doubled leading slash is removed. nginx produces one with "location /weir"
-  // and "proxy_pass http://broker/".
+  // Remove the prefix if the path still has it. Otherwise remove a doubled leading slash, which nginx produces with "location /weir" and
+  // "proxy_pass http://broker/".
   const removed = [prefix, "/"].find((start) => url.pathname.startsWith(`${start}/`));
   const { method, headers, body, signal } = request;
   const path = url.pathname.slice(removed?.length);

@@ -1,7 +1,7 @@
 /**
- * The controller's rules that restrict the load balancer. They cover cordoned brokers (a cordon is called a *mark*), partitions that are
- * pinned to a broker, and topics that are bound to an availability zone. The balancer's plan is some seconds old when one of its moves
- * arrives here, so the rules are checked again against the newest metadata.
+ * The controller's rules that restrict the load balancer. They cover brokers that must receive no partitions (cordoned, or *marked*),
+ * partitions that are pinned to a broker, and topics that are bound to an availability zone. The balancer plans a move some seconds before
+ * the controller gets it, so the rules are checked again against the newest metadata.
  */
 
 import { getHomeZone, listHeldZones } from "../metadata/balance/home-zone.ts";

@@ -1,15 +1,15 @@
 /**
- * The controller, which writes the metadata log. Each entry of the log (a *slot*) is an object that a conditional PUT creates.
- * The controller is the broker that last created an entry with the record "controller = me, epoch + 1".
- * It gathers the requests that arrive during one PUT into the next entry (group commit), and responds only when that entry is written.
+ * The controller, which writes the metadata log. Each entry of the log (a *slot*) is an object that a conditional PUT creates. The
+ * controller is the broker that last created an entry with the record "controller = me, epoch + 1". It gathers the requests that arrive
+ * during one PUT into the next entry (group commit), and responds only when that entry is written.
  *
  * An election costs no PUT of its own, because its record goes into the same entry as the requests. For example:
  * 1. The log ends at entry 20, and broker 1 is the controller with epoch 4. Broker 2 has a change and cannot reach broker 1.
  * 2. Broker 2 creates entry 21 with "controller = 2, epoch 5" and its change.
  * 3. Broker 1's PUT of entry 21 fails, because the object exists. Broker 1 steps down, reads the log to its end, and waits a random time.
- * 4. Broker 1 returns the requests that others have forwarded, and evaluates its own again. Sequence numbers show which were applied.
+ * 4. Broker 1 hands forwarded requests back to their senders, and evaluates its own again. Sequence numbers show which were applied.
  *
- * If the failed PUT was also slow, this broker may be unable to write. It then sends its own changes to the new controller too.
+ * If the failed PUT was also slow, broker 1 may be unable to write to the bucket. It then sends its own changes to the new controller too.
  */
 
 import { drawPauseMs } from "../base/backoff.ts";
@@ -43,9 +43,9 @@ export interface ControllerDependencies extends CatchUpDependencies {
   /** Whether more than one node id may use the cluster. The default is false, as with `cluster.brokers=one` (`sole-broker.ts`). */
   readonly allowSeveralBrokers?: boolean;
   /**
-   * The node ids of brokers that used to run on this machine, and are no longer started because the setting `brokers` was lowered. In a
-   * cluster that allows only one broker, a registration is normally rejected while another broker has partitions. The partitions of these
-   * brokers do not block it.
+   * The node ids of brokers that used to run on this machine, and are no longer started because the setting `brokers` was lowered. A
+   * single-broker cluster normally rejects a broker's registration while another broker has partitions. It makes an exception for these
+   * brokers' partitions.
    */
   readonly formerNeighbours?: readonly number[] | undefined;
   /** The version of the metadata format that a new cluster starts with (`metadata/cluster-format.ts`). An existing cluster ignores it. */

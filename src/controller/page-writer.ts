@@ -37,8 +37,8 @@ export class PageWriter {
   }
 
   /**
-   * Uploads a list of objects that wait to be deleted because their records were copied into other objects. Brokers can then drop the
-   * metadata of the listed objects from memory.
+   * Uploads an index object (a page) that lists objects which await deletion, because their records were copied into other objects. Brokers
+   * can then drop the metadata of the listed objects from memory.
    */
   writeReplaced(states: readonly ObjectState[], signal: AbortSignal): Promise<string | undefined> {
     const memberKeys = states.map(({ object }) => object.key);

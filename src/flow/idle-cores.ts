@@ -1,6 +1,6 @@
 /**
- * Finds out whether more brokers on this machine would relieve a full event loop, and says which settings start them. All times and cores
- * are this broker's share of the machine's (`machine/processor.ts`).
+ * Finds out whether more brokers on this machine would relieve a saturated event loop, and advises the settings that start them. The
+ * machine's CPU times and cores are divided among its brokers, and all numbers here are this broker's part (`machine/processor.ts`).
  */
 import type { Clock } from "../base/clock.ts";
 
@@ -32,8 +32,8 @@ export class IdleCores {
   }
 
   /**
-   * The advice to run more brokers on this machine. It is undefined unless a core was idle while the event loop was last busy, and the
-   * advised settings would start more brokers.
+   * The advice to run more brokers on this machine. It is defined only if a core was idle while the event loop was last busy, and if the
+   * advised settings would in fact start more brokers.
    */
   get advice(): string | undefined {
     // The count is NaN if the kernel does not report idle time.
@@ -53,7 +53,7 @@ export class IdleCores {
     const tookMs = now.atMs - last.atMs;
     const [used, idle, cores] = [(now.usedMs - last.usedMs) / tookMs, (now.idleMs - last.idleMs) / tookMs, processor.readCores()];
     const wouldHelp = used >= LEAST_USED_CORES && Math.round(cores * brokerCount) >= (brokerCount + 1) * CORES_PER_BROKER;
-    // Under a CPU quota, the machine can have idle cores that this process may not use.
+    // Count only the idle cores within this process's CPU quota, because the machine may have more that it is not allowed to use.
     this.#idleCount = wouldHelp ? Math.floor(Math.min(idle, cores - used) * brokerCount) : 0;
   }
 }

@@ -1,8 +1,8 @@
 /** The interfaces through which flow control observes the WAL and the uploads. `storage/local-storage.ts` implements them. */
 
 /**
- * What flow control reads from the WAL: its bytes that cannot be acknowledged yet, how full it is, whether its volume limits it, and the
- * times of finished writes. `storage/wal/wal.ts` has the details.
+ * What flow control reads from the WAL: how many bytes cannot be acknowledged yet, how full it is, whether its volume is the bottleneck,
+ * and how long each write took. `storage/wal/wal.ts` has the details.
  */
 export interface MeteredWal {
   readonly pendingBytes: number;
@@ -19,10 +19,10 @@ export interface MeteredSide {
 
 export interface StoragePort {
   readonly wal: MeteredWal;
-  /** Returns undefined if the WAL has no remote side. */
+  /** Returns the WAL's remote replica, or undefined if it has none. */
   readonly getSide: () => MeteredSide | undefined;
   /** Returns the bytes that are yet to be uploaded. */
   readonly getBacklogBytes: () => number;
-  /** Returns whether a hand-over or a drain waits for uploads. */
+  /** Returns whether a move of partitions to another broker, or this broker's shutdown, is waiting for uploads. */
   readonly isUploadAwaited: () => boolean;
 }

@@ -5,9 +5,9 @@
  * Invariants
  * - The state in memory equals the log's records, including those that are not durable yet. A response is sent only when all that it
  *   reports is durable.
- * - A load reads up to the log end from when it began. A short read is retried, and never mistaken for the end.
- * - If an append fails or the partition moves away, the whole shard closes. Waiting requests receive "not-coordinator", and the next
- *   coordinator loads the log.
+ * - Loading reads up to the end offset that the log had when loading began. A short read is retried, and never mistaken for the end.
+ * - If an append fails or the partition moves away, this object (the shard) closes with all its groups. Waiting requests receive
+ *   "not-coordinator", and the next coordinator loads the log.
  *
  * Neighbours: `coordinator/shard-log.ts` (the log), `group-records.ts` (its format), `classic/classic-group.ts`, `group-coordinator.ts`
  * (finds a group's shard).
@@ -258,7 +258,7 @@ export class CoordinatorShard implements GroupHost, LogShard {
   }
 
   #applyOffset(groupId: string, at: TopicPartition, committed: CommittedOffset | undefined, producerId?: number, isRestated = false): void {
-    // Offsets of a group that no member has ever joined create a classic group without a protocol type.
+    // If no member has ever joined the group, its offsets create it as a classic group without a protocol type.
     if (committed !== undefined) this.#getOrCreate(groupId);
     applyOffset(this, groupId, at, committed, producerId, isRestated);
   }
@@ -354,8 +354,9 @@ export class CoordinatorShard implements GroupHost, LogShard {
   // --- offsets ---
 
   /**
-   * Handles OffsetCommit. Resolves with one error for the whole request, or with a result for each offset, which is undefined if the offset
-   * is durable. `isNewClient` says that the client understands "group-not-found" (OffsetCommit v9).
+   * Handles OffsetCommit. Resolves with one error for the whole request, or with a list that has an error or undefined for each offset.
+   * Undefined means that the offset is durable. `isNewClient` says that the client understands the error "group-not-found" (OffsetCommit
+   * v9).
    */
   commit(request: CommitRequest, isNewClient: boolean): Promise<GroupError | readonly (GroupError | undefined)[]> {
     const { groupId, generation } = request;
@@ -364,8 +365,8 @@ export class CoordinatorShard implements GroupHost, LogShard {
     const error = known === undefined ? undefined : this.#findCommitError(known, request, { isTransactional: false, isNewClient });
     if (error !== undefined) return Promise.resolve(error);
     if (known?.kind === "classic" && (known.state === "Stable" || known.state === "PreparingRebalance")) known.keepAlive(request.memberId);
-    // Earlier batches have waited for room in the WAL for longer than `offsets.commit.timeout.ms`. This offset commit is not appended, so
-    // that batches do not pile up in memory. Its response is left to time out.
+    // If earlier batches have waited for room in the WAL for longer than `offsets.commit.timeout.ms`, do not append this offset commit.
+    // Batches would otherwise pile up in memory. The request is left to time out.
     if (this.#log.isOverdue(this.#options.settings.commitTimeoutMs)) return this.#answers.create<never>().promise;
     const full = this.memory.admitOffsets(request);
     if (full !== undefined) return Promise.resolve(full);
@@ -432,7 +433,10 @@ export class CoordinatorShard implements GroupHost, LogShard {
 
   // --- transactions ---
 
-  /** Stores offsets that take effect when the producer's transaction commits. The result for an offset is undefined once it is durable. */
+  /**
+   * Stores offsets that take effect when the producer's transaction commits. Resolves when they are durable, with undefined for each stored
+   * offset and an error for each rejected one.
+   */
   commitTransactional(request: TransactionalCommitRequest, onApplied?: () => void): Promise<TransactionalCommitResult> {
     const answer = this.#answers.create<TransactionalCommitResult>();
     // `commit` rejects if the log is closed or storage has failed. In both cases this broker unloads the partition of __consumer_offsets,
@@ -471,7 +475,7 @@ export class CoordinatorShard implements GroupHost, LogShard {
     return promise;
   }
 
-  /** Returns undefined if the member may fetch offsets (OffsetFetch v9). */
+  /** Checks whether the member may fetch the group's offsets (OffsetFetch v9). Returns the error if not. */
   findFetchError(groupId: string, fetcher: OffsetFetcher | undefined): GroupError | undefined {
     const group = this.#groups.get(groupId);
     return group === undefined || group.kind === "classic" ? undefined : group.findFetchError(fetcher);
@@ -544,10 +548,9 @@ export class CoordinatorShard implements GroupHost, LogShard {
     const isPending = (at: TopicPartition): boolean => {
       if (this.pending.has(groupId, at)) return true;
       if (linked === undefined) return false;
-      // A cluster link mirrors this group's offsets, and does not commit an offset again while it is unchanged. So an offset must not
-      // expire while the link still mirrors the offsets of its topic. When the group's consumers of that topic move to this cluster, the
-      // link commits all the topic's offsets once more. The retention counts from that commit, because the group may have had no members
-      // here for much longer.
+      // A cluster link mirrors this group's offsets, but commits an offset only when it changes. So an offset must not expire while the
+      // link still mirrors it. When a topic's consumers move to this cluster, the link commits all the group's offsets for that topic a
+      // last time. Retention counts from that commit, because the group may have been empty on this cluster for much longer.
       const { topicId, commitTimestampMs } = this.offsets.get(groupId, at)!;
       return isFollowed(getGroupState(image(), linked, topicId)) || nowMs - commitTimestampMs < retentionMs;
     };
@@ -636,9 +639,9 @@ export class CoordinatorShard implements GroupHost, LogShard {
   // --- the GroupHost interface, which classic groups call ---
 
   /**
-   * Returns how long an empty group waits for more members before its first rebalance. The delay is at most HELD_JOIN_MS for a group that a
-   * cluster link has just moved to this cluster. Its members' JoinGroup requests were rejected until the move, each after HELD_JOIN_MS, so
-   * all of them retry within that time.
+   * Returns how long an empty group waits for more members before its first rebalance. If a cluster link has just moved the group to this
+   * cluster, the delay is at most HELD_JOIN_MS. Until the move, each JoinGroup was held for HELD_JOIN_MS and then rejected. So all members
+   * retry within that time.
    */
   getInitialDelayMs({ groupId, generation }: GroupView): number {
     const { settings, image } = this.#options;

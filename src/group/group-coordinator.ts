@@ -103,8 +103,8 @@ interface Entry {
   readonly use: GroupUse;
   readonly topics: UsedTopics;
   /**
-   * It is set if the request may make the group use more memory. It names the member that would be added, and the application whose memory
-   * budget is charged (`owner`). `isShared` is true for a share group, which also needs state for each partition of `topics`.
+   * `adds` is set if the request may make the group use more memory. It names the member that would be added. `owner` is the application
+   * whose memory budget is charged. `isShared` is true for a share group, which also needs state for each partition of `topics`.
    */
   readonly adds?: Pick<Joiner, "memberId" | "instanceId"> & { readonly owner: StateOwner | undefined; readonly isShared: boolean };
 }
@@ -122,8 +122,8 @@ export class GroupCoordinator {
    */
   gate: GroupGate | undefined;
   /**
-   * Returns the start and end offsets of a partition on another broker, as they were last polled to compute consumer lag. It is set once,
-   * when the broker is constructed.
+   * Returns the start and end offsets of a partition that another broker leads, as of the last poll for consumer lag. The field is set
+   * once, when the broker is constructed.
    */
   getSampled: GetSampled | undefined;
   /** Is called after a group was deleted. It is set once, when the broker is constructed. */
@@ -324,8 +324,8 @@ export class GroupCoordinator {
   }
 
   /**
-   * Resolves when this broker has told the new coordinators of the groups that moved away how much session time each member has left, and
-   * which members have left the group. It resolves after `withinMs` at the latest.
+   * Waits until this broker has briefed the new coordinators of the groups that moved away, but for at most `withinMs`. It tells them how
+   * much session time each member has left, and which members have left their group.
    */
   whenMovesTold(withinMs: number): Promise<void> {
     return this.#moves.whenDelivered(withinMs);
@@ -458,11 +458,11 @@ export class GroupCoordinator {
   // --- offsets ---
 
   /**
-   * Handles OffsetCommit. The result for an offset is undefined if the offset is durable. `isNewClient` says that the client understands
-   * "group-not-found" (OffsetCommit v9).
+   * Handles OffsetCommit. Returns an error for each offset, or undefined for one that is durable. `isNewClient` says that the client
+   * understands the error "group-not-found" (OffsetCommit v9).
    *
    * `onApplied` is called when the offsets have been appended to the log, or rejected. The caller must not start the connection's next
-   * request earlier. This one may still wait for a cluster link or for the log to open, and would be overtaken.
+   * request before that. The commit may still be waiting for a cluster link or for the log to open, and the next request would overtake it.
    */
   async commit(
     request: CommitRequest,
@@ -508,8 +508,8 @@ export class GroupCoordinator {
   }
 
   /**
-   * Commits offsets that take effect with the producer's transaction, and resolves when they are durable. `onApplied` is called if they are
-   * appended.
+   * Commits offsets that take effect when the producer's transaction commits. Resolves when they are durable. `onApplied` is called when
+   * they have been appended to the log, and not if they are rejected.
    */
   async commitTransactional(request: TransactionalCommitRequest, onApplied?: () => void): Promise<TransactionalCommitResult> {
     const shard = await this.#admitCommit(request);

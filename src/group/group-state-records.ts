@@ -2,11 +2,11 @@
  * Turns all groups and committed offsets of a __consumer_offsets partition back into records, to compact its log. Offsets keep their commit
  * times.
  *
- * The records are built one by one while the groups keep changing. A later change writes its own record, and an earlier deletion has
- * written its tombstone. So each record must be built from the current state, and never from a copy that was taken earlier.
+ * The records are built one by one while the groups keep changing, and each change writes its own record or tombstone. So each record must
+ * be built from the current state. One that is built from an earlier copy could undo such a change.
  *
- * An offset that an open transaction may replace is marked as *restated*. It was committed before the pending offset, although it now comes
- * later in the log. A replay must not mistake it for the newer one.
+ * An open transaction may have a pending offset for the same partition as a committed one. The committed offset is older, but its new
+ * record comes later in the log. So that record is marked as *restated*, and a replay does not mistake it for the newer one.
  */
 import type { StateRecords } from "../coordinator/log-rewrite.ts";
 import type { AnyGroup, AnyMemberGroup } from "./any-group.ts";
@@ -58,7 +58,7 @@ export class GroupStateRecords implements StateRecords<GroupRecord> {
       return;
     }
     for (const record of group.records()) {
-      // If the group was deleted or converted meanwhile, its tombstones are already in the log.
+      // If the group was deleted or converted to another group type meanwhile, its tombstones are already in the log.
       if (groups.get(groupId) !== group) return;
       yield record;
     }

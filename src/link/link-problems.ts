@@ -2,14 +2,18 @@
 import { keepTrouble, nonRetryable, type Trouble } from "../base/trouble.ts";
 import type { LinkProblem } from "../protocol/links/link-reports.ts";
 
-/** Returns the code, message and remedy of a Trouble, for a link's status. Any other error is a bug, and is rethrown. */
+/**
+ * Converts an operational error (a `Trouble`) to the code, message and remedy that a cluster link's status shows. Any other error is a bug,
+ * and is rethrown.
+ */
 export function toProblem(error: unknown): LinkProblem {
   const { code, message, remedy } = keepTrouble(error);
   return remedy === undefined ? { code, message } : { code, message, remedy };
 }
 
 /**
- * Creates the error for a command that would permanently destroy records or table rows without `--accept-data-loss`. `message` names them.
+ * Creates the error for a command that would permanently destroy records or table rows, and was run without `--accept-data-loss`. `message`
+ * says what would be lost.
  */
 export function lossNotAccepted(message: string, alternative: string): Trouble {
   const remedy = `${alternative}. If the loss is acceptable, add --accept-data-loss`;

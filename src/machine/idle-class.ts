@@ -9,7 +9,10 @@ const SCHED_IDLE = 5;
 
 const libc = dlopen("libc.so.6", { sched_setscheduler: { args: [FFIType.i32, FFIType.i32, FFIType.ptr], returns: FFIType.i32 } }).symbols;
 
-/** Moves all threads of a child to the idle class. Returns false if the system has moved none. Without privileges this cannot be undone. */
+/**
+ * Moves all threads of a child process to the scheduling class SCHED_IDLE. Returns false if no thread could be moved. Without privileges
+ * this cannot be undone.
+ */
 export function moveToIdleClass(processId: number): boolean {
   try {
     const move = (thread: string): number => libc.sched_setscheduler(Number(thread), SCHED_IDLE, new Int32Array(1));

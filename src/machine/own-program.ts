@@ -1,7 +1,7 @@
 /**
- * Starts this program again as a child process. The child runs the executable that is running now, with the settings that are in force. It
- * reads neither from their paths, because an upgrade may have replaced the executable, and operators edit the properties file long before
- * they restart a broker.
+ * Starts this program again as a child process. The child gets the executable that is running now, and the settings that are in force.
+ * Neither is read from its file again. An upgrade may have replaced the executable, and operators edit the properties file long before they
+ * restart a broker.
  *
  * The settings are passed on stdin, because every user of a machine can read the arguments of a process.
  */
@@ -33,16 +33,16 @@ interface Envelope {
 }
 
 /**
- * Returns the command that starts the program that runs now, even if its file was replaced or deleted. So parent and child are of the same
- * release.
+ * Returns the command that starts the currently running executable again, even if its file was replaced or deleted. So parent and child are
+ * of the same release.
  */
 export function listRunningProgram(): readonly string[] {
   return Bun.isStandaloneExecutable ? ["/proc/self/exe"] : ["/proc/self/exe", join(import.meta.dir, "../main.ts")];
 }
 
 /**
- * Returns another directory for a child process if the working directory was deleted, because the runtime does not start in a deleted one.
- * Returns undefined if the directory exists, perhaps under another name.
+ * Returns a substitute working directory for a child process if the current one was deleted, because the runtime does not start in a
+ * deleted directory. Returns undefined if the current one still exists, even if it was renamed.
  */
 export function findSpareDirectory(): string | undefined {
   try {
@@ -72,7 +72,10 @@ export function readInheritance(): unknown {
 export interface ChildOptions<Stderr> {
   readonly inheritance: unknown;
   readonly stderr: Stderr;
-  /** The child's share of the memory. The garbage collector otherwise lets the heap grow as if the child had the whole machine. */
+  /**
+   * How much memory the child process should use. Without it, the garbage collector lets the heap grow as if the child had the whole
+   * machine.
+   */
   readonly memoryBytes?: number;
   readonly ipc?: (message: never) => void;
 }

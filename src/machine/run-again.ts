@@ -33,9 +33,9 @@ function openLibc() {
 }
 
 /**
- * Prepares to replace this process's program with a new start of itself, and returns the function that does so. That function returns only
- * if it fails. Call it at the start of an event-loop iteration, because a signal that the runtime has caught but not yet dispatched is
- * lost.
+ * Prepares to restart this program within the same process, and returns the function that restarts it. That function returns only if it
+ * fails. Call it at the start of an event-loop iteration, because the restart loses any signal that the runtime has caught but not yet
+ * dispatched.
  */
 export function prepareToRunAgain(args: readonly string[], inheritance: unknown): () => void {
   const libc = openLibc();
@@ -52,8 +52,8 @@ export function prepareToRunAgain(args: readonly string[], inheritance: unknown)
     if (directory !== undefined) process.chdir(directory);
     for (const signal of STOP_SIGNALS) {
       libc.sighold(signal);
-      // Remove the signal's handler too. The other threads do not block the signal, and must not swallow it before they end with the old
-      // program.
+      // Also restore the signal's default action. The old program's other threads do not block the signal. With a handler installed, one of
+      // them could consume it before `execv` ends them.
       libc.signal(signal, SIG_DFL);
     }
     libc.syscall(SYS_CLOSE_RANGE, FIRST_OWN_DESCRIPTOR, LAST_DESCRIPTOR, CLOSE_RANGE_CLOEXEC);

@@ -118,7 +118,10 @@ export interface ParquetAddon {
     withSchema(nodes: readonly SchemaNode[], boundBytes?: number): Writer;
     withSchemaOf(footer: Footer, boundBytes?: number): Writer;
   };
-  /** Builds the key set's hash table (`positions`). Returns the indexes of the keys that occur again later, in no order. */
+  /**
+   * Builds the hash table (`positions`) of a set of keys. Returns the indexes of the keys that have a duplicate later in the set, in no
+   * particular order.
+   */
   indexKeys(...keys: KeySet): NumberBytes;
 }
 

@@ -20,8 +20,8 @@ export class HungCalls {
   readonly #quickBytes = new Map<Kind, number>();
 
   /**
-   * Returns whether an object store call may be aborted after `HUNG_MS` without any bytes transferred. That is only allowed for a call that
-   * reports its `progress`. For any other call, `HUNG_MS` would limit the whole transfer time.
+   * Returns whether an object store call may be aborted once it has transferred no bytes for `HUNG_MS`. That is allowed only for a call
+   * that reports its `progress`. For any other call, `HUNG_MS` would limit the whole transfer time.
    */
   mayGiveUpEarly(call: StoreCall): boolean {
     const kind = findKind(call);

@@ -20,8 +20,8 @@ const FEW_FAILURES = 2;
 const FEW_FAILURES_SPAN_MS = 10_000;
 const LOG_EVERY_MS = 60_000;
 /**
- * While the object store is unavailable, requests are rate-limited to this burst and this rate. Those that are sent show whether it is
- * back.
+ * While the object store is unavailable, only a few requests are let through, to find out whether it is back. These are the burst size and
+ * the rate of that limit.
  */
 const PROBE_BURST = 4;
 const PROBES_PER_SECOND = 4;
@@ -37,8 +37,8 @@ const NO_OUTAGE: ReadonlySet<string> = new Set<StoreTroubleCode>([
 ]);
 
 /**
- * The error codes which guarantee that a request was not applied. During an outage, most requests fail without being sent. They get the
- * outage's own error code if it is one of these, and otherwise "store-unavailable".
+ * The error codes that guarantee that a request was not applied. During an outage, most requests are failed without being sent. If the
+ * error that caused the outage has one of these codes, they get that code too. Otherwise they get "store-unavailable".
  */
 const SAYS_IT_AGAIN: ReadonlySet<string> = new Set<StoreTroubleCode>([
   "store-unreachable",

@@ -1,6 +1,6 @@
 /**
- * The stored form of a partition's checkpoint: leader-epoch chain, producer state and transactions as they are right after the batch that ends at `end
- * offset`. Written into segment objects by storage, which does not look inside. Integers are big-endian.
+ * The stored form of a partition's checkpoint. A checkpoint holds the partition's leader epochs, producer state and transactions as of its
+ * end offset. The storage layer writes it into segment objects without parsing it. Integers are big-endian.
  *
  *    at  size  field
  *     0     4  magic "WPCK"
@@ -17,9 +17,9 @@
  *    +    32A  (2) per aborted transaction, by last offset: producer id (8), first offset (8), last offset (8), last stable offset (8)
  *   end     4  CRC32C of everything before
  *
- * Version 1 has no fields marked (2): it is what a partition without transactions still writes, so that a broker that knows no transactions
- * can read it. A reader rejects another magic, a version that it does not know, and a wrong checksum. No field is a 32-bit delta of an
- * offset.
+ * Only version 2 has the fields marked (2). A partition without transactions still writes version 1, so that a release without support
+ * for transactions can read it. A reader rejects a wrong magic, an unknown version and a wrong checksum. Offsets are always stored in
+ * full, and never as 32-bit deltas.
  */
 import { assert } from "../base/assert.ts";
 import type { Crc32c } from "../base/crc32c.ts";
@@ -49,12 +49,15 @@ export interface PartitionCheckpoint {
   readonly aborted: readonly AbortedTransaction[];
 }
 
-/** A checkpoint whose producers need not exist as objects all at once. They can be iterated several times. */
+/**
+ * A checkpoint to encode. Its producers may be generated lazily, so that they need not all be in memory at once. They are iterated more
+ * than once.
+ */
 export interface CheckpointInput extends Omit<PartitionCheckpoint, "producers"> {
   readonly producers: Iterable<ProducerSnapshot>;
 }
 
-/** Returns an upper bound for a checkpoint's size. It assumes transactions. */
+/** Returns an upper bound for a checkpoint's size. It assumes the larger format, which has the fields for transactions. */
 export function checkpointBytesAtMost(epochCount: number, producerCount: number, batchCount: number, abortedCount: number): number {
   const producerBytes = producerCount * (PRODUCER_BYTES + PRODUCER_TRANSACTION_BYTES) + batchCount * BATCH_BYTES;
   return HEADER_BYTES + 4 + CRC_BYTES + epochCount * EPOCH_BYTES + producerBytes + abortedCount * ABORTED_BYTES;

@@ -12,8 +12,9 @@ export const FIXED_BYTES = 12 * 1024;
 export const READ_WEIGHT = 0.5;
 
 /**
- * A producer counts as having been blocked if one of its batches was older on arrival than a later one by at least this time. That is
- * longer than producers linger, and shorter than a broker waits for clients that do not show up.
+ * A producer counts as having been blocked if the age of its batches on arrival drops by at least this much. For example, one batch is 8 s
+ * old when it arrives, and a later one 1 s. The threshold is above usual values of `linger.ms`, and below the time that a broker waits for
+ * clients that do not show up.
  */
 const WAITED_FROM_MS = 5_000;
 
@@ -22,8 +23,8 @@ export const Use = { WRITE: 1, READ: 2 } as const;
 
 export class Traffic {
   /**
-   * True if a producer has sent records that had waited in its buffer for at least 5 s. That shows in their age on arrival being higher
-   * than that of later records. Comparing ages works even if the producer's clock is wrong.
+   * True if a producer has sent records that had waited in its buffer for at least 5 s. Such records are older on arrival than the records
+   * that follow them. Comparing their ages works even if the producer's clock is wrong.
    */
   hasWaited = false;
   #highestAgeMs = Number.NEGATIVE_INFINITY;
@@ -31,7 +32,7 @@ export class Traffic {
   #uses = 0;
   readonly #onBusy: (() => void) | undefined;
 
-  /** `onBusy` is called at the first append or fetch after each `take`. */
+  /** `onBusy` is called at the first append or fetch after `take` has reset the load. */
   constructor(onBusy?: () => void) {
     this.#onBusy = onBusy;
   }
@@ -58,7 +59,7 @@ export class Traffic {
     this.#uses |= Use.READ;
   }
 
-  /** Returns the bits of `Use` for what clients have done since the last call. */
+  /** Returns whether clients have written to or read from the partition since the last call, as `Use` flags. */
   takeUses(): number {
     const uses = this.#uses;
     this.#uses = 0;

@@ -28,7 +28,7 @@ export class FrameSender {
     if (this.#isClosed) return;
     this.#frames.push(frame);
     this.#waitingBytes += frame.length;
-    // If other frames are queued, the socket is full, and will signal when it has room again.
+    // Write at once only if the queue was empty. Otherwise the socket is full, and will signal when it has room again.
     if (this.#frames.length === 1) this.flush();
   }
 

@@ -1,6 +1,6 @@
 /**
- * Frames over one connection between brokers, for both of its ends. A frame is a 4-byte length and that many bytes. A peer loses its
- * connection if it sends an invalid message, or if it does not read.
+ * Sends and receives frames on a connection between brokers. Both ends use this code. A frame is a 4-byte length followed by that many
+ * bytes. The connection is closed if the other broker sends an invalid message, or stops reading.
  */
 import type { ConnectionEvents, TransportConnection } from "../base/transport.ts";
 import { messageOf } from "../base/trouble.ts";
@@ -122,7 +122,7 @@ export class FrameReader {
     this.heldBytes += chunk.length;
   }
 
-  /** The next whole message, or undefined. Throws when the frame is larger than allowed. */
+  /** Returns the next complete message, or undefined if more bytes are needed. Throws if the frame is larger than allowed. */
   next(): Uint8Array | undefined {
     if (this.heldBytes < this.neededBytes) return undefined;
     const held = this.join();

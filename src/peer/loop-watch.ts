@@ -1,6 +1,6 @@
 /**
- * The timer that triggers the pings between brokers. It also measures how late the event loop runs it. That delay matters in two ways. To
- * other brokers, a very busy process looks dead. And to that process, all others seem silent, because it has not read their responses yet.
+ * The timer that triggers the pings between brokers. It also measures how late the event loop fires it, which matters for two reasons. A
+ * very busy broker looks dead to the others. And the others look dead to the busy broker, because it has not read their responses yet.
  */
 import type { Clock, TimerHandle } from "../base/clock.ts";
 

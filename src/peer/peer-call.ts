@@ -1,10 +1,10 @@
 /**
- * A call between brokers: its name in the frame, with the types of its request and its reply. Each call is declared once, beside its
- * handler, and both ends take their types from that declaration.
+ * The names of the calls (requests) between brokers. Each call is declared once, beside its handler, with its name and the types of its
+ * request and reply. Both ends take their types from that declaration.
  *
- * Both types are sent as JSON (`body-codec.ts`), and brokers of different releases talk to each other during a rolling upgrade. So the
- * names of their fields are part of the protocol, and a new field must be optional. `test/unit/peer/recorded-frames.test.ts` compares
- * every call with its recorded frames.
+ * Requests and replies are sent as JSON (`body-codec.ts`), and brokers of different releases talk to each other during a rolling upgrade.
+ * So the names of their fields are part of the protocol, and a new field must be optional. `test/unit/peer/recorded-frames.test.ts`
+ * compares every call with its recorded frames.
  */
 
 export const PEER_CALL_KINDS = [
@@ -90,7 +90,8 @@ export interface VolumePulse {
 
 export interface PulseAnswer extends Pulse {
   /**
-   * Set if the sender cannot reach the object store or most brokers, or asks to be failed over because it alone cannot write to the store.
+   * Set if the sender cannot reach the object store or most other brokers. It is also set if the sender asks to be failed over, because it
+   * is the only broker that cannot write to the store.
    */
   readonly isCutOff?: true;
   /** Set if the sender is stopping, and wants no partitions or WAL replicas. */

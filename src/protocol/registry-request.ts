@@ -25,8 +25,8 @@ export interface RegistryRequest {
   /** The request body, which is JSON or empty. */
   readonly body: Uint8Array;
   /**
-   * Whether subjects may be named with their tenant's prefix. The broker sets it for the `weir` command and the console. For a member of
-   * the tenant `shop`, `shop.orders-value` then means the subject of its topic `orders`.
+   * Whether the request may name subjects with their tenant's prefix. The broker sets this for the `weir` command and the console. A member
+   * of the tenant `shop` can then write `shop.orders-value` for the subject of its topic `orders`.
    */
   readonly hasStoredNames?: boolean;
 }

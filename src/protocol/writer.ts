@@ -18,7 +18,7 @@ export type OutputPiece = Uint8Array | ByteSource;
 
 export interface Output {
   readonly pieces: OutputPiece[];
-  /** Sum of all pieces, with the frame's length prefix when one was reserved. */
+  /** The total size of all pieces. It includes the frame's length prefix, if one was reserved. */
   readonly sizeBytes: number;
 }
 
@@ -31,7 +31,7 @@ export interface WrittenError {
    * It is set only for a response with deferred lists, which are written in steps.
    */
   readonly within?: readonly object[];
-  /** The number of further parts that have this code, and are not listed. */
+  /** How many more parts of the response have the same error code. They get no `WrittenError` of their own. */
   readonly repeats?: number;
 }
 
@@ -155,8 +155,8 @@ export class Writer {
   }
 
   /**
-   * Builds the output from the writer's buffer and the record batches between its parts. With `isCopy`, each part of the buffer is copied
-   * separately. Views of one shared copy would create an ArrayBuffer, which the garbage collector must visit.
+   * Builds the output, in which parts of the writer's buffer alternate with record batches. With `isCopy`, each part of the buffer is
+   * copied separately. Copying once and taking views would create an ArrayBuffer, which is extra work for the garbage collector.
    */
   #cut(isCopy: boolean): Output {
     if (this.deferred !== undefined) throw new EncodeError("a deferred list has not been written");
@@ -449,8 +449,8 @@ export class Writer {
   }
 
   /**
-   * Writes the unknown tagged fields that come before the known tag `belowTag`, starting at index `from`, so that all tags are in ascending
-   * order. Returns the index of the first field that it has not written.
+   * Writes the unknown tagged fields whose tag is below `belowTag`, starting at index `from`. The codec calls it before each known tag, so
+   * that all tags are in ascending order. Returns the index of the first field that it has not written.
    */
   writeUnknownTags(fields: readonly UnknownTaggedField[], from: number, belowTag: number): number {
     let i = from;

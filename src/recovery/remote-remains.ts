@@ -54,8 +54,8 @@ export async function findRecoverable(step: RemainsStep, walId: string): Promise
       world.logger.warn("broker.keeps-copies", message, { walIds: walId });
       return undefined;
     }
-    // The operator wants to declare a WAL lost, although the broker that should store its replica is running. That broker may have
-    // restarted with a blank volume, which only its log output would show. So --force lets the operator proceed.
+    // The broker that should store the WAL's replica is running, so the WAL does not seem lost. But that broker may have restarted with a
+    // blank volume, which only its log output would show. So --force lets the operator declare the WAL lost anyway.
     if (isForced) return undefined;
     const remedy = `wait for its takeover; if the log of broker ${holder.nodeId} says that the replica is gone or damaged, use --force`;
     throw mistake("wal-present", `WAL ${walId} is not lost: broker ${holder.nodeId} runs and stores its replica`, remedy);

@@ -32,8 +32,8 @@ export interface TakeoverPlan {
    */
   readonly claim: TakeoverClaim | undefined;
   /**
-   * The failed broker's WAL, set only if that broker may still be running. That is so if the WAL has a remote replica, and its device is
-   * not locked by this process or may be only a copy.
+   * The failed broker's WAL. It is set only if no lock proves that the broker has stopped. That happens only for a WAL with a remote
+   * replica, when this process has not locked the device, or when the device may be only a copy.
    */
   readonly unlocked?: RemoteWal;
 }
@@ -51,17 +51,20 @@ export interface PlanStep extends RemoteStep, Pick<SideWaitStep, "onSideWait"> {
   readonly onWaiting: () => void;
 }
 
-/** The error code for a broker that turns out to be alive. It is the same code as for a WAL device that another process has locked. */
+/**
+ * The error code with which a failover ends if the supposedly failed broker turns out to be alive. The same code reports that another
+ * process has locked a WAL device.
+ */
 export const BROKER_LIVES = "wal-device-busy";
 
 /**
- * How long a suspected broker has to respond when the suspecting process has never been connected to it. The time is long because a broker
- * that is alone in its cluster reads the metadata log only every 4 s.
+ * How long a broker that is suspected of having failed gets to respond through the metadata log. It applies if this process has never been
+ * connected to that broker. The time is long because a broker that is alone in its cluster reads the log only every 4 s.
  */
 export const STRANGER_WAIT_MS = 10_000;
 /**
- * A process that has locked the failed broker's WAL device waits at most this long for another process's stalled failover, and then
- * replaces it. Only one process can hold the lock, so two cannot keep replacing each other.
+ * How long this process waits for another process's stalled failover before it takes that failover over. It applies if this process has
+ * locked the failed broker's WAL device. Only one process can hold that lock, so two cannot keep replacing each other.
  */
 const DEVICE_PATIENCE_MS = 10_000;
 const LISTENER_WAIT_MS = 1_500;
@@ -118,8 +121,9 @@ function findDevicePlace({ image, broker, order, machineId }: PlanStep): string 
 }
 
 /**
- * Locks the failed broker's WAL device, or returns undefined if it cannot be opened. If another process holds the lock, this rejects,
- * unless a running broker has already declared the owner failed. A suspended process, for example, has failed but keeps its lock.
+ * Locks the failed broker's WAL device. Returns undefined if the device cannot be opened.
+ * If another process holds the lock, the WAL's owner seems to be alive, so this rejects. But if a running broker has already declared the
+ * owner failed, this returns undefined. A suspended process, for example, has failed but keeps its lock.
  */
 async function tryReachDevice(step: PlanStep, place: string): Promise<WalSource | undefined> {
   try {
@@ -137,9 +141,8 @@ function mayRun({ world, image, broker }: PlanStep): boolean {
 
 /** If another process is already failing over this broker, waits for as long as that process makes progress. */
 async function yieldToAttempt(step: PlanStep, { attempt }: RemoteWal, hasDevice: boolean): Promise<void> {
-  // There is no need to wait for an earlier recovery of the failed broker's WAL if no running broker ordered it and this process has
-  // locked the WAL device. Such a recovery was run by the failed broker itself, after a restart on that device. Its process must have
-  // ended, because it would otherwise still hold the lock.
+  // Do not wait for the earlier attempt if no running broker ordered it and this process has locked the WAL device. The failed broker ran
+  // that attempt itself, after a restart on the device. Its process must have ended, because it would otherwise still hold the lock.
   if (attempt === undefined || isGivenUp(attempt, step.broker) || (hasDevice && attempt.recoveringBroker === undefined)) return;
   const mostMs = hasDevice ? DEVICE_PATIENCE_MS : Number.POSITIVE_INFINITY;
   const getBroker = (nodeId: number) => step.cluster.image.getBroker(nodeId);
@@ -159,8 +162,8 @@ async function refuseLiving(step: PlanStep): Promise<void> {
 }
 
 /**
- * Asks the broker for a sign of life through the metadata log (a suspicion), and waits 10 s. Returns the number of that log entry if the
- * broker stays silent, and rejects if it responds.
+ * Writes a metadata log entry that suspects the broker of having failed, and waits 10 s for the broker to respond. Returns the number of
+ * that entry if the broker stays silent, and rejects if it responds.
  */
 async function suspectAndWait(step: PlanStep): Promise<number> {
   const { world, cluster, broker } = step;
@@ -183,7 +186,7 @@ function alive(nodeId: number, proof: string): Trouble {
 }
 
 /**
- * Resolves once nothing has been written to the metadata log under the failed broker's node id for the time that `getWaitMs` returns.
+ * Waits until the metadata log has been quiet for `getWaitMs()`, meaning that nothing was written under the failed broker's node id.
  * Rejects if that broker registers again or is fenced.
  */
 async function watchLog({ world, cluster, broker }: PlanStep, getWaitMs: () => number): Promise<void> {

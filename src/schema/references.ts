@@ -1,6 +1,6 @@
 /**
- * Collects the direct and indirect references of a schema. The caller does the lookups, because the registry has the schemas in memory and
- * a client must request them.
+ * Collects the direct and indirect references of a schema. The caller looks up each referenced schema, so that this code serves both the
+ * registry, which has them in memory, and clients, which must request them.
  */
 import { MAX_REFERENCED_BYTES, MAX_REFERENCES } from "./limits.ts";
 import type { ReferencedSchema } from "./schema.ts";
@@ -14,9 +14,9 @@ interface Target<Reference> {
 type Walk<Reference, Result> = Generator<readonly [fromSubject: string, reference: Reference], Result, Target<Reference>>;
 
 /**
- * Yields each reference, and expects the referenced schema as the argument of `next`. Of two references with the same name, the root
- * schema's own one counts, or else the first one found. Returns the schemas, each after those that it refers to. Returns undefined if they
- * exceed MAX_REFERENCES or MAX_REFERENCED_BYTES.
+ * Walks a schema's direct and indirect references. It yields each reference, and the caller passes the referenced schema to `next`. If two
+ * references have the same name, the root schema's reference wins, or else the first one found.
+ * Returns the referenced schemas, with dependencies first. Returns undefined if they exceed MAX_REFERENCES or MAX_REFERENCED_BYTES.
  */
 export function* walkReferences<Reference extends { readonly name: string }>(
   subject: string,

@@ -27,9 +27,9 @@ export interface FirstUser {
   readonly user: string;
   readonly mechanism: ScramMechanism;
   readonly credential: ScramCredential;
-  /** This is undefined if only the salted password was given. */
+  /** The plain password. It is undefined if `--add-scram` gave only the salted password. */
   readonly password?: string | undefined;
-  /** The path of password-file. */
+  /** The path from the option `password-file`, if it was given. */
   readonly file?: string | undefined;
 }
 

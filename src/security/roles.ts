@@ -1,8 +1,8 @@
 /**
- * A role is a name for the ACLs that one kind of user needs. Only a role's ACLs are stored, so that Kafka's tools see and change them.
- * Which roles a user has is therefore read from its ACLs.
+ * A role is a name for the ACLs that one kind of user needs. The role itself is not stored, only its ACLs, so that Kafka's tools can see
+ * and change them. A user's roles are therefore derived from the user's ACLs.
  *
- * `api/permissions.ts` says what each API needs; `test/unit/security/roles.test.ts` compares.
+ * `api/permissions.ts` says which permissions each API needs. `test/unit/security/roles.test.ts` checks the roles against it.
  */
 
 import { tryReadTenantName } from "../config/topics/tenant-names.ts";
@@ -77,9 +77,8 @@ export type RoleName = keyof typeof ROLES;
 export const ROLE_NAMES = Object.keys(ROLES) as readonly RoleName[];
 
 /**
- * Returns the ACLs that grant a role to a principal. `scope` has the resource patterns that the role is limited to, and gives no permission
- * on the cluster resource. An empty `scope` means all resources. With `tenant`, the principal belongs to that tenant, and "all" means all
- * of the tenant's resources.
+ * Returns the ACLs that grant a role to a principal. `scope` limits the role to some resource patterns. A limited role has no permission on
+ * the cluster resource. An empty `scope` means all resources, or all of the tenant's resources if the principal belongs to a `tenant`.
  */
 export function expandRole(role: RoleName, principal: string, scope: readonly AclPattern[], tenant?: string): readonly Acl[] {
   const acls = expandScope(role, principal, scope);
@@ -165,13 +164,13 @@ function explainUser(held: readonly Acl[]): readonly HeldRoles[] {
   const ofPatterns = [...Map.groupBy(held, keyOfPattern).values()];
   const isTelling = ([acl]: readonly Acl[]): boolean => acl?.resourceType === TOPIC || acl?.resourceType === GROUP;
   const telling = ofPatterns.filter(isTelling).map((each) => explain(each, ROLE_NAMES));
-  // On resource types other than topics and groups, several roles have the same operations. There only the roles that the user's topic
-  // and group ACLs show are considered.
+  // Several roles grant the same operations on resources other than topics and groups, so those ACLs are ambiguous. Match them only against
+  // the roles that were found in the user's topic and group ACLs.
   const names = ROLE_NAMES.filter((name) => telling.some(({ roles }) => roles.includes(name)));
   return [...telling, ...ofPatterns.filter((each) => !isTelling(each)).map((each) => explain(each, names))];
 }
 
-/** Returns a row for each role of a user. A null `role` stands for ACLs that no role explains, which `weir acl list` shows. */
+/** Returns a row for each user and role. A null `role` stands for the user's ACLs that belong to no role. `weir acl list` shows those. */
 export function summarizeRoles(acls: readonly Acl[]) {
   const rows = findRoles(acls).flatMap((each) => [...each.roles, ...(each.hasOthers ? [null] : [])].map((role) => ({ ...each, role })));
   const byRole = [...Map.groupBy(rows, ({ principal, role }) => JSON.stringify([principal, role])).entries()].sort();
@@ -203,8 +202,8 @@ function explain(held: readonly Acl[], candidates: readonly RoleName[]): HeldRol
 }
 
 /**
- * Returns the ACLs to delete when a role is revoked, except those that another role of the user needs. `held` has all ACLs of the user. An
- * empty `scope` means wherever the user has the role.
+ * Returns the ACLs to delete when a role is revoked, except those that another role of the user needs. `held` has all ACLs of the user. If
+ * `scope` is empty, the role is revoked on all resources.
  */
 export function listRevocations(role: RoleName, scope: readonly AclPattern[], held: readonly Acl[], tenant?: string): readonly Acl[] {
   const narrowed = tenant === undefined ? [] : scope.map((pattern) => narrowToTenant(pattern, tenant));

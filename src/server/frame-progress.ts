@@ -9,7 +9,7 @@
  */
 const PROGRESS_BYTES = 16 * 1024;
 /**
- * A large request must arrive completely within this many progress timeouts. For example, 5 MiB of a request of 100 MiB must arrive within
+ * A large request must arrive completely within this many progress timeouts. For example, a request of 100 MiB must advance by 5 MiB within
  * each timeout.
  */
 const PROGRESS_WINDOWS = 20;

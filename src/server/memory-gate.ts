@@ -19,7 +19,8 @@ const REPORTED_AFTER_MS = 5_000;
 export const MEMORY_WARNING = "requests wait for memory, because request.memory.bytes is used up";
 
 /**
- * A connection, which must stop reading new requests while `isPressing` is true, because too many received bytes wait for request memory.
+ * A connection that is told when too many received bytes wait for request memory. It must stop reading new requests while `isPressing` is
+ * true.
  */
 export interface PressureListener {
   setPressure(isPressing: boolean): void;

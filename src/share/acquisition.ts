@@ -15,7 +15,7 @@ export interface Room {
   /** True if `records` is an exact limit. Otherwise the last batch is acquired to its end (KIP-1206). */
   readonly isRecordLimit: boolean;
   /**
-   * Once a range of acquired offsets in the response has this many records, it ends at the next batch boundary (the request's BatchSize).
+   * The request's BatchSize. Once a range of acquired offsets in the response has this many records, it ends at the next batch boundary.
    */
   readonly batchSize: number;
 }
@@ -35,8 +35,8 @@ export function acquire(source: Source, room: Room, lock: Lock, wallMs: number):
   /** The last batch that was added to the delivery. */
   let sent: Batch | undefined;
   /**
-   * It is set once this response includes records that have failed many deliveries and may be poison records (`limitSuspects`). From then
-   * on, only `left` more records with the same delivery count are added.
+   * `suspects` is set once this response includes records that have failed many deliveries and may be poison records (`limitSuspects`).
+   * From then on, only `left` more records are added, and they must have the same delivery count.
    */
   let suspects: { left: number; readonly deliveryCount: number } | undefined;
   for (let from = 0; ; ) {
@@ -91,9 +91,9 @@ export function acquire(source: Source, room: Room, lock: Lock, wallMs: number):
 }
 
 /**
- * Returns the most records that the next delivery attempt may have, or undefined if there is no limit. A record that crashes its consumer
- * must not drive the records beside it to the delivery count limit. So from half that limit on, an attempt has half as many records as the
- * one before, and the last attempt has one.
+ * Returns the maximum number of records in the next delivery attempt, or undefined if there is no limit. A record that crashes its consumer
+ * must not make the records delivered with it reach the delivery count limit too. So once the delivery count reaches half the limit, each
+ * attempt has half as many records as the one before. The last attempt has a single record.
  */
 function limitSuspects({ deliveryCount, firstOffset, lastOffset, lock }: Deliverable, deliveryLimit: number): number | undefined {
   if (deliveryCount < Math.max(2, Math.ceil(deliveryLimit / 2))) return undefined;

@@ -69,8 +69,8 @@ export interface ObjectCommit {
 export interface Replacement {
   readonly stream: StreamId;
   /**
-   * The first offset that was copied. It and `endOffset` must be boundaries of existing ranges in the metadata. The two are equal if only
-   * the producer state checkpoint was copied.
+   * The first offset that was copied. `baseOffset` and `endOffset` must be boundaries of offset ranges that the metadata already lists.
+   * They are equal if only the producer state checkpoint was copied, and no records.
    */
   readonly baseOffset: number;
   readonly endOffset: number;
@@ -88,7 +88,7 @@ export interface ObjectReplacement {
   readonly objectKey: string;
   readonly objectSizeBytes: number;
   readonly replacements: readonly Replacement[];
-  /** Set if log compaction has removed records from the new object. There is then exactly one replacement. */
+  /** Set if log compaction wrote the new object and left records out. `replacements` then has exactly one entry. */
   readonly compaction?: RangeCompaction;
 }
 
@@ -104,9 +104,9 @@ export interface RangeCompaction {
    */
   readonly endOffset: number | undefined;
   /**
-   * A topic can be cloned (forked) up to a chosen offset. This is the lowest such offset that is allowed after this compaction. For
-   * example, if compaction has removed a key's record at offset 10 in favour of one at 50, a clone up to offset 30 would lack the key. The
-   * same holds if the clone ends before the commit marker of the newer record's transaction.
+   * The lowest offset up to which the partition can still be cloned (forked) after this compaction. For example, if compaction has removed
+   * a key's record at offset 10 in favour of one at 50, a clone up to offset 30 would lack the key. So would a clone that ends before the
+   * commit marker of the newer record's transaction.
    */
   readonly forkLimit: number;
 }
@@ -212,8 +212,8 @@ export interface CommittedRangesPort {
   getForkedEnd(stream: StreamId): number | undefined;
   /**
    * Returns the offset up to which the partition's newest producer state checkpoint applies, or 0 if there is no checkpoint. A cloned
-   * partition starts with the checkpoint of its source partition. That may also cover later records which the clone lacks, so the result
-   * can be below the checkpoint's own offset.
+   * partition starts with the checkpoint of its source partition, which may also cover records that the clone lacks. So the result can be
+   * below the checkpoint's own offset.
    */
   getStateEnd(stream: StreamId): number;
 }

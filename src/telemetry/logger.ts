@@ -1,7 +1,7 @@
 /**
  * Implements Logger. It writes one line per event to a sink, as text for people or JSON for programs. Lines that repeat are counted instead
- * of written (`log-rate-limits.ts`), and the count is written when their window ends. What is written, and what is remembered for it, is
- * bounded whatever clients do.
+ * of written (`log-rate-limits.ts`), and the count is written when the rate limit's window ends. So clients cannot make the log's output or
+ * its memory grow without bound.
  *
  * Text: `2026-11-23T06:10:00.123Z INFO broker.started Weir 0.5.0 serves nodeId=1 clusterId=...`
  */
@@ -37,8 +37,8 @@ interface Repetition {
 }
 
 /**
- * The key under which all further lines of a log event share one rate limit, once the event has `maxKinds` distinct subjects or messages in
- * the window.
+ * A log event normally has a rate limit for each distinct subject or message. Once it has `maxKinds` of them in one window, all further
+ * ones share a single limit under this key.
  */
 const OTHERS = "";
 

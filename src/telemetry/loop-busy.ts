@@ -1,6 +1,6 @@
 /**
- * Measures the busy share of the event loop: the part of the last 10 to 15 s in which its thread ran or waited for a core. For example, a
- * loop that uses up a quota of half a core is 100 % busy. The kernel keeps that count, so an event-loop iteration pays nothing for it.
+ * Measures how busy the event loop is: the fraction of the last 10 to 15 s in which its thread ran or waited for a core. For example, a
+ * loop that uses up a CPU quota of half a core is 100 % busy. The kernel measures that time, so it adds no work to the event loop.
  */
 import { type PeriodicOptions, PeriodicTasks } from "../base/periodic.ts";
 import type { Metrics } from "./telemetry.ts";
@@ -38,13 +38,16 @@ export class LoopBusy {
     });
   }
 
-  /** Returns a share from 0 to 1. Returns undefined if the kernel does not report it, or if no time has passed since `start`. */
+  /**
+   * Returns the fraction of recent time in which the event loop was busy, from 0 to 1. Returns undefined if the kernel does not report it,
+   * or if no time has passed since `start` was called.
+   */
   readShare(): number | undefined {
     const { clock, processor } = this.#options;
     const [oldest] = this.#samples;
     if (oldest === undefined) return undefined;
     const share = (processor.readBusyMs() - oldest.busyMs) / (clock.monotonicMs() - oldest.atMs);
-    // The kernel updates its count in steps, so the quotient can be a little above 1.
+    // The kernel updates the thread's busy time only in steps, so `share` can be a little above 1.
     return Number.isFinite(share) ? Math.min(1, Math.round(share * 1_000) / 1_000) : undefined;
   }
 

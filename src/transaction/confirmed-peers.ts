@@ -3,7 +3,7 @@
  * coordinator that has been replaced could verify a transaction, and so admit a batch that never gets a commit or abort marker.
  *
  * A verification for a partition on this same broker needs no such check. The batch becomes visible only after its WAL write has succeeded,
- * which it cannot once a failover has fenced the WAL.
+ * and that write fails once a failover has fenced the WAL.
  */
 import type { PeerCall, PeerHandler } from "../peer/peer-call.ts";
 import type { PeerNetwork } from "../peer/peer-network.ts";

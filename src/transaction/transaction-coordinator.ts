@@ -160,7 +160,7 @@ export class TransactionCoordinator implements TransactionGate {
 
   // --- lifecycle ---
 
-  /** Returns the node id of the transactional id's coordinator. Creates the topic if it does not exist yet. */
+  /** Returns the node id of the transactional id's coordinator. Creates __transaction_state if it does not exist yet. */
   findCoordinator(transactionalId: string): Promise<number | "not-available"> {
     return this.#shards.findOwner(transactionalId);
   }
@@ -203,7 +203,10 @@ export class TransactionCoordinator implements TransactionGate {
     return typeof shard === "string" ? shard : shard.init(request);
   }
 
-  /** Aborts a transaction for an operator. "concurrent-transactions" means that the abort has begun, or must be retried. */
+  /**
+   * Aborts a transaction at an operator's request. The result "concurrent-transactions" means either that the abort has begun, or that it
+   * must be retried.
+   */
   async abort(request: AbortRequest): Promise<TransactionError> {
     if (request.transactionalId === "") return "invalid-request";
     const shard = await this.#shards.shardOf(request.transactionalId);
@@ -216,7 +219,10 @@ export class TransactionCoordinator implements TransactionGate {
     return typeof shard === "string" ? shard : shard.addPartitions(request, mayBeHeld);
   }
 
-  /** Returns one error for the whole request, or a result for each partition, which is undefined if it is in the producer's transaction. */
+  /**
+   * Checks that the partitions are in the producer's transaction. Returns one error for the whole request, or else a result for each
+   * partition: undefined if it is in the transaction, and an error if not.
+   */
   async verifyPartitions(request: AddPartitionsRequest): Promise<TransactionError | readonly (TransactionError | undefined)[]> {
     if (request.transactionalId === "") return "invalid-request";
     const shard = await this.#shards.shardOf(request.transactionalId);
@@ -246,8 +252,8 @@ export class TransactionCoordinator implements TransactionGate {
   // --- after a lost WAL (`reconciliation.ts`) ---
 
   /**
-   * Finds out what this broker's coordinators know of a producer's transactions in one partition, after a lost WAL. Rejects with a Trouble
-   * if the request must be retried.
+   * After a WAL was lost, finds out what this broker's part of __transaction_state says about a producer's transactions in one partition.
+   * Rejects if the request must be retried.
    */
   async review(request: ReviewRequest): Promise<ReviewAnswer> {
     const length = this.#options.metadata.image.getTopic(TRANSACTIONS_TOPIC)?.partitionCount ?? 0;

@@ -1,4 +1,7 @@
-/** Maps the transaction coordinator's errors to Kafka's codes. It is not in `api/`, because `TransactionGate` returns codes. */
+/**
+ * Maps the transaction coordinator's errors to Kafka's error codes. This file is not in `api/`, because the `TransactionGate` interface
+ * also needs those codes.
+ */
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import type { TransactionError } from "./transaction-types.ts";
 

@@ -1,12 +1,12 @@
 /**
- * Finds out how a transaction ended whose commit or abort marker was lost with a WAL. It uses the coordinator's log and the partition's
- * log, and no clock.
+ * Finds out whether a transaction was committed or aborted, when its marker was lost with a WAL. It uses the coordinator's log and the
+ * partition's log, and no clock.
  *
  * With transaction.version 2, each transaction has its own producer epoch, so one record of the coordinator proves its outcome. With
- * earlier versions, all transactions of a producer share an epoch. Each one that has ended has left a marker in the partition. So if the
- * partition has three markers of the producer, the open transaction is its fourth.
+ * earlier versions, all transactions of a producer share an epoch, so they must be counted. Each finished transaction has left a marker in
+ * the partition. So if the partition has three markers of the producer, the open transaction is the producer's fourth.
  *
- * Invariant: the result is "commit" only if every transaction that may be the open one was committed.
+ * Invariant: if the open transaction could be any of several, the result is "commit" only if all of them were committed.
  */
 import { Trouble } from "../base/trouble.ts";
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
@@ -35,12 +35,15 @@ export const NOT_COUNTED: EarlierCount = { atLeast: 0, atMost: Number.POSITIVE_I
 
 const READ_BYTES = 4 * 1024 * 1024;
 /**
- * To decide a transaction whose marker was lost, the partition may be read from its start to count the producer's earlier markers. That is
- * done only if it means reading at most this many bytes, because read_committed consumers wait until the transaction is decided.
+ * If a transaction's marker was lost, its outcome may be found by reading the partition from its start and counting the producer's earlier
+ * markers. That is done only up to this many bytes, because read_committed consumers wait until the outcome is known.
  */
 const MAX_COUNTED_BYTES = 256 * 1024 * 1024;
 
-/** Collects how the transactions of one producer and epoch in one partition ended, from the records of the coordinator's log in order. */
+/**
+ * Collects the outcomes of one producer's transactions in one partition, for one producer epoch. It is fed the records of the coordinator's
+ * log in order.
+ */
 export class TransactionHistory {
   readonly #place: ProducerPlace;
   #endings: Ending[] = [];
@@ -79,8 +82,8 @@ export class TransactionHistory {
   }
 
   /**
-   * Notes that records of the coordinator's log may be missing at this position. Later records prove nothing, because a producer epoch may
-   * have been assigned twice.
+   * Notes that the coordinator's log may have lost records at this position. Later records then prove nothing, because the same producer
+   * epoch may have been assigned again after the loss.
    */
   noteGap(): void {
     if (this.#last === undefined || this.#isComplete) return;
@@ -111,8 +114,9 @@ export async function readHistories(log: PartitionLog, histories: readonly Trans
 }
 
 /**
- * Returns the possible outcomes of the transaction that is open in a partition. `endings` has the outcomes of the producer's transactions
- * there, in order. For example, if 1 to 2 transactions ended before the open one, it is the second or the third.
+ * Returns the possible outcomes of the transaction that is open in a partition. `endings` has the outcomes of all the producer's
+ * transactions in that partition, in order. `atLeast` and `atMost` say how many ended before the open one. For example, with 1 and 2, the
+ * open transaction is the second or the third.
  */
 export function listCandidates(endings: readonly Ending[], { atLeast, atMost }: EarlierCount): readonly Ending[] {
   const knownCount = endings.includes("unknown") ? endings.indexOf("unknown") : endings.length;
@@ -137,8 +141,9 @@ export async function findCandidates(endings: readonly Ending[], step: JudgeStep
 }
 
 /**
- * Returns whether the open transaction is proven to be committed. It is not if the producer has written to the partition after the lost
- * WAL's offset gap, which older Weir releases allowed. Records of two transactions then share one marker, so only an abort is safe.
+ * Returns whether the open transaction is proven to be committed. A lost WAL leaves a gap in the partition's offsets, and older Weir
+ * releases let the producer write after that gap. If it did, records of two transactions share one marker, so only an abort is safe, and
+ * the result is false.
  */
 export function isProvenCommit(candidates: readonly Ending[], { hasRecordsBehindGap }: OpenTransaction): boolean {
   return !hasRecordsBehindGap && candidates.length > 0 && candidates.every((ending) => ending === "commit");
@@ -170,15 +175,15 @@ async function countEarlier({ log, open, ranges, wasCompacted }: JudgeStep): Pro
       hasRecords = !isMarker;
     });
   }
-  // The count is not reliable if some of the producer's batches are missing. They may have been lost with an earlier WAL, or have gone to a
-  // deleted topic of the same name, in which case the first sequence number here is above 0.
+  // The count of markers is not reliable if some of the producer's batches are missing. They may have been lost with an earlier WAL. Or
+  // they went to a deleted topic of the same name, and then the first sequence number in this partition is above 0.
   return hasGap || firstSequence === undefined || firstSequence > 0 ? NOT_COUNTED : count;
 }
 
 /**
  * Returns whether the partition has more than MAX_COUNTED_BYTES between these offsets. It adds up the sizes of the stored offset ranges.
- * Older ranges may be listed in an index object in the bucket (a page). Those are looked up one by one too, so that the result does not
- * depend on where a range is listed.
+ * Older ranges may be listed in an index object in the bucket instead of in memory. They are looked up one by one too, so that the result
+ * is the same either way.
  */
 async function isTooLong(ranges: CommittedRangesPort, log: PartitionLog, startOffset: number, lastOffset: number): Promise<boolean> {
   let sizeBytes = 0;

@@ -1,10 +1,10 @@
 /**
- * The transactional ids of one partition of __transaction_state, which it also charges to the broker's memory budget. An id that is in use
- * is a `TransactionEntry` object. An idle one is stored in a compact buffer (`idle-ids.ts`), and becomes a new object when it is used
+ * Holds the transactional ids of one partition of __transaction_state, and charges their memory to the broker's budget. An id that is in
+ * use is a `TransactionEntry` object. An idle id is stored in a compact buffer (`idle-ids.ts`), and becomes a new object when it is used
  * again.
  *
- * So a reference to an entry can become stale. An entry may be changed only synchronously after `use` has returned it, or while a change of
- * it is pending.
+ * So a reference to an entry can become stale. Change an entry only synchronously after `use` has returned it, or while it has a pending
+ * change.
  */
 
 import type { StateBudget } from "../flow/state/state-budget.ts";
@@ -22,8 +22,8 @@ export class TransactionalIds {
   #idle = new IdleIds();
   #budget: Pick<StateBudget, "add"> | undefined;
   /**
-   * For each client application, the memory that it is charged for the transactional ids here. With these totals, the charges can be
-   * released on unloading without going through all ids.
+   * How much of the memory budget each client application uses for these transactional ids. With these totals, unloading the partition can
+   * release the memory without going through all ids.
    */
   readonly #charges = new Map<number, { items: number; bytes: number }>();
 
@@ -65,7 +65,10 @@ export class TransactionalIds {
     return [...this.#inUse.values()];
   }
 
-  /** Yields the entries that match, only for reading. The iteration must end before the ids change. */
+  /**
+   * Yields the entries that match the filter. The caller must not modify them, and must finish iterating before any transactional id
+   * changes.
+   */
   *list(filter: IdleIdFilter = {}): Generator<TransactionEntry, void> {
     const { producerIds, updatedUntilMs = Number.POSITIVE_INFINITY } = filter;
     for (const entry of this.#inUse.values()) {
@@ -112,7 +115,9 @@ export class TransactionalIds {
     this.#idle = new IdleIds();
   }
 
-  /** Releases the memory charges of all ids. The ids stay readable for a listing that has begun. */
+  /**
+   * Returns the memory of all transactional ids to the broker's budget. The ids stay readable, so that a listing in progress can finish.
+   */
   close(): void {
     this.#returnCharges();
     this.#budget = undefined;

@@ -148,8 +148,8 @@ export class Relay {
   }
 
   /**
-   * Waits during a shutdown until the forwarded requests are answered, for at most `withinMs`. Leaders disconnect this broker once it has
-   * left the cluster.
+   * Waits during a shutdown until the forwarded requests are answered, for at most `withinMs`. This must come before the broker leaves the
+   * cluster, because the leaders then disconnect it.
    */
   async drain(withinMs: number): Promise<void> {
     this.#isDraining = true;

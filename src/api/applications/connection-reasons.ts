@@ -1,4 +1,6 @@
-/** Says what to change when a connection fails outside a request, or when a client is throttled. */
+/**
+ * Builds the explanation and the advice for a client whose connection failed outside a request, for example at login, or that is throttled.
+ */
 
 import { renderBytes } from "../../base/text/render-bytes.ts";
 import type { HandshakeFault } from "../../base/transport.ts";

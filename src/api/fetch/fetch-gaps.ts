@@ -20,9 +20,9 @@ import { type FetchRead, isInLastGap } from "./fetch-read.ts";
  */
 export const PASSES_GAPS_FROM_VERSION = 12;
 /**
- * The extra wait, beyond the fetch's maximum wait, before a client below Fetch v12 gets the empty batch that moves it past offsets without
- * records. kafka-go handles that batch correctly only after its own deadline has passed, and it rounds that deadline down to get the
- * maximum wait.
+ * Below Fetch v12, the empty batch that moves a client past offsets without records is sent this long after the fetch's maximum wait.
+ * kafka-go handles that batch correctly only after its own deadline has passed. The deadline is slightly later than the maximum wait, which
+ * kafka-go gets by rounding it down.
  */
 export const GAP_DELAY_MS = 5;
 

@@ -1,8 +1,8 @@
 /**
  * Fetch (key 1), versions 4-18.
  *
- * - Long poll: events of the logs end it. There is no polling, and no timer for each fetch. Unlike in Kafka, a FindCoordinator on the same
- *   connection ends it too (`server/request-queue.ts`).
+ * - Long poll: a waiting fetch is woken by changes of its partitions' logs. There is no polling, and no timer for each fetch. Unlike in
+ *   Kafka, a FindCoordinator on the same connection also ends the wait (`server/request-queue.ts`).
  * - Supported: incremental sessions (KIP-227), topic ids from v13, leader epochs (KIP-320), and size limits that the first batch may exceed
  *   (KIP-74).
  * - Visibility: only durable records are returned. read_committed sees up to the last stable offset, with the aborted transactions that
@@ -10,7 +10,8 @@
  * - Errors: a partition that cannot be read gets KAFKA_STORAGE_ERROR, without affecting the others. A partition that cannot be opened gets
  *   that error too, but does not end the long poll.
  * - Equal requests without a session share one encoded response (`repeated-fetches.ts`).
- * - Stored batches without records are left out (`fetch-gaps.ts`). In the coordinators' topics, an offset below the log start is in range.
+ * - Stored batches without records are left out (`fetch-gaps.ts`). In the coordinators' internal topics, an offset below the log start
+ *   offset does not count as out of range.
  * - zstd batches are sent with every Fetch version, as in Kafka from 4.4. A client that cannot read a codec reports that itself.
  * - ACLs are checked for every topic of a session, and again each time that a waiting fetch reads.
  * - Quotas: a client above its quota gets an empty response with the throttle time, before anything is read.
@@ -170,8 +171,8 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
   #read(fetch: OpenFetch, options: FetchWaitOptions): Promise<FetchRead> {
     const services = this.services;
     if (fetch.kind === "incremental") {
-      // A fetch normally skips the idle partitions of its session. If the cluster uses zone proxies (relays), it reads all of them. The
-      // broker that should serve a partition can then change without any change of the partition's log.
+      // A fetch normally skips the idle partitions of its session. But if brokers proxy fetches for clients in their zone, it reads all
+      // partitions. With proxies, a client may have to be sent to another broker although the partition's log has not changed.
       if (services.relay?.routes.isInUse !== true) return readWhenEnough(services, fetch, options);
       fetch.session.partitions.wakeAll();
     }
@@ -180,8 +181,9 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
   }
 
   /**
-   * Handles preferred read replicas, which in Weir are zone proxies (relays). As the leader, this broker records each client that it sends
-   * to a proxy. As a former proxy of a partition, it redirects the client away from itself.
+   * Handles preferred read replicas, which in Weir are brokers that proxy fetches for clients in their zone. If this broker leads a
+   * partition, it records each client that it sends to a proxy. If it has stopped being a partition's proxy, it redirects the client away
+   * from itself.
    */
   #followReplicas({ reads }: FetchRead, context: RequestContext, rackId: string): void {
     const { relay } = this.services;
@@ -238,7 +240,8 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
     if (context.apiVersion >= 16) this.#addLeaders(response, told, partitions, context);
     this.#bytesOut.add(read.bytes);
     for (const { log, slice, topic } of read.reads) {
-      // Records that this broker has only fetched from another leader on the client's behalf have no `log`. That leader counts them.
+      // `log` is undefined if this broker only fetched the records from their leader on the client's behalf. The leader counts those
+      // records.
       if (slice !== undefined && log !== undefined) this.#counts.countFetched(context, topic, log, measureRead(slice));
     }
     return response;
@@ -262,8 +265,8 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
 }
 
 /**
- * Returns whether this broker has forwarded the partition's fetch to its leader. Without a local log, it cannot tell whether the consumer
- * lags in that partition.
+ * Returns whether this broker has forwarded the partition's fetch to the leader. This broker then has no log of the partition, and so
+ * cannot tell whether the consumer lags.
  */
 const isRelayed = ({ ends }: TargetRead): boolean => ends !== undefined;
 

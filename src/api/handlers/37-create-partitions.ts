@@ -124,8 +124,8 @@ export class CreatePartitionsHandler extends BaseHandler<Services, CreatePartiti
     const listed = new Replicas(image, this.services).describe(topic, 0).replicaNodes.length;
     const owners: number[] = [];
     for (const { brokerIds } of assignments) {
-      // A replica assignment may have one of three lengths: the replication factor, 1 (only the leader), or the number of replicas that
-      // Metadata lists. The last is lower than the factor if the cluster has too few brokers.
+      // A replica assignment may list as many brokers as the replication factor, or only the leader, or as many as a Metadata response
+      // lists. Metadata lists fewer than the replication factor if the cluster has too few brokers.
       const error = findAssignmentError(image, brokerIds, [1, factor].includes(brokerIds.length) ? undefined : listed);
       if (error !== undefined) return error;
       const owner = findOwner(image, brokerIds);

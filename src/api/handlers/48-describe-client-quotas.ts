@@ -1,6 +1,6 @@
 /**
- * DescribeClientQuotas (key 48), versions 0-1 (KIP-546): the quotas whose users, client ids or addresses match a filter. Checks and
- * messages are those of ClientQuotasImage.
+ * DescribeClientQuotas (key 48), versions 0-1 (KIP-546): returns the quotas whose users, client ids or addresses match a filter. The
+ * validation and the error messages follow Kafka's class ClientQuotasImage.
  */
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { type Lazy, lazyList } from "../../protocol/lists/lazy-list.ts";

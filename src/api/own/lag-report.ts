@@ -95,8 +95,8 @@ export const LAG_FINDINGS_SERVICE: OwnService<Services, FindingsRequest, LagFind
       .filter((each) => (group ?? each.group) === each.group && isWanted("topic" in each ? each.topic : undefined))
       .filter((each) => !silenced.hasGroupFinding(each) && isAllowed(services, context, PERMISSIONS[60].group, each.group, true));
     const groups = [...Map.groupBy(visible, ({ kind }) => kind)].flatMap(([kind, ofKind]) => cut(kind, ofKind, gradeGroupFinding));
-    // Problems diagnosed from a consumer group's rebalance history name no single topic. With a topic filter, they are still included for
-    // the groups that have a problem in that topic. They are needed to choose the more informative of two findings about one group.
+    // Problems from a group's rebalance history belong to no single topic. With a topic filter, include them anyway for the groups that
+    // have another problem in that topic. They are needed to pick the more informative of two findings about one group.
     const named = new Set(group === undefined ? visible.map((each) => each.group) : [group]);
     const ofHistory = listHistoryFindings(services, context).filter(
       (each) => ((group ?? topic) === undefined || named.has(each.group)) && !silenced.hasHistoryFinding(each),
@@ -112,8 +112,8 @@ export const LAG_FINDINGS_SERVICE: OwnService<Services, FindingsRequest, LagFind
 };
 
 /**
- * Removes the details of an open transaction that the client's ACLs hide. The transactional id needs the permission of
- * DescribeTransactions. The producer id needs that permission, or the one of DescribeProducers.
+ * Removes those details of an open transaction that the client's ACLs do not let it see. It sees the transactional id only if it may call
+ * DescribeTransactions for it. It sees the producer id if it may call either DescribeTransactions or DescribeProducers.
  */
 function hideProducer(services: Services, context: RequestContext, open: OpenTransactionFields): OpenTransactionFields {
   const { transactionalId, topic } = open;

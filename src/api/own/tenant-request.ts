@@ -128,8 +128,8 @@ function change(services: Services, request: TenantChange, asker: string): Promi
 }
 
 /**
- * Checks whether a new tenant can adopt the existing topics and groups with its prefix. Returns the plan for a dry run, a rejection for
- * conflicts, or undefined if the tenant may be stored.
+ * Checks whether a new tenant can adopt the existing topics and groups with its prefix. For a dry run it returns the plan. Otherwise it
+ * returns a rejection if there are conflicts, or undefined if the tenant may be stored.
  */
 async function checkAdoption(services: Services, request: TenantCreation, tenant: Tenant): Promise<TenantAnswer | undefined> {
   const { adopts, isDryRun, acceptsConflicts } = request;
@@ -226,8 +226,8 @@ function findLoginError(image: ImageView, before: Tenant, after: Tenant, setting
     if (added.some((pattern) => removed.includes(pattern))) return invalid("A name is both added and removed.", "Choose one.");
     if ((after[kind]?.length ?? 0) > MAX_PATTERNS)
       return invalid(`A tenant has at most ${MAX_PATTERNS} ${kind}.`, "Use a prefix and a star.");
-    // Two tenants must not claim the same user group or OAuth client. That is checked only when entries are added. Two brokers may have
-    // stored such an overlap concurrently, and it must not block other changes, such as closing the tenant.
+    // Two tenants must not claim the same user group or OAuth client. This is checked only when a request adds groups or clients. An
+    // overlap may already exist, if two brokers stored it at the same time. It must not block other changes, such as closing the tenant.
     if (added.length === 0 && TENANTS.get(image, after.name) !== undefined) continue;
     for (const other of others) {
       const overlap = findOverlap(kind, after, other);

@@ -21,7 +21,10 @@ import { Writer } from "../../protocol/writer.ts";
 import { attachCause, findCause } from "../applications/error-notes.ts";
 
 export interface ProduceHead {
-  /** True if the zone proxy may have rejected an earlier batch of this client, or if that batch may have gone to another broker. */
+  /**
+   * True if this request may be overtaking an earlier batch of the same client. The zone proxy may have rejected that batch, or it may have
+   * gone to another broker.
+   */
   readonly mayOvertake: boolean;
   /** For each partition, in the order of the request, the leader epoch that the forwarding broker knew when the request arrived there. */
   readonly leaderEpochs: readonly number[];
@@ -44,8 +47,8 @@ const listAnswers = ({ responses }: ProduceResponse): PartitionProduceResponse[]
 
 /**
  * Encodes a leader's Produce response for the zone proxy that has forwarded the request. If errors have machine-readable causes
- * (`ErrorCause`), a JSON array follows Kafka's encoding, with a cause or null for each partition. A proxy that runs Weir 0.3.0 ignores
- * those bytes. A tagged field would not work, because such a proxy would send it on to its client, and Produce versions below 9 have no
+ * (`ErrorCause`), a JSON array is appended to the Kafka response, with a cause or null for each partition. A proxy that runs Weir 0.3.0
+ * ignores those bytes. A tagged field would not work: such a proxy would pass it on to its client, and Produce versions below 9 have no
  * tagged fields.
  */
 export function encodeProduceAnswer(response: ProduceResponse, apiVersion: number): Uint8Array {

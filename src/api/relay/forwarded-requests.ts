@@ -24,7 +24,7 @@ interface Shape<Request, Response> {
   /** Returns a copy of the request with only the partitions for which `keep` returns true. */
   select(request: Request, keep: Keep): Steps<Request>;
   join(answers: readonly Response[]): Steps<Response>;
-  /** Builds the response of a broker that is not the leader. */
+  /** Builds a response that rejects the request as a broker would that does not lead its partitions. */
   refuse(request: Request): object;
 }
 

@@ -33,7 +33,7 @@ export interface LaneServerParts {
   readonly services: PollServices;
   readonly relay: Relay;
   readonly shipper: TailShipper;
-  /** The local handlers. `produce` and `others` forward nothing themselves, so a request passes through at most one zone proxy. */
+  /** This broker's own request handlers. They never forward a request, so a request passes through at most one zone proxy. */
   readonly produce: PipelinedHandler<ProduceRequest, ProduceResponse>;
   readonly others: ReadonlyMap<number, SerialHandler<unknown, unknown>>;
 }
@@ -129,9 +129,9 @@ export class LaneServer implements LaneHandler {
   }
 
   /**
-   * Appends the batches of those partitions whose leader epoch has not advanced since the zone proxy received the request, and rejects the
-   * others. A partition that has moved away and back may have accepted later batches of the client meanwhile. `leads` has, for each
-   * partition, its current leader epoch minus the one that the proxy knew.
+   * Appends the batches of a forwarded Produce request. It rejects those for a partition whose leader epoch has advanced since the zone
+   * proxy received the request. Such a partition may have moved away and back, and accepted later batches of the client meanwhile. `leads`
+   * has, for each partition, its current leader epoch minus the one that the proxy knew.
    */
   #appendCurrent(
     request: ProduceRequest,

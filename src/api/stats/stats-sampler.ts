@@ -18,7 +18,7 @@ const TOTAL_TIERS = [
   { cellSteps: 1, keptSteps: HISTORY_STEPS },
   { cellSteps: 30, keptSteps: DAY_STEPS },
 ];
-/** The traffic history of deleted topics is freed once in this many 10 s time steps. */
+/** How often the traffic history of deleted topics is freed, in steps of 10 s. */
 export const SWEEP_STEPS = 60;
 
 export interface StatsSamplerOptions extends PeriodicOptions {
@@ -50,8 +50,8 @@ export class StatsSampler {
   readonly #tasks: PeriodicTasks;
   readonly #task: PeriodicTask;
   /**
-   * The history of the broker's totals, in a single row. Its columns are the traffic counts without internal topics, and the latency
-   * buckets.
+   * The history of the broker's total traffic, as a table with one row. Its columns are the traffic counters, which exclude internal
+   * topics, and the buckets of the latency histogram.
    */
   readonly #totals: StepTable;
   readonly #totalsWidth: number;
@@ -121,8 +121,8 @@ export class StatsSampler {
   }
 
   /**
-   * Begins the next sampling interval, and returns the time until it ends. Without traffic it returns undefined, which stops the timer, but
-   * only once the recent samples have expired. So an idle broker keeps no samples.
+   * Begins the next sampling interval, and returns the time until it ends. Returns undefined, which stops the timer, if there is no traffic
+   * and all recent samples have expired. So an idle broker keeps no samples.
    */
   #openNextTick(): number | undefined {
     if (this.#options.flows.isIdle && this.#recent.length === 0) return undefined;
@@ -131,8 +131,8 @@ export class StatsSampler {
   }
 
   /**
-   * Returns the samples of the last complete intervals. An overdue sample is taken first, because a read may come between the end of an
-   * interval and its timer.
+   * Returns the samples of the last complete intervals. If an interval has ended but its timer has not fired yet, its sample is taken
+   * first.
    */
   #catchUp(): readonly Sample[] {
     const now = this.#tick;

@@ -1,11 +1,11 @@
 /**
- * Computes the replica lists that clients see. Weir does not replicate partitions between brokers, but any running broker can take one
- * over. So a partition lists its leader first, and then other running brokers up to its replication factor, all as in sync. Brokers that a
- * client has assigned come before the others (`metadata/replica-assignments.ts`). If too few brokers run, absent ones fill the list as
- * offline replicas (`absent-brokers.ts`), because clients derive the replication factor from the list's length.
+ * Computes the replica lists that clients see. Weir does not replicate partitions between brokers, but any running broker can take a
+ * partition over. So a partition lists its leader first, and then other running brokers up to its replication factor, all as in sync.
+ * Brokers that a client has assigned come before the others (`metadata/replica-assignments.ts`). If too few brokers run, absent ones fill
+ * the list as offline replicas (`absent-brokers.ts`), because clients derive the replication factor from the list's length.
  *
- * A partition has no leader while its broker has stopped or is down. All brokers notice at almost the same time that one is down.
- * Everything else depends only on the metadata image and the time, so all brokers give the same response.
+ * A partition has no leader while its broker is stopped or down. All brokers give nearly the same response. They notice at almost the same
+ * time that a broker is down, and everything else depends only on the cluster's metadata and the time.
  */
 
 import type { Clock } from "../../base/clock.ts";
@@ -73,8 +73,8 @@ export class Replicas {
     const { replicaNodes, isrNodes, offlineReplicas } =
       replicas === undefined ? this.#listUsual(first, replicationFactor) : this.#split(this.list(first, replicas.length, replicas));
     if (leaderId >= 0) return { leaderId, leaderEpoch, replicaNodes, isrNodes, offlineReplicas };
-    // The partition has no leader. No replica is reported as in sync, because the records that are only in the former leader's WAL cannot
-    // be reached, so no broker can take over yet.
+    // The partition has no leader, and no replica is reported as in sync. No broker can take over yet, because some records exist only in
+    // the former leader's WAL, which cannot be reached.
     const offline = replicaNodes.filter((nodeId) => nodeId === first || !this.#leaders.has(nodeId));
     return { leaderId, leaderEpoch, replicaNodes, isrNodes: NONE, offlineReplicas: offline };
   }
@@ -86,8 +86,9 @@ export class Replicas {
   }
 
   /**
-   * Returns a list of up to `factor` replicas. It has `owner`, then the running brokers of `preferred`, then the brokers that follow
-   * `owner` in `#ring`, and then absent brokers. It is empty if there is no owner.
+   * Returns the node ids of up to `factor` replicas of a partition, or none if it has no leader. They are in this order: the leader
+   * `owner`, the running brokers in `preferred`, the other running brokers round-robin from the leader, and then brokers that are not
+   * running.
    */
   list(owner: number, factor: number, preferred: readonly number[]): number[] {
     if (owner < 0) return NONE;

@@ -1,12 +1,12 @@
 /**
- * Restores a deleted topic. A deletion retains the topic's records in a hidden fork, which is a topic that clients cannot see. An undelete
- * is a CreateTopics request with the configs of `config/fork-settings.ts`. The new topic is a fork of the hidden one, at its end offsets.
+ * Restores a deleted topic. Deleting a topic keeps its records in a hidden fork, a copy-on-write clone that clients cannot see. An undelete
+ * is a CreateTopics request with the configs of `config/fork-settings.ts`. The new topic is a fork of the hidden one, with all its records.
  * Permissions and configs follow the rules of `topic-fork.ts`, with the old name as the source. The topic's Iceberg table is restored too
  * (`undeleted-table.ts`).
  *
  * The hidden fork is removed in the same metadata change, with two exceptions. It stays if the new topic's retention is about to delete
- * records, so that the client can try again with other configs. It also stays if the client may not delete the original topic. A mere
- * reader could otherwise restore the topic under a name of its own, and purge that.
+ * records, so that the client can try again with other configs. It also stays if the client may not delete the original topic. A user with
+ * only read access could otherwise destroy the records, by restoring them under a name that it owns and purging that topic.
  */
 import { FORK_AT, UNDELETE_ID, UNDELETE_SOURCE } from "../../config/fork-settings.ts";
 import { isMemoryMode, MEMORY_UNDELETE_RULE } from "../../config/memory-mode.ts";

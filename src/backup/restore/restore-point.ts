@@ -34,9 +34,12 @@ import { draftRestoredImage, type NewCluster } from "./restored-image.ts";
 
 export interface RestoreOptions {
   readonly backup: Backup;
-  /** The time from `--at`. If it is undefined, the newest point is restored, or that of an unfinished restore. */
+  /**
+   * The time from `--at`, which selects the restore point. If it is undefined, an unfinished restore continues with its point, and a new
+   * restore takes the newest.
+   */
   readonly atMs: number | undefined;
-  /** The new `object.store`. */
+  /** The bucket to restore into, which is the new cluster's `object.store`. */
   readonly target: ObjectStore;
   readonly nodeId: number;
   /** If this is set, missing and damaged objects are left out. */
@@ -64,7 +67,7 @@ export interface Restored {
   readonly faults: readonly string[];
 }
 
-/** The content of `weir.restore`, as JSON. */
+/** The JSON content of the marker object `weir.restore`, which a restore first writes to the target bucket. */
 interface Claim extends NewCluster {
   readonly sourceClusterId: string;
   readonly pointNumber: number;
@@ -101,8 +104,8 @@ export async function restorePoint(options: RestoreOptions, world: BackupWorld):
   await refuseLateClaim(target);
   const store = new ScopedStore(target, claim.clusterId);
 
-  // Check the size of every object. An earlier forced restore may have written a page (an index object) without all the objects that it
-  // lists.
+  // Compare the size of every object, instead of trusting the index objects that the target already has. An earlier restore with `--force`
+  // may have written an index object without all the objects that it lists.
   const copying = { from: backup.store, to: store, acceptsFaults: isForced, trusts: "sizes" } as const;
   const { faults, faultCount } = await new ObjectCopier(copying, world).copy(image);
   if (faultCount > 0) await backup.refusePruned(point);
@@ -139,7 +142,10 @@ function pickTableSettings(configs: ReadonlyMap<string, string>): Record<string,
   return Object.fromEntries([...configs].filter(([name]) => name.startsWith(TABLE_SETTING)).sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 
-/** Reads `weir.restore`. Returns undefined if the target is empty. */
+/**
+ * Reads the marker object `weir.restore`, which an earlier attempt of the restore has left in the target bucket. Returns undefined if the
+ * bucket is empty.
+ */
 async function findClaim(target: ObjectStore): Promise<Claim | undefined> {
   const [other] = (await target.list("")).objects;
   const bytes = await target.get(RESTORE_KEY);
@@ -149,8 +155,8 @@ async function findClaim(target: ObjectStore): Promise<Claim | undefined> {
 }
 
 /**
- * Throws if the target bucket has got a cluster since it was found empty, because another restore has finished or a broker has created one.
- * Objects that this restore copied there would never be deleted.
+ * Throws if a cluster has appeared in the target bucket since it was found empty. Another restore may have finished, or a broker may have
+ * created one. If this restore went on, the objects that it copied there would never be deleted.
  */
 async function refuseLateClaim(target: ObjectStore): Promise<void> {
   if ((await target.head(CLUSTER_KEY)) === undefined) return;

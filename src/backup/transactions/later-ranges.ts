@@ -1,4 +1,6 @@
-/** Collects the offset ranges that brokers upload after a backup has taken its metadata image. */
+/**
+ * A backup starts from a snapshot of the cluster's metadata. This file collects the offset ranges that brokers upload after that snapshot.
+ */
 import type { PartitionState, TopicState } from "../../metadata/entities.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import { findCopy } from "../../metadata/links/link-maps.ts";
@@ -9,8 +11,8 @@ import { isMergedKey, isPageKey } from "../../storage/upload/object-keys.ts";
 import type { PartitionRange } from "./range-batches.ts";
 
 /**
- * Returns whether a backup must check this topic's transactions for completeness. It need not for a topic that a cluster link copies,
- * because those are another cluster's transactions. A restore fails the link over, which aborts the open ones.
+ * Returns whether a backup must check this topic's transactions for completeness. The check is skipped for a topic that a cluster link
+ * copies, because its transactions belong to another cluster. A restore fails the link over, and that aborts the open transactions.
  */
 export function hasOwnTransactions(image: ClusterImage, { topicId }: Pick<TopicState, "topicId">): boolean {
   return findCopy(image, topicId) === undefined;
@@ -18,8 +20,8 @@ export function hasOwnTransactions(image: ClusterImage, { topicId }: Pick<TopicS
 
 export class LaterRanges {
   /**
-   * The new offset ranges, in the order in which they entered the metadata. Those of a partition continue without a gap from its end offset
-   * in `base`.
+   * The offset ranges that were uploaded after the snapshot `base`, in the order in which they entered the metadata. A partition's ranges
+   * begin at its end offset in `base`, and have no gaps.
    */
   readonly ranges: PartitionRange[] = [];
   readonly base: ClusterImage;
@@ -54,8 +56,8 @@ export class LaterRanges {
     for (let end = this.getEnd(stream); end < state.committedEndOffset; end = this.getEnd(stream)) {
       const found = state.ranges.find(end);
       const range = found?.baseOffset === end ? found : this.#findDeleted(image, stream, state, found);
-      // The backup stops tracking a partition's new uploads if they are no longer in their original objects, because they were compacted or
-      // merged. It also stops at a large gap in the offsets, which a lost WAL leaves.
+      // Stop collecting a partition's new offset ranges if compaction or merging has moved them out of the objects that they were uploaded
+      // in. Also stop at a large gap in the offsets, which a lost WAL leaves behind.
       if (end < (state.compactedEndOffset ?? 0)) return;
       if (range === undefined || range.endOffset - end >= MAX_EMPTY_OFFSETS || !isUpload(range.object.key)) return;
       this.ranges.push({ topicId, topic, partition, range, sinceMs: Number.NEGATIVE_INFINITY });
@@ -64,9 +66,10 @@ export class LaterRanges {
   }
 
   /**
-   * Reconstructs an uploaded offset range that never appeared in the metadata, because its records were already deleted. Kafka Streams
-   * deletes the processed records of a repartition topic, sometimes before their upload. The segment object with those records still exists
-   * for a while. It can be identified only if the newest metadata log entry adds exactly one object from the partition's leader.
+   * Reconstructs an uploaded offset range that never appeared in the metadata, because its records were already deleted. This happens when
+   * Kafka Streams deletes the processed records of a repartition topic before their upload. The segment object with those records still
+   * exists for a while. That object can be identified only if the newest metadata log entry adds exactly one object from the partition's
+   * leader.
    */
   #findDeleted(image: ClusterImage, stream: StreamId, state: PartitionState, next: RangeEntry | undefined): RangeEntry | undefined {
     const previous = this.#previous;

@@ -3,8 +3,8 @@
 const [QUOTE, BACKSLASH, COMMA, COLON, OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] = Buffer.from('"\\,:[]{}');
 
 /**
- * The number of bytes that a plain loop searches for the end of a string before `indexOf` is used. That takes about as long as one call of
- * `indexOf`, which is far faster for longer strings.
+ * The end of a JSON string is searched with a plain loop for this many bytes, and then with `indexOf`. One call of `indexOf` costs about as
+ * much as that loop, but it is far faster on long strings.
  */
 const NEAR_BYTES = 64;
 /**
@@ -52,8 +52,8 @@ export function measureStructure(json: Buffer, most = json.length): number {
 }
 
 /**
- * The position of the quote that ends a string. `from` is within the string, and not at an escaped byte. Without such a quote the result is
- * the length of `json`, or one more if its last byte begins an escape.
+ * Returns the position of the quote that ends a JSON string. `from` must be inside the string, and not directly after an escaping
+ * backslash. If the string does not end, it returns the length of `json`, or one more if the last byte begins an escape.
  */
 export function findStringEnd(json: Buffer, from: number): number {
   let at = from;
@@ -84,9 +84,9 @@ export class NestingScanner {
   }
 
   /**
-   * Returns the position of the next comma, colon or closing bracket after which no bracket is open. For `{"a":1},2` that is 6, and then 7.
-   * Without one it returns the length of `json`, and the next call continues with the bytes that follow. Commas and colons before
-   * `separatorsFrom` are skipped.
+   * Returns the position of the next top-level delimiter: a comma or colon outside all brackets, or a bracket that leaves none open. For
+   * `{"a":1},2` the first call returns 6, and the second 7. If there is none, it returns the length of `json`, and the scan can continue
+   * with the next chunk of text. Commas and colons before `separatorsFrom` are skipped.
    */
   findDelimiter(json: Buffer, from: number, separatorsFrom = from): number {
     for (let at = this.#isInString ? this.#passString(json, from + Number(this.#isEscaped)) + 1 : from; at < json.length; at++) {

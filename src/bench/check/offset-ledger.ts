@@ -23,7 +23,7 @@ export interface AcknowledgedBatch {
 }
 
 export interface Span {
-  /** The offsets of its first and its last record. */
+  /** The first and the last acknowledged offset in this range of offsets. */
   first: number;
   last: number;
   count: number;
@@ -32,7 +32,7 @@ export interface Span {
   newestMs: number;
   hash: number;
   foundCount: number;
-  /** True if retention deleted some of the span's records before the reading after the load reached them. */
+  /** True if retention deleted some records in this range of offsets before the final read of the topic reached them. */
   isCut: boolean;
 }
 
@@ -106,14 +106,14 @@ export class OffsetLedger {
     return this.#partitions[partition]!.end;
   }
 
-  /** Returns the spans in offset order. */
+  /** Returns the partition's summaries of acknowledged records, one for each range of offsets, in offset order. */
   listSpans(partition: number): Span[] {
     return [...this.#partitions[partition]!.spans.values()].sort((left, right) => left.first - right.first);
   }
 
   /**
-   * Returns the first offset and the number of the acknowledged records in [from, to). The number can be too high if transaction markers
-   * lie between them.
+   * Looks for acknowledged records in the offsets [from, to), and returns the first one's offset and their count. The count can be too high
+   * if transaction markers lie between the records.
    */
   findBetween(partition: number, from: number, to: number): { readonly offset: number; readonly count: number } | undefined {
     const spans = from < to ? this.listSpans(partition).filter(({ first, last }) => last >= from && first < to) : [];
@@ -132,8 +132,8 @@ export class OffsetLedger {
   }
 
   /**
-   * Drops the summaries (spans) of the records below the log start offset `start`. The number of spans is limited, so this lets the
-   * remaining records keep narrower and more precise ones.
+   * Forgets the records below the log start offset `start`. The ledger keeps a limited number of summaries, each for one range of offsets.
+   * Dropping old ones lets the remaining ranges stay narrow and precise.
    */
   forgetBelow(partition: number, start: number): void {
     const { spans } = this.#partitions[partition]!;
@@ -161,8 +161,8 @@ export class OffsetLedger {
   }
 
   /**
-   * Compares what was acknowledged with what the reading after the load found in the partition. Returns the number of records that are at
-   * their acknowledged offsets, and the ranges of offsets that differ.
+   * Compares a partition's acknowledged records with those that the final read of the topic has found. Returns the number of records that
+   * are at their acknowledged offsets, and the ranges of offsets that differ.
    */
   compare(partition: number): { readonly matchingCount: number; readonly differing: Span[] } {
     const { hasUnknownOffsets } = this.#partitions[partition]!;

@@ -27,7 +27,7 @@ const ROUND_MS = 8_000;
  * steady load.
  */
 const WARM_UP_MS = 10_000;
-/** The minimum time for which costs must be measured before a monthly bill is estimated. It covers two uploads of each broker. */
+/** Costs must be measured for at least this long before a monthly bill is estimated. In that time each broker uploads its records twice. */
 const LEAST_MEASURED_MS = 19_000;
 const MAX_CHARACTERS = 300;
 const MAX_VERSIONS = 5;
@@ -47,7 +47,7 @@ export interface BrokerFacts {
   readonly wal: string | null;
   readonly walReplicas: readonly string[];
   readonly survives: Survival | null;
-  /** What limits the durability that `survives` claims, such as a WAL in memory. */
+  /** A limitation of the durability that the field `survives` states, such as a WAL that is only in memory. */
   readonly caveat: string | null;
   /** Whether the broker was no longer in the metadata at the end. */
   readonly isGone: boolean;
@@ -84,7 +84,7 @@ export class ClusterWatch {
   readonly #client: KafkaClient;
   readonly #everyMs: number;
   readonly #brokers = new BoundedMap<number, BrokerFacts>(MAX_BROKERS);
-  /** Why the last attempt to read each fact has failed. */
+  /** For each kind of information about the cluster, such as its brokers or its bill, the error of the last failed attempt to read it. */
   readonly #troubles = new Map<Fact, Trouble>();
   #about: Pick<ClusterFacts, "server" | "clusterId" | "features"> = { server: "unknown", clusterId: null, features: {} };
   #events: RunEvents | undefined;
@@ -101,7 +101,9 @@ export class ClusterWatch {
     this.#everyMs = durationMs <= 600_000 ? 5_000 : 10_000;
   }
 
-  /** Reads the cluster's facts for the first time, and starts to poll them. The load begins when this resolves. */
+  /**
+   * Collects the information about the cluster for the first time, and starts to poll for it. The bench's load begins when this resolves.
+   */
   async begin(): Promise<void> {
     const { clock } = this.#client.options;
     this.#events = new RunEvents(clock.wallMs());
@@ -110,7 +112,7 @@ export class ClusterWatch {
     this.#scheduleRound();
   }
 
-  /** Ends the cost measurement. Events are still collected. */
+  /** Marks the end of the load, which ends the measurement of costs. The cluster's events are still collected afterwards. */
   async endLoad(): Promise<void> {
     await withDeadline(this.#client.options.clock, ROUND_MS, this.#startRound());
     this.#hasLoadEnded = true;
@@ -136,7 +138,7 @@ export class ClusterWatch {
     return { ...this.#about, brokers, events: this.#events?.list(startedAtMs) ?? [], eventCount: this.#events?.count ?? 0, bill, missing };
   }
 
-  /** Closes the watch of a run that ends without a result. */
+  /** Stops polling the cluster. Call it instead of `end` if the run ends without a result. */
   close(): void {
     this.#timer?.cancel();
     this.#client.close();
@@ -149,7 +151,7 @@ export class ClusterWatch {
     });
   }
 
-  /** Reads all facts about the cluster once more, after the previous reading has ended. */
+  /** Polls the cluster once for all its information. If a poll is still running, the new one starts after it. */
   #startRound(): Promise<void> {
     this.#openRounds++;
     this.#round = this.#round.then(async () => {
@@ -204,7 +206,7 @@ export class ClusterWatch {
     const answer = isOffered ? await askBroker(connection, call, question, "the cluster cannot be described") : undefined;
     if (answer !== undefined) this.#about = { ...this.#about, server: "weir" };
     else if (this.#about.server === "weir") throw NOT_REPORTED;
-    // Every release of Weir answers the call that lists its brokers, so a server that does not is not Weir.
+    // Every release of Weir supports BROKERS_CALL. So a server that does not support it is not Weir.
     else throw (call as unknown) === BROKERS_CALL ? NOT_WEIR : NOT_REPORTED;
     return answer;
   }

@@ -36,11 +36,11 @@ export interface Bill {
    * The additional monthly cost if all traffic of clients with an unknown availability zone crosses zones. It is not included in the total.
    */
   readonly unknownZoneDollarsPerMonth: number;
-  /** The brokers that have not reported for the whole time. */
+  /** The node ids of the brokers whose costs are unknown for a part of the run. */
   readonly partialBrokers: readonly number[];
 }
 
-/** The times of the bench's monotonic clock between which a report was made. */
+/** When the bench requested a broker's cost report and when it received it, by the bench's monotonic clock. */
 export interface SampleTime {
   readonly askedMs: number;
   readonly receivedMs: number;

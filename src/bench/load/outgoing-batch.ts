@@ -18,8 +18,8 @@ const MAX_KEY_BYTES = 13;
 const MARKER_BYTES = 80;
 
 /**
- * Returns the maximum batch size before compression. It is at most half of `max.message.bytes`, because a codec can enlarge random bytes.
- * With an explicit `batch.size` and no compression it may be all of it.
+ * Returns the maximum batch size before compression. It is normally at most half of `max.message.bytes`, because a codec can enlarge random
+ * bytes. With an explicit `batch.size` and no compression, it may reach `max.message.bytes`.
  */
 export function findMaxBatchBytes(load: Pick<BenchLoad, "topicConfigs" | "batchBytes" | "compression">): number {
   const limit = findTopicNumber(load, "max.message.bytes") ?? Number.POSITIVE_INFINITY;

@@ -31,7 +31,7 @@ export class Measurements {
   readonly #errors = new BoundedMap<string, BenchError>(MAX_ERRORS);
   #startMs: number;
   #second = new Span();
-  /** The measurements of the whole seconds that have passed since the last call of `takeRecent`, for the next progress report. */
+  /** The measurements for the next progress report. They cover each second that has been completed since the last call of `takeRecent`. */
   #recent = new Span();
   #tickMs = 0;
   #busyMs = 0;
@@ -42,7 +42,7 @@ export class Measurements {
     this.#startMs = options.clock.monotonicMs();
   }
 
-  /** The load begins. Errors of the preparation are forgotten. */
+  /** Starts the measurement when the load begins. Errors from the preparation of the run are forgotten. */
   start(): void {
     this.#startMs = this.#options.clock.monotonicMs();
     this.#busyMs = this.#options.readBusyMs();
@@ -69,7 +69,10 @@ export class Measurements {
     this.noteWait("deliveryMs", partition, plannedMs, nowMs);
   }
 
-  /** Records a stall if a record has waited at least `stallMs`. It is also called for a record that still waits when the run ends. */
+  /**
+   * Records a stall if a record has waited at least `stallMs` for its acknowledgement or delivery. It is also called for a record that is
+   * still waiting when the run ends.
+   */
   noteWait(kind: WaitKind, partition: number, plannedMs: number, nowMs: number): void {
     const { stallMs, findLeader } = this.#options;
     if (nowMs - plannedMs >= stallMs)

@@ -1,4 +1,4 @@
-/** Constructs what watches the object store and the clock while the broker runs. */
+/** Constructs the checks that monitor the object store and the clock while the broker runs. */
 
 import { Trouble } from "../../base/trouble.ts";
 import { usesZoneBuckets } from "../../config/wal-kinds.ts";
@@ -19,8 +19,8 @@ import type { Sides } from "../wal/wire-sides.ts";
 
 export interface StoreWatchers extends Service {
   /**
-   * Returns the failed safety check of the object store, such as ignored conditional writes, or undefined. While there is one, the broker
-   * acknowledges no writes.
+   * Returns an error if the object store has failed a safety check, for example by ignoring the condition of a conditional write. The
+   * broker acknowledges no writes while this returns an error.
    */
   getDistrust(): Trouble | undefined;
 }
@@ -33,8 +33,8 @@ export function wireStoreChecks(
   const { clusterId } = log.image;
   const folder = new ScopedStore(store.unguarded, clusterId);
   /**
-   * Returns the bucket that holds the WAL's replica now, if that is not the cluster's bucket. Only that one is checked periodically. The
-   * other zone buckets are probed before the replica moves to them.
+   * Returns the bucket that holds the WAL's replica now, unless that is the cluster's main bucket. Of the zone buckets, only the one in use
+   * is checked periodically. Any other is checked before the replica moves to it.
    */
   const findSideBucket = (): string | undefined => {
     const place = owned.wal.sides?.listed.side.listing.place;
@@ -62,7 +62,8 @@ export function wireStoreChecks(
     },
     getProgress: () => owned.wal.headLsn + log.image.slot,
     countVersioned: () => Number(store.isVersioned) + sides.countVersioned(),
-    // In a cluster of several brokers even an idle broker checks the store, because other brokers may start or take over at any time.
+    // In a cluster of several brokers, even an idle broker checks the object store, because other brokers may start or run a failover at
+    // any time.
     checksWhenIdle: isShared,
     onDistrust(trouble) {
       store.distrust = trouble;

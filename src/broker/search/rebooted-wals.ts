@@ -2,9 +2,9 @@
  * Finds the WALs of brokers that ran on this machine before its reboot and were not started again, so that their partitions can fail over.
  * It applies to WALs without a remote replica.
  *
- * A file with the right header may also be an old copy, as on a machine that was cloned from an image. So a broker's WAL is searched for
- * only if another WAL from the same earlier boot is in use on this machine (`metadata/maps/reboots.ts`). The failover also requires that
- * the broker does not respond when it is suspected in the metadata log.
+ * A file with the right WAL header may be only an old copy, for example on a machine that was cloned from an image. So the search runs only
+ * if another WAL from before the same reboot is in use on this machine (`metadata/maps/reboots.ts`). The failover also asks the broker for
+ * a sign of life through the metadata log, and goes on only if none comes.
  */
 import type { Config } from "../../config/config.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";

@@ -1,9 +1,10 @@
 /**
- * Uploads the broker's previous WAL and begins a new one, between steps 4 and 5 of a start. A WAL with a remote replica is written by one
- * process only, so its replicas never have to be reconciled. Each start therefore recovers and uploads (evacuates) the former WAL of its
- * node id, and begins a WAL with a new id. The same happens when the `wal` setting changes to a kind with a remote replica.
+ * Uploads the broker's previous WAL and begins a new one. This runs at startup, after the metadata log is read and before the broker
+ * registers. A WAL with a remote replica is written by one process only, so its replicas never have to be reconciled. Each new process
+ * therefore recovers and uploads (evacuates) the previous WAL of its node id, and begins a WAL with a new id. The same happens when the
+ * `wal` setting changes to a kind with a remote replica.
  *
- * Invariant: the WAL's place on the device is formatted only when the metadata log shows that no record depends on it.
+ * Invariant: the WAL's space on the device is formatted only when the metadata log shows that no record depends on it.
  */
 
 import { longestPauseMs } from "../../base/backoff.ts";
@@ -41,7 +42,7 @@ export interface RenewalStep {
   readonly config: Config;
   readonly world: World;
   readonly cluster: OpenedCluster;
-  /** The header of the configured device, as it was found. */
+  /** The WAL header that this process found on the configured device. */
   readonly header: WalHeader;
 }
 
@@ -49,9 +50,9 @@ const DEFAULT_REGION_BYTES = 4 * 1024 ** 3;
 const BACKOFF = { firstPauseMs: 250, maxPauseMs: 10_000 };
 
 /**
- * Starts the child process that recovers a WAL (the evacuator) early, if the device has a used WAL with a remote replica. Only the metadata
- * log says whether that WAL needs recovery, so the child reads the log in parallel with this process. Returns a function that ends the
- * child if it was not needed.
+ * Starts the child process that recovers a WAL (the evacuator) ahead of time, if the device has a used WAL with a remote replica. Whether
+ * that WAL needs recovery is known only once the metadata log is read. Starting the child now lets it read the log in parallel with this
+ * process. Returns a function that ends the child if it was not needed.
  */
 export function prepareEvacuator(config: Config, { evacuators }: World, header: WalHeader | undefined): () => void {
   if (header === undefined || !hasRemoteSide(header) || !config.getBoolean("takeover.standby.enable")) return () => {};
@@ -76,9 +77,9 @@ export function refuseOldFormat({ config, cluster: { image } }: RenewalStep): vo
 }
 
 /**
- * Uploads the replicas of other brokers' WALs that are on this device. This comes before the recovery of this broker's own WAL, which may
- * wait for the broker that holds its replica. After a power cut, that broker may be waiting for this one in the same way. An unreadable
- * device does not abort the start, because the running broker tries again.
+ * Uploads the replicas of other brokers' WALs that are on this device. This runs before this broker recovers its own WAL, to avoid a
+ * deadlock: after a power cut, two brokers that store each other's replicas could each wait for the other. An unreadable device does not
+ * abort the startup, because the broker tries again once it runs.
  */
 export async function saveFoundReplicas({ world, cluster, header }: RenewalStep, device: WalDevice, retry: StartRetry): Promise<void> {
   if (!header.regionBlocks) return;
@@ -96,8 +97,8 @@ export async function saveFoundReplicas({ world, cluster, header }: RenewalStep,
 }
 
 /**
- * Has this node's previous WAL recovered and uploaded, if it still has records that are needed. The device's lock is released during the
- * recovery, and is held again when this resolves. Returns `first` with the cluster metadata and the WAL header as they are afterwards.
+ * Recovers and uploads this node's previous WAL, if it still has records that are needed. The device's lock is released during the
+ * recovery, and is held again when this resolves. Returns `first`, updated with the current cluster metadata and WAL header.
  */
 export async function clearFormerWal(first: RenewalStep, retry: StartRetry, lock: DeviceLock): Promise<RenewalStep> {
   let step = first;
@@ -106,8 +107,8 @@ export async function clearFormerWal(first: RenewalStep, retry: StartRetry, lock
     await lock.release();
     const evacuated = await evacuateFormerWal(step, retry);
     const header = await readOrFormatHeader(step.config, step.world, await lock.take());
-    // Read the metadata log again, because another process may have begun a new WAL on the device while it was unlocked. The older metadata
-    // would not list that WAL, so it would look like one that was already uploaded and removed.
+    // Read the metadata log again, because another process may have begun a new WAL on the device while it was unlocked. The metadata that
+    // was read earlier does not list such a WAL. So the WAL would be mistaken for one that was already uploaded and removed.
     const cluster = await retry.run("reading the metadata log", () => evacuated.reopenAs(evacuated.nodeId));
     step = { ...step, cluster, header };
     mustEvacuate = cluster.previous?.walId === header.walId && mustEvacuateFirst(step);
@@ -126,8 +127,9 @@ function mustEvacuateFirst({ config, world, cluster, header }: RenewalStep): boo
 }
 
 /**
- * Has a child process recover and upload this node's previous WAL, and retries until that succeeds. This process must not hold the device's
- * lock. Returns the cluster with fresh metadata. Rejects with Trouble "broker-alive" if the former process answers.
+ * Starts a child process that recovers and uploads this node's previous WAL, and retries until that succeeds. The caller must not hold the
+ * device's lock. Returns the cluster with fresh metadata. Rejects with the error "broker-alive" if this node's previous process is still
+ * running.
  */
 async function evacuateFormerWal(step: RenewalStep, retry: StartRetry): Promise<OpenedCluster> {
   const { config, world, header } = step;
@@ -151,7 +153,8 @@ async function evacuateFormerWal(step: RenewalStep, retry: StartRetry): Promise<
     const { previous, image } = cluster;
     if (exitCode === 0 || previous === undefined) continue;
     if (exitCode === WAL_IN_USE_EXIT_CODE && !isOnDevice && isRunning(previous)) throw alive(nodeId);
-    // The previous WAL is on another device and has no replica, so the start goes on. Its partitions stay offline until it is attached.
+    // If the previous WAL is on another device and has no replica, start without it. Its partitions stay offline until that device is
+    // attached.
     if (!isOnDevice && image.getRemoteWal(previous.walId) === undefined) break;
     await world.clock.sleep(longestPauseMs(BACKOFF, failures));
   }
@@ -167,8 +170,8 @@ export async function renewWal(step: RenewalStep, device: WalDevice, retry: Star
   const { image } = cluster;
   if (config.walRemote === undefined && !hasRemoteSide(header)) return header;
   if (isUnknownWal(image, header) || holdsRecords(image, header.walId)) throw stillNeeded(config, header);
-  // The new WAL header keeps the cluster id and node id (`claimedBy`) of the old one. A blank device gets its node id only after the
-  // registration, because another broker may take the chosen id first.
+  // The new WAL header keeps the cluster id and node id (`claimedBy`) of the old one. A blank device gets a node id only after this broker
+  // has registered, because another broker may register with the same id first.
   const { claimedBy } = header;
   const regionBlocks = (await keepsRegions(step, device)) ? header.regionBlocks : chooseRegionBlocks(config, device);
   const tools = { ...world, store: cluster.clusterStore };
@@ -182,9 +185,9 @@ export async function renewWal(step: RenewalStep, device: WalDevice, retry: Star
 }
 
 /**
- * Returns a size limit for the new WAL, or undefined if it needs none. Another broker stores the WAL's replica in one part (region) of its
- * device, so the WAL must not be larger than the largest region of any peer. This device's own regions keep their size, so a later start
- * can use the full size again.
+ * Returns a size limit for the new WAL, or undefined if it needs none. Another broker will store the WAL's replica in a fixed-size region
+ * of its device. So the WAL must not be larger than the largest region that any other broker has. The limit does not shrink the regions on
+ * this broker's device, so a later restart can use the full size again.
  */
 function fitToPeers({ config, world, cluster }: RenewalStep, regionBlocks: number): number | undefined {
   if (!usesPeers(config) || config.isSet("wal.region.bytes")) return undefined;
@@ -225,9 +228,9 @@ export function isDeviceNeeded(image: ClusterImage, { walId, claimedBy }: WalHea
 }
 
 /**
- * Returns whether this is a used WAL without a remote replica that the metadata log does not know. Such a WAL is never removed from the
- * log, so it may hold records that are not in this bucket. A retired WAL with a remote replica is removed after a while, so its absence is
- * normal.
+ * Returns whether the metadata log does not know this WAL, although it has been used and has no remote replica. The log never forgets such
+ * a WAL, so this one may hold records that are not in this bucket. A WAL with a remote replica is different: it is removed from the log a
+ * while after it was retired, so its absence is normal.
  */
 export function isUnknownWal(image: ClusterImage, header: WalHeader): boolean {
   return !hasRemoteSide(header) && header.walEpoch > 0 && image.getWal(header.walId) === undefined;
@@ -241,8 +244,8 @@ export function holdsRecords(image: ClusterImage, walId: string): boolean {
 }
 
 /**
- * Returns whether the device's division into regions must not change, because a region holds another broker's WAL replica that the metadata
- * log lists or may yet list.
+ * Returns whether the device's regions must keep their size. They must if one of them holds a replica of another broker's WAL that the
+ * metadata log lists or may yet list.
  */
 async function keepsRegions({ config, world, cluster, header }: RenewalStep, device: WalDevice): Promise<boolean> {
   for (const region of listRegions(device, header.regionBlocks)) {
@@ -255,8 +258,8 @@ async function keepsRegions({ config, world, cluster, header }: RenewalStep, dev
 }
 
 /**
- * Returns the size in blocks of each region, the equal parts of a device that store WAL replicas. Returns 0 if the device is not divided,
- * and undefined if the WAL has no remote replica.
+ * Returns the size of a region in blocks. A device is divided into equal regions so that it can also store other brokers' WAL replicas.
+ * Returns 0 if the device is not divided, and undefined if the WAL has no remote replica.
  */
 function chooseRegionBlocks(config: Config, device: WalDevice): number | undefined {
   if (!usesPeers(config)) return config.walRemote && 0;

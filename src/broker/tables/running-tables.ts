@@ -1,4 +1,4 @@
-/** Constructs and joins the parts of a broker whose cluster has Iceberg tables. `wire-tables.ts` loads this file. */
+/** Constructs and connects the broker's components for Iceberg tables. `wire-tables.ts` loads this file if the cluster has such tables. */
 import { ignoreTrouble } from "../../base/trouble.ts";
 import { readTableMode } from "../../config/tables/topic-table.ts";
 import type { ClusterMetadata, ImageView, TopicView } from "../../metadata/cluster-metadata.ts";
@@ -89,8 +89,8 @@ export class RunningTables {
   }
 
   /**
-   * Drops a topic's Iceberg table. The metadata entry that links the topic to the table (its binding) is removed last, so that a drop that
-   * has failed halfway can be retried.
+   * Drops a topic's Iceberg table. The metadata entry that ties the topic to the table is removed last, so that a half-finished drop can be
+   * retried.
    */
   async drop({ topicId }: TopicView, isDryRun: boolean): Promise<StoredTable | undefined> {
     const { image } = this.#metadata;
@@ -99,8 +99,8 @@ export class RunningTables {
     const isOutside = binding !== undefined && binding.catalog !== builtIn.identity;
     const isOwn = (name: string): boolean => {
       const pointer = TABLE_POINTERS.get(image, name);
-      // If the table's entry in the built-in catalog (its pointer) cannot be read, the table counts as this topic's if the topic's metadata
-      // (its binding) has the table's name.
+      // The built-in catalog's entry (`pointer`) says which topic a table belongs to. If the entry cannot be read, fall back to the table
+      // name in the topic's own metadata (`binding`).
       return pointer === undefined ? name === binding?.name : pointer.topicId === topicId;
     };
     const names = isOutside ? [] : TABLE_POINTERS.resources(image).filter(isOwn).toArray();

@@ -1,4 +1,4 @@
-/** Constructs both ends of WAL replication between brokers, right after the registration. */
+/** Constructs the sending and the receiving end of WAL replication between brokers, right after this broker has registered. */
 
 import { rescueUntilDone } from "../../cluster/replicas/found-replicas.ts";
 import { RegionHolder } from "../../cluster/replicas/region-holder.ts";

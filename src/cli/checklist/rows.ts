@@ -9,10 +9,10 @@ export type Fault = Read<string | undefined>;
 
 export interface BrokerRule {
   readonly check: string;
-  /** The detail of an `ok` row. */
+  /** The text that the checklist shows if the check passes. */
   readonly passed: string;
   readonly remedy: string;
-  /** The verdict for a fault. The default is "failed". */
+  /** The verdict of the checklist's row if a broker has a fault. The default is "failed". */
   readonly verdict?: "warning";
   findFault(broker: BrokerFacts): Fault;
 }
@@ -26,7 +26,8 @@ export function judgeEachBroker({ brokers }: Pick<ClusterFacts, "brokers">, rule
   const faults = found.flatMap(({ id, fault }) => (typeof fault === "string" ? [{ id, text: fault }] : []));
   const gaps = found.flatMap(({ id, fault }) => (fault instanceof Unread ? [{ id, text: fault.reason }] : []));
   const detail = describeByBroker([...faults, ...gaps]);
-  // The verdict "warning" gives exit code 0. So if a broker could not be checked (`gaps`), the row is "unknown" instead of "warning".
+  // A row with the verdict "warning" lets the command exit with 0. So if some broker could not be checked (`gaps`), the row becomes
+  // "unknown" instead.
   if (faults.length > 0 && (verdict === "failed" || gaps.length === 0)) return { check, verdict, detail, remedy };
   return gaps.length > 0 ? unknown(check, detail, null) : ok(check, passed);
 }
@@ -37,12 +38,12 @@ export function describeByBroker(entries: readonly { readonly id: number; readon
   return groups.map(([text, same]) => `broker${same.length === 1 ? "" : "s"} ${same.map(({ id }) => id).join(", ")}: ${text}`).join("; ");
 }
 
-/** Returns the result of checking a fact with `judge`. If the fact could not be read, its `Unread` is returned instead. */
+/** Checks a piece of information with `judge`. If the information could not be read, it returns the `Unread` with the reason instead. */
 export function ifRead<Value>(fact: Read<Value>, judge: (value: Value) => Fault): Fault {
   return fact instanceof Unread ? fact : judge(fact);
 }
 
-/** Combines several results into one. A confirmed fault takes precedence over a fact that could not be read. */
+/** Combines several check results into one. Confirmed faults take precedence over information that could not be read. */
 export function findWorst(faults: readonly Fault[]): Fault {
   const texts = faults.filter((fault) => typeof fault === "string");
   return texts.length > 0 ? texts.join(", and ") : faults.find((fault) => fault !== undefined);

@@ -2,8 +2,8 @@
  * Lets `weir doctor` run with the broker's user and environment. Root would pass every permission check, and would create folders that the
  * broker cannot write to. So root first switches to the broker's user.
  *
- * For the configuration file of the packaged systemd service, the checks also get that service's variables and groups. The caller's own
- * variables are dropped, because root's credentials or proxy would hide that the service has none.
+ * If the configuration file is that of the packaged systemd service, the checks also get that service's environment variables and groups.
+ * The caller's own variables are dropped. Otherwise root's credentials or proxy settings could hide that the service lacks them.
  */
 import { CString, dlopen, FFIType, type Pointer, read } from "bun:ffi";
 import { existsSync, readFileSync, realpathSync, statSync } from "node:fs";
@@ -37,7 +37,7 @@ const SYSTEMCTL_TIMEOUT_MS = 60_000;
 const OF_TERMINAL = /^(?:TERM|COLUMNS|NO_COLOR|FORCE_COLOR)$/;
 /**
  * Matches environment variables that can change the result of a check, such as cloud credentials and proxies. If the user has one that the
- * broker's systemd service lacks, the row "environment" names it.
+ * broker's systemd service lacks, `weir doctor` names it in the row "environment" of its output.
  */
 const NOTEWORTHY = /^(?:(?:AWS|AZURE|GOOGLE|GCE|CLOUDSDK|ALIBABA|OSS|WEIR|KAFKA|KRB5|SSL_CERT|NODE_EXTRA)|\w+_proxy$)/i;
 
@@ -45,7 +45,10 @@ type Groups = Pick<ServiceContext, "group" | "supplementaryGroups">;
 
 interface Handover {
   readonly groups?: Groups;
-  /** The names of the user's environment variables that match `NOTEWORTHY`, and that the systemd service does not have. */
+  /**
+   * The names of environment variables that could change the result of a check (`NOTEWORTHY`), and that the user has set but the systemd
+   * service has not.
+   */
   readonly dropped?: readonly string[];
 }
 
@@ -61,8 +64,8 @@ const SYSTEM: ContextWorld = {
 const isRoot = (): boolean => process.geteuid?.() === 0;
 
 /**
- * If `configFile` is the configuration of the packaged systemd service, switches this process to that service's environment variables,
- * working directory and user. Returns rows that report the switch.
+ * Switches this process to the environment variables, working directory and user of the packaged systemd service, if `configFile` is that
+ * service's configuration. Returns the rows of `weir doctor` that report the switch.
  * Call it with the result of `pinPath`, before the configuration is read. It may restart this process with `execve`, because the runtime
  * reads some variables only when it starts.
  */
@@ -83,8 +86,8 @@ export function enterService(configFile: string | undefined): readonly Check[] {
   }
   if (!isRoot()) return rows;
   process.chdir(SERVICE.folder);
-  // The service's user is found as the owner of the service's folder. systemd gives that folder to the unit's `User=`, even if a drop-in
-  // file has changed that setting.
+  // Switch to the user who owns the service's folder. systemd makes the unit's `User=` the owner of that folder, even if a drop-in file has
+  // changed that setting.
   return [...rows, ...becomeOwnerOf([SERVICE.folder], handover.groups)];
 }
 

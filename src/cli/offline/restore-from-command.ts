@@ -1,4 +1,7 @@
-/** `weir restore --from`: creates a cluster from a backup (`backup/restore/`). Without --accept-data-loss it only shows the loss. */
+/**
+ * `weir restore --from`: creates a cluster from a backup (`backup/restore/`). Without --accept-data-loss it changes nothing, and only shows
+ * what would be lost.
+ */
 
 import { Backup } from "../../backup/backup.ts";
 import { KEEP_RECORDS_SETTINGS, type RestorePlan, restorePoint } from "../../backup/restore/restore-point.ts";

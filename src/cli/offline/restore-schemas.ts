@@ -31,7 +31,10 @@ export interface RestoredSchemas {
   readonly problem: string | undefined;
 }
 
-/** The contents of the schema registry that the schemas are imported into, and the tenant and unprefixed name of the restored topic. */
+/**
+ * Where the schemas are imported. `versions` and `tenants` are those that the target already has. `tenant` is the restored topic's tenant,
+ * and `shortName` is the topic's name without the tenant's prefix.
+ */
 interface Destination {
   readonly versions: readonly StoredVersion[];
   readonly tenants: readonly string[];
@@ -63,9 +66,9 @@ async function importNeeded(schemas: TopicSchemas, target: SchemaTarget): Promis
 }
 
 /**
- * Returns a message about missing schemas of a tenant's restored topic, or undefined if none is missing. `withheld` are the schemas that
- * were not imported, because their subjects were outside the tenant and its users could not read them. Consumers outside the tenant still
- * look for such a schema in the subjects that belong to no tenant. So it counts as missing only if it is not there.
+ * Returns a message about missing schemas of a tenant's restored topic, or undefined if none is missing. `withheld` lists the schemas that
+ * were not imported because the tenant's users could not read them: their subjects were outside the tenant. Consumers outside the tenant
+ * look for these schemas in the subjects that belong to no tenant. So a schema counts as missing only if none of those subjects has it.
  */
 function describeWithheld(withheld: readonly NeededSchema[], { versions, tenants }: Destination): string | undefined {
   const isThere = ({ id, content }: Version): boolean =>
@@ -120,9 +123,9 @@ async function importAll(
 }
 
 /**
- * Lists the schema versions in the target registry that a consumer may get when it looks up this schema id. They are the versions with that
- * id in the same schema context as `subject`, or in any subject of the topic's tenant. The second case is needed because a tenant can also
- * own subjects in the default context.
+ * Lists the schema versions in the target registry that a consumer may get when it looks up this schema id. They have that id, and are
+ * either in the same schema context as `subject` or in any subject of the topic's tenant. The second case is needed because a tenant can
+ * also own subjects in the default context.
  */
 function listTwins(subject: string, id: number, { versions, tenants, tenant }: Destination): readonly StoredVersion[] {
   const isNear = (other: string): boolean =>
@@ -169,7 +172,7 @@ function moveSchemas(schemas: TopicSchemas, needed: readonly NeededSchema[], des
     const references = [...content.references];
     const { type: schemaType, text: schema, metadata, ruleSet } = content;
     const present = destination.versions.find((each) => each.subject === subject && each.version === version);
-    // If the target registry already has this version, its deleted state is kept.
+    // If the target registry already has this version, do not change whether it is soft-deleted there.
     const added = {
       subject,
       version,
@@ -196,8 +199,9 @@ function moveSchemas(schemas: TopicSchemas, needed: readonly NeededSchema[], des
     return added;
   };
   for (const [part, ofPart] of Map.groupBy(needed, (each) => each.part)) {
-    // Subjects such as `orders-value` are renamed after the restored topic. That includes the subjects of another topic: a fork (a copy of
-    // a topic) has records that use the subjects of its source. In the target registry, those names may belong to an unrelated topic.
+    // Subjects such as `orders-value` get the restored topic's name. So do the subjects of another topic that the records use, as the
+    // records of a fork (a copy of a topic) use its source's subjects. In the target registry, the old names may belong to an unrelated
+    // topic.
     const ofTopics = ofPart.filter(({ version }) => hasPartSuffix(version.subject));
     ofTopics.sort((left, right) => Number(left.isOwn) - Number(right.isOwn) || left.version.version - right.version.version);
     const keepsNumbers = new Set(ofTopics.map(({ version }) => version.subject)).size === 1;
@@ -205,7 +209,7 @@ function moveSchemas(schemas: TopicSchemas, needed: readonly NeededSchema[], des
       add(version, `${shortName}-${part}`, keepsNumbers ? version.version : at + 1, isOwn);
     for (const { version } of ofPart.filter((each) => !ofTopics.includes(each))) {
       const { name } = splitSubject(version.subject);
-      // TopicRecordNameStrategy names a subject TOPIC-RECORD.
+      // With TopicRecordNameStrategy, a subject is named TOPIC-RECORD. Such a subject gets the restored topic's name.
       const isAfterTopic = name.startsWith(`${schemas.shortName}-`);
       add(version, isAfterTopic ? shortName + name.slice(schemas.shortName.length) : name, version.version, true);
     }

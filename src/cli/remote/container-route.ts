@@ -64,7 +64,7 @@ export function withContainerRoute(transport: Transport, client: Client, read: (
       const statuses = known ?? (await read());
       if (statuses.every(({ problems }) => problems.length === 0)) known = statuses;
       const inside = routeInContainer(statuses, client, { host, port });
-      // The certificate must still name the host that the client has asked for.
+      // The connection goes to the address inside the container, but the TLS certificate must still name the original host.
       return transport.connect(inside.host, inside.port, events, tls && { serverName: host, ...tls });
     },
   };

@@ -1,4 +1,4 @@
-/** `weir cluster events` and `weir cluster forget`. */
+/** `weir cluster events` lists the cluster's events. `weir cluster forget` removes a broker that has left from the list of brokers. */
 import { unsupported } from "../../client/admin/brokers.ts";
 import { forgetBroker, readClusterEvents } from "../../client/admin/cluster-events.ts";
 import type { EventRequest } from "../../protocol/broker-report.ts";

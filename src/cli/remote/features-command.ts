@@ -1,4 +1,4 @@
-/** `weir features`: what the cluster's feature levels are, and raising or lowering them while everything runs (UpdateFeatures). */
+/** `weir features`: shows the cluster's feature levels, and raises or lowers them while the cluster runs (UpdateFeatures). */
 
 import { escapeControls, usage } from "../../base/trouble.ts";
 import type { ClientConnection } from "../../client/client-connection.ts";
@@ -29,7 +29,7 @@ export interface FeatureLevel {
   readonly maxVersion: number;
 }
 
-/** Lists the features that the broker supports, in its order, with the cluster's levels. */
+/** Lists the features that the broker supports, in the order of its response, each with the cluster's finalized level. */
 export function readFeatureLevels({ supportedFeatures, finalizedFeatures }: ApiVersionsResponse): readonly FeatureLevel[] {
   const levels = new Map(finalizedFeatures.map(({ name, maxVersionLevel }) => [name, maxVersionLevel]));
   return supportedFeatures.map(({ name, minVersion, maxVersion }) => ({ name, level: levels.get(name) ?? 0, minVersion, maxVersion }));
@@ -47,7 +47,7 @@ function listFeatures({ versions }: ClientConnection): readonly FeatureLevel[] {
 
 /**
  * Prints the feature levels, and the level of Weir's own cluster format. The JSON lists the format apart from the features, so that a
- * script that upgrades every feature does not upgrade the format too. After that, brokers could not be rolled back to an earlier release.
+ * script that upgrades every feature does not upgrade the format too. Upgrading the format would prevent a rollback to an earlier release.
  */
 export async function describeFeatures({ client, output, print }: BrokerSession): Promise<void> {
   const { features, format } = await client.retrying(async () => {
@@ -88,7 +88,8 @@ export async function changeFeatures(
     return { changed: features, note: answer.errorMessage || undefined, effects: FORMAT_EFFECTS.read(answer) };
   });
   const lines = changed.map(({ name, from, level }) => {
-    // `from` is null for Weir's cluster format. The previous levels come from ApiVersions, which does not list that format as a feature.
+    // `from`, the previous level, is null for Weir's cluster format. Previous levels come from ApiVersions, which does not list the cluster
+    // format as a feature.
     if (from === null) return isDryRun ? `${name} can go to ${level}\n` : `${name} is at ${level}\n`;
     if (from === level) return `${name} is at ${level} already\n`;
     return isDryRun ? `${name} can go from ${from} to ${level}\n` : `${name} went from ${from} to ${level}\n`;

@@ -22,8 +22,8 @@ import { awaitReplicas, renderReplicas } from "./drain-replicas.ts";
 
 const POLL_MS = 200;
 /**
- * How many more times the partition leaders are polled after ListPartitionReassignments no longer lists a move, before the move counts as
- * failed. The broker that answers Metadata may learn of the new leader a moment later.
+ * When ListPartitionReassignments no longer lists a move, Metadata is polled up to this many more times for the new leader. Then the move
+ * counts as failed. The broker that answers Metadata may learn of the new leader a moment late.
  */
 const MAX_GONE_POLLS = 25;
 /**
@@ -86,8 +86,8 @@ export async function drainMachine(session: BrokerSession, nodeId: number): Prom
 }
 
 /**
- * Moves all partitions from the brokers `nodeIds` to the other brokers, and returns the number moved. With `isKeptEmpty`, all these brokers
- * are cordoned before the first move.
+ * Moves all partitions from the brokers `nodeIds` to the other brokers, and returns the number moved. With `isKeptEmpty`, these brokers are
+ * first marked so that they get no new partitions.
  */
 async function moveAllAway(session: BrokerSession, nodeIds: readonly number[], isKeptEmpty: boolean): Promise<number> {
   const { client } = session;
@@ -97,8 +97,8 @@ async function moveAllAway(session: BrokerSession, nodeIds: readonly number[], i
     const plan = await prepareDrain(client, nodeIds[0]!, nodeIds.slice(1));
     if (plan === undefined) throw invalidValue("<id>", String(nodeIds[0]), "`weir cluster brokers` shows the brokers that are running");
     const { topics, moves } = plan;
-    // All brokers of the machine are cordoned concurrently. A WAL replica starts to leave a broker as soon as that is cordoned, and must
-    // not move to another broker of the same machine.
+    // Mark all brokers of the machine as "keep empty" concurrently. WAL replicas start to leave a broker as soon as it is marked, and they
+    // must not move to another broker of the same machine.
     if (isKeptEmpty && round === 0) await Promise.all(nodeIds.map((nodeId) => orderMark(client, { nodeId, isKeptEmpty })));
     if (moves.length > 0) {
       await moveAll(session, moves, true);
@@ -109,8 +109,8 @@ async function moveAllAway(session: BrokerSession, nodeIds: readonly number[], i
     const hidden = await Promise.all(nodeIds.map((nodeId) => client.retrying(() => countRemaining(client, nodeId, topics))));
     const at = hidden.findIndex((each) => each > 0);
     if (at < 0) return moved;
-    // The broker still leads partitions that this user's Metadata response did not list. They may belong to a topic that was created a
-    // moment ago, so the first time the round is repeated. The second time in a row, they are taken to be hidden by ACLs.
+    // The broker still leads partitions that Metadata did not show to this user. They may belong to a topic that was created a moment ago,
+    // so try once more. If it happens twice in a row, assume that ACLs hide them.
     if (wereHidden) throw hiddenTrouble(nodeIds[at]!, hidden[at]!, moved);
     wereHidden = true;
   }
@@ -122,8 +122,8 @@ async function moveAllAway(session: BrokerSession, nodeIds: readonly number[], i
 }
 
 /**
- * Counts the partitions that a broker still leads after those of the topics `visible` have been moved away. Some may remain, because
- * Metadata does not list the topics that this user may not describe.
+ * Counts the partitions that a broker still leads after a drain has moved all partitions of the `visible` topics. Some may remain, because
+ * Metadata hides the topics that this user may not describe.
  */
 async function countRemaining(client: KafkaClient, nodeId: number, visible: readonly LedTopic[]): Promise<number> {
   const failure = `the partitions of broker ${nodeId} cannot be counted`;

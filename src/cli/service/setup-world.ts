@@ -1,4 +1,4 @@
-/** The real programs, files and terminal of `weir wal setup`. Tests replace them. */
+/** Gives `weir wal setup` access to real programs, files and the terminal. Tests replace this with fakes. */
 import { chmodSync, existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { messageOf, nonRetryable } from "../../base/trouble.ts";

@@ -1,4 +1,7 @@
-/** `weir link return`: fails back to a cluster link's source, by writing a group's offsets or the records of promoted topics there. */
+/**
+ * `weir link return` fails back to the source cluster of a cluster link. It writes a group's offsets, or the records of promoted topics,
+ * back to that cluster.
+ */
 import { forEachAtOnce } from "../../base/collections/lists.ts";
 import { keepTrouble } from "../../base/trouble.ts";
 import { findDescribedValue } from "../../config/topic-settings.ts";
@@ -23,7 +26,7 @@ import { returnRecords } from "./return-records.ts";
 export interface ReturnedPartition {
   readonly topic: string;
   readonly partition: number;
-  /** The number of records that this run has written. */
+  /** The number of records that this run of `weir link return` has written back to the source cluster. */
   readonly records: number;
   readonly end: number;
   readonly sourceEnd: number;
@@ -139,8 +142,8 @@ function dropCopied({ groups }: LinkStatus, group: string, offsets: readonly Gro
 }
 
 /**
- * Tells the link to resume copying the offsets of the groups that were just written back to the source. By itself, it would resume only
- * when those groups have members at the source. Returns a note for each group for which the request fails.
+ * Tells the link to resume copying the offsets of the groups that were just written back to the source. Otherwise the link would resume
+ * only when those groups have members at the source. Returns a note for each group for which the request fails.
  */
 async function followGroups(clusters: LinkClusters, status: LinkStatus, returned: readonly ReturnedOffset[]): Promise<Finding[]> {
   const copies = new Set(status.topics.filter((each) => !isSwitched(each)).map(({ topic }) => topic));
@@ -196,7 +199,10 @@ async function expectNoMembers({ views }: LinkClusters, group: string): Promise<
   }
 }
 
-/** Reads the offsets in these topics of the groups that commit in this cluster. Throws if such a group has members in either cluster. */
+/**
+ * Reads each group's offsets for `topics` in this cluster, except those that the link still copies from the source. Throws if a group with
+ * such offsets has members in either cluster.
+ */
 async function readStoppedGroups(clusters: LinkClusters, status: LinkStatus, topics: ReadonlySet<string>): Promise<Groups> {
   const groups = new Map<string, GroupOffsets>();
   await forEachAtOnce(await clusters.views.copy.listGroups(), AT_ONCE, async (group) => {

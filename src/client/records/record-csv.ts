@@ -19,8 +19,8 @@ const CONTROL = /[^\P{Cc}\t\r\n]/u;
  */
 const FORMULA = /^(?:['\t\r\n]|\s*[=+\-@＝＋－＠])/;
 /**
- * Matches where a formula could begin inside a cell. A spreadsheet that splits at semicolons ignores the cell's quotes, and starts new
- * cells within it.
+ * Matches the positions inside a cell at which a formula could begin. A spreadsheet that splits at semicolons ignores the cell's quotes,
+ * and so starts a new cell in the middle of the text.
  */
 const INNER_FORMULA = /(?<=[;\t\r\n])(?=[ "]*(?:=|[+\-@][^;\t\r\n]*[(|]))/g;
 /** Matches text that a spreadsheet would round, strip of its zeros, or take for a date. */

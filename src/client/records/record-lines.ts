@@ -25,12 +25,12 @@ import type { ConsumedRecord } from "../consumer.ts";
 import type { Decoded } from "../registry/record-codec.ts";
 import { fromKcatLine, isKcatLine, tryParseBinaryLine } from "./kcat-lines.ts";
 
-/** A key or a value as a decoder has turned it into text. */
+/** A record's key or value, decoded to text. */
 export interface ShownPart {
   readonly text: string;
   /** `text` is valid JSON on one line. */
   readonly isJson: boolean;
-  /** What has produced `text`: the id and type of a schema, or the name of a decoder that needs no schema, such as "int64". */
+  /** How `text` was decoded: with the schema of this id and type, or with the named decoder that needs no schema, such as "int64". */
   readonly by: { readonly id: number | string; readonly type: string } | string;
 }
 
@@ -63,8 +63,8 @@ const FIELDS = new Set([
 ]);
 const MARK = Buffer.from("\uFEFF");
 /**
- * Characters that JSON allows in a string, but that are escaped here. Terminals act on some, and editors drop others or take them for the
- * end of a line.
+ * Matches characters that JSON allows in a string, but that this format escapes anyway. Some are control characters for terminals. Editors
+ * drop others, or treat them as line breaks.
  */
 const FRAGILE = /[\u007f-\u009f\u2028\u2029\ufeff]/g;
 const MAX_PARTITION = 2 ** 31 - 1;

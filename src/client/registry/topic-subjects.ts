@@ -32,7 +32,7 @@ async function exists(registry: RegistryClient, subject: string): Promise<boolea
   return (await unlessRefused(registry.listVersions(subject), 403, 404)) !== undefined;
 }
 
-/** Returns the warnings about schemas after the topic `name` was forked or undeleted from `source`. */
+/** Returns warnings about schema subjects for the new topic `copy.name`, which was forked or undeleted from `copy.source`. */
 export async function findCopyWarnings(client: KafkaClient, copy: Copy): Promise<string[]> {
   if (copy.source === copy.name) return findLostSubjects(client, copy.name);
   return tryWarn(client, async (registry) => {
@@ -54,8 +54,8 @@ async function describeCrossing(client: KafkaClient, registry: RegistryClient, {
   const tenants = (await askTenants(client, { verb: "list" }).catch(ignoreTrouble)) ?? [];
   const [from, to] = prefixes.map((prefix) => tenants.find((tenant) => tenant.name === prefix)?.name);
   if (from === to) return undefined;
-  // Even if the source topic has no subjects TOPIC-key or TOPIC-value, the warning is given if its tenant has any subject at all. The topic
-  // may use another subject name strategy, and then the names do not show which subjects it needs.
+  // Warn if the source topic's tenant has any subject at all, even without TOPIC-key or TOPIC-value. The topic may use another subject name
+  // strategy, and then the subjects' names do not show which of them it needs.
   if (!hasSubjects && (await registry.listSubjects({ prefix: from === undefined ? "" : `:.${from}:` })).length === 0) return undefined;
   const place = (tenant: string | undefined): string => (tenant === undefined ? "outside the tenants" : `in the tenant ${tenant}`);
   const remedy = from !== undefined && to !== undefined ? `share ${source} instead, or write` : "write";
@@ -79,7 +79,7 @@ async function describeSubject(client: KafkaClient, registry: RegistryClient, { 
   );
 }
 
-/** Warns if an undeleted topic needs a subject that was deleted after it. */
+/** Warns if an undeleted topic requires a schema subject that no longer exists. */
 function findLostSubjects(client: KafkaClient, topic: string): Promise<string[]> {
   return tryWarn(client, async (registry) => {
     const warnings: string[] = [];
@@ -91,8 +91,8 @@ function findLostSubjects(client: KafkaClient, topic: string): Promise<string[]>
 }
 
 /**
- * Returns "key", "value", both or neither: the parts of a record that the topic rejects unless their schema is registered under the subject
- * TOPIC-key or TOPIC-value.
+ * Returns the record parts ("key", "value") for which the topic requires a schema under the subject TOPIC-key or TOPIC-value. The topic
+ * rejects records without one.
  */
 async function listDemands(client: KafkaClient, topic: string): Promise<RecordPart[]> {
   const settings = await readConfigs(client, topicResource(topic)).catch(ignoreTrouble);
@@ -113,7 +113,7 @@ export async function findKeptSubjects(client: KafkaClient, topics: readonly str
       if (!isOver && (await exists(registry, subject))) kept.push(subject);
     return [];
   });
-  // After a timeout the search is still running, and must send no further request.
+  // If `tryWarn` has timed out, the loop above is still running. Keep it from sending further requests.
   isOver = true;
   return kept.map(
     (subject) => `the subject ${subject} stays with its settings, and applies to the next topic of that name; see \`weir schema delete\``,

@@ -9,8 +9,8 @@
 import type { Health, LoadReport } from "../load/load-report.ts";
 
 /**
- * A broker's WAL is slow if its p99 write latency stays above both `aboveMs` and `timesMedian` times the brokers' median for `forMs`. Each
- * p99 value covers the last 10 s. So a slowdown of 60 s shows for 70 s, and does not count.
+ * A broker's WAL is slow if its p99 write latency stays high for `forMs`. High means above `aboveMs`, and also above `timesMedian` times
+ * the median of the brokers. Each p99 value covers the last 10 s. So a slowdown of 60 s is visible for 70 s, which is too short to count.
  */
 const SLOW = { aboveMs: 20, timesMedian: 3, forMs: 75_000 };
 /**
@@ -19,7 +19,10 @@ const SLOW = { aboveMs: 20, timesMedian: 3, forMs: 75_000 };
  */
 const COMPARABLE_WORK = 1.5;
 const LEAST_OF_KIND = 3;
-/** The minimum time between cordoning one slow broker and the next. The load that leaves a slow broker may make the next one slow. */
+/**
+ * The minimum time between two decisions to move all partitions off a slow broker (to cordon it). The moved load may make another broker
+ * slow.
+ */
 const BETWEEN_MARKS_MS = 600_000;
 export const SLOW_MARK_MS = 1_800_000;
 const RECOVERED_MS = 10_000;
@@ -46,18 +49,18 @@ export function isStoreTroubled(healths: readonly Health[]): boolean {
 export class SlowBrokers {
   #sinceMs = new Map<number, number>();
   /**
-   * The last time at which each broker was found slow, by node id. If a broker is new or its load reports were missing, the entry starts
-   * with the time of its next report.
+   * The last time at which each broker was found slow, by node id. A broker that is new, or whose load reports were missing, counts as last
+   * slow at the time of its next report.
    */
   #doubtedMs = new Map<number, number>();
-  /** The time at which this broker, as the planner of partition moves, last uncordoned each slow broker. The key is the node id. */
+  /** By node id, when this broker's balancer last allowed each formerly slow broker to get partitions again. */
   readonly #unmarkedMs = new Map<number, number>();
   #markedMs = Number.NEGATIVE_INFINITY;
 
   /**
-   * Returns the slow brokers, the slowest first, or none if it is too soon to cordon another one. Call it after each poll of the brokers'
-   * load. `sinceLastMarkMs` is the time since a slow broker was last cordoned. It comes from the metadata log, so it survives a change of
-   * planner.
+   * Returns the slow brokers, the slowest first. Returns none if it is too soon to move all partitions off another one (to cordon it). Call
+   * it after each poll of the brokers' load. `sinceLastMarkMs` is the time since a slow broker was last cordoned. It comes from the
+   * metadata log, so it stays valid when another broker takes over the balancer.
    */
   observe(healths: ReadonlyMap<number, Timed>, nowMs: number, sinceLastMarkMs: number): readonly SlowBroker[] {
     const ofVolumes = [...healths].flatMap(([nodeId, { isVolumeSlow }]): SlowBroker[] => (isVolumeSlow === true ? [{ nodeId }] : []));
@@ -73,8 +76,9 @@ export class SlowBrokers {
   }
 
   /**
-   * Returns whether a broker that was cordoned as slow may be uncordoned. It must not have been slow for `RECOVERED_MS`. The result is
-   * false if it was already uncordoned within `RELAPSE_WITHIN_MS`, and has become slow again.
+   * Returns whether a broker that was kept free of partitions (cordoned) for being slow may get partitions again. It must have been fast
+   * for the last `RECOVERED_MS`. The result is always false after a relapse, that is, if an earlier cordon ended within the last
+   * `RELAPSE_WITHIN_MS`.
    */
   hasRecovered(nodeId: number, nowMs: number): boolean {
     return nowMs - (this.#doubtedMs.get(nodeId) ?? nowMs) >= RECOVERED_MS && !this.#unmarkedMs.has(nodeId);

@@ -27,8 +27,8 @@ export const CHECK_INTERVAL_MS = 1_000;
  */
 const STALLED_MS = 2_000;
 /**
- * Object store requests must have gone without a success for this long before a warning is logged. One failed request alone does not count
- * as a stall for this long, so it is never logged.
+ * A warning is logged once object store requests have gone without a success for this long. A single failed request never causes it,
+ * because its stall stops counting sooner.
  */
 const LOG_AFTER_MS = 15_000;
 

@@ -48,7 +48,7 @@ export class ClusterLoad {
 
   note(stats: ClusterStats): void {
     const atMs = this.#options.clock.monotonicMs();
-    // Ignore empty stats. They come from a broker that has just become the planner, and has not polled the brokers' load yet.
+    // Ignore empty stats. They come from a broker that has just begun to run the balancer, and has not polled the brokers' load yet.
     if (stats.loads.length > 0) this.#heard = { stats, atMs };
     for (const { nodeId, work, capacity } of stats.loads) this.#loads.set(nodeId, { work, capacity, atMs });
     for (const [nodeId, load] of this.#loads) if (this.#ageOf(load) > PLACEMENT_MS) this.#loads.delete(nodeId);
@@ -60,9 +60,9 @@ export class ClusterLoad {
   }
 
   /**
-   * Returns the utilization that the cluster's whole load would cause on the brokers that stay. Those are the serving brokers that are not
-   * leaving, faulty or suspected of having failed. A broker that has not reported yet counts with the mean capacity. Returns Infinity if no
-   * broker stays, and undefined if the load is unknown.
+   * Returns the utilization that the brokers would have if only the remaining ones carried the cluster's whole load. A broker remains if it
+   * is serving, and is not leaving, faulty or suspected of having failed. A broker that has not reported its capacity yet is assumed to
+   * have the mean capacity. Returns Infinity if no broker remains, and undefined if the load is unknown.
    */
   getUseOfStaying(): number | undefined {
     const { image } = this.#options.metadata;

@@ -10,15 +10,15 @@ export type ReplicaImage = Pick<ClusterImage, "clusterId" | "getRemoteWal" | "ge
 
 export type ReplicaStatus =
   /**
-   * The metadata log lists this replica. `isOwnerFenced` means that the WAL's broker has stopped or was fenced, so the replica waits for
-   * the failover.
+   * The metadata log lists this replica. `isOwnerFenced` means that the broker that owns the WAL has stopped or was fenced. The replica is
+   * then kept for that broker's failover.
    */
   | { readonly kind: "listed"; readonly isOwnerFenced: boolean }
-  /** The metadata log does not list the replica yet, but the WAL's broker may still record it there as its current replica. */
+  /** The metadata log does not list this replica yet. But the broker that owns the WAL may still record it there as its current replica. */
   | { readonly kind: "unlisted" }
   /**
-   * The metadata log can never list this replica again. `hasWalEnded` means that a failover may have ended the WAL without reading this
-   * replica, so it may have records to save (`controller/gc/rescue.ts`).
+   * The metadata log can never list this replica again. `hasWalEnded` means that the WAL may have been failed over without this replica
+   * being read. The replica may then have records that must be saved (`controller/gc/rescue.ts`).
    */
   | { readonly kind: "obsolete"; readonly reason: string; readonly hasWalEnded: boolean };
 
@@ -32,8 +32,8 @@ export function judgeReplica(image: ReplicaImage, { walId, claimedBy, side }: Re
   if (claimedBy === undefined || remoteWal === undefined) return obsolete("the metadata log does not have its WAL", true);
   if (remoteWal.retiredSlot !== undefined) return obsolete("its WAL is retired", true);
   if (remoteWal.side.number > side.number) return obsolete(`the metadata log lists WAL replica ${remoteWal.side.number}`);
-  // Check whether the WAL's broker can still write to it. A broker never reuses a WAL with a remote replica after a restart. So once the
-  // broker has stopped or has registered with another WAL, this WAL gets no more writes.
+  // Check whether the broker that owns the WAL can still write to it. A broker never reuses a replicated WAL after a restart. So once the
+  // owner has stopped or has registered another WAL, this WAL gets no more writes.
   const owner = image.getBroker(claimedBy.nodeId);
   const isOwnerFenced = owner?.walId !== walId || !isRunning(owner);
   if (remoteWal.side.number === side.number) return { kind: "listed", isOwnerFenced };

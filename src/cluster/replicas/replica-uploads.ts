@@ -1,9 +1,9 @@
 /**
- * Uploads to the bucket the replicas of other brokers' WALs that this broker stores, once they accept no more writes and if the metadata
- * log still lists them (`storage/wal/sides/uploaded-replica.ts`). After that, a failover of such a broker does not depend on this one. That
- * broker can also read the upload itself if it returns with a damaged device.
+ * Uploads the replicas of other brokers' WALs from this broker's device to the bucket (`storage/wal/sides/uploaded-replica.ts`). A replica
+ * is uploaded once it accepts no more writes, if the metadata log still lists it. After that, a failover of the WAL's owner does not depend
+ * on this broker. The owner can also read the upload itself if it returns with a damaged device.
  *
- * Most replicas are never uploaded. Within `DELAY_MS`, the WAL's broker usually switches to a new replica, or this broker runs its
+ * Most replicas are never uploaded. Within `DELAY_MS`, the owner usually switches to a new replica, or this broker runs the owner's
  * failover.
  */
 import { PeriodicTasks } from "../../base/periodic.ts";
@@ -33,7 +33,10 @@ export class ReplicaUploads {
   readonly #closedMs = new WeakMap<HeldReplica, number>();
   readonly #uploads = new WeakMap<HeldReplica, Promise<void>>();
   readonly #uploaded = new WeakSet<HeldReplica>();
-  /** Checks whether a replica must be uploaded. Call it when a replica has been closed, or the metadata log has begun to list one. */
+  /**
+   * Checks whether any stored replica of another broker's WAL must be uploaded. Call it when a replica has been closed for writes, or has
+   * newly appeared in the metadata log.
+   */
   readonly wake: () => void;
 
   constructor(options: ReplicaUploadsOptions) {
@@ -48,7 +51,10 @@ export class ReplicaUploads {
     this.wake = () => checks.wake();
   }
 
-  /** Lists the replicas that the metadata log needs and that are not uploaded yet. This broker's device must be kept for them. */
+  /**
+   * Lists the replicas of other brokers' WALs that the metadata log still refers to, and that are not in the bucket yet. This broker's
+   * device must be kept as long as there are any.
+   */
   listNeeded(): readonly HeldReplica[] {
     return this.#options.listReplicas().filter((replica) => this.#isListed(replica) && !this.#uploaded.has(replica));
   }
@@ -78,8 +84,8 @@ export class ReplicaUploads {
   }
 
   /**
-   * Returns whether this broker is running the first failover attempt for the replica's WAL. That should end soon, so the replica need not
-   * be uploaded. After a failed attempt it is uploaded, so that other brokers can try.
+   * Returns whether this broker is running the first failover attempt for the replica's WAL. The failover should end soon, so the replica
+   * need not be uploaded. If the attempt fails, the replica is uploaded, so that other brokers can try.
    */
   #isTakenOverHere({ header }: HeldReplica): boolean {
     const { metadata, nodeId } = this.#options;
@@ -97,7 +103,7 @@ export class ReplicaUploads {
     await replica.close(REPLICA_FAILURES.closed, "the holder stops");
     const attempt = async (): Promise<void> => {
       if (!this.#isListed(replica)) return;
-      // Read the replica's header from the device again, because only that copy records where the replica ends.
+      // Read the replica's header from the device again. Unlike the header in memory, it records where the replica ends.
       const stored = await readReplicaHeader(replica.region, crc32c);
       const header = typeof stored === "string" ? replica.header : stored;
       if (this.#isListed(replica)) await uploadListed(replica.region, header, metadata.image, this.#options);

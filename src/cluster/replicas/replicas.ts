@@ -1,8 +1,8 @@
 /** The error codes of WAL replication between brokers. `README.md` in this folder describes that replication. */
 
 /**
- * The error codes with which a WAL replica on another broker fails. There is also `SIDE_SEALED`, if that broker has seen that the WAL's
- * broker is fenced.
+ * The error codes for the failure of a WAL replica that another broker stores. One more code, `SIDE_SEALED`, is defined elsewhere. It means
+ * that the storing broker has seen that the WAL's owner is fenced.
  */
 export const REPLICA_FAILURES = {
   /** The connection to the broker that stores the replica could not be made or was lost, or that broker has not responded for 10 s. */

@@ -1,11 +1,11 @@
 /**
- * Chooses the place of the WAL's remote replica for `wal=mirror:DEVICE,auto:`. `replica-choice.ts` says whether another broker (a peer) or
- * a zone bucket is wanted, and the preferences of `peer:` and `express:` choose which one. If the wanted kind is unavailable, the other one
- * is taken.
+ * Chooses where the WAL's remote replica is stored, for `wal=mirror:DEVICE,auto:`. `replica-choice.ts` decides between another broker (a
+ * peer) and a zone bucket. The logic of `peer:` or `express:` then picks the broker or the bucket. If the wanted kind is unavailable, the
+ * other kind is used.
  *
- * Both kinds are safe, so moving a working replica is never urgent. It moves at most once in twice `wal.auto.window.ms`, by default 20
- * minutes. Only a surge, a sudden high load, moves it to a zone bucket at once. It may return as soon as the load after the surge is known.
- * After a second surge it stays for an hour.
+ * Both kinds are safe, so moving a working replica is never urgent. Two moves are at least twice `wal.auto.window.ms` apart, by default 20
+ * minutes. Only a surge, a sudden high load, moves the replica to a zone bucket at once. It may move back as soon as the load after the
+ * surge is known. After a second surge it stays in the bucket for an hour.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { Trouble } from "../../base/trouble.ts";
@@ -18,7 +18,7 @@ export interface AutoPreferenceOptions {
   readonly choice: Pick<ReplicaChoice, "wanted" | "isKnown" | "isSurging" | "isPeerOverloaded" | "reason" | "check">;
   /** Returns true if the network is saturated, so that produced bytes queue in it. */
   readonly isNetworkFull: () => boolean;
-  /** Returns whether the broker at `place` has reported slow writes to its volume, whether from load or from a fault. */
+  /** Returns whether the broker that `place` names has reported slow writes to its volume. The cause may be load or a fault. */
   readonly hasSlowWrites: (place: SidePlace) => boolean;
   readonly hasZoneBuckets: boolean;
   /** The period over which the costs of the two kinds of replica are compared, from `wal.auto.window.ms`. */
@@ -28,8 +28,8 @@ export interface AutoPreferenceOptions {
 
 const WINDOWS_BETWEEN_MOVES = 2;
 /**
- * The number of brokers or buckets that are tried without a pause when the WAL replica moves. One that declines is avoided only for a
- * moment. If the next attempt came after the usual pause, the same one would be chosen again.
+ * When the WAL replica moves, up to this many brokers or buckets are tried without a pause. A target that declines is avoided only for a
+ * moment. So after the usual pause between moves, the same target would be chosen again.
  */
 const ATTEMPTS_OF_A_MOVE = 3;
 const SECOND_SURGE = { withinWindows: 12, staysWindows: 6 };
@@ -115,7 +115,10 @@ export class AutoPreference implements SidePreference {
     return this.#at(place).findFault(place, sinceAnswerMs);
   }
 
-  /** Records that the replica at `place` has failed. The replica then does not return at once to the same kind of place. */
+  /**
+   * Records that the WAL replica at `place` has failed. For a while, the replica is then not moved back to the same kind of storage
+   * (another broker or a zone bucket).
+   */
   noteLost(place: SidePlace): void {
     const { windowMs, clock } = this.#options;
     const returnMs = clock.monotonicMs() + windowMs / SLICES;
@@ -146,8 +149,8 @@ export class AutoPreference implements SidePreference {
   }
 
   /**
-   * Returns a place for the WAL replica of the kind (another broker or a zone bucket) that `choice` wants. Returns a reason instead if none
-   * is available, or if the best one is a slow or cordoned broker.
+   * Picks a broker or a zone bucket for the WAL replica, whichever kind `choice` wants. Returns a reason instead if none is available, or
+   * if the best one is a broker that is slow or must be kept free (cordoned).
    */
   #chooseWanted(): SidePlace | string {
     const { preferences, choice } = this.#options;

@@ -1,15 +1,15 @@
 /**
- * Decides for how long a broker or bucket that has failed is not used for a WAL replica. The pause starts at 0.5 s, and doubles with each
+ * Decides how long a broker or bucket is avoided for the WAL replica after it has failed. The pause starts at 0.5 s, and doubles with each
  * failure in a row. During the first minute of failures it is at most 3 s. So after an outage of up to a minute, the replica stays in the
- * slower fallback (the cluster's bucket) for at most 3 s more. Later, the limit is a twentieth of the time since the first failure, up to
- * 60 s.
+ * slower fallback (the cluster's bucket) for at most 3 s more. After that minute, the pause is at most a twentieth of the time since the
+ * first failure, up to 60 s.
  */
 import { longestPauseMs } from "../../base/backoff.ts";
 
 const PAUSE = { firstPauseMs: 500, maxPauseMs: 60_000 };
 const LIMIT = { leastMs: 3_000, ageShare: 1 / 20 };
 /**
- * If a broker or bucket fails this long after its last backoff pause has ended, or later, its backoff starts again from the first pause.
+ * The backoff for a broker or bucket starts again from the shortest pause if it has not failed for this long after its last pause ended.
  */
 const SERIES_GAP_MS = 10_000;
 

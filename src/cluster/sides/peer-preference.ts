@@ -1,9 +1,10 @@
 /**
- * Chooses the broker that stores the WAL replica (the holder) for `wal=mirror:DEVICE,peer:`. It is a serving broker in another zone and on
- * another machine, with the fewest replicas. For a broker without `broker.rack`, its machine counts as its zone.
+ * Chooses the broker that stores the WAL replica (the holder) for `wal=mirror:DEVICE,peer:`. Among the serving brokers in another zone and
+ * on another machine, it takes the one that stores the fewest replicas. For a broker without `broker.rack`, its machine counts as its zone.
  *
- * A broker that is cordoned or has a slow volume is the last resort. The other brokers on its machine come just before it, because they
- * often share the cause. For example, the brokers of a machine read a spot notice up to a second apart.
+ * A broker that is to be kept free of partitions (cordoned) or has a slow volume is the last resort. The other brokers on its machine are
+ * the next worst, because they often have the same problem. For example, the brokers of a spot instance may notice its termination warning
+ * up to a second apart.
  */
 import { assert } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
@@ -31,14 +32,14 @@ export interface PeerPreferenceOptions {
 }
 
 /**
- * A broker whose ping has been unanswered for this long is not chosen to store the WAL replica. When a zone is lost, its brokers have been
- * silent for slightly different times, and the replica must not move from one of them to another.
+ * A broker is not chosen to store the WAL replica if it has left a ping unanswered for this long. When a zone is lost, its brokers time out
+ * at slightly different moments. The limit keeps the replica from moving from one dead broker to the next.
  */
 const CANDIDATE_SILENCE_MS = 400;
 
 /**
- * The cordons that make a broker a poor choice for storing a WAL replica, the worst first. A slow volume is worse than all of them, because
- * it delays producers now.
+ * The marks that keep partitions off a broker (cordons) also make it a poor choice for storing a WAL replica. These are the ones that
+ * count, the worst first. A slow volume is worse than all of them, because it delays producers now.
  */
 const CORDONS = [
   ["leaving", "is leaving"],
@@ -47,7 +48,10 @@ const CORDONS = [
   ["slow", "is slow"],
 ] as const;
 
-/** The error codes with which another broker rejects a WAL replica for a reason that only an operator can fix. Their messages say how. */
+/**
+ * The error codes with which another broker rejects a WAL replica for a reason that only an operator can fix. The error messages say how to
+ * fix it.
+ */
 const LASTING_REFUSALS: ReadonlySet<string> = new Set([
   REPLICA_FAILURES.tooLarge,
   REPLICA_FAILURES.noFreeRegion,
@@ -62,7 +66,10 @@ const SPREAD_EVERY_MS = 2_000;
 
 interface Candidate {
   readonly broker: BrokerState;
-  /** How poor a choice the broker is because of a cordon or a slow volume. It is 0 if the broker has neither. */
+  /**
+   * The broker's penalty for being cordoned (to be kept free of partitions) or for having a slow volume. Higher is worse, and 0 means
+   * neither.
+   */
   readonly rank: number;
   readonly hasTroubledNeighbour: boolean;
   readonly hasSlowWrites: boolean;
@@ -74,10 +81,10 @@ interface Candidate {
 }
 
 interface Avoidance {
-  /** The epoch of the avoided broker. Its next process is not avoided. */
+  /** The epoch of the broker that is avoided for the WAL replica. Once it restarts with a new epoch, it is no longer avoided. */
   readonly brokerEpoch: number;
   readonly failures: FailureSeries;
-  /** The broker's last rejection of a WAL replica, if only an operator can fix its cause. */
+  /** The error with which the broker last rejected a WAL replica. It is set only if the cause needs an operator. */
   refusal?: Trouble | undefined;
 }
 
@@ -115,12 +122,13 @@ export class PeerPreference implements SidePreference {
     const holderId = holderOf(place);
     const holder = this.#options.metadata.image.getBroker(holderId);
     if (holder === undefined || !isServing(holder)) return "the broker that stores the WAL replica has stopped";
-    // Leave a broker that cannot write to the object store. It is the one that would run this broker's failover, which needs such writes.
+    // Move the replica away from a broker that cannot write to the object store. That broker would run this broker's failover, which needs
+    // such writes.
     if (hasMark(this.#options.metadata.image, holder, "unwritable"))
       return "the broker that stores the WAL replica cannot write to the object store";
     const state = this.#options.peers.getState(holderId);
-    // A late ping proves nothing on a saturated network, or while the other broker acknowledges writes. A replica that transfers no
-    // bytes is detected by its stalled writes instead.
+    // A late answer to a ping is excused if the network is saturated, or if the broker still acknowledges the replica's writes. If such a
+    // broker stops receiving altogether, the stalled writes will reveal that.
     if (isAnswering(state)) return undefined;
     const isExcused = state?.isConnected === true && (sinceAnswerMs < SILENCE_MS || this.#mayBeCongested(holderId));
     return isExcused ? undefined : "the broker that stores the WAL replica does not respond";
@@ -131,9 +139,9 @@ export class PeerPreference implements SidePreference {
   }
 
   /**
-   * Returns another broker for the WAL replica, if too many brokers of this machine have their replicas on the same one. That happens at
-   * startup, when they all choose the first serving broker on another machine, whose volume must then write them all. Of the brokers that
-   * share it, only the one with the highest node id moves its replica. It does so if another broker stores at least two replicas fewer.
+   * Returns a better broker to store this broker's WAL replica, if several brokers of this machine have their replicas on the same broker.
+   * That happens at startup: they all choose the first broker that serves on another machine, so its volume must write all their replicas.
+   * Only the one with the highest node id moves its replica, and only to a broker that stores at least two replicas fewer.
    */
   takeBetter(place: SidePlace, mayMove: boolean): BetterPlace | undefined {
     const { metadata, nodeId, clock } = this.#options;
@@ -150,7 +158,7 @@ export class PeerPreference implements SidePreference {
     return { place: { kind: "peer", nodeId: best.broker.nodeId }, reason, mayPause: false };
   }
 
-  /** Returns whether the broker at `place` has reported slow writes to its volume, whether from load or from a fault. */
+  /** Returns whether the broker that `place` names has reported slow writes to its volume. The cause may be load or a fault. */
   hasSlowWrites(place: SidePlace): boolean {
     return (this.#options.peers.getState(holderOf(place))?.volume?.writeMs ?? 0) >= SLOW_WRITE.leastMs;
   }
@@ -194,8 +202,9 @@ export class PeerPreference implements SidePreference {
           machineReplicaMean: machine.reduce((sum, each) => sum + countReplicas(each), 0) / machine.length,
         }));
     });
-    // Brokers that choose at the same moment must not all pick the same candidate. So equal candidates are ordered by node id, starting
-    // after this machine's lowest. This machine's first broker takes the first, its second broker the second, and so on.
+    // Brokers that choose at the same moment must not all pick the same candidate. So equally good candidates are sorted by node id,
+    // beginning at the lowest node id on this machine and wrapping around. This machine's first broker takes the first candidate, its
+    // second broker the second, and so on.
     const ownIds = [nodeId, ...listNeighbours(image, nodeId).map((other) => other.nodeId)].sort((left, right) => left - right);
     const isBefore = ({ broker }: Candidate): number => Number(broker.nodeId < ownIds[0]!);
     candidates.sort((left, right) => compare(left, right) || isBefore(left) - isBefore(right) || left.broker.nodeId - right.broker.nodeId);
@@ -225,8 +234,8 @@ export class PeerPreference implements SidePreference {
   }
 
   /**
-   * Returns whether the network to the broker `holderId` may be saturated. Only the sending side notices saturation. So this also checks
-   * the reports of all brokers that send WAL replicas to `holderId`, and this broker's own network.
+   * Returns whether the network to the broker `holderId` may be saturated. Only a sender notices saturation. So besides that broker's own
+   * report, this checks this broker's network, and the reports of all brokers that send WAL replicas to `holderId`.
    */
   #mayBeCongested(holderId: number): boolean {
     const { metadata, peers } = this.#options;

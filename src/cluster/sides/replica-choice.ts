@@ -37,8 +37,8 @@ interface Slice {
 
 export const SLICES = 10;
 /**
- * The number of slices (tenths of `wal.auto.window.ms`) that must be measured before the load counts as known. In the first minutes after a
- * start, partitions arrive and clients catch up.
+ * The load counts as known once it was measured for this many tenths of `wal.auto.window.ms`. The first minutes after a broker starts are
+ * not typical, because partitions arrive and clients catch up.
  */
 const LEAST_SLICES = 3;
 /**
@@ -47,19 +47,19 @@ const LEAST_SLICES = 3;
  */
 export const LEAST_SAVING = 0.05;
 /**
- * After the network was saturated, the WAL replica is kept off other brokers for this many times `wal.auto.window.ms`. While the replica is
- * in a zone bucket, the broker cannot see whether a peer would saturate the network again.
+ * How long the WAL replica is kept off other brokers after it has saturated the network, as a multiple of `wal.auto.window.ms`. A fixed
+ * time is used because, with the replica in a zone bucket, the broker cannot see whether the network would be saturated again.
  */
 const FULL_WINDOWS = 6;
 
 /**
- * The thresholds of a surge, a sudden high load that moves the WAL replica to a zone bucket at once. With AWS's prices, both minimum
- * savings are reached at about 25 MB/s.
+ * The thresholds that define a surge, which is a sudden high load that moves the WAL replica to a zone bucket at once. The move must save
+ * both `leastSaving` of the cost and `leastDollarsAMonth`. With AWS's prices, that is so from about 25 MB/s.
  */
 const SURGE = { periodMs: 2_000, periods: 3, leastSaving: 1 / 3, leastDollarsAMonth: 500, restWindows: 12 };
 /**
- * If the WAL's write rate reaches this share of a volume's throughput, its replica may saturate the volume of the broker that stores it.
- * That volume also takes that broker's own WAL writes, and the reads for its uploads.
+ * A WAL whose write rate reaches this fraction of a volume's throughput may saturate the volume of the broker that stores its replica. That
+ * broker also uses the volume for its own WAL writes, and for the reads of its uploads.
  */
 const HEAVY_SHARE = 0.3;
 
@@ -90,7 +90,8 @@ export class ReplicaChoice {
   }
 
   /**
-   * Whether `wanted` is based on measured load. It is false after a start, while `wanted` is only the default, a replica on another broker.
+   * Whether the choice in `wanted` is based on measured load. It is false right after the broker starts. `wanted` is then only the default,
+   * which is a replica on another broker.
    */
   get isKnown(): boolean {
     return this.#slices.length >= LEAST_SLICES || this.avoidsPeers || this.isSurging;
@@ -129,7 +130,10 @@ export class ReplicaChoice {
     if (isFull) this.#open.fullChecks += 1;
   }
 
-  /** True for `FULL_WINDOWS` times `wal.auto.window.ms` after a replica on another broker has saturated the network. */
+  /**
+   * Whether the WAL replica is kept off other brokers because replicating to one has recently saturated the network. This lasts for
+   * `FULL_WINDOWS` times `wal.auto.window.ms`.
+   */
   get avoidsPeers(): boolean {
     return this.#options.clock.monotonicMs() < this.#fullUntilMs;
   }
@@ -142,8 +146,9 @@ export class ReplicaChoice {
     const { peer, express, text } = this.#price(load);
     const isFarCheaper = peer - express >= Math.max(SURGE.leastSaving * peer, SURGE.leastDollarsAMonth);
     const isHeavy = (1_000 * load.bytes) / load.elapsedMs >= HEAVY_SHARE * this.#options.volumeBytesPerSecond;
-    // Decide whether this load would overload the volume of a broker that stored the replica. Once the replica has moved to a zone bucket,
-    // `hasSlowWrites` cannot show that. So an earlier overload is assumed to persist until enough new load has been measured.
+    // Decide whether this load would overload the volume of a broker that stored the WAL replica. `hasSlowWrites` shows that only while the
+    // replica is on a broker. So after the replica has moved to a zone bucket, an earlier overload is assumed to persist until enough new
+    // load has been measured.
     const wouldOverload = isHeavy && (hasSlowWrites || (this.#hasOverloadedHolder && this.#slices.length < LEAST_SLICES));
     const isRested = nowMs - this.#surgeEndMs >= SURGE.restWindows * this.#options.windowMs;
     const isSurge = (isFarCheaper && isRested) || wouldOverload;
@@ -164,8 +169,8 @@ export class ReplicaChoice {
     const [open, { puts, bytes }] = [this.#open, this.#count];
     if (nowMs - open.sinceMs < windowMs / SLICES) return;
     this.#open = { sinceMs: nowMs, puts, bytes, checks: 0, fullChecks: 0 };
-    // Leave this period out of the cost estimate if `check` was never called in it. The replica had then fallen back to the cluster's
-    // bucket, whose low request rate would understate the PUTs to a zone bucket.
+    // Leave this period out of the cost estimate if `check` was never called in it. That means that the replica had fallen back to the
+    // cluster's bucket. Fewer PUTs are sent there, so the period would understate the cost of a zone bucket.
     if (open.checks === 0) return;
     if (open.fullChecks > 0.8 * open.checks) this.#fullUntilMs = nowMs + FULL_WINDOWS * windowMs;
     this.#slices.push({ puts: puts - open.puts, bytes: bytes - open.bytes, elapsedMs: nowMs - open.sinceMs });

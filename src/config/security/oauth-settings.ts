@@ -15,7 +15,7 @@ export interface OAuthConfig {
    * name instead.
    */
   readonly shownKeysUrl: string;
-  /** Undefined accepts any issuer. */
+  /** The issuer that a token must have. Undefined accepts any issuer. */
   readonly issuer: string | undefined;
   /** An empty list accepts any audience. */
   readonly audiences: readonly string[];

@@ -8,24 +8,24 @@ import { readConsoleUrl } from "./console-url.ts";
 export interface OidcSettings {
   readonly issuer: string;
   readonly clientId: string;
-  /** Never to be logged or shown. */
+  /** The client secret. It must never be logged or shown. */
   readonly clientSecret: string;
-  /** The login page, where the provider sends the browser back. */
+  /** The URL of the console's login page, to which the provider redirects the browser after the login. */
   readonly redirectUrl: string;
   readonly scopes: readonly string[];
   /** The claim that names the user. */
   readonly userClaim: string;
   readonly groupClaims: readonly string[];
-  /** These users may log in, even if the name is that of a super user or of a user with a password. */
+  /** The users that `console.oidc.users` lists. Each may log in, even if its name belongs to a super user or to a user with a password. */
   readonly listedUsers: ReadonlySet<string>;
   /**
-   * The entries `Group:NAME` of `console.oidc.users`. Their members may log in, unless the name is that of a super user or of a user with a
-   * password.
+   * The entries `Group:NAME` of `console.oidc.users`. A member of these groups may log in, unless its user name belongs to a super user or
+   * to a user with a password.
    */
   readonly listedGroups: readonly string[];
   /**
-   * Whether accounts of the OpenID provider may log in even if `console.oidc.users` does not list them. That is so if it is empty or has
-   * `*`.
+   * Whether accounts of the OpenID provider may log in even if `console.oidc.users` does not list them. It is true if that setting is empty
+   * or contains `*`.
    */
   readonly takesOthers: boolean;
   /** The path of the file with the certificate authorities that are trusted for the OpenID provider. Undefined selects the public ones. */
@@ -48,7 +48,10 @@ export function limitsStrangers(config: Settings): boolean {
 export const isSafeUrl = ({ protocol, hostname }: URL): boolean =>
   protocol === "https:" || (protocol === "http:" && isLoopbackHost(hostname));
 
-/** Returns undefined if there is no single sign-on. `source` is the source of the issuer setting. Throws Trouble "config-bad-value". */
+/**
+ * Reads the settings `console.oidc.*`, or returns undefined if single sign-on is not configured. `source` says where `console.oidc.issuer`
+ * was set, for error messages. Throws the error "config-bad-value" if the settings are invalid.
+ */
 export function readOidcSettings(config: Settings, source = "configuration"): OidcSettings | undefined {
   const issuer = config.get("console.oidc.issuer");
   if (issuer === "") return undefined;

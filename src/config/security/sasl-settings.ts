@@ -1,6 +1,6 @@
 /**
- * What a listener with SASL requires of its clients: `sasl.enabled.mechanisms` and `connections.max.reauth.ms`, and the settings of single
- * mechanisms. Kafka looks for those as `listener.name.NAME.MECHANISM.KEY` first.
+ * Reads the SASL settings of a listener: `sasl.enabled.mechanisms`, `connections.max.reauth.ms`, and the settings of each mechanism. As in
+ * Kafka, a mechanism's setting is first looked up as `listener.name.NAME.MECHANISM.KEY`.
  */
 
 import { badValue, splitList } from "../values.ts";
@@ -16,13 +16,13 @@ export interface SaslConfig {
   readonly maxSessionMs: Readonly<Record<string, number>>;
   /** The listener's JAAS entry for PLAIN, or "" if it has none. It contains passwords, and must never be logged or stored. */
   readonly plainJaas: string;
-  /** Set where OAUTHBEARER is among the mechanisms. */
+  /** The OAuth settings. They are present only if OAUTHBEARER is enabled. */
   readonly oauth?: OAuthConfig;
-  /** Set where GSSAPI is among the mechanisms. */
+  /** The Kerberos settings. They are present only if GSSAPI is enabled. */
   readonly kerberos?: KerberosConfig;
 }
 
-/** Throws Trouble "config-bad-value" or "config-bad-jaas". */
+/** Reads a listener's SASL settings. Throws the error "config-bad-value" or "config-bad-jaas" if they are invalid. */
 export function readSasl(settings: SettingReader): SaslConfig {
   const key = "sasl.enabled.mechanisms";
   const text = settings.find(key) ?? "";
@@ -32,8 +32,8 @@ export function readSasl(settings: SettingReader): SaslConfig {
   }
   const kerberosJaas = findJaas(settings, "GSSAPI").trim();
   if (mechanisms.includes("GSSAPI") && kerberosJaas === "") {
-    // The error lists all mechanisms, because GSSAPI is Kafka's default, and the operator may only have forgotten
-    // `sasl.enabled.mechanisms`.
+    // GSSAPI is enabled but not configured. It is Kafka's default, so the operator may only have forgotten to set
+    // `sasl.enabled.mechanisms`. The error therefore lists all mechanisms.
     const entry = `listener.name.${settings.listener.toLowerCase()}.gssapi.sasl.jaas.config or in the section KafkaServer of a JAAS file`;
     const expected = `set for a listener with SASL, to a list of ${SASL_MECHANISMS.join(", ")}. GSSAPI needs a Krb5LoginModule in ${entry}`;
     throw badValue(key, text, expected, settings.sourceOf(key));

@@ -1,6 +1,6 @@
-/** The settings of one listener, as the readers of its TLS, SASL and OAuth settings see them. */
+/** The interface through which a listener's TLS, SASL and OAuth settings are read. */
 
-/** Settings in force for one listener. */
+/** Reads the settings that apply to one listener. */
 export interface SettingReader {
   /** The listener's name, for error messages. */
   readonly listener: string;

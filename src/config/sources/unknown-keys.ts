@@ -40,9 +40,9 @@ const SWITCHED_OFF = /^(|false|no|none|off|0)$/i;
 export interface UnknownKey {
   readonly key: string;
   readonly value: string;
-  /** What a message begins with: the key and its source, or the variable. */
+  /** How an error message names the key: by its name and source, or by the name of the environment variable. */
   readonly subject: string;
-  /** Whether the key comes from a variable, which may belong to another program. */
+  /** Whether the key comes from an environment variable. Such a variable may be meant for another program. */
   readonly isVariable: boolean;
 }
 
@@ -75,8 +75,9 @@ export function refuseUnknownSecurityKey({ key, value, subject }: UnknownKey, { 
 const isGuard = (key: string): boolean => isSecurityKey(key) && SECURITY_SETTINGS[key] !== "harmless";
 
 /**
- * Returns whether a variable that looks like a typo of this security setting must stop the start. Passwords are exempt. A missing one
- * leaves nothing unprotected, and a variable with a similar name is often what a config provider reads.
+ * Returns whether the broker must refuse to start if an environment variable looks like a typo of this setting. That applies to security
+ * settings other than passwords. A missing password leaves nothing unprotected, and config providers often read variables with similar
+ * names.
  */
 const isGuardVariable = (key: string): boolean => isGuard(key) && !key.endsWith(".password");
 

@@ -59,8 +59,8 @@ function checkBody(bytes: Uint8Array, schema: z.ZodType | undefined): string | n
   if (!isUtf8(bytes)) throw new ApiProblem(400, "invalid-request", "the body is not UTF-8");
   const text = new TextDecoder().decode(bytes);
   const value = tryParseJson(text);
-  // A body that is not valid JSON is passed on unchanged if the route expects JSON, because the router reports that error itself. So is a
-  // body of only white space.
+  // If the route expects JSON, pass an invalid body on unchanged, because the router reports that error itself. A body of only white space
+  // is passed on for any route.
   if (value === undefined && (schema !== undefined || text.trim() === "")) return text;
   if (schema !== undefined) return dropIgnoredFields(schema, value) ? stringify(value) : text;
   // This route takes no body. `{}` and `null` are still accepted, because some clients send an empty object with every request.

@@ -101,8 +101,8 @@ export class Fields {
 }
 
 /**
- * Collects up to `most` JSON fragments from `steps`, a generator that splits a large body. It lets the event loop run now and then. An
- * undefined item from `steps` is no fragment, but only an opportunity for such a pause.
+ * Collects up to `most` JSON fragments from `steps`, a generator that splits a large body. It lets the event loop run now and then. The
+ * generator may also yield undefined, only to allow such a pause.
  */
 export async function takePieces(clock: Clock, steps: Iterable<Buffer | undefined>, most: number): Promise<Buffer[]> {
   const slices = new TimeSlices(clock, "an import");

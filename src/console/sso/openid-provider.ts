@@ -69,7 +69,7 @@ export class OpenIdProvider {
     });
   }
 
-  /** Checks the provider for `weir doctor`. It checks the signing keys and the client's secret too. */
+  /** Checks for `weir doctor` that the OpenID provider responds, publishes signing keys, and accepts the client secret. */
   check(): Promise<void> {
     return this.#withClient(async (client) => {
       const answer = await this.#fetch(client.serverMetadata().jwks_uri ?? "", { method: "GET", headers: {}, body: undefined });

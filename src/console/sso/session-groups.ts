@@ -5,8 +5,9 @@ import { readAcls } from "../../security/acl-store.ts";
 import { GROUP_PREFIX, type TokenGroups } from "../../security/sasl/token-groups.ts";
 
 /**
- * The maximum bytes of the user's name and groups as JSON. The cookie is a third longer. Browsers drop a cookie of more than 4 KiB, and
- * nginx by default rejects a response whose headers together exceed that. About 50 group ids of Microsoft Entra ID fit.
+ * The maximum size of the user's name and groups as JSON, in bytes. The session cookie that holds them is a third larger. Browsers drop a
+ * cookie of more than 4 KiB, and nginx by default rejects a response with more than 4 KiB of headers. About 50 group ids of Microsoft Entra
+ * ID fit.
  */
 const ROOM_BYTES = 2000;
 

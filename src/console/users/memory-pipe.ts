@@ -25,7 +25,7 @@ class PipeEnd implements TransportConnection {
   events!: ConnectionEvents;
   readonly #clock: Clock;
   readonly #arrived: Uint8Array[] = [];
-  /** Each end has its own pool, so memory never passes from one user to another. */
+  /** Each end of the pipe has its own buffer pool, so that a buffer with one user's data is never reused for another user. */
   readonly #pool: BufferPool;
   /** Maps each chunk to its pooled buffer. */
   readonly #pooled = new WeakMap<Uint8Array, Uint8Array>();

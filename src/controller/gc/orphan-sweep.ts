@@ -78,9 +78,9 @@ export class OrphanSweep {
       const planned = this.#planned.get(epoch);
       if (planned !== undefined && (planned.isLast || firstAtMs === undefined)) continue;
       const pauseMs = firstAtMs === undefined ? this.#getFirstPauseMs() : getSecondSweepPauseMs(firstAtMs, sweepIntervalMs, clock);
-      // For each broker epoch that has ended, the bucket is normally searched twice for objects that were uploaded but never recorded in
-      // the metadata log. If `epoch` is undefined, the search covers all epochs. Such a search runs only once, because every epoch that
-      // ends later gets its own two searches.
+      // When a broker epoch has ended, the bucket is normally searched twice for its objects that the metadata log has never recorded. If
+      // `epoch` is undefined, the search covers all epochs, and runs only once. That is enough, because every epoch that ends later gets
+      // its own two searches.
       this.#planned.set(epoch, { dueMs: clock.monotonicMs() + pauseMs, isLast: epoch === undefined || firstAtMs !== undefined });
     }
     this.#sweeps.reschedule();
@@ -104,15 +104,15 @@ export class OrphanSweep {
     const swept = last.map((epoch) => ({ epoch, walParts: epoch === undefined ? [] : listUnsweptWriters(log.image, epoch) }));
     const isDone = (await this.#deleteOrphans(epochs)) && (await this.#note(swept, first));
     for (const [epoch, { isLast }] of due) {
-      // While the uncommitted objects of a broker epoch were being deleted, a metadata change may have cancelled or rescheduled that
-      // epoch's cleanup. Such an epoch is skipped here, so that its newer schedule is not overwritten.
+      // A metadata change may have cancelled or rescheduled this broker epoch's cleanup while its objects were being deleted. Skip the
+      // epoch then, so that its newer schedule is not overwritten.
       if ((this.#planned.get(epoch)?.dueMs ?? Number.POSITIVE_INFINITY) > clock.monotonicMs()) continue;
       const afterMs = isDone ? sweepIntervalMs : Math.min(graceMs, sweepIntervalMs);
       this.#planned.set(epoch, { dueMs: clock.monotonicMs() + afterMs, isLast: isLast || isDone });
     }
-    // Clearing the token makes `#plan` rebuild the schedule of searches for leftover objects. Normally it does so only when the list of
-    // ended broker epochs changes. But it also schedules epochs for which the metadata still has upload counters (`settled-counts.ts`), and
-    // the search that has just finished may have removed those counters.
+    // Force `#plan` to rebuild the schedule of searches for leftover objects, by clearing its cache token. Normally it rebuilds only when
+    // the list of ended broker epochs changes. But the schedule also depends on the upload counters in the metadata (`settled-counts.ts`),
+    // and this search may just have removed some.
     this.#token = undefined;
     this.#plan();
   }
@@ -138,8 +138,9 @@ export class OrphanSweep {
   }
 
   /**
-   * Records in the metadata log that the bucket was searched for the leftover objects of these broker epochs. The epochs in `first` have
-   * had the first of their two searches, and those in `last` the final one. Returns false if the recording may have failed.
+   * Writes to the metadata log that the bucket was searched for the leftover objects of some broker epochs. Each epoch is searched twice.
+   * `first` lists those that have had their first search, and `last` those that have had their final one. Returns false if the write may
+   * have failed.
    */
   async #note(last: readonly SweptEpoch[], first: readonly EndedEpoch[]): Promise<boolean> {
     const { log, channel, clock } = this.#deps;
@@ -184,8 +185,9 @@ function mayHaveParcels(image: ClusterImage): boolean {
 }
 
 /**
- * Returns the StartAfter key for the next LIST request in the search for objects that the metadata log has never recorded. A broker numbers
- * its objects, and reports below which number all are recorded or marked for deletion. The result skips those keys, which may be millions.
+ * Returns the StartAfter key for the next LIST request in the search for orphans, which are objects that the metadata log has never
+ * recorded. A broker numbers its objects, and reports a number below which every object is recorded or marked for deletion. The returned
+ * key skips those objects, because there may be millions.
  */
 function skipSettled(key: string, image: ClusterImage): string {
   const parsed = parseWriterKey(key);

@@ -3,9 +3,9 @@
  * takes a dead bucket out of the settings, the attempts to delete leftover objects there must stop. But the bucket may instead be in
  * another broker's `wal` setting, and be only temporarily unavailable.
  *
- * Each folder is normally searched for leftovers twice. The first search skips such a bucket. The second one retries it for 24 times
- * `sweep.interval.ms` (a day by default), and then gives up. It gives up at once if the error is permanent, such as denied access. Nothing
- * is deleted from a skipped bucket.
+ * Each key prefix is normally searched for leftovers twice. The first search skips such a bucket. The second one keeps retrying for 24
+ * sweep intervals (`sweep.interval.ms`), a day by default, and then gives up. It gives up at once if the error is permanent, such as denied
+ * access. Nothing is deleted from a skipped bucket.
  */
 import { keepTrouble } from "../../base/trouble.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";

@@ -1,9 +1,9 @@
 /**
  * Records that a failover has missed are saved under `rescued/` in the bucket (`rescue.ts`). This file deletes them when their topic is
- * deleted for good. All other saved records stay until an operator deletes them, because they may be the only copy.
+ * permanently deleted. All other saved records stay until an operator deletes them, because they may be the only copy.
  *
- * Their keys have only the topic's name, not its id. So the records stay while a topic of that name exists or can be undeleted. They also
- * stay while a topic exists that was made from one of that name, for example by an undeletion under another name.
+ * The object keys contain only the topic's name, not its id. So the records stay while a topic of that name exists or can be undeleted.
+ * They also stay while a clone of such a topic exists, for example after it was undeleted under another name.
  */
 import { PeriodicTasks } from "../../base/periodic.ts";
 import { SOURCE_NAMES } from "../../metadata/maps/topic-history.ts";

@@ -1,16 +1,17 @@
 /**
  * Chooses the broker that leads a new or moved partition.
  *
- * The partitions of a new topic go round-robin to all running brokers, so that each shares the topic's load. The partitions of a broker
- * that stops or fails are spread so that the other brokers end with an equal utilization. If loads are unknown or small, the number of
- * partitions decides.
+ * The partitions of a new topic go round-robin to all running brokers, so that each shares the topic's load. When a broker stops or fails,
+ * its partitions are spread so that the other brokers end up equally utilized. If loads are unknown or small, the number of partitions
+ * decides.
  *
- * Cordons take precedence over all this (`metadata/balance/marks.ts`). A broker that is leaving receives nothing. Any other cordoned broker
- * receives only partitions that no other broker can take, and a faulty broker is the last choice.
+ * Cordons, which keep partitions off a broker, take precedence over all this (`metadata/balance/marks.ts`). A broker that is leaving
+ * receives nothing. Any other cordoned broker receives only partitions that no other broker can take, and a faulty broker is the last
+ * choice.
  *
- * A topic that is bound to a zone gets the brokers of that zone, if there are any (`metadata/balance/home-zone.ts`). A broker that a client
- * has explicitly assigned overrides the zone. Other topics are spread over the zones, so that clients find partitions in their own zone.
- * New partitions go round-robin to the zones (`zone-rotation.ts`). Moved partitions stay in their zone until its brokers are full.
+ * A topic that is bound to a zone gets the brokers of that zone, if there are any (`metadata/balance/home-zone.ts`). A client's explicit
+ * replica assignment overrides the zone. Other topics are spread over the zones, so that clients find partitions in their own zone. New
+ * partitions go round-robin to the zones (`zone-rotation.ts`). Moved partitions stay in their zone until its brokers are full.
  *
  * Only brokers with the status "serving" receive partitions (`metadata/broker-status.ts`). The metadata log learns late that a broker has
  * died, so the controller also leaves out every broker that has not just responded to it (`../absence.ts`).
@@ -42,8 +43,8 @@ type Room = ReadonlyMap<number, number> | undefined;
  */
 const RUNS_PER_BROKER = 64;
 /**
- * If the brokers' loads are unknown, a broker counts as full when it leads 4/3 of the average number of partitions per broker. The reason
- * is that autoscalers aim for an average utilization of 60 %, and a broker is full at 80 % (FULL_USE).
+ * If the brokers' loads are unknown, a broker counts as full when it leads 4/3 of the average number of partitions. The ratio is 80 % to 60
+ * %: a broker is full at a utilization of 80 % (FULL_USE), and autoscalers aim for an average of 60 %.
  */
 const FULL_COUNT = 4 / 3;
 
@@ -58,7 +59,10 @@ export class PartitionPlacer {
   /** How many partitions of each topic each broker leads, by topic id and then by node id. */
   readonly #topicCounts = new Map<string, Map<number, number>>();
   readonly #loads: Loads | undefined;
-  /** The load of the partitions that were assigned to each broker so far in the metadata log entry that is being built, by node id. */
+  /**
+   * By node id, the load of the partitions that each broker has been assigned so far. It covers only the metadata log entry that is being
+   * built.
+   */
   readonly #placedWork = new Map<number, number>();
   /**
    * Caches how much of a leaving broker's load each other broker should take over. A topic can be pinned to a zone, which limits the
@@ -215,9 +219,9 @@ export class PartitionPlacer {
   }
 
   /**
-   * Narrows the candidates for a partition's new leader when the brokers' loads are unknown. Returns those of `near`, the candidates in the
-   * partition's current zone, that lead less than 4/3 of the average number of partitions. If there is none, it returns `brokers`, the
-   * candidates of all zones.
+   * Narrows the candidates for a partition's new leader when the brokers' loads are unknown. `brokers` has all candidates, and `near` those
+   * in the partition's current zone. Returns the brokers in `near` that lead fewer than 4/3 of the average number of partitions. If there
+   * are none, it returns `brokers`.
    */
   #narrowByNumber(near: readonly BrokerState[], brokers: readonly BrokerState[]): readonly BrokerState[] {
     const counts = this.#count();

@@ -185,7 +185,7 @@ export class GroupRoster {
   }
 
   /**
-   * Returns the bytes that must fit into the memory budget because a JoinGroup enlarges an existing member's subscription. Growth up to
+   * Returns how many more bytes of the memory budget an existing member's subscription needs after this JoinGroup. Growth up to
    * FREE_MEMBER_BYTES does not count. Returns 0 for a new member.
    */
   countJoinGrowth({ memberId, groupInstanceId, protocols }: JoinRequest): number {
@@ -194,8 +194,8 @@ export class GroupRoster {
   }
 
   /**
-   * Returns the bytes that must fit into the memory budget because the group leader's SyncGroup enlarges the assignments. Growth up to
-   * FREE_MEMBER_BYTES for each member does not count.
+   * Returns how many more bytes of the memory budget the assignments in the group leader's SyncGroup need, compared with the current ones.
+   * Growth up to FREE_MEMBER_BYTES for each member does not count.
    */
   countSyncGrowth({ memberId, assignments }: SyncRequest): number {
     if (memberId !== this.leaderId) return 0;
@@ -208,9 +208,9 @@ export class GroupRoster {
   }
 
   /**
-   * Saves memory by replacing each large subscription with a view of the same bytes in `record`, the group's stored record in
-   * __consumer_offsets. The record has the subscriptions in the order of the members. Any other view of an earlier record is replaced by a
-   * copy, because it would keep that whole record in memory.
+   * Saves memory by not keeping large subscriptions twice. `record` is the group's record in __consumer_offsets, and contains the
+   * subscriptions in the order of the members. Each large subscription is replaced by a view into it. Any remaining view into an older
+   * record is replaced by a copy, because it would keep that whole record in memory.
    */
   shareWith(record: Uint8Array, protocolName: string | undefined): void {
     let from = 0;

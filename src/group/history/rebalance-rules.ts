@@ -15,8 +15,8 @@ const MINUTE_MS = 60_000;
  */
 const TIMES = 3;
 /**
- * Three poll timeouts within this period are reported as a problem of the group. With the default `max.poll.interval.ms`, three of them
- * take more than 15 minutes.
+ * A group is reported if its members exceed `max.poll.interval.ms` three times within this period. With that setting's default, three
+ * timeouts take more than 15 minutes.
  */
 const SLOW_WINDOW_MS = 30 * MINUTE_MS;
 /**
@@ -37,8 +37,8 @@ const REJOIN_GAP_MS = 20_000;
 const REJOIN_TIMES = 6;
 const REJOIN_SPAN_MS = 45_000;
 /**
- * The minimum time for which a pattern of repeated rebalances stays reported after its last event. If its events were far apart, it stays
- * reported for twice their recent interval instead.
+ * A pattern of repeated rebalances stays reported for at least this long after its last event. If twice the recent interval between its
+ * events is longer, that applies instead.
  */
 const KEPT_MS = 3 * MINUTE_MS;
 
@@ -55,7 +55,7 @@ interface Link {
  */
 class Series {
   /**
-   * The time span of each of the last events, for example from a member's join to its departure. A span that overlaps the previous one is
+   * The start and end time of each recent event, for example a member's join and its departure. An event that overlaps the previous one is
    * left out, so members that ran at the same time count once.
    */
   readonly links: Link[] = [];
@@ -83,7 +83,9 @@ class Series {
     if (this.links.push(link) > FREQUENT_VISITS) this.links.shift();
   }
 
-  /** Whether the series has at least `count` non-overlapping events, and the last `count` have all ended within `spanMs`. */
+  /**
+   * Returns whether the series has at least `count` non-overlapping events, and the last `count` of them ended within a period of `spanMs`.
+   */
   hasLinks(count: number, spanMs = Number.POSITIVE_INFINITY): boolean {
     const first = this.links.at(-count);
     return first !== undefined && this.lastMs - first.endMs <= spanMs;

@@ -16,8 +16,9 @@ export interface PlacedGroup {
 }
 
 /**
- * The amounts that are added to a group's rank (`rankGroup`) if it has committed a partition's offset more than once, or if it has members.
- * The rank otherwise is the time of the last commit in milliseconds. Both amounts exceed any such time, so they outweigh it.
+ * Bonuses for a group's rank (`rankGroup`), which is otherwise the time of its last commit in milliseconds. REPEATED is for a group that
+ * has committed a partition's offset more than once, and HAS_MEMBERS for a group with members. Both exceed any timestamp, so they outweigh
+ * it.
  */
 const [REPEATED, HAS_MEMBERS] = [2 ** 48, 2 ** 50];
 

@@ -1,7 +1,7 @@
 /**
- * Decides whether to report the partitions of one topic in which a group's committed offset does not advance. It learns how long the group
- * usually takes to commit a record. So a retry topic with a delay of ten minutes gets no warning, but a consumer that used to commit within
- * seconds does. No IO. `nowMs` is monotonic.
+ * Detects that a group's committed offsets in one topic have stopped advancing, and decides whether to report that. It learns how long the
+ * group usually takes to commit a record. So a retry topic with a delay of ten minutes gets no warning, but a consumer that used to commit
+ * within seconds does. It does no I/O. `nowMs` is monotonic.
  */
 import { type GroupFindingFields, STUCK_MS, UNCOMMITTED_MS } from "../../protocol/lag/lag-report.ts";
 import type { GroupHistory } from "../history/group-history.ts";
@@ -14,27 +14,27 @@ import { RETRYING_MS, Stall } from "./stall.ts";
  * committed offsets have advanced in this many measurements.
  */
 const HABIT_MOVES = 18;
-/** A group counts as committing promptly if its usual wait is known, and no record has waited this long for an offset commit. */
+/**
+ * A group counts as committing promptly if its usual time from a record's arrival to the offset commit is known, and no record has waited
+ * this long.
+ */
 const PROMPT_MS = 60_000;
 /**
- * The longest time that a group's committed offset has stood still counts as normal for that group, and is remembered for this long. It is
- * forgotten eventually, so that one outage does not hide all later ones. This period is over a week, so that the pause of a weekly job
- * stays normal.
+ * How long the longest pause in a group's offset commits is remembered. A pause up to that length counts as normal for the group. It is
+ * forgotten eventually, so that one outage does not hide all later ones. The period is over a week, so that the pause of a weekly job stays
+ * normal.
  */
 const HABIT_MS = 8 * 86_400_000;
-/**
- * A partition is reported as stuck only if the information on where its consumer fetches is at most this old. That information comes from
- * polling the brokers.
- */
+/** A partition is reported as stuck only if its consumer's fetch position is known from a poll of the brokers that is at most this old. */
 const PROBE_AGE_MS = 180_000;
 /**
- * Some applications wrongly commit the offset of the last record that they have read, instead of the next offset. After this many such
- * commits, it is taken to be that bug and no coincidence.
+ * Some applications wrongly commit the offset of the last record that they have read, instead of the next offset. A group that has done so
+ * this many times is assumed to have that bug.
  */
 const SHORT_COMMITS = 3;
 /**
- * How long a group must stay one record behind before that is reported as "commits-too-low". This applies once the group has committed the
- * last record's own offset, instead of the next one, SHORT_COMMITS times.
+ * Some applications wrongly commit the offset of the last record that they read, and so stay one record behind. A group that has done so
+ * SHORT_COMMITS times is reported as "commits-too-low" once it has been one record behind for this long.
  */
 const SHORT_MS = 45_000;
 /**
@@ -76,9 +76,9 @@ export class Progress {
   #longestWaitMs = 0;
   #longestWaitAtMs = 0;
   /**
-   * How old the oldest record was that the group's latest offset commits have passed. It shows the group's normal delay where the pauses
-   * between commits do not. For example, the offsets of a busy retry topic advance all the time, but only past records that are as old as
-   * the retry delay.
+   * The age of the oldest record that the group's latest offset commits have covered. It reveals the group's normal delay even if commits
+   * are frequent. For example, the offsets of a busy retry topic advance all the time, but only past records that are as old as the retry
+   * delay.
    */
   #lastAgeMs = 0;
   #shortCommits = 0;
@@ -180,8 +180,8 @@ export class Progress {
         return { kind: "rebalancing", ...found, clients: [{ clientId, host }], partitions, restarts: restarts.length, ...overdue };
       }
       case "stuck": {
-        // The report says that the wait is abnormally long only if the member is known to have stopped fetching new records. A member that
-        // keeps fetching may be a sink connector that commits only after a certain amount of data.
+        // Report the time without an offset commit as abnormally long only if the member is known to have stopped fetching new records. A
+        // member that keeps fetching may be a sink connector that commits only after a certain amount of data.
         const overdue = cause !== undefined && cause.kind !== "no-commit" && weigh(nowMs - position.stuckSinceMs!);
         return { kind, ...found, offset: retry?.offset ?? found.offset, partitions, ...(cause && { cause }), ...overdue };
       }

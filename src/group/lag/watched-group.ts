@@ -24,8 +24,8 @@ export const byUrgency = (left: TopicLag, right: TopicLag): number =>
   (right.rank ?? 0) - (left.rank ?? 0) || (right.lagMs ?? 0) - (left.lagMs ?? 0);
 
 /**
- * A topic that no member reads counts as abandoned this long after the group's last offset commit. Records that are deleted unread are then
- * no longer reported.
+ * A group counts as having abandoned a topic if no member reads it and the last offset commit is this old. From then on, nothing is
+ * reported when records are deleted before the group has read them.
  */
 const ABANDONED_MS = 86_400_000;
 /** Records that were deleted unread are reported for this long after the group has committed an offset beyond them. */

@@ -1,14 +1,14 @@
 /**
  * Tracks group members that may not know yet that their coordinator has moved away from this broker. A broker that is shutting down keeps
- * running while there are any. A client learns of the move only from its next request. If that request is to leave the group and the broker
- * has stopped, it would be lost.
+ * running while there are any. A client learns of the move only from its next request. If the broker had already stopped, a request to
+ * leave the group would be lost.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { MemberName, ShardTimes } from "./move-call.ts";
 
 /**
- * How long after a coordinator move a member is assumed not to know of it. That is longer than the default heartbeat interval of every
- * protocol.
+ * After a group's coordinator has moved, a member is assumed to be unaware of the move for this long. The time exceeds the default
+ * heartbeat interval of every group protocol.
  */
 export const STALE_MEMBER_MS = 6_000;
 
@@ -42,7 +42,10 @@ export class StaleMembers {
     });
   }
 
-  /** Stops tracking a member. Call it when a request of the member was rejected here, which has told it of the move. */
+  /**
+   * Stops tracking a member. Call it when this broker has rejected one of the member's requests, because the member then knows that its
+   * coordinator has moved.
+   */
   remove(partition: number, { groupId, memberId }: MemberName): void {
     const byGroup = this.#members.get(partition);
     const memberIds = byGroup?.get(groupId);

@@ -36,8 +36,8 @@ export interface Rewind extends TopicPartition {
 
 export class OffsetStore {
   /**
-   * Collects the offset commits that move an offset backwards, for the group's history. Nothing is collected while it is undefined. The
-   * code that sets it must also remove the entries.
+   * If this is set to an array, it collects the commits that move an offset backwards, for the group's history. The code that sets it must
+   * also empty it.
    */
   rewinds: Rewind[] | undefined;
   readonly #groups = new Map<string, Topics>();
@@ -99,8 +99,8 @@ export class OffsetStore {
   }
 
   /**
-   * Returns the names of deleted topics for which offsets were committed. `isGone` tells whether a topic name and id are those of a deleted
-   * topic. The caller must remove the offsets, because each topic is returned only once, unless another offset is stored for it.
+   * Returns the names of deleted topics for which offsets were committed. `isGone` says whether a topic has been deleted. The caller must
+   * remove those offsets, because a later call returns the topic again only if a new offset was stored for it.
    */
   takeTopics(isGone: (topic: string, topicId: string) => boolean): string[] {
     const found: string[] = [];

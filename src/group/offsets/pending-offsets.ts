@@ -30,7 +30,7 @@ function placeOf(groupId: string, { topic, partition }: TopicPartition): string 
 
 export class PendingOffsets {
   readonly #byProducer = new Map<number, ByPlace>();
-  /** The producers with a pending offset, for each group and partition. */
+  /** The pending offsets, by group and partition, and then by producer id. */
   readonly #byPlace = new Map<string, Map<number, PendingOffset>>();
   readonly #countByGroup = new Map<string, number>();
   #order = 0;

@@ -1,4 +1,7 @@
-/** The types of share groups (KIP-932). Members share partitions, so nothing is revoked before another member gets it. */
+/**
+ * The types of share groups (KIP-932). Several members can read the same partition, so a partition need not be revoked from one member
+ * before it is assigned to another.
+ */
 import type { Assignment } from "../consumer/consumer-group-types.ts";
 import type { ClientIdentity, ClientZone } from "../group-types.ts";
 import type { Change, GroupEpoch, Member } from "../members/member-types.ts";
@@ -71,6 +74,6 @@ export interface SharePartition {
 
 export interface NewStart extends SharePartition {
   readonly name: string;
-  /** The new start offset. With NO_START, `share.auto.offset.reset` decides. */
+  /** The share-partition's new start offset. If it is NO_START, the setting `share.auto.offset.reset` decides where delivery begins. */
   readonly startOffset: number;
 }

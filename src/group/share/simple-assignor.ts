@@ -1,7 +1,8 @@
 /**
- * The assignor `simple` of share groups (KIP-932). With M members and P partitions, each partition goes to ceil(M / P) members, and the members'
- * counts differ by at most one. Members keep what they have where that allows it. If subscriptions differ, this holds for each topic on its own.
- * With known zones, `../zones/local-partitions.ts` then exchanges partitions between members.
+ * The `simple` assignor of share groups (KIP-932). With M members and P partitions, each partition goes to ceil(M / P) members, and the
+ * members' partition counts differ by at most one. Within these rules, members keep their partitions. If subscriptions differ, the rules
+ * apply to each topic separately. If the members' zones are known, `../zones/local-partitions.ts` then exchanges partitions between
+ * members.
  */
 import type { Assignment } from "../consumer/consumer-group-types.ts";
 import type { Zones } from "../zones/group-zones.ts";

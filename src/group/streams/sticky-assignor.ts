@@ -113,9 +113,10 @@ function assignActive(tasks: readonly Task[], threads: readonly Thread[]): void 
     placed.add(task);
   };
 
-  // First, members keep their previous active tasks as far as they have room. A member with too many gives up first the tasks whose state
-  // is also on a process that has too few tasks, and then those whose input is in another zone. Otherwise it keeps a similar share of each
-  // subtopology.
+  // First, members keep their previous active tasks as far as they have room. A member with too many gives up tasks in this order:
+  // 1. tasks whose state is also on a process that has too few tasks;
+  // 2. tasks whose input is in another zone;
+  // 3. other tasks, so that it keeps a similar fraction of each subtopology.
   const needy = new Set(threads.filter(({ member }) => member.previous.active.size < share).map(({ process }) => process));
   const isWanted = ({ id, warm }: Task): number =>
     Number(warm.some(({ member, process }) => needy.has(process) && !member.previous.active.has(id)));
@@ -133,10 +134,10 @@ function assignActive(tasks: readonly Task[], threads: readonly Thread[]): void 
 
 /**
  * Returns a sort key for each task, so that a thread with too many tasks keeps a similar fraction of each subtopology. Tasks with low keys
- * are kept first. A thread's task number i (from 0) in a subtopology of n tasks gets (i + 0.5) / n.
+ * are kept first. If a subtopology has n tasks in all, a thread's tasks in it get the keys 0.5/n, 1.5/n, and so on.
  *
- * For example, a thread has 2 tasks of a subtopology of 4 (keys 1/8, 3/8), and 3 tasks of a subtopology of 6 (1/12, 3/12, 5/12). If it may
- * keep three tasks, it gives up one of each subtopology.
+ * For example, a thread has 2 of one subtopology's 4 tasks (keys 1/8, 3/8), and 3 of another's 6 (1/12, 3/12, 5/12). If it may keep three
+ * tasks, it gives up one of each subtopology.
  */
 function listShares(tasks: readonly Task[]): ReadonlyMap<Task, number> {
   const shares = new Map<Task, number>();

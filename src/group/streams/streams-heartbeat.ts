@@ -1,8 +1,8 @@
 /**
  * Turns a StreamsGroupHeartbeat into records to write and a response. It changes nothing itself.
  *
- * The member is created or updated. The group's epoch rises if members, topics or settings have changed. A new target is computed unless a
- * delay applies. Then the member goes one step towards its target.
+ * The records create or update the member. The group's epoch is incremented if members, topics or settings have changed. A new target
+ * assignment is computed, unless a delay applies. Then the member's assignment moves one step towards that target.
  */
 import { findFull, isTargetDue, memberTombstones, takePlace } from "../members/member-plans.ts";
 import { isRefusal, LEFT_STATIC_EPOCH, type Plan, type Refusal, refuse } from "../members/member-types.ts";
@@ -56,7 +56,7 @@ interface Beat {
   readonly context: StreamsContext;
   readonly topology: Topology;
   readonly configured: ConfiguredTopology;
-  /** The member before this heartbeat. A static member may have had another id then. */
+  /** The member's state before this heartbeat. A returning static member may have had another member id then. */
   readonly before: StreamsMember;
   readonly subscription: StreamsSubscription;
   readonly taskOffsets: TaskOffsets;
@@ -131,7 +131,7 @@ function describeEpoch(group: StreamsGroup, topology: Topology, configured: Conf
 
 /** Returns the group's epoch after this heartbeat. */
 function planEpoch({ group, request, context, topology, configured, before, subscription, changes }: Beat): number {
-  // A static member may return with another address or client id without a rebalance.
+  // When a static member returns with another address or client id, that alone causes no rebalance.
   const essentials = (all: StreamsSubscription) =>
     request.instanceId === undefined ? all : [all.topologyEpoch, all.rackId, all.clientTags, all.processId];
   // A returning static member may take the member id of another member. That member's tasks then need a new owner, so the group rebalances.
@@ -240,8 +240,8 @@ function answerMember(beat: Beat, member: StreamsMember, owned: Tasks | undefine
     memberEpoch: member.progress.epoch,
     statuses,
     assigned: request.memberEpoch === 0 || hasOtherTasks || isUnaware ? member.progress.assigned : undefined,
-    // The epoch of the list of interactive query endpoints rises if this heartbeat changes that list. As in Kafka, the heartbeat that
-    // creates the group is answered with epoch 0.
+    // The list of endpoints for interactive queries has its own epoch. It is incremented if this heartbeat changes the list. As in Kafka,
+    // the heartbeat that creates the group is answered with epoch 0.
     endpointsEpoch: group.endpointsEpoch + Number(changesEndpoints && group.topology !== undefined),
     endpoints: needsEndpoints ? listEndpoints([...listOthers(beat), member], beat.topology, context.getTopic) : undefined,
     missingTopics: configured.missingTopics,
@@ -273,8 +273,8 @@ export function planRemoval(group: StreamsGroup, members: readonly StreamsMember
 }
 
 /**
- * Returns the record for a static member that leaves temporarily. It keeps its tasks for one session timeout. Their assignment epochs
- * become 0, so that the member that replaces it may commit their offsets from its first epoch on.
+ * Returns the record for a static member that leaves temporarily. The member keeps its tasks for one session timeout. The tasks' assignment
+ * epochs are reset to 0, so that the returning instance may commit their offsets with any member epoch.
  */
 export function planStaticLeave({ memberId, progress }: StreamsMember): StreamsChange[] {
   const assigned = { ...progress.assigned, active: new Map(Array.from(progress.assigned.active.keys(), (task) => [task, 0])) };

@@ -51,7 +51,7 @@ export function listTopics(image: ImageView, link: Link): NamedTopic[] {
     .sort((left, right) => (left.name < right.name ? -1 : 1));
 }
 
-/** Returns the topics that match the patterns. Throws a Trouble if a pattern matches none. */
+/** Returns the topics that match the patterns. Throws the error "link-no-match" if a pattern matches none. */
 export function chooseTopics<Topic extends { readonly name: string }>(
   link: Link,
   topics: readonly Topic[],
@@ -78,9 +78,9 @@ export function groupCopies(copies: readonly PartitionCopy[]): Map<string, Parti
 }
 
 /**
- * Returns a linked topic's log start offsets, as its partition leaders have reported them, for the metadata entry of its promotion or
- * failover. Copying ends with that entry, so the leaders need these offsets to finish deleting the records that the source cluster has
- * deleted. The result is `{}` if the metadata already has those offsets.
+ * Returns the log start offsets that a linked topic's leaders have reported. They are stored in the metadata entry that promotes the topic
+ * or fails it over. Copying ends with that entry, so the leaders need these offsets to finish deleting the records that the source cluster
+ * has deleted. The result is `{}` if the metadata already has those offsets.
  */
 export function findStarts(image: ImageView, { topicId, partitionCount }: NamedTopic, copies: readonly PartitionCopy[]) {
   const startOffsets = Array.from({ length: partitionCount }, () => 0);

@@ -1,4 +1,7 @@
-/** Checks that each broker of this cluster can connect to each broker of a link's source, with its own properties file. */
+/**
+ * Checks that each broker of this cluster can connect to each broker of a cluster link's source. Each broker uses its own copy of the
+ * link's properties file.
+ */
 
 import { keepTrouble } from "../../base/trouble.ts";
 import { peerCall } from "../../peer/peer-call.ts";

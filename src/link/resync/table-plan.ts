@@ -30,7 +30,10 @@ export interface DivergedPartition extends Divergence {
   readonly partition: number;
   readonly logStartOffset: number;
   readonly endOffset: number;
-  /** The resynced topic keeps this cluster's records below this offset, and fetches the rest from the source. */
+  /**
+   * The offset at which the resync splits the partition. This cluster's records below it are kept, and the rest is fetched again from the
+   * cluster link's source.
+   */
   readonly forkEnd: number;
 }
 
@@ -61,8 +64,8 @@ const SHOWN_PARTITIONS = 5;
 export function planTable(given: TableCase): TablePlan {
   const { table, partitions, hasEarlyBroker } = given;
   const isAppend = table.mode === "append";
-  // These are the partitions from which the resync removes records that the table may have rows for. If the table is enabled, a partition
-  // counts even if the table has not read those records yet, because it may read them before the resync ends.
+  // Find the partitions in which the resync removes records that may already be rows of the Iceberg table. If the table is enabled, include
+  // records that it has not read yet, because it may read them before the resync ends.
   const cut = partitions.filter(
     ({ cutsRecords, partition, offset }) => cutsRecords && (table.isOn || getOffset(table, partition) > offset),
   );
@@ -105,8 +108,8 @@ function planContinuation({ table, partitions, isCompacted, acceptsLoss }: Table
     const ranges = describeRanges(deleted, ({ offset, sourceStart }) => [offset, sourceStart]);
     const gap = `table ${table.name} misses what the source has deleted by now (${ranges})`;
     const message = table.mode === "append" ? gap : `${gap}, so it may keep rows that were changed or deleted`;
-    // The source has deleted records that the table never read. An upsert table normally stops at missing offsets, but would not notice
-    // these, because the resynced topic covers them. So the user must accept the loss now.
+    // The source has deleted records that the table never read. An upsert table normally stops at missing offsets. It would not notice this
+    // gap, because the resynced topic's offset range includes it. So the user must accept the loss now.
     if (table.mode !== "append" && !acceptsLoss) throw lossNotAccepted(message, "turn the table off and drop it first");
     warnings.push({ code: "link-table-gap", message });
   }
@@ -127,9 +130,10 @@ function planContinuation({ table, partitions, isCompacted, acceptsLoss }: Table
 function describeRebuildLoss({ table, partitions, isCompacted }: TableCase): string | undefined {
   const findStart = ({ logStartOffset, sourceStart, forkEnd }: DivergedPartition) =>
     Math.max(sourceStart, forkEnd > 0 ? logStartOffset : 0);
-  // Finds the partitions where a rebuilt table would lack old rows. That has two causes. Either the resynced topic will start above offset
-  // 0, because this cluster or the source has deleted old records. Or this log has deleted records beyond the divergence point, so even the
-  // topic that preserves its former records lacks them.
+  // Find the partitions in which a rebuilt table would lack old rows. There are two cases:
+  // - The resynced topic will start above offset 0, because this cluster or the source has deleted old records.
+  // - This cluster has deleted records beyond the offset at which the two logs diverge. Then even the topic that keeps this cluster's
+  //   records from before the resync lacks them.
   const deleted = partitions.filter((each) => (findStart(each) > 0 && each.endOffset > 0) || each.logStartOffset > each.offset);
   if (deleted.length > 0) {
     const ranges = describeRanges(deleted, (each) => [0, Math.min(each.endOffset, Math.max(findStart(each), each.logStartOffset))]);

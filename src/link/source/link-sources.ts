@@ -26,8 +26,8 @@ export class LinkSources implements Sources {
   open(link: SourceAddress): KafkaClient {
     const { name, from, sourceClusterId } = link;
     const { transport, clock, random, version: softwareVersion, nodeId, ownClusterId } = this.#options;
-    // A new link must not have both a `--from` address and a file. An existing link keeps using its address, so that it goes on working
-    // while its file is being distributed to the brokers.
+    // A new link must not have both a `--from` address and a settings file. An existing link keeps using its `--from` address, so that it
+    // goes on working while a settings file is being distributed to the brokers.
     if (from !== null && sourceClusterId === undefined) this.refuseFromBesideFile(name);
     const readSettings = (): SourceSettings =>
       from === null ? this.files.read(name) : { ...getLinkDefaults(name), bootstrap: parseBootstrap(from, "--from") };

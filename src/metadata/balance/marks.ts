@@ -6,7 +6,7 @@
  * | `leaving`  | the broker, when it begins to leave           | no partitions                                       |
  * | `operator` | `weir cluster drain --keep-empty`             | only partitions that no other broker can take       |
  * | `slow`     | the balancer                                  | as with `operator`, and its capacity counts as half |
- * | `notice`   | it or a neighbour, after a cloud's warning    | as with `operator`                                  |
+ * | `notice`   | the broker or a neighbour, on a cloud warning | as with `operator`                                  |
  *
  * The four marks below report faults (`cluster/fitness/`). A broker with one of them is chosen only after the `operator`, `slow` and
  * `notice` brokers. A release ignores a mark that it does not know.
@@ -46,8 +46,8 @@ export const BROKER_MARKS = new MetadataMap<readonly [nodeId: number, mark: Mark
 });
 
 /**
- * A mark is a flag, such as "slow", that cordons a broker so that partitions are kept away from it. Returns the wall-clock time at which
- * the given mark expires, or Infinity if it never does. Returns undefined if the broker does not have that mark in the given broker epoch.
+ * Returns the wall-clock time at which a broker's mark expires, or Infinity if it never does. A mark is a flag, such as "slow", that keeps
+ * partitions away from the broker. Returns undefined if the broker does not have that mark in the given broker epoch.
  */
 export function readMarkEnd(source: ConfigSource, { nodeId, brokerEpoch }: Registration, mark: Mark): number | undefined {
   const stored = BROKER_MARKS.get(source, [nodeId, mark]);
@@ -76,9 +76,9 @@ export function isFaulty(source: ConfigSource, broker: Registration): boolean {
 }
 
 /**
- * Returns whether the broker is cordoned, so that it gets no partitions, because of a confirmed fault. A new broker whose advertised
- * address has not been reached yet ("unproven") does not count. That address will most likely work soon, so a faulty broker may still hand
- * its partitions to the new one.
+ * Returns whether the broker has a mark for a confirmed fault, which keeps partitions away from it. The mark "unproven" does not count. It
+ * only says that a new broker's advertised address has not been reached yet. That address will most likely work soon, so a faulty broker
+ * may still hand its partitions to the new one.
  */
 export function isProvenFaulty(source: ConfigSource, broker: Registration): boolean {
   return FAULT_MARKS.some((mark) => mark !== "unproven" && hasMark(source, broker, mark));
@@ -99,8 +99,8 @@ export function markNote({ nodeId, brokerEpoch }: Registration, mark: Mark, unti
 }
 
 /**
- * Returns the metadata records that remove all cordons of a broker. A broker that forwards requests to other zones also stores a list of
- * the leaders that it cannot reach (`unreached.ts`). That list is stored with the cordons, so the records remove it too.
+ * Returns the metadata records that remove all of a broker's marks, the flags that keep partitions away from it. They also remove the list
+ * of leaders that the broker cannot reach as a zone proxy (`unreached.ts`), because that list is stored with the marks.
  */
 export function markRemovals(source: ResourceSource, nodeId: number): MetadataRecord[] {
   return BROKER_MARKS.listRemovals(source, (resource) => resource === String(nodeId));

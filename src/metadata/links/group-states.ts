@@ -16,9 +16,9 @@ export function isFollowed(state: GroupTopicState | undefined): boolean {
 
 export function getGroupState(source: ConfigSource, entry: LinkedGroup | undefined, topicId: string): GroupTopicState | undefined {
   if (entry?.topics !== undefined) return entry.topics[topicId];
-  // Release 0.1.3 stores one state for each consumer group that a cluster link copies, not one for each of the group's topics. Its state
-  // "moved" says that the group now consumes from this cluster, but not which topics. So undefined is returned in that case, and the caller
-  // must look at the group's committed offsets.
+  // This entry was written by release 0.1.3, which stores one state for the whole group instead of one for each topic. Its state "moved"
+  // does not say which topics the group now consumes from this cluster. So return undefined for it. The caller must then look at the
+  // group's committed offsets.
   if (entry?.state !== "copying" || LINKED_TOPICS.get(source, topicId)?.link !== entry.link) return undefined;
   return entry.mayRewind ? "resynced" : "copying";
 }

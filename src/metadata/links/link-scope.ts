@@ -1,8 +1,8 @@
 /**
- * Decides which tenants a cluster link may change. A link into a tenant changes only that tenant.
+ * Decides which tenants a cluster link may change. A link that copies into one tenant (`Link.tenant`) changes only that tenant.
  *
- * Any other link may change what belongs to no tenant, and the tenants that count as its own. Those are the tenants in `Link.tenants`, and
- * the tenants whose prefix begins one of its topic patterns. For example, a pattern that begins with `shop.` includes the tenant `shop`.
+ * Any other link may change what belongs to no tenant. It may also change the tenants in `Link.tenants`, and those that its topic patterns
+ * name by their prefix. For example, a pattern that begins with `shop.` includes the tenant `shop`.
  */
 import type { ImageView } from "../cluster-metadata.ts";
 import type { ConfigSource, ResourceSource } from "../maps/metadata-map.ts";
@@ -39,8 +39,8 @@ export function listOtherTenants(source: ResourceSource, link: LinkScope): strin
 }
 
 /**
- * Caches, for each cluster link, the prefixes of its topic names that could name a tenant, such as `shop` for `shop.orders`. The cache key
- * is a token object that is replaced whenever the state of any linked topic changes, so such a change empties the cache.
+ * Caches each cluster link's possible tenant names, such as `shop` for the topic `shop.orders`. The outer key is an object that is replaced
+ * whenever the state of any linked topic changes, so such a change empties the cache.
  */
 const TOPIC_PREFIXES = new WeakMap<object, Map<string, ReadonlySet<string | undefined>>>();
 

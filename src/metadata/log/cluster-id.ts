@@ -36,8 +36,8 @@ export interface ClusterIdOptions extends FindClusterIdOptions {
   /** The cluster id, if the caller has already looked it up in the bucket. Passing it saves one request. */
   readonly found?: FoundClusterId | undefined;
   /**
-   * The setting `cluster.id`. The bucket normally stores the cluster's id in the object `weir.cluster`. If that object is lost and the
-   * setting matches the id of the cluster whose data is in the bucket, the object is created again.
+   * The setting `cluster.id`. It can repair a lost `weir.cluster`, the object that stores the cluster's id. That object is created again if
+   * the bucket has the data of a cluster with this id.
    */
   readonly askedId?: string | undefined;
   readonly onRestored?: (clusterId: string) => void;

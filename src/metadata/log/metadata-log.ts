@@ -1,12 +1,13 @@
 /**
- * One broker's view of the metadata log. It follows the log, keeps the image in memory, and proposes the next entry (slot).
+ * One broker's view of the metadata log. It follows the log, keeps the resulting cluster metadata (the image) in memory, and proposes the
+ * next entry (slot).
  *
- * An entry is applied only after two checks. First, the broker reads the floor, below which entries are obsolete (`floor.ts`). If it has
- * fetched entry 41 and the floor is 301, it discards the entry and loads a snapshot. Second, the entry must produce the image hash that it
- * states.
+ * An entry is applied only after two checks. First, the broker reads the floor, the number below which entries are obsolete (`floor.ts`).
+ * If it has fetched entry 41 and the floor is 301, it discards the entry and loads a snapshot. Second, each entry states a hash, which the
+ * image must have after the entry is applied.
  *
- * Proposals and changes of the image run one at a time. The requests that fetch entries run outside that queue, so a hanging read blocks
- * neither.
+ * Proposals and changes of the image run one at a time, in a queue. Entries are fetched outside that queue, so a hanging read does not
+ * block it.
  */
 
 import { AssertionFailure, assert } from "../../base/assert.ts";
@@ -57,8 +58,8 @@ export interface Proposal {
 }
 
 /**
- * How far a broker has seen the metadata log: the number of the last entry (`slot`), and of the newest object in `meta/floor/`
- * (`floorStep`). The broker later checks that the bucket has not lost those objects.
+ * How far a broker has seen the metadata log. `slot` is the number of the last entry. `floorStep` is the number of the newest object in
+ * `meta/floor/`, which says up to where old entries are obsolete. The broker later checks that the bucket has not lost these two objects.
  */
 export interface LogMark {
   readonly slot: number;
@@ -132,8 +133,8 @@ export class MetadataLog {
 
   /**
    * Checks whether the bucket has lost a part of the metadata log that this broker saw earlier. Returns the key of a missing object that no
-   * broker can have deleted, or undefined if there is none. For example, a missing entry 40 is a loss if only the entries below 31 were
-   * declared obsolete. If those below 41 were, it was deleted on purpose.
+   * broker can have deleted, or undefined if there is none. For example, suppose that entry 40 is missing. If only the entries below 31
+   * were declared obsolete, it is lost. If the entries below 41 were declared obsolete, it was deleted on purpose.
    */
   async findLoss({ slot, floorStep }: LogMark): Promise<string | undefined> {
     if ((await this.#store.head(slotKey(slot))) !== undefined) return undefined;
@@ -148,7 +149,7 @@ export class MetadataLog {
     return { [Symbol.dispose]: () => void this.#listeners.splice(this.#listeners.indexOf(listener), 1) };
   }
 
-  /** Reads and applies every log entry that exists now. Rejects with a Trouble. */
+  /** Reads and applies every metadata log entry that exists now. Rejects if the log cannot be read. */
   readToEnd(firstWindow = 1): Promise<void> {
     return this.#reads.run(() => this.#readToEnd(firstWindow));
   }
@@ -193,11 +194,10 @@ export class MetadataLog {
   }
 
   /**
-   * Polls for new metadata log entries when the object store is slow. It fetches them with GET at once, instead of checking with HEAD
-   * first, which saves a round trip.
+   * Polls for new metadata log entries when the object store is slow. It saves a round trip by sending a GET at once, without a HEAD first.
    *
-   * A fetched entry cannot be applied while this broker's own PUT of an entry is in flight. So that the caller need not wait for that PUT,
-   * `onEnd` is first called with a copy of the metadata to which the newest entry is applied.
+   * A fetched entry cannot be applied while this broker's own PUT of an entry is in flight. The caller need not wait for that PUT: `onEnd`
+   * is called earlier, with a copy of the metadata that includes the newest entry.
    */
   pollSlowStore(onEnd: (preview: ImageDraft) => void): Promise<void> {
     return this.#readToEnd(SLOW_POLL_WINDOW, onEnd);
@@ -262,8 +262,9 @@ export class MetadataLog {
       // A poll that finds no new metadata log entry ends here. In theory the entry may be missing because it was deleted after a snapshot.
       // Checking that would cost another request in every poll, so `pollFloor` does it separately.
       if (onEnd !== undefined && found[this.#image.slot + 1 - first] === undefined && found.includes(undefined)) return;
-      // The bucket stores the number of the oldest valid metadata log entry (the floor). Older entries are replaced by a snapshot and must
-      // not be applied. The floor is read after the entries were fetched, because only that order proves that they were valid when fetched.
+      // The bucket stores the number of the oldest valid metadata log entry (the floor). Older entries have been replaced by a snapshot,
+      // and must not be applied. Read the floor after fetching the entries, because only that order proves that they were still valid when
+      // they were fetched.
       const floor = await this.#floor.read();
       if (floor > first) {
         await this.#enqueue(async () => {
@@ -290,8 +291,8 @@ export class MetadataLog {
   }
 
   /**
-   * Reads the metadata log at least up to the entry `slot`, which is known to exist. If this broker is writing an entry, it waits for that
-   * write first. That is often the very same entry, and then nothing needs to be read.
+   * Reads the metadata log at least up to the entry number `slot`, which is known to exist. If this broker is writing an entry, it first
+   * waits for that write. The entry being written is often `slot` itself, and then nothing needs to be read.
    */
   async #readFrom(slot: number): Promise<void> {
     await this.#queueTail;

@@ -1,12 +1,12 @@
 /**
- * Records which boot ids probably belong to the same machine, so that its WALs are found after a reboot. `MemberInfo.machineId` is a boot
- * id, and so changes at each boot.
+ * Records which boot ids probably belong to the same machine, so that the machine's WALs are found after a reboot. `MemberInfo.machineId`
+ * is a boot id, and so changes at each boot.
  *
  * 1. Brokers 1 and 2 run on a machine with the boot id A. The machine reboots, and gets the boot id B.
- * 2. Broker 1 registers from B with its old WAL. That shows that the disks of A are now at B, so the pair "A B" is stored.
- * 3. The brokers on B now also look for the WAL of broker 2 (`broker/search/rebooted-wals.ts`).
+ * 2. Broker 1 registers with the boot id B and its old WAL. So B has the disks that A had, and the pair "A B" is stored.
+ * 3. The brokers with the boot id B now also look for the WAL of broker 2 (`broker/search/rebooted-wals.ts`).
  *
- * The pair is kept while a broker is still registered from A.
+ * The pair is kept while any broker is still registered with the boot id A.
  */
 import { hasLeft } from "../broker-status.ts";
 import type { ImageDraft } from "../image-draft.ts";
@@ -25,9 +25,9 @@ export function isRebootOf(source: ConfigSource, formerId: string, machineId: st
 }
 
 /**
- * Returns the metadata records that update the set of known machine reboots when a broker registers. A reboot is added if the broker
- * returns with the same WAL and a new boot id. A reboot is dropped once one of its two boot ids has no registered broker left. `draft` must
- * be the metadata from before this registration.
+ * Returns the metadata records that update the known machine reboots when a broker registers. A reboot is stored as a pair of boot ids. It
+ * is added if the broker returns with the same WAL and a new boot id. It is dropped once no registered broker has one of the two ids.
+ * `draft` must be the metadata from before this registration.
  */
 export function listRebootNotes(draft: ImageDraft, nodeId: number, walId: string, machineId: string): readonly MetadataRecord[] {
   const before = [...REBOOTS.getTexts(draft, "").keys()];

@@ -21,7 +21,7 @@ export interface Obstacle {
   /** Names the existing topic, group or principal that blocks a new tenant, for an error message. Example: `the topic "shop.orders"`. */
   readonly what: string;
   /**
-   * True if the name that blocks a new tenant is that of a topic or group, which the tenant can adopt on request. False for a principal. An
+   * Whether the new tenant can adopt the blocking name on request. That is true for a topic or group, and false for a principal. An
    * existing principal cannot join a tenant, because it would lose its permissions and see topics and groups under other names.
    */
   readonly isAdoptable: boolean;
@@ -39,9 +39,8 @@ export function findPartitionExcess(source: RuleSource, topic: string, addedCoun
 }
 
 /**
- * Returns whether a config change would create a tenant although existing names already begin with the tenant's prefix, such as `shop.` for
- * the tenant `shop`. A principal with such a name always blocks the creation. A topic or group blocks it unless the tenant is set to adopt
- * existing ones.
+ * Returns whether a config change would create a tenant whose prefix is already in use, such as `shop.` for the tenant `shop`. A principal
+ * with that prefix always blocks the creation. A topic or group with that prefix blocks it unless the tenant is set to adopt existing ones.
  */
 export function isTenantObstructed(source: RuleSource, { resource, sets }: ConfigChange): boolean {
   if (resource.kind === "topic" || resource.type !== OwnResourceType.TENANT) return false;
@@ -60,8 +59,8 @@ export function findObstacle(source: RuleSource, { name, adopts }: Tenant): Obst
 }
 
 /**
- * Yields every principal that has a stored password, ACL or delegation token, or that administers a tenant other than `tenant`. Each comes
- * with words that say in an error message where it was found, such as "an ACL of".
+ * Yields every principal that has a stored password, ACL or delegation token, or that administers a tenant other than `tenant`. Each
+ * principal is paired with a phrase for error messages that says where it was found, such as "an ACL of".
  */
 function* listPrincipals(source: RuleSource, tenant: string): Generator<readonly [what: string, principal: string]> {
   const { USER, ACL, DELEGATION_TOKEN } = OwnResourceType;

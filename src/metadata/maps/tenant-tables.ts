@@ -10,7 +10,10 @@ import { findTenantOfName, TENANTS } from "./tenants.ts";
 
 const tryReadOwner = (table: string): string | undefined => /^([^_]+)_/.exec(table)?.[1];
 
-/** Returns an error if the table name and the topic do not belong to the same tenant. The result does not depend on which tables exist. */
+/**
+ * Returns an error if the topic may not use this table name, because the two do not belong to the same tenant. Only the name is checked,
+ * whether or not such a table exists.
+ */
 export function findForeignTableName(source: ConfigSource, topic: string, table: string): { cause: string; remedy: string } | undefined {
   const own = findTenantOfName(source, topic)?.name;
   const owner = TENANTS.get(source, tryReadOwner(table) ?? "")?.name;
@@ -22,8 +25,8 @@ export function findForeignTableName(source: ConfigSource, topic: string, table:
 }
 
 /**
- * A tenant owns the names that begin with its prefix. Finds an Iceberg table whose name has the prefix of `tenant`, but whose source
- * topic's name does not. Such a table blocks the creation of that tenant.
+ * Finds an Iceberg table that prevents the creation of `tenant`. The tenant would own that table, because the table's name has the tenant's
+ * prefix, but would not own the table's source topic.
  */
 export function findTableInTheWay(
   image: ConfigSource & Pick<ImageView, "topics">,

@@ -1,12 +1,12 @@
 /**
  * The tenants of the cluster. The tenant `shop` owns every topic, group, transactional id and user whose stored name begins with `shop.`.
- * Each principal `User:shop.NAME` is one of its members. An entry is stored as JSON, so a field must never change its name or its meaning.
+ * Each principal `User:shop.NAME` is one of its members. A tenant is stored as JSON, so a field must never change its name or its meaning.
  *
- * A deleted tenant keeps an entry, with logins disabled, until an operator releases its name. A certificate or a token may outlive its
- * tenant, and its holder must not then become an ordinary user outside all tenants.
+ * A deleted tenant stays in the metadata, with logins disabled, until an operator releases its name. A certificate or a token may outlive
+ * its tenant, and its holder must not then become an ordinary user outside all tenants.
  *
- * Topics, connections and schema versions each have a field `tenantName`. It is derived once from their own name, which never changes. But
- * a tenant with that name can be created or removed by any metadata log entry. So callers must not keep the result of `findTenant`.
+ * Topics, connections and schema versions each have a field `tenantName`, which is derived once from their name and never changes. But any
+ * metadata log entry can create or remove the tenant with that name. So callers must not cache the result of `findTenant`.
  */
 
 import { tryReadTenantName } from "../../config/topics/tenant-names.ts";

@@ -53,9 +53,10 @@ export function noteGrowth({ topicId, partitions }: TopicState, partitionCount: 
 }
 
 /**
- * Returns the metadata records that give a newly cloned topic the history of `source`, the topic that it is cloned from. The history is the
- * names of the topics that the records came from, and the last increase of the partition count. When a deleted topic is restored, `source`
- * is an internal clone that has no history stored. So the histories of the topics that `source` was cloned from are read too.
+ * Returns the metadata records that copy the history of the topic `source` to its new clone. The history has two parts: the names of the
+ * topics that the records came from, and the last increase of the partition count.
+ * When a deleted topic is restored, `source` is itself an internal clone, and has no history stored. So the histories of its own sources
+ * are read too.
  */
 export function inheritHistory(image: ConfigSource, source: TopicState, topicId: string): MetadataRecord[] {
   const ids = [source.topicId, ...(source.fork?.sources.map((each) => each.topicId).reverse() ?? [])];
@@ -68,8 +69,8 @@ export function inheritHistory(image: ConfigSource, source: TopicState, topicId:
 }
 
 /**
- * The metadata stores which topics a topic was cloned from, and when it last gained partitions. Returns the metadata records that erase
- * both for topics that were deleted and can no longer be restored.
+ * Returns the metadata records that erase the history of deleted topics that can no longer be restored. A topic's history says which topics
+ * it was cloned from, and when it last gained partitions.
  */
 export function forgetHistories(image: ResourceSource & { getTopicOrHidden(topicId: string): unknown }): MetadataRecord[] {
   return GROWTHS.listRemovals(image, (topicId) => image.getTopicOrHidden(topicId) === undefined);

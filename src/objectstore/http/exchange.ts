@@ -87,7 +87,7 @@ export class Exchange<Held extends Expiring> {
     }
   }
 
-  /** Converts a reply that the caller cannot use to a Trouble. */
+  /** Converts an unusable HTTP response of the object store to the error that the caller gets. */
   toTrouble({ status, headers, verdict }: Reply): Trouble {
     const isCreate = this.#operation === "createOnce";
     if (verdict === undefined) {
@@ -100,8 +100,8 @@ export class Exchange<Held extends Expiring> {
       return this.#make(this.#parts.credentials.hasWorked ? "store-credentials-expired" : "store-access-denied", detail, remedy);
     if (meaning === undefined && REDIRECTS.has(status))
       return this.#make("store-redirected", `to ${headers.get("location") ?? "nowhere"} (${detail})`, remedy);
-    // "perhaps-missing" means that either the object or the bucket does not exist. Reads and deletions resolve that earlier, so this is a
-    // write or a listing. Neither needs an existing object, so the bucket must be missing.
+    // "perhaps-missing" means that either the object or the bucket does not exist. Reads and deletions handle that case before they get
+    // here, so this request is a write or a listing. Neither needs an existing object, so the bucket must be missing.
     if (meaning === "perhaps-missing") return this.#make("store-no-bucket", detail, remedy);
     const isCode = meaning !== undefined && meaning !== "exists" && meaning !== "missing";
     return this.#make(isCode ? meaning : classifyStatus(status, isCreate), detail, remedy);

@@ -26,8 +26,8 @@ export class KeepWarm {
   }
 
   /**
-   * Calls `warmUp` every 5 s until the returned function is called, and until all other callers have done the same. Calling that function
-   * twice is harmless.
+   * Starts calling `warmUp` every 5 s, and returns a release function. The calls stop when every caller of `hold` has called its release
+   * function. Releasing twice is harmless.
    */
   hold(): () => void {
     const hold = {};

@@ -19,7 +19,7 @@ import { toFetchOptions } from "../../base/tls-options.ts";
 export interface HttpRequest {
   readonly method: string;
   readonly url: string;
-  /** The names are in lower case. */
+  /** The HTTP headers, with their names in lower case. */
   readonly headers: Readonly<Record<string, string>>;
 }
 

@@ -1,14 +1,14 @@
 /**
- * Objects in an S3 bucket, through the AWS SDK and the runtime's fetch.
+ * Stores objects in an S3 bucket, through the AWS SDK and the runtime's fetch.
  *
- * - Payloads are sent unsigned (hashing them costs more than sending them) but always with a checksum, which the server verifies. A whole
- *   GET is verified here (`s3-checksums.ts`).
- * - The SDK does not retry: retries belong to `retrying-store.ts`, which knows what may be repeated.
+ * - Payloads are sent unsigned, because hashing them costs more than sending them. But they always have a checksum, which the server
+ *   verifies. The GET of a whole object is verified here (`s3-checksums.ts`).
+ * - The SDK does not retry. Retries are left to `retrying-store.ts`, which knows which requests may be repeated.
  * - Credentials of the default chain are renewed without a restart (`http/renewed-credentials.ts`), and so is the session of a directory
  *   bucket (`s3-sessions.ts`).
- * - A broker's creates and reads, and a backup's copies, are sent without the SDK where that works (`direct/s3-direct.ts`). With
- *   `sdkOnly=true` in the URL, the store has no such client.
- * - Errors become troubles in `s3-errors.ts`, nowhere else.
+ * - Where possible, Weir's own HTTP client replaces the SDK when a broker creates or reads an object, or a backup copies one
+ *   (`direct/s3-direct.ts`). `sdkOnly=true` in the URL turns that off.
+ * - Only `s3-errors.ts` converts S3's errors to Weir's error type, `Trouble`.
  * - `http/server-store.ts` has the rules that all clouds share.
  */
 import {
@@ -64,7 +64,7 @@ export interface S3StoreOptions extends S3Place, StoreCallsOptions, Pick<S3Direc
   /** Whether creates and reads use Weir's own S3 client (`direct/s3-direct.ts`) where that works. The default is false. */
   readonly isDirect?: boolean;
   /**
-   * Whether `put` also uses Weir's own S3 client if `isDirect` is set. That avoids the copy of the body that `fetch` makes. The default is
+   * Whether `isDirect` also applies to `put`. Weir's own S3 client then sends the body, without the copy that `fetch` makes. The default is
    * false.
    */
   readonly isForCopies?: boolean;
@@ -227,8 +227,8 @@ export class S3Store extends ServerStore<S3Call> {
       this.deletesSingly = false;
       return kept;
     } catch (error) {
-      // A store may lack DeleteObjects, or allow fewer keys in it. Stores report that in many ways, so any rejection leads to single
-      // deletions.
+      // A store may lack DeleteObjects, or allow fewer keys in it. Stores report that in many ways, so after any rejection the objects are
+      // deleted one by one.
       if (!(error instanceof Trouble) || error.code !== "store-refused") throw error;
       this.deletesSingly = true;
       return this.deleteEach(keys, options, (key, left) => this.#deleteOne(key, left));
@@ -341,8 +341,8 @@ export class S3Store extends ServerStore<S3Call> {
         isMd5: this.#checksums.isMd5,
         credentialsWorked: credentials.hasWorked,
       });
-      // An error that was already a Trouble, such as that of a denied CreateSession, has its own advice for the operator. None is added to
-      // it.
+      // An error that Weir's own code has already classified, such as a denied CreateSession, has its own advice for the operator. Do not
+      // add any.
       if (trouble === failure.error && call?.isDirect !== true) return trouble;
       return call?.isDirect === true ? adviseOnDirectFailure(trouble) : adviseOnConditions(trouble, operation, this.#options);
     });

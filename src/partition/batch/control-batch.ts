@@ -1,6 +1,6 @@
 /**
- * Encodes and decodes control batches. Each has the marker that ends a producer's transaction in a partition (KIP-98), one record in
- * Kafka's bytes.
+ * Encodes and decodes control batches. Each has one record in Kafka's format: the marker that ends a producer's transaction in a partition
+ * (KIP-98).
  *
  *   record key:    int16 version (0), int16 type (0 abort, 1 commit)
  *   record value:  int16 version (0), int32 coordinator epoch
@@ -28,8 +28,8 @@ const KEY_AT = 5;
 const VALUE_AT = KEY_AT + 4 + 1;
 
 /**
- * A transaction marker gets its timestamp from the coordinator's commit time only if that is within this distance of this broker's clock.
- * This limits how far a coordinator's wrong clock can change the retention of a partition.
+ * A transaction marker takes the coordinator's commit time as its timestamp, unless that time differs from this broker's clock by more than
+ * this. So a coordinator with a wrong clock has only a limited effect on a partition's retention.
  */
 const MAX_COMMIT_DISTANCE_MS = 900_000;
 

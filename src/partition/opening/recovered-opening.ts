@@ -1,8 +1,9 @@
 /**
- * Opens the partitions that WAL recovery found data of, in the background: internal topics first, a few at a time. A request waits for the
- * same opening. Failures are retried with backoff. The WAL keeps a partition's data until it is open or its topic is deleted.
+ * Opens, in the background, the partitions for which WAL recovery has found data. It opens a few at a time, internal topics first. A
+ * request for such a partition waits until it is open. Failures are retried with backoff. The WAL keeps a partition's data until the
+ * partition is open or its topic is deleted.
  *
- * Neighbours: `partition-registry.ts` opens; the broker's readiness shows what is left.
+ * `partition-registry.ts` opens each partition. The broker's readiness shows how many are left.
  */
 
 import { type Backoff, drawPauseMs } from "../../base/backoff.ts";
@@ -18,8 +19,8 @@ import type { Lookup } from "../partition-registry.ts";
 export interface RecoveredOpeningOptions extends PeriodicOptions {
   readonly open: (topicId: string, partition: number) => Promise<Lookup>;
   /**
-   * Called for a partition that has records in the WAL, but that this broker no longer leads. Those records can be dropped, if the metadata
-   * log confirms that.
+   * Called for a partition that has records in the WAL, but that this broker no longer leads. Its records can be dropped if the metadata
+   * log confirms that the partition is no longer this broker's.
    */
   readonly drop: (id: StreamId) => void;
   readonly metadata: Pick<ClusterMetadata, "image">;
@@ -75,7 +76,9 @@ export class RecoveredOpening {
     return this.ended.promise;
   }
 
-  /** The number of recovered partitions that are not open yet, and the failure of one of them. */
+  /**
+   * The number of partitions with records from WAL recovery that are not open yet. If any failed to open, `trouble` is one of the errors.
+   */
   get left(): { readonly count: number; readonly trouble: Trouble | undefined } {
     return { count: this.leftCount, trouble: this.troubles.values().next().value };
   }

@@ -102,7 +102,7 @@ export async function readRegistration(request: RouteRequest, subject: string): 
   };
 }
 
-/** Reads a request for a new version that is an existing one with other tags and rules. Rejects with a RegistryError. */
+/** Parses a request to register a copy of an existing schema version, with changed tags and rules. Rejects with a RegistryError. */
 export async function readRetagging(request: RouteRequest, { subject, content }: Version): Promise<Registration> {
   const body = parseBody(request, TagsBody, "INVALID_SCHEMA");
   const merged = mergeAll([body.ruleSet ?? content.ruleSet, body.rulesToMerge]);

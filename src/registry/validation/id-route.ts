@@ -41,7 +41,10 @@ interface Question {
    * one is preferred, and is named in rejections.
    */
   readonly prefixes: readonly string[];
-  /** The prefix of the expected subject with RecordNameStrategy, before the record's name: a tenant's context such as ":.shop:", or "". */
+  /**
+   * With RecordNameStrategy, the expected subject is this prefix followed by the record's name. It is a tenant's context such as ":.shop:",
+   * or "".
+   */
   readonly scope: string;
   isUsable(version: Version): boolean;
 }
@@ -67,7 +70,7 @@ async function listNames({ state, getDecoder }: RouteRequest, { subject, content
   }
 }
 
-/** Finds the version whose subject is one of the prefixes, followed by the name of its record. */
+/** Finds the schema version whose subject consists of one of the `prefixes` and the name of a record type in that schema. */
 async function findByName(request: RouteRequest, versions: readonly Version[], prefixes: readonly string[]): Promise<Version | undefined> {
   // Check each distinct schema separately, because one id may stand for a different schema in each context.
   for (const same of Map.groupBy(versions, ({ digest }) => digest).values()) {

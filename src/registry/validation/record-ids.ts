@@ -28,9 +28,9 @@ export function openRecords(batch: Uint8Array, decompress: Decompress): Records 
 }
 
 /**
- * Calls `visit` with the schema id of each record's key or value (`part`), and skips records in which that is null. The id is undefined if
- * the bytes are not an id. `visit` must not iterate over records itself. `at` and `length` locate the header's value if the id is in a
- * header, and otherwise the key or value.
+ * Calls `visit` with the schema id of each record's key or value (`part`). Records with a null key or value are skipped. The id is
+ * undefined if the bytes do not hold a valid one. `at` and `length` give the position of the header's value if the id is in a header, and
+ * otherwise that of the key or value. `visit` must not iterate over records itself.
  */
 export function visitIds(
   { bytes, start, count }: Records,

@@ -14,14 +14,17 @@ import { getProperty } from "./contracts.ts";
 import { askDecoder, toSource } from "./sources.ts";
 
 export interface Problem extends Incompatibility {
-  /** The version of the old schema, or 0 if there is none. */
+  /** The version number of the earlier schema that the new one conflicts with, or 0 if the problem involves no earlier schema. */
   readonly version: number;
   readonly direction: Direction;
 }
 
 export interface Verdict {
   readonly level: Level;
-  /** The incompatibilities with the newest version that has any. This is empty if the schema is compatible. */
+  /**
+   * The incompatibilities between the new schema and the newest version that it is incompatible with. The list is empty if the schema is
+   * compatible.
+   */
   readonly problems: readonly Problem[];
 }
 

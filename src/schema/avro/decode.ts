@@ -44,8 +44,8 @@ class Decoder {
   readonly #maxOutputBytes: number;
   #outputBytes = 0;
   /**
-   * The only key of the Avro record or map that was decoded last. It is undefined unless that had exactly one member. In JSON, such an
-   * object could be mistaken for one that names a union branch, as in {"string": "a"}.
+   * If the last decoded Avro record or map had exactly one member, this is that member's key. In JSON, such an object could be mistaken for
+   * one that names a union branch, as in {"string": "a"}.
    */
   #onlyKey: string | undefined;
 

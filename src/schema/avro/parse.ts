@@ -32,7 +32,10 @@ const ORDERS = ["ascending", "descending", "ignore"];
 const NO_PROPERTIES: ExactObject = new Map();
 /** The maximum size of a `fixed` type, which is the length of the longest Java array. */
 const MAX_FIXED_SIZE = 2 ** 31 - 9;
-/** The maximum JSON depth of a schema. A record takes three levels, and the innermost field may have a deep default. */
+/**
+ * The maximum JSON depth of a schema. Each nested record takes three levels of JSON, and the innermost field may have a deeply nested
+ * default value.
+ */
 const MAX_JSON_DEPTH = 4 * MAX_DEPTH;
 
 export function parseSchema(text: string, references: readonly ReferencedSchema[]): AvroSchema {

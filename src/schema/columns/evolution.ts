@@ -1,13 +1,13 @@
 /**
  * Schema evolution of Iceberg tables: finds the column for each field of a record's schema, and adds or widens columns.
  *
- * The result depends only on names and types. Types that widen to each other, such as int and long, are one *family*. A field takes the
- * first of the columns `name`, `name__family`, `name__family_` and so on that does not exist yet or has the field's family. For example, if
- * `price` was a long and becomes a string, it gets the column `price__string`. No column changes its family or is removed. So once a field
- * has a column, it keeps it in all later schemas of the table.
+ * The result depends only on names and types. Types that widen to each other, such as int and long, are one *family*. A field tries the
+ * column names `name`, `name__family`, `name__family_` and so on. It takes the first that is unused or has the field's family. For example,
+ * if `price` was a long and becomes a string, it gets the column `price__string`. No column changes its family or is removed. So once a
+ * field has a column, it keeps it in all later schemas of the table.
  *
- * A decimal without a precision fits both a decimal column and a string column. It takes the older of those two. So the string column of a
- * table of release 0.2.0 stays in use, and the workers of both releases fill it alike.
+ * A decimal without a precision fits both a decimal column and a string column. If both exist, it takes the older one. So a string column
+ * that release 0.2.0 created for it stays in use, and that release and this one fill the column alike.
  */
 import type { Column } from "./buffers/column.ts";
 import type { NestedColumn } from "./buffers/nested.ts";
@@ -21,8 +21,8 @@ import type { ColumnType, Field, PrimitiveType, TableSchema } from "./table-sche
 export interface TopFields {
   readonly shapes: readonly Shape[];
   /**
-   * Whether a column name is reserved, so that a field of the record must not use it. That field's column gets a trailing `_`. The name
-   * with the `_` must not be reserved too.
+   * Whether a column name is reserved. A record field with such a name gets a column with a trailing `_`. So a reserved name followed by
+   * `_` must not be reserved too.
    */
   isReserved(name: string): boolean;
 }
@@ -193,9 +193,7 @@ function getPrimitiveFamily(type: PrimitiveType): string {
   return digits === undefined ? (WIDEST[type] ?? type) : `decimal_${digits.scale}`;
 }
 
-/**
- * Returns how the type of a map's key is spelled in the type suffix of a column name. It is the exact type, because map keys never widen.
- */
+/** Returns the name of a map key's type, for use in a column name's type suffix. It names the exact type, because map keys never widen. */
 function getKeyFamily(type: string): string {
   const digits = tryGetDigits(type);
   return digits === undefined ? type : `decimal_${digits.precision}_${digits.scale}`;

@@ -12,7 +12,7 @@ export interface SchemaGraph {
   readonly root: SchemaNode;
   /** The nodes that a reference points to. */
   readonly targets: ReadonlySet<SchemaNode>;
-  /** The JSON of each node, with its annotations. */
+  /** The original JSON of each node, including its annotation keywords. */
   readonly sources: ReadonlyMap<SchemaNode, ExactObject>;
 }
 

@@ -1,11 +1,14 @@
-/** The texts of a JSON Schema and of its references, and what a `$ref` in them points to. A URL is only a name here. Nothing is fetched. */
+/**
+ * Holds a JSON Schema and the schemas that it references, and resolves each `$ref` in them. A URL serves only as a name, and is never
+ * fetched.
+ */
 import { type ExactJson, type ExactObject, parseExactJson } from "../exact-json.ts";
 import { MAX_DEPTH } from "../limits.ts";
 import { type ReferencedSchema, SchemaError } from "../schema.ts";
 import { checkAgainstMetaSchema, type Draft, findDraft } from "./drafts.ts";
 import { clip, extendPath, show } from "./values.ts";
 
-/** A JSON value that is used as a schema, with its path and the resource that contains it. */
+/** A schema or subschema as JSON, with its path. `resource` is the enclosing document, or the nearest enclosing schema with an `$id`. */
 export interface Place {
   readonly json: ExactJson;
   readonly path: string;
@@ -19,13 +22,13 @@ interface Resource {
   readonly uri: string;
   readonly draft: Draft;
   readonly anchors: Names;
-  /** All resources (the document and its subschemas with an `$id`) of the schema document that contains this one, by URI. */
+  /** All resources in the same document as this one, by URI. They are the document itself and its subschemas with an `$id`. */
   readonly siblings: Names;
 }
 
 type Names = Map<string, Place[]>;
 
-/** The base URI of a text without `$id`. */
+/** The base URI of a schema that has no `$id`. */
 const DEFAULT_BASE = "registry://schemas/";
 /**
  * The maximum nesting depth of a schema's JSON text. Each nested subschema takes two JSON levels, as in {"properties": {"a": {}}}. Another
@@ -95,9 +98,9 @@ export class Documents {
   }
 
   /**
-   * Resolves a `$dynamicRef` or `$recursiveRef`. By the specification, its target is in the outermost resource on the evaluation path that
-   * has the same dynamic anchor. Only the root schema is considered here, because the resources between the root and the reference depend
-   * on the value.
+   * Resolves a `$dynamicRef` or `$recursiveRef`. The specification says to follow the evaluation path, and to take the outermost schema
+   * resource that has the same dynamic anchor. This code checks only the root schema for that anchor, because the rest of the path depends
+   * on the value that is being validated.
    */
   resolveDynamic(from: Place, keyword: string, reference: string): Place {
     const target = this.resolve(from, keyword, reference);

@@ -1,5 +1,5 @@
 /**
- * OAUTHBEARER (RFC 7628): the client shows a token of an issuer that the listener trusts.
+ * The SASL mechanism OAUTHBEARER (RFC 7628). The client presents a token from an issuer that the listener trusts. The messages are:
  *
  *   client   n,,^Aauth=Bearer TOKEN^A^A   (^A is the byte 1; Kafka's extensions may follow the token as NAME=VALUE^A)
  *   server   nothing, or {"status":"invalid_token"}
@@ -14,7 +14,7 @@ import type { TokenChecker } from "./token-checker.ts";
 const CLIENT_FIRST = /^[ny],(?:a=([^,]*))?,\x01((?:[A-Za-z]+=[^\x01]*\x01)*)\x01$/;
 const BEARER = /^bearer +([\w.~+/=-]+)$/i;
 
-/** Returns the user name that an OAuth client gets in each tenant to which an operator has assigned it, such as `shop.billing`. */
+/** Returns an OAuth client's user names, such as `shop.billing`. It has one for each tenant to which an operator has assigned it. */
 export type ListMembers = (clientId: string) => readonly string[];
 
 export class OAuthExchange implements SaslExchange {

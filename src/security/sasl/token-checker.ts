@@ -25,7 +25,7 @@ export type TokenVerdict =
     }
   | {
       readonly kind: "refused";
-      /** One of a few fixed texts, for the log and the client. */
+      /** Why the token was refused. It is one of a few fixed texts, and goes to the log and to the client. */
       readonly reason: string;
       /** The user is set only if the token's signature is valid. */
       readonly user?: string | undefined;

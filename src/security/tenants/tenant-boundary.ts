@@ -33,7 +33,7 @@ export class TenantBoundary {
     this.#metadata = metadata;
   }
 
-  /** The tenant whose member `who` is. It may be closed. */
+  /** Returns the tenant that the user `who` belongs to, even if that tenant is closed. */
   findTenant(who: User): Tenant | undefined {
     const name = getTenantName(who);
     return name === "" ? undefined : this.#read(this.#metadata.image).byName.get(name);

@@ -11,8 +11,8 @@ const PERIOD_MS = 10;
  */
 const BURST = { fromCount: 50, maxMs: 500 } as const;
 /**
- * The number of sockets that are closed without delay in each `PERIOD_MS`, after their clients have disconnected. If such a client
- * reconnects, its former connection no longer counts against the connection limits.
+ * In each `PERIOD_MS`, this many sockets of disconnected clients are closed without delay. So if such a client reconnects at once, its old
+ * connection does not count against the connection limits.
  */
 const CLOSED_AT_ONCE = 8;
 

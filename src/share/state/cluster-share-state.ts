@@ -1,6 +1,6 @@
 /**
- * Routes reads and writes of share-partition state to the share coordinator that stores it. A local one gets a function call. The calls of
- * one event-loop iteration for another broker share one request.
+ * Routes reads and writes of share-partition state to the share coordinator that stores it. A coordinator on this broker is called
+ * directly. Calls to another broker are batched, with one request for each event-loop iteration.
  */
 import type { Clock } from "../../base/clock.ts";
 import { Trouble } from "../../base/trouble.ts";
@@ -35,8 +35,8 @@ import { nameState } from "./stored-state.ts";
 export interface ClusterShareStateOptions {
   readonly local: ShareStateCoordinator;
   /**
-   * The connections to other brokers. Before this broker replies to a request on them, it must confirm that no failover has replaced it.
-   * Otherwise it could answer from share state that another broker now owns.
+   * The connections to other brokers. Before this broker replies to another broker's request, it must confirm that it has not been failed
+   * over. Otherwise it could answer from share state that another broker now owns.
    */
   readonly peers: Pick<PeerNetwork, "request" | "handle">;
   readonly metadata: Pick<ClusterMetadata, "image" | "readOn">;

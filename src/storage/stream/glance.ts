@@ -12,7 +12,7 @@ import type { StreamLog } from "./stream-log.ts";
 const TAIL_BATCHES = 64;
 /**
  * A monitoring read, such as one for consumer lag, copies up to this many bytes from segment objects, even if fewer were requested. So it
- * seldom needs the same block twice. A second request would make the cache keep that block for longer.
+ * seldom reads the same block twice, which would make the cache keep that block for longer.
  */
 const BLOCK_COPY_BYTES = 256 * 1024;
 

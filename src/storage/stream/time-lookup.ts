@@ -28,8 +28,8 @@ export async function findFirstAtTime(
   endOffset: number,
 ): Promise<TimedBatch | undefined> {
   let offset = fromOffset;
-  // Offsets below `tailStartOffset` are searched in segment objects, and later ones in the WAL's index. That boundary may advance while
-  // objects are read, so the loop then searches the offsets in between in objects too.
+  // Offsets below `tailStartOffset` are searched in segment objects, and later ones in the WAL's index. `tailStartOffset` may advance while
+  // the objects are read. The loop then runs again, for the offsets that have meanwhile moved from the WAL to objects.
   while (offset < Math.min(endOffset, log.tailStartOffset)) {
     const objectsEnd = Math.min(endOffset, log.tailStartOffset);
     let found: TimedBatch | undefined;

@@ -23,11 +23,13 @@ export class GatheredBlock {
   readonly rawBytes: number;
   /** The size of the block as it is stored. It is less than `rawBytes` once the block has been compressed with zstd. */
   storedBytes: number;
-  /** The block's position in the buffer of the new object, until the block is moved to its final place there. */
+  /**
+   * The position at which the block is assembled in the new object's buffer. The block is later moved to its final position in that buffer.
+   */
   start = 0;
   /**
-   * The positions in the new object of a few sample batches, which are checked for compression by their producer. They are the batches that
-   * contain SAMPLES evenly spaced bytes of the block.
+   * The positions in the new object of a few sample batches, which show whether the producers have compressed the block's batches. The
+   * samples are the batches at SAMPLES evenly spaced positions in the block.
    */
   readonly #samples: number[] = [];
   #newestSequence: number;
@@ -114,8 +116,8 @@ export class GatheredBlock {
   }
 
   /**
-   * Reads the batches that were no longer in the WAL's memory buffer from the device into `object`. Rejects with a Trouble if the read
-   * fails.
+   * Reads the remaining batches from the WAL's device into `object`. These are the batches that were no longer in the WAL's memory buffer.
+   * Rejects if the read fails.
    */
   async readRest(object: Uint8Array, wal: Wal): Promise<void> {
     if (this.#unread === undefined) return;

@@ -48,8 +48,8 @@ export interface PayloadReaderOptions {
   readonly admit?: ((bytes: number, purpose: ReadPurpose) => Promise<void> | undefined) | undefined;
   readonly isShortRead?: (bytes: number) => boolean;
   /**
-   * The WAL is circular, so new writes overwrite old ones. Throws the error "wal-range-gone" if any part of the record batch at `place`, or
-   * of the WAL's header for that batch, has been overwritten.
+   * Throws the error "wal-range-gone" if any part of the record batch at `place`, or of its entry header, has been overwritten. That can
+   * happen because the WAL is circular.
    */
   readonly assertNotReused: (place: PayloadPlace) => void;
 }

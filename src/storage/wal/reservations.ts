@@ -25,7 +25,7 @@ const MAX_LARGE_BATCHES = 2;
 
 export interface RoomLimits {
   /**
-   * The most blocks of the WAL's in-memory ring buffer that appended data and space reserved for future appends may take together.
+   * The capacity of the WAL's in-memory ring buffer, in blocks. Appended data and reservations for future appends both count against it.
    * `deviceBlocks` is the same limit for the WAL's disk.
    */
   ringBlocks(): number;
@@ -74,8 +74,8 @@ class RoomReservation implements Reservation {
   }
 
   /**
-   * Deducts one entry from this reservation of WAL space, and frees the worst-case space that was held for that entry. It is called
-   * directly before the append, which then takes only the blocks that it really needs.
+   * Uses up one entry of this reservation of WAL space, and frees the worst-case space that was held for the entry. Call it directly before
+   * the append, which then takes only the blocks that it really needs.
    */
   spend(payloadBytes: number): void {
     assert(!this.#released, "append under a released reservation");

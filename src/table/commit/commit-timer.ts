@@ -15,8 +15,8 @@ import type { EndedJob } from "./draft.ts";
 /** How long the result of a finished job waits for other jobs, so that they can share one Iceberg commit. */
 const GRACE_MS = 5_000;
 /**
- * A conversion job whose result arrives within this time after the periodic start of conversions is committed to the table within
- * `GRACE_MS`. A later result comes from a backlog or from a slow partition leader, and waits for the end of the commit interval.
+ * Conversion jobs start once in each commit interval. A result that arrives within this time after they started is committed to the table
+ * within `GRACE_MS`. A later result comes from a backlog or from a slow partition leader, and waits for the end of the commit interval.
  */
 const PROMPT_MS = 15_000;
 /** The delay until records are converted again after the results of their jobs were discarded. */
@@ -64,7 +64,10 @@ export class CommitTimer {
     this.#isRoundOpen = true;
   }
 
-  /** Ends the current round of conversions. Call it when no job is running and no result is waiting to be committed. */
+  /**
+   * Ends the current round, in which all partitions with new records are converted to Parquet. Call it when no job is running and no result
+   * is waiting to be committed.
+   */
   endRound(): void {
     this.#isRoundOpen = false;
   }

@@ -17,8 +17,8 @@ import { isPeerTrouble, type RunningJobs } from "./running-jobs.ts";
 import { BACKLOG_BYTES, JOB_BYTES, splitIntoJobs } from "./split-jobs.ts";
 
 /**
- * The backoff for a partition whose job did not reach its end offset, usually because of an open transaction. The partition is retried
- * earlier if its end offset moves.
+ * The backoff for a partition whose conversion job stopped before the partition's end offset, usually because of an open transaction. The
+ * partition is retried earlier if its end offset moves.
  */
 const STALL: Backoff = { firstPauseMs: 1_000, maxPauseMs: 10_000 };
 /** A job for an upsert table scans the partition's existing files. The next job then waits this multiple of the duration of that scan. */
@@ -46,8 +46,8 @@ interface Failure {
   /** The offset at which the job began. */
   readonly from: number;
   /**
-   * Whether a reload of the table after the failure has shown that no other broker has converted the partition beyond `from`. Only then is
-   * a non-retryable failure reported in the table's status.
+   * Whether the failure is confirmed: the table has been reloaded since, and no other broker has converted the partition beyond `from`. The
+   * table's status reports a non-retryable failure only once it is confirmed.
    */
   readonly isConfirmed: boolean;
 }
@@ -154,7 +154,10 @@ export class Conversions {
     return { hasWanted: wanted.length > 0, resumeMs };
   }
 
-  /** Starts as many jobs as the leaders have capacity for. `isHeld` says whether a partition's files are being merged. */
+  /**
+   * Starts as many conversion jobs as the partition leaders have capacity for. It skips a partition if `isHeld` says that its files are
+   * being merged.
+   */
   start(table: OpenTable, isHeld: (partition: number) => boolean): void {
     const { isStopped } = this;
     for (const [nodeId, waiting] of this.#waiting) {
@@ -257,7 +260,7 @@ export class Conversions {
     });
   }
 
-  /** Updates the partitions' states from a job's result. `views` has the job's partitions as they were when it began. */
+  /** Updates each partition's conversion state from a job's result. `views` has the partitions' metadata from when the job began. */
   #follow(nodeId: number, job: ConvertJob, result: JobResult, views: Map<number, PartitionView>): void {
     const nowMs = this.#ports.clock.monotonicMs();
     const wantsSchema = result.wantedSchema !== undefined;
@@ -303,12 +306,13 @@ export class Conversions {
 }
 
 /**
- * Whether the partition needs a conversion job. It does if it has uploaded records that are not converted yet. It also does if the table's
- * offset seems to be beyond the end of the partition's log. Only the leader knows whether that is true, and its job then stops the table.
+ * Returns whether the partition needs a conversion job. It does if it has uploaded records that are not converted yet. It also does if the
+ * table seems to have read past the end of the partition's log. Only the leader can confirm that, and if it does, the job stops the table.
  */
 function hasWork(table: OpenTable, partition: number, view: PartitionView | undefined): boolean {
   if (view === undefined) return false;
-  // After a cluster link has resynced the topic, the log can be shorter than the table until the link has copied those offsets again.
+  // When a cluster link resyncs the topic, it truncates the log. So the log can end before the offset that the table has reached, until the
+  // link has copied those offsets again.
   const expectedEnd = table.binding.resynced?.endOffsets[partition] ?? 0;
   const isAhead = (table.version.offsets.get(partition) ?? 0) > Math.max(view.committedEndOffset, view.logStartOffset, expectedEnd);
   return isAhead || view.committedEndOffset > (table.drafts.convert.getOffset(partition) ?? 0);
@@ -337,8 +341,9 @@ function findStart(table: OpenTable, partition: number): PartitionStart {
 }
 
 /**
- * Adds to a job's result the offsets that were deleted before the partition's first job. That job begins at the log start offset, so it
- * cannot report them itself. They count as a gap in the table only if the partition still had all its records when the table was created.
+ * Reports the records that were deleted before a partition's first conversion job, by adding them to the job's result as a gap. The job
+ * begins at the log start offset, so it cannot notice them itself. They count as a gap only if the partition still had all its records when
+ * the Iceberg table was created.
  */
 function addFirstGaps(result: JobResult, views: ReadonlyMap<number, PartitionView>, wholeFrom: number): JobResult {
   const gaps = result.partitions.flatMap(({ partition, from, to }) => {

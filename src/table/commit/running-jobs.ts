@@ -56,8 +56,8 @@ export class RunningJobs {
     assert(this.countFree(nodeId, job.kind) > 0, "a broker gets no more jobs of a table than its share", nodeId);
     this.#running.add(running);
     const run = () => this.#run(nodeId, job, controller.signal);
-    // Merges of append tables wait for a permit, which limits how many of them run on one broker. A merge of an upsert table skips that
-    // wait, because its partition's records are not converted until it has finished.
+    // A merge job of an append table waits for a permit, which limits how many run on one broker. A merge job of an upsert table does not
+    // wait, because it blocks the conversion of its partition's new records until it has finished.
     const work =
       job.kind === "merge" && job.table.mode === "append" ? withPermit(this.#permits.getMerges(nodeId), controller.signal, run) : run();
     work

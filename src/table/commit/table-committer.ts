@@ -28,11 +28,11 @@ const SCAN_PAUSE_MS = 250;
  * about 2 µs per partition, so it stays below 1 % of the event loop's time.
  */
 const SCAN_PAUSE_MS_PER_PARTITION = 0.3;
-/** How long a newly loaded version of the table is not checked for staleness. This limits the rate of reloads. */
+/** After the table is loaded, it is not checked for newer versions for this long. This limits the rate of reloads. */
 const FRESH_MS = 250;
 /** A broker that is no longer the table's committer gives up its uncommitted job results after this number of failed catalog requests. */
 const MAX_LAST_FAILURES = 3;
-/** An Iceberg commit logs that the table is catching up if the remaining lag exceeds the commit interval by more than this time. */
+/** After an Iceberg commit, the table is logged as catching up if it still lags by more than the commit interval plus this time. */
 const LONG_BACKLOG_MS = 30_000;
 
 const ENDED = new Trouble({ code: "table-committer-ended", message: "this broker no longer commits the table", retryable: true });
@@ -270,8 +270,8 @@ export class TableCommitter {
       run.requests.noteGranted();
       this.#journal.noteSchema(evolved.schema);
       await this.#open(evolved, run.table.binding);
-      // The table has a new schema, and this returns without committing any job results. So the conversion jobs that waited for that schema
-      // start first.
+      // The table now has a new schema. Return without committing any job results, so that the conversion jobs that waited for the schema
+      // can start first.
       return "done";
     }
     for (const kind of JOB_KINDS) {
@@ -306,7 +306,10 @@ export class TableCommitter {
     this.#advance({ type: "commit-settled" });
   }
 
-  /** Continues with a new version of the table. `committed` are the job results that this version is known to contain. */
+  /**
+   * Switches the committer to a newly loaded or committed version of the Iceberg table. `committed` lists the job results that this version
+   * is known to contain.
+   */
   async #open(version: TableVersion, binding: TableBinding, committed?: readonly EndedJob[]): Promise<void> {
     const { tables, clock } = this.#ports;
     this.#version = version;
@@ -362,8 +365,8 @@ export class TableCommitter {
   }
 
   /**
-   * Checks whether a reloaded table contains the Iceberg commit whose response was lost. If so, the commit's offset gaps and error rows are
-   * logged and counted now.
+   * If the response to an Iceberg commit was lost, checks whether the reloaded table contains that commit. If it does, the commit is logged
+   * and counted now, with the offsets that it skipped and the records that it could not decode.
    */
   #settle({ offsets }: TableVersion): void {
     const change = this.#requests.unsettled;

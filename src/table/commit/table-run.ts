@@ -1,6 +1,6 @@
 /**
- * The work on one Iceberg table, from the moment that it is found until it is dropped or this broker stops committing to it. This class
- * starts jobs, and collects their results in drafts, which are the table's next commits. `table-committer.ts` makes the requests to the
+ * Manages the jobs of one Iceberg table, from when the table is first loaded until it is dropped or this broker stops committing to it.
+ * This class starts jobs, and collects their results in drafts of the table's next commits. `table-committer.ts` makes the requests to the
  * catalog, and passes each new version of the table to this class.
  */
 import { assert } from "../../base/assert.ts";
@@ -22,12 +22,12 @@ import type { SharedLimits } from "./shared-limits.ts";
 import type { TableJournal } from "./table-journal.ts";
 
 export const JOB_KINDS = ["convert", "merge"] as const;
-/** The number of uncommitted job results at which they are committed to the table at once. With twice as many, no new job begins. */
+/** When this many job results are uncommitted, they are committed to the table at once. With twice as many, no new job begins. */
 const FULL_DRAFT = 250;
 /**
- * A table keeps at least as much snapshot history as its oldest uncommitted job is old, plus this margin. The margin is needed because a
- * snapshot gets its timestamp before it replaces the previous one, and because an Iceberg commit may be delayed after it has chosen which
- * snapshots to expire.
+ * An Iceberg table keeps its snapshots back to the start of its oldest uncommitted job, plus this margin. The margin covers two delays. A
+ * snapshot gets its timestamp some time before it becomes current. And a commit may be delayed after it has chosen which snapshots to
+ * expire.
  */
 const HISTORY_MARGIN_MS = 60_000;
 
@@ -52,8 +52,8 @@ export class TableRun {
   /** The error message of the newest row whose record could not be decoded. */
   lastError: string | undefined;
   /**
-   * The error message of a partition leader that has found the table's offset beyond the end of its log. It must be saved as a table
-   * property. Otherwise the growing log would soon pass that offset again, and the problem would go unnoticed.
+   * An error message that is set when a partition's leader finds that the table has read past the end of its log. The message must be saved
+   * as a table property. Otherwise the growing log would soon reach the table's offset again, and the problem would go unnoticed.
    */
   aheadOfLog: string | undefined;
 
@@ -93,8 +93,8 @@ export class TableRun {
   }
 
   /**
-   * The table's retention and snapshot history, with the history extended to cover the oldest uncommitted job. With a shorter history, the
-   * files of a long job could be deleted as unused, so its result would never be accepted (rule A3 of `draft.ts`).
+   * How long the table keeps its rows and its snapshots. Snapshots are kept at least as far back as the start of the oldest uncommitted
+   * job. Otherwise the files of a long job could be deleted as unused, and its result would never be accepted (rule A3 of `draft.ts`).
    */
   get lifetimes(): Lifetimes {
     const settings = this.#owner.getSettings();

@@ -1,4 +1,7 @@
-/** Parses a long response of an Iceberg catalog on a background thread. The event loop receives it in pieces, so that it never stalls. */
+/**
+ * Parses a long response of an Iceberg catalog on a background thread. The result is passed to the event loop in pieces, so that the loop
+ * never stalls.
+ */
 import type { JobKind, JobSteps, Jobs } from "../../base/jobs.ts";
 import { isObject } from "../../base/text/json.ts";
 import { parseLongJson } from "./long-json.ts";
@@ -13,7 +16,10 @@ interface Piece {
 const JOB_FROM_BYTES = 64 * 1024;
 /** The number of JSON array items that the event loop receives at once. A typical item is an Iceberg snapshot of about 600 bytes. */
 const PIECE_ITEMS = 100;
-/** The maximum depth at which arrays are split. The long arrays are members of the response's `metadata`. */
+/**
+ * Arrays are split into pieces only down to this nesting depth. That is enough, because the long arrays are directly inside the response's
+ * `metadata` object.
+ */
 const MAX_DEPTH = 2;
 
 class JsonJob implements JobSteps {

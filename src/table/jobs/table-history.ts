@@ -1,10 +1,10 @@
 /**
  * What a broker remembers between the jobs of one Iceberg table. Most of it concerns *poison records*, which make the worker process exceed
- * its time or memory limit. It is kept only in memory, so a new partition leader has to find them again.
+ * its time or memory limit. The history is kept only in memory, so a new partition leader has to find those records again.
  *
- * Each poison record takes seconds to find. So where several lie close together, a range of the following offsets (a *stretch*) is given up
- * too. Records in it that have the same schema as those poison records become error rows without being decoded. If another poison record
- * follows the stretch, the next stretch is twice as long. So the search time grows only with the logarithm of the number of poison records.
+ * Each poison record takes seconds to find. So if several lie close together, a range of the following offsets (a *stretch*) is assumed to
+ * be poisoned too. In that range, records with the same schema become error rows without being decoded. If another poison record follows
+ * the stretch, the next stretch is twice as long. So the search time grows only with the logarithm of the number of poison records.
  */
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import type { Exclusions } from "../worker/messages.ts";
@@ -29,7 +29,7 @@ export interface PoisonRecord {
 }
 
 interface PartitionHistory {
-  /** The records that have made the worker process exceed a limit, with the newest last. */
+  /** The records whose conversion made the worker process exceed its time or memory limit, with the newest last. */
   poisonRecords: PoisonRecord[];
   stretches: (Exclusions["stretches"][number] & { readonly length: number })[];
 }
@@ -54,8 +54,8 @@ export class TableHistory {
   }
 
   /**
-   * Reduces the sizes of row groups and files, after a worker process has exceeded a limit and no single record was the cause. The first
-   * call within an hour changes no size, because the worker's earlier jobs may be the cause.
+   * Reduces the sizes of row groups and files, after a worker process has exceeded a limit and no single record was the cause. The sizes
+   * shrink only if the previous call was less than an hour ago. A single failure may be due to the worker's earlier jobs.
    */
   shrink(nowMs: number): void {
     this.#scale = nowMs < this.#shrunkUntilMs ? Math.max(MIN_SCALE, this.#scale / SHRINKING) : 1;
@@ -73,8 +73,8 @@ export class TableHistory {
   }
 
   /**
-   * Remembers a record that exceeds the worker's limits. If several lie close together, a stretch of the following offsets is excluded from
-   * decoding too. A stretch never passes `endOffset`, the partition's current end, so records that are written later are always decoded.
+   * Remembers a record that exceeds the worker's limits. If several lie close together, a range of the following offsets is excluded from
+   * decoding too. That range never passes `endOffset`, the partition's current end, so records that are written later are always decoded.
    */
   addPoisonRecord(partition: number, poisonRecord: PoisonRecord, endOffset: number): void {
     const history = this.#partitions.getOrInsertComputed(partition, () => ({ poisonRecords: [], stretches: [] }));

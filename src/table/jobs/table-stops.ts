@@ -1,6 +1,6 @@
 /**
- * The errors with which a conversion stops an Iceberg table. An upsert table stops where it would otherwise keep rows that were changed or
- * deleted. `weir table resume` makes the table ignore these conditions for all records that the topic has at that time.
+ * The errors with which a conversion job stops an Iceberg table. An upsert table stops if it would otherwise keep outdated rows for keys
+ * that were changed or deleted. `weir table resume` makes the table ignore these errors for all records that the topic has at that time.
  */
 import { toShellWord } from "../../base/text/shell-word.ts";
 import { Trouble } from "../../base/trouble.ts";
@@ -78,8 +78,9 @@ function reviewGrowth(image: ImageView, topic: TopicView, { accepted, isEmpty }:
 }
 
 /**
- * A key's schema has changed, so that keys are now serialized in the new `form`. Returns why such a key might not replace the row that was
- * written for it in one of the `known` forms. Returns undefined if it certainly will.
+ * Checks whether an upsert still finds its old row after the key's schema has changed. `form` is how keys are serialized now, and `known`
+ * is how they were serialized before. Returns the reason why a new record might not replace the old row with its key, or undefined if it
+ * certainly will.
  */
 function findEffect(known: readonly KeyForm[], form: KeyForm, partitionCount: number): string | undefined {
   const earlier = known.filter((other) => mayShareKeys(other, form));

@@ -6,7 +6,10 @@
 import { z } from "zod";
 
 export const MAX_KEY_FORMS = 16;
-/** The maximum number of bytes around a key's fields that a `KeyForm` stores, in `before` and `after` together. */
+/**
+ * A serialized key has bytes around its fields, such as the schema id. This limits how many of them a `KeyForm` stores, in `before` and
+ * `after` together.
+ */
 export const MAX_WRAPPER_BYTES = 2_048;
 export const MAX_KEY_NAME_LENGTH = 200;
 
@@ -25,9 +28,12 @@ export interface KeyForm {
 }
 
 export interface KeyHistory {
-  /** The serializations of keys that the table has seen, oldest first. */
+  /** The ways in which the topic's keys have been serialized so far, oldest first. */
   readonly forms: readonly KeyForm[];
-  /** The topic's partition count after the last increase that the table has accepted. Only a later increase can stop the table. */
+  /**
+   * Adding partitions to the topic can stop an upsert table, because keys move. This is the partition count after the last increase that
+   * the table has accepted, so only a later increase stops it.
+   */
   readonly partitionCount?: number | undefined;
   /**
    * True if an operator has resumed the table (`weir table resume`) after the keys' schema or the topic's partition count changed. A key

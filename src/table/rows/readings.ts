@@ -30,7 +30,7 @@ type Prepared = Found | ((cursor: Cursor) => Found);
 
 /** The size limit of the cache, in characters of schema text. A parsed schema can be 70 times larger. */
 const MAX_WEIGHT = 1024 ** 2;
-/** The maximum weight of one schema in the cache. A larger schema counts as this large, so that a few large schemas fit in at once. */
+/** One schema counts towards the cache's size limit with at most this many characters, so that a few very large schemas fit in at once. */
 const MAX_SCHEMA_WEIGHT = MAX_WEIGHT / 8;
 const ENTRY_WEIGHT = 20;
 const FIELD_WEIGHT = 10;
@@ -100,16 +100,16 @@ export class Readings {
   }
 
   /**
-   * Handles a key or value whose first bytes look like a schema id, in a topic whose settings name a schema for records without an id.
-   * Plain Avro data can begin with such bytes by chance. `schema/chosen-schema.ts` has the rules for deciding. Returns undefined if the
-   * bytes are to be treated as a schema id.
+   * Chooses the decoder for a key or value whose first bytes look like a schema id. The topic's settings may name a schema for records
+   * without an id, and plain Avro data can begin with such bytes by chance. `schema/chosen-schema.ts` has the rules for deciding. Returns
+   * undefined if the bytes are to be treated as a schema id.
    */
   #findDespiteId(id: SchemaId, bytes: Uint8Array): Found {
     const reading = this.#getPrepared(undefined);
     if (typeof reading !== "object" || !reading.chosen?.isAvro) return undefined;
     const isRegistered = () => ["object", "function"].includes(typeof this.#getPrepared(id));
-    // The bytes do not fit the schema from the topic's settings. If their apparent schema id is not registered either, that schema's
-    // decoder is returned anyway, so that the error message names it.
+    // The bytes may not fit the schema that the topic's settings name. If their apparent schema id is not registered either, return the
+    // decoder of the configured schema anyway, so that the error message names that schema.
     if (reading.chosen.findMisfit(bytes) !== undefined) return isRegistered() ? undefined : reading;
     return isLikelyId(id) && isRegistered() ? `${reading.chosen.name}: ${describeAmbiguity(id)}` : reading;
   }

@@ -1,4 +1,7 @@
-/** Converts record batches to one Parquet file of an Iceberg table. In an upsert table, the replaced rows become delete files. */
+/**
+ * Converts record batches to one Parquet file of an Iceberg table. For an upsert table, it also writes delete files that name the replaced
+ * rows.
+ */
 import { readStoredBatch } from "../../partition/batch/batch-layout.ts";
 import { viewOf } from "../../protocol/big-endian.ts";
 import { DecodeError } from "../../protocol/codec-error.ts";
@@ -129,8 +132,8 @@ export class Conversion {
     this.#rowCount += 1;
     if (outcome !== "row") this.#errorRows += 1;
     if (this.#builder.sizeBytes < this.#task.rowGroupBytes) return undefined;
-    // A task with `isProbe` searches for a record that exceeds the worker's limits. There, writing the row group is not reported to the
-    // parent as a separate step. So a failure during it is blamed on the record that filled the row group, which may be its only record.
+    // A task with `isProbe` searches for a record that exceeds the worker's limits. Such a task does not tell the parent process that it is
+    // writing a row group. So a failure here is blamed on the record that filled the row group, which may be the only record in it.
     if (!this.#task.isProbe) this.#channel.report({ at: "files" });
     this.#writeRowGroup();
     if (!this.#task.isProbe) this.#channel.report({ at: "records" });
@@ -171,8 +174,8 @@ export class Conversion {
     const bytesBefore = this.#writer.sizeBytes;
     this.#writer.add(this.#builder.takeRowGroup());
     const { sizeBytes } = this.#writer;
-    // The file counts as full once it is within half a row group of its target size. Another row group like the last one would overshoot
-    // the target by more.
+    // The file counts as full once it is within half a row group of its target size. Another row group like the last one would take it
+    // further from that target.
     this.#isFull ||= sizeBytes + (sizeBytes - bytesBefore) / 2 >= this.#task.fileBytes;
   }
 
@@ -194,7 +197,7 @@ function getLabel({ bytes, valueStart, valueEnd }: RecordView): string {
 
 /**
  * Returns the position at which to cut off a key or value, so that its schema is loaded but no data is decoded. One byte after the schema
- * id is kept. For Protobuf that byte selects the schema's first message type, and an empty value would not load a schema at all.
+ * id is kept, because an empty value would not load a schema at all. For Protobuf, that byte selects the schema's first message type.
  */
 function findDataStart(bytes: Uint8Array, start: number, end: number): number {
   if (start < 0) return end;

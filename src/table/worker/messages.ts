@@ -47,7 +47,7 @@ export interface WorkerStart {
 
 export interface ConvertTask {
   readonly mode: TableMode;
-  /** The parts of a record (key, value) for which the topic's settings choose a schema, as in `RowOptions`. */
+  /** Says whether the topic's settings name a schema for the key, for the value, or for both, as in `RowOptions`. */
   readonly chosenParts?: readonly RecordPart[];
   readonly schema: TableSchema;
   readonly rowGroupBytes: number;
@@ -56,7 +56,7 @@ export interface ConvertTask {
   /** The URI that the new Parquet file will get. The worker needs it for position deletes that refer to rows of this file. */
   readonly path: string;
   readonly files: readonly JobFile[];
-  /** The serializations of keys that an upsert table has already seen. */
+  /** The ways of serializing record keys that an upsert table has already seen, one for each key schema. */
   readonly keyForms?: readonly KeyForm[] | undefined;
   /**
    * Whether this task only searches for a record that exceeds the worker's limits. The worker then reports each record before it decodes
@@ -121,7 +121,7 @@ export interface Outcome {
    * The partition's delete files. They are absent in a conversion for an append table, and in a merge job that only counts deleted rows.
    */
   readonly deletes?: Deletes<FileStats> | undefined;
-  /** The number of deleted rows in each of the task's files, and then in the new file. */
+  /** The number of deleted rows in each file. The files that the task lists come first, and the newly written file is last. */
   readonly deadCounts: readonly number[];
   readonly deletionCount: number;
   readonly errorRows: number;
@@ -130,7 +130,7 @@ export interface Outcome {
   /** The number of values that were written as null because their columns cannot hold them. */
   readonly unfitValues?: number | undefined;
   readonly truncatedOffset?: number | undefined;
-  /** The serializations of keys that the job has found, and that were not in the task's `keyForms`. */
+  /** The ways of serializing record keys that the job has found, and that the task's `keyForms` did not list yet. */
   readonly keyForms?: readonly NewKeyForm[] | undefined;
 }
 
@@ -145,8 +145,8 @@ export interface SchemaQuestion {
   readonly part: RecordPart;
   readonly id?: SchemaId | undefined;
   /**
-   * True if the worker does nothing but parse this schema until its next progress report (`Step`). If it exceeds a limit in that time, the
-   * schema is the cause, and not a record.
+   * True if the worker only parses this schema, and decodes no record, until its next progress report (`Step`). If the worker exceeds a
+   * limit in that time, the schema must be the cause.
    */
   readonly isAlone: boolean;
 }
@@ -154,8 +154,8 @@ export interface SchemaQuestion {
 export type FileRange = readonly [file: number, start: number, end: number];
 
 /**
- * The worker's report of what it does from now on. The CPU time limit applies to each step separately. `label` is the schema id at the
- * start of the record's value, or empty if there is none.
+ * The worker's announcement of its next step. The CPU time limit applies to each step separately. `label` is the schema id at the start of
+ * the record's value, or empty if there is none.
  */
 export type Step = { readonly at: "records" | "files" } | { readonly at: "record"; readonly offset: number; readonly label: string };
 

@@ -9,13 +9,14 @@ import { ParentChannel } from "./parent-channel.ts";
 import type { WorkerTools } from "./worker-tools.ts";
 
 /**
- * The CPU time limit of one request, far above the limits that the parent enforces. It ends a runaway worker whose parent can no longer do
- * so, because the parent has stopped or has replaced its own executable.
+ * The CPU time limit of one request, far above the limits that the parent process enforces. It ends a runaway worker if the parent no
+ * longer can, because the parent has stopped or has replaced its own executable.
  */
 const ORDER_PROCESSOR_MS = 30 * 60_000;
 /**
- * The kernel's memory limit for the worker, as a multiple of the configured limit. The kernel counts reserved memory. After files of many
- * sizes, the allocator has reserved twice what it uses. The parent enforces the configured limit on the memory in use.
+ * The kernel's memory limit for the worker, as a multiple of the configured limit. It is higher because the kernel counts reserved memory,
+ * and after writing files of many sizes the allocator has reserved twice what it uses. The parent process enforces the configured limit on
+ * the memory in use.
  */
 const RESERVED_FACTOR = 2;
 

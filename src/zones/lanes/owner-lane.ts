@@ -13,8 +13,8 @@ import type { AskMessage, LaneClient, LaneContent, LaneRequest } from "./lane-me
 /** Serves, at the leader, the requests that a zone proxy relays for one client connection. */
 export interface LaneHandler {
   /**
-   * Starts a request. The connection's next request starts when `admitted` resolves. If `answer` rejects, the relayed connection (lane)
-   * ends. The memory of `body` is reused once `answer` has resolved or rejected.
+   * Starts a relayed request. The connection's next request starts when the returned `admitted` resolves. If the returned `answer` rejects,
+   * the relayed connection ends. The memory of `body` is reused once `answer` has settled.
    */
   begin(request: LaneRequest, body: Uint8Array): { readonly admitted: Promise<unknown> | undefined; readonly answer: Promise<Uint8Array> };
   endWait(): void;

@@ -26,9 +26,9 @@ const FIXED: Readonly<Record<string, readonly [agrees: (value: string, load: Ben
 export const PRODUCER_PROPERTIES = ["batch.size", "linger.ms", ...Object.keys(FIXED)];
 
 /**
- * Returns the benchmark's `load` with the producer properties `batch.size` and `linger.ms` applied. Warns of the other producer properties
- * that have no effect. `unusedKeys` are only listed as ignored, because reading the client settings has already warned of them. Throws the
- * Trouble "usage" for an invalid value.
+ * Returns the benchmark's `load` with the producer properties `batch.size` and `linger.ms` applied. It warns about other producer
+ * properties that have no effect. `unusedKeys` are listed as ignored without a warning, because one was printed when the client settings
+ * were read. Throws the error "usage" for an invalid value.
  */
 export function withProperties(load: BenchLoad, { values, unusedKeys }: OwnProperties, warn: (text: string) => void): BenchLoad {
   const parse = (key: string, unit: "bytes" | "ms", most: number): number | undefined => {

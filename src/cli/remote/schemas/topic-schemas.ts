@@ -1,7 +1,7 @@
 /**
  * Finds a topic's schemas for `weir produce` when no option names one. Input is then encoded with a schema only if a person types it, or if
- * the topic would reject it otherwise. Piped input that the topic would accept is never changed, so that scripts keep working. It only
- * causes a warning if the topic has a schema.
+ * the topic would reject it otherwise. Piped input that the topic would accept is never changed, so that scripts keep working. If the topic
+ * has a schema, such input only causes a warning.
  */
 import { ignoreTrouble, usage } from "../../../base/trouble.ts";
 import { withDeadline } from "../../../base/waits/deadline.ts";
@@ -23,10 +23,7 @@ const LOOKUP_WITHIN_MS = 2000;
 export interface TopicSchemas {
   /** The record parts (key, value) for which the registry has a subject of this topic. */
   readonly registered: readonly RecordPart[];
-  /**
-   * The entries of `registered` ("key", "value") for which the topic rejects records without a schema, because of
-   * `confluent.*.schema.validation`.
-   */
+  /** The record parts in `registered` (key, value) that must have a schema, because the topic sets `confluent.*.schema.validation`. */
   readonly demanded: readonly RecordPart[];
 }
 

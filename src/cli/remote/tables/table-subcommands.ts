@@ -1,4 +1,4 @@
-/** `weir table`: its options and help. An implementation is loaded only when it runs. */
+/** Defines the subcommands of `weir table`, with their options and help. Their implementation is loaded only when one of them runs. */
 import type { Command } from "commander";
 import type { BrokerFlags } from "../broker-session.ts";
 import { addRemote, type Run } from "../subcommand-options.ts";

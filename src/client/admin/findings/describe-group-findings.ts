@@ -46,7 +46,10 @@ function toWords(finding: GroupFindingFields, group: string): Words {
   }
 }
 
-/** Returns the sentences about the group's other stuck partitions, and about how soon it used to commit offsets. */
+/**
+ * Returns up to two sentences for a message about a stuck group: how many of its partitions are stuck, and how quickly it used to commit
+ * offsets.
+ */
 function describeStall({ partitions, usualMs }: OfKind<"stuck" | "rebalancing">): string {
   const others = partitions === 1 ? "" : ` Its offsets stand still in ${showCount(partitions)} partitions of that topic.`;
   // The message never states less than a minute for the group's usual time until a commit. The lag is only sampled, so a shorter time is

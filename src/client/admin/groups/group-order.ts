@@ -6,8 +6,8 @@ import { askBroker } from "../../own-calls.ts";
 import { readKnownFindings } from "../findings/known-findings.ts";
 
 /**
- * When groups are sorted by their last offset commit, all commits up to this age count as equally recent. Otherwise groups that keep
- * committing without members would change places in the list all the time.
+ * When groups are sorted by their last offset commit, all commits up to this age count as equally recent. Otherwise the list would keep
+ * reordering the groups that have no members but commit regularly.
  */
 const RECENT_MS = 60_000;
 

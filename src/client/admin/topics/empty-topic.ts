@@ -12,7 +12,7 @@ import { listTables } from "../tables.ts";
 import { deleteRecordsBefore } from "../topic-changes.ts";
 import { readGaps } from "./read-gaps.ts";
 
-/** What emptying a topic will delete. The counts are differences of offsets. */
+/** What emptying a topic will delete. The record counts are computed from offsets, and not by reading the records. */
 export interface EmptyingPlan {
   readonly topic: string;
   /** The new start offsets, by partition. */

@@ -12,7 +12,7 @@ import type { RegistryCopy, StoredVersion } from "./read-registry.ts";
 export interface ImportPlan {
   /**
    * The schema versions to add, in order. Each comes after the versions that it references. Apart from that, the one with the highest id
-   * comes first. So even after an interrupted import, the target assigns only ids above those of the source.
+   * comes first. So even if the import is interrupted, the target registry never gives a new schema an id that the source uses.
    */
   readonly additions: readonly StoredVersion[];
   /** The schema versions to soft-delete after the additions, in order. Each comes before the versions that it references. */
@@ -112,9 +112,9 @@ function planVersions(source: ImportSource, target: RegistryCopy) {
   );
   const conflicts = new Map<string, Conflict>();
   const known = new Set([...before.keys(), ...source.versions.map(toKey)]);
-  // Returns whether a referenced schema version is not imported because of a conflict. The conflicts in `source.conflicts` cannot be looked
-  // up by key, because they have their subjects' names from before the move into a tenant. So if there are any, every unknown version is
-  // assumed to be one of them.
+  // Returns whether a referenced schema version is left out of the import because of a conflict. The entries of `source.conflicts` cannot
+  // be looked up by key, because their subjects still have the names from before they were moved into a tenant. So if there are such
+  // entries, every unknown version is assumed to be one of them.
   const isLeftOut = (key: string): boolean =>
     conflicts.has(key) || (source.conflicts.length > 0 && !known.has(key) && !key.startsWith("-"));
   const accepted: StoredVersion[] = [];
@@ -162,7 +162,8 @@ export function planImport(source: ImportSource, target: RegistryCopy, staysInIm
     if (known.length > 0) configs.set(scope, Object.fromEntries(known));
     for (const [name] of differing)
       if (!CONFIG_FIELDS.has(name)) warnings.add(`the setting ${name} is not copied, because Weir does not know it`);
-    // The target's present mode is kept, unless it is IMPORT, which a killed import may have left behind.
+    // Keep the mode that the subject or context has in the target registry, unless it is IMPORT. A killed import may have left that mode
+    // behind.
     const kept = present.mode === "IMPORT" ? undefined : present.mode;
     const copied = MODES.find((known) => known === mode);
     // The source's registry-wide mode is not copied. It is usually read-only for the migration, and the target must not become so.

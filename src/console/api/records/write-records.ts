@@ -69,7 +69,7 @@ export class RecordWriter {
   readonly outcomes: RecordOutcome[] = [];
   /** The first failure. */
   failure: Trouble | ApiProblem | undefined;
-  /** The failures by record index. A record that was not sent has none. */
+  /** The errors by record index. A record that was never sent has no entry. */
   readonly failures = new Map<number, Trouble | ApiProblem>();
   /** The timestamps by record index, if the topic uses LogAppendTime. */
   readonly logAppendTimes = new Map<number, bigint>();
@@ -102,7 +102,8 @@ export class RecordWriter {
     if (this.#slices.isOver) await this.#slices.next();
     const { partition } = records[0]!;
     const batch = buildBatch({ records, ...sequence }, services.crc32c);
-    // The event loop may run between building a large batch and encoding its request, because both copy all its bytes.
+    // Building a large batch and encoding its request each copy all its bytes. So let the event loop run between the two if this task has
+    // used up its time slice.
     if (this.#slices.isOver) await this.#slices.next();
     const attempts: Attempts = { count: 0, mayBeStored: false, invalid: new Map() };
     try {

@@ -1,4 +1,4 @@
-/** The HTTP routes for what the schema registry's own API lacks: search, summaries, indented schemas and diffs. */
+/** The HTTP routes that add features which the schema registry's own API lacks: search, summaries, indented schemas and diffs. */
 
 import { createRoute } from "@hono/zod-openapi";
 import { type SubjectVersion, unlessRefused } from "../../../client/registry/answers.ts";

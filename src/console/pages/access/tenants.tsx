@@ -188,7 +188,10 @@ function TenantDialog({ tenant, onDone, onClose }: DialogProps & { tenant: Tenan
   const [clientLines, setClientLines] = useState(tenant?.clients.join("\n") ?? "");
   const [texts, setTexts] = useState<Partial<Record<LimitName, string>>>({});
   const [adopt, setAdopt] = useState(false);
-  /** The tenant name for which the user has accepted the conflicts of adopting existing topics and groups. */
+  /**
+   * A new tenant can adopt existing topics and groups, which may cause conflicts. This is the tenant name for which the user has accepted
+   * them.
+   */
   const [acceptedName, setAcceptedName] = useState<string>();
   const acceptConflicts = adopt && acceptedName === name;
   const errors = useFieldErrors();

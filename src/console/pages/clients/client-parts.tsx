@@ -1,4 +1,4 @@
-/** The parts that the views of applications share: names, errors, hints and notices. */
+/** The UI components that all views of client applications share: names, errors, hints and notices. */
 
 import type { ClientError } from "../../../protocol/report-schemas.ts";
 import type { ClientApplication, ClientList, Finding } from "../../api/clients/client-schemas.ts";

@@ -27,7 +27,7 @@ export interface ApiOptions {
   readonly ofRegistry?: boolean;
   readonly method?: "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
   readonly query?: Query;
-  /** Sent as JSON. */
+  /** The request body, which is sent as JSON. */
   readonly body?: unknown;
   /** A request body that is sent unchanged, without JSON encoding. */
   readonly rawBody?: BodyInit;
@@ -39,7 +39,7 @@ export function apiUrl(path: string, query?: Query): string {
   return toBrowserUrl(withQuery(`/api/v1${path}`, query));
 }
 
-/** Loads the login page, which leads back to the present view. */
+/** Redirects to the login page. After the login, the user returns to the current page. */
 export function goToLogin(): void {
   const path = withoutPrefix(location.pathname);
   if (path !== "/login") location.replace(toBrowserUrl(withQuery("/login", { next: path + location.search })));

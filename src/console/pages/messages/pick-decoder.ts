@@ -45,8 +45,8 @@ export function guessUsualDecoder(parts: readonly Part[]): Decoder | undefined {
   const isUsual = (test: (part: Part) => boolean) => 2 * parts.filter(test).length > parts.length;
   if (isUsual(({ decoded }) => decoded?.json !== undefined)) return "schema";
   const common = parts.every(({ bytes }) => isShort(bytes)) ? tryGuessCommonDecoder(parts.map(({ bytes }) => toBytes(bytes))) : undefined;
-  // Values of 8 bytes do not count as having a schema, because nearly every int64 begins with a zero byte, as a schema id prefix does. Few
-  // UUIDs do.
+  // Values of 8 bytes do not count as having a schema. A schema id prefix begins with a zero byte, but so does nearly every int64. UUIDs
+  // need no such exception, because few begin with zero.
   if (common !== "int64" && isUsual(({ bytes, decoded }) => decoded !== undefined && bytes.bytes !== 8)) return "schema";
   return common ?? (isUsual(({ bytes }) => guessBySize(bytes) === "hex") ? "hex" : undefined);
 }

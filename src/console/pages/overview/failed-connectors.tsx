@@ -19,7 +19,7 @@ function toAttention({ name, state, failedTasks }: ConnectorRow): Attention[] {
 }
 
 export function HealthWithConnectors({ cluster }: { cluster: ClusterOverview }) {
-  // Connectors with a failure come first, so the first page has them.
+  // The API lists failed connectors first, so one page is enough.
   const { data } = useApi<ConnectorList>("/connectors", { refreshMs: REFRESH_MS });
   const failed = data?.items.flatMap(toAttention) ?? [];
   const notes = cluster.attention.filter(({ severity }) => severity === "info");

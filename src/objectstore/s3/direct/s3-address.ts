@@ -3,7 +3,7 @@ import { PutObjectCommand, type S3Client } from "@aws-sdk/client-s3";
 import type { SigningScope } from "./s3-signer.ts";
 
 export interface S3Address extends SigningScope {
-  /** Scheme, host and port. */
+  /** The URL of the S3 endpoint, with only its scheme, host and port. */
   readonly url: URL;
   /** The value of the Host header. */
   readonly host: string;

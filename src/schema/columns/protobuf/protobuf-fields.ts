@@ -25,7 +25,7 @@ interface Handler {
   readonly element: Shape | undefined;
   readonly isPacked: boolean;
   readonly merges: boolean;
-  /** The members of the field's oneof, including the field itself. */
+  /** If the field is in a oneof, all members of that oneof, including the field itself. */
   readonly rivals: readonly Shape[] | undefined;
   readonly nulled: NulledMark;
 }
@@ -75,8 +75,8 @@ export class FieldReader {
   }
 
   /**
-   * Reads one message into the columns at `position`. `isMerged` says that an earlier occurrence of the message was already read there, so
-   * its defaults are not added again.
+   * Reads one Protobuf message into the columns, at `position`. A message field may occur twice in a record, and the occurrences are
+   * merged. `isMerged` is true for a later occurrence, for which default values are not added again.
    */
   read(cursor: Cursor, state: RowState, position: number, isMerged: boolean): void {
     const framing = this.#framing;
@@ -144,7 +144,7 @@ function readElements(cursor: Cursor, handler: Handler, position: number): void 
   const element = handler.element!;
   if (!list.has(position)) list.open(position);
   if (!handler.isPacked) {
-    // An entry of a Protobuf map has no column of its own, unlike its key and value. So its reader gets the map's column.
+    // The entries of a Protobuf map have no column of their own. Only their keys and values do. So an entry's reader gets the map's column.
     element.read(cursor, element.column ?? list, list.addCheckedElement());
     return;
   }

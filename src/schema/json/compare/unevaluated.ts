@@ -40,8 +40,9 @@ export function closeTuple(node: SchemaNode, role: Role, budget: Budget): Schema
 }
 
 /**
- * Returns a schema with only those keywords of `node` whose effect on `unevaluatedProperties` or `unevaluatedItems` depends on the value,
- * such as `anyOf`. If these are equal in the writer's and the reader's schema, the compatibility check can ignore them on both sides.
+ * Returns a schema with only the conditional keywords of `node`, such as `anyOf`. Their effect on `unevaluatedProperties` and
+ * `unevaluatedItems` depends on the value. If they are equal in the writer's and the reader's schema, the compatibility check can ignore
+ * them in both.
  */
 export function extractBranches(node: SchemaNode, budget: Budget): SchemaNode {
   const allOf: SchemaNode[] = [];

@@ -62,7 +62,7 @@ function printBytes(bytes: Uint8Array, mayBeText: boolean): string {
   return text === undefined ? `"${escapeBytes(bytes)}"` : quote(text);
 }
 
-/** Encloses the items, on one line if they are short. */
+/** Joins the items with commas between `opening` and `closing`. They go on one line if they are short, and otherwise each on its own. */
 export function enclose(opening: string, items: readonly string[], closing: string): string {
   const line = items.join(", ");
   if (line.length <= MAX_LINE_VALUE_LENGTH && !line.includes("\n")) return opening + line + closing;

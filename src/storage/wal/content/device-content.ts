@@ -86,9 +86,9 @@ export function refuseUnlessNewOrWal(place: string, content: DeviceContent, isFi
 }
 
 /**
- * Checks that a device which was just opened as a WAL does not hold another program's data. Rejects with the Trouble NOT_BLANK if it does.
- * `willFormat` says that the device is a file which the caller formats if it has no WAL header. Any other caller must itself reject a
- * device without a header.
+ * Checks that a device that was just opened as a WAL does not hold another program's data. Rejects with the error NOT_BLANK if it does. Set
+ * `willFormat` if the device is a file that will be formatted unless it has a WAL header. Without `willFormat`, the caller must itself
+ * reject a device that has no header.
  */
 export async function admitDevice(device: WalDevice, place: string, willFormat: boolean, crc32c: Crc32c): Promise<void> {
   if (!willFormat) {

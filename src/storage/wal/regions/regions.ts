@@ -1,10 +1,10 @@
 /**
  * Divides a device into regions, so that it can hold replicas of other brokers' WALs. The first region is the device's own WAL. Each other
- * region is free, or is laid out like the device of the broker that it replicates: two header blocks, and the data area at the same
- * offsets.
+ * region is free or holds one replica. A replica has the same layout as the original WAL's device: two header blocks, and the data at the
+ * same offsets.
  *
  * Code that changes the size of the regions (`regionBlocks`) must call `eraseReplicas` first. Otherwise a replica's header could survive
- * while its data is overwritten. A failover would then take that incomplete replica for the one that the metadata log lists.
+ * while its data is overwritten. A failover would then mistake that damaged replica for the one that the metadata log lists.
  */
 import type { Crc32c } from "../../../base/crc32c.ts";
 import { Trouble } from "../../../base/trouble.ts";

@@ -23,8 +23,8 @@ export interface SealCheck extends BucketSidePlace {
   /** The WAL position (LSN) at which the replica's next object in the bucket will begin. */
   readonly nextLsn: number;
   /**
-   * The pending PUTs of the replica's earlier objects. Each rejects with the code SIDE_SEALED if a failover has fenced its key with an
-   * empty object.
+   * The pending PUTs of the replica's earlier objects. A failover fences the replica by creating an empty object at one of its keys. A PUT
+   * that finds such an object rejects with the code SIDE_SEALED.
    */
   readonly openPuts: readonly Promise<unknown>[];
 }
@@ -33,7 +33,7 @@ const CALL = { deadlineMs: 5_000, isSingleAttempt: true };
 
 /**
  * Checks that no failover has fenced a WAL replica in a bucket. Rejects with the code SIDE_SEALED if a failover has begun, and with a
- * retryable Trouble if there is no proof either way.
+ * retryable error if the check is inconclusive.
  */
 export async function checkUnsealed({ store, walId, sideNumber, description, nextLsn, openPuts }: SealCheck): Promise<void> {
   const refuseFence = async (lsn: number): Promise<void> => {

@@ -1,6 +1,6 @@
 /**
- * Records in the bucket at which position a recovery has ended a failed broker's WAL. A replica that turns up later is compared with that
- * end. If recovery ended at LSN 500 and the replica reaches LSN 520, the replica has records that recovery did not see.
+ * Stores in the bucket how far a failed broker's WAL was recovered. A replica that turns up later is compared with that position. If
+ * recovery ended at log sequence number (LSN) 500 and the replica reaches LSN 520, the replica has records that recovery did not see.
  *
  *   wal-ends/<WAL id>/<LSN>.<checksum of the commit before>.<WAL epoch>.<known|assumed>   an empty object
  *

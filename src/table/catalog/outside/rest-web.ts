@@ -43,7 +43,10 @@ export function catalogTrouble(code: "unavailable" | "login-refused" | "refused"
   return new Trouble({ code: `table-catalog-${code}`, message, remedy, retryable: true });
 }
 
-/** Sends one request, and resolves with the response whatever its status. `setting` names the setting that has the URL. */
+/**
+ * Sends one request, and resolves with the response whatever its status. `setting` is the name of the setting that the URL came from, for
+ * error messages.
+ */
 export async function sendRest(web: WebParts, request: SignedRequest, setting: string, maxAnswerBytes: number): Promise<RestAnswer> {
   const { secrets, ca, ...sent } = request;
   const subject = `${sent.method} ${sent.url}`;

@@ -32,8 +32,8 @@ function findPlainFormat({ choice, usual }: Column): Draft["format"] {
 }
 
 /**
- * Holds the key or value that the user is typing. Only their changes are stored, because the default format depends on subjects and records
- * that may be loaded later.
+ * Holds the key or value that the user is typing. Only the user's edits are stored, and not the defaults. The default format depends on the
+ * topic's subjects and records, which may not be loaded yet.
  */
 function useDraft(name: PartName, topic: string, subjects: SubjectList | undefined, column: Column) {
   const [changes, setChanges] = useState<Partial<Draft>>({});
