@@ -3,7 +3,6 @@
 mod background;
 pub mod bindings;
 pub mod block_unpack;
-pub mod certificate;
 mod checksum;
 mod codecs;
 mod device;

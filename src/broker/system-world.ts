@@ -41,6 +41,7 @@ import type { StorePlace } from "../objectstore/kinds/store-kind.ts";
 import { openObjectStore, openSideStore, openTableStore } from "../objectstore/open-store.ts";
 import type { S3Access } from "../objectstore/s3/s3-access.ts";
 import { StoreUsage } from "../objectstore/store-usage.ts";
+import { makeCertificate } from "../peer/certificate.ts";
 import { meterTransport } from "../peer/metered-transport.ts";
 import { openPeers } from "../peer/open-peers.ts";
 import { TlsTransport } from "../peer/tls-transport.ts";
@@ -101,7 +102,7 @@ export function makeSystemWorld(
     reads: price("cost.read.requests", prices.reads),
     storage: price("cost.storage", prices.storage),
   });
-  const makePeerTransport = (): TlsTransport => new TlsTransport(addon.makeCertificate("weir"), clock, onBug);
+  const makePeerTransport = (): TlsTransport => new TlsTransport(makeCertificate(), clock, onBug);
   const bandwidth = new Bandwidth(clock);
   const credentialWatch = new CredentialWatch(clock, logger, metrics);
   const storeParts = {

@@ -32,9 +32,6 @@ export interface Addon extends BlockJobs {
   /** CRC-64/NVME as 16 hexadecimal digits, the most significant first. `seed` is the result for the bytes before. */
   crc64Nvme(bytes: Uint8Array, seed?: string): string;
 
-  /** A new P-256 key with a self-signed certificate that never expires. */
-  makeCertificate(commonName: string): Certificate;
-
   /** Opens the file or block device of a WAL, probes which write method works on it, and locks it. Throws an AddonError if that fails. */
   openDevice(options: OpenDeviceOptions): NativeDevice;
 
@@ -104,11 +101,6 @@ export interface SiftedRecords {
   readonly maxTimestampDelta: number;
   /** The kept records. The field is set only if some records are kept and some are not. */
   readonly records?: Uint8Array | null;
-}
-
-export interface Certificate {
-  readonly certificatePem: string;
-  readonly keyPem: string;
 }
 
 /**

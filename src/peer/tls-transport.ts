@@ -18,7 +18,7 @@ import { listenOn } from "../base/listen-on.ts";
 import { SocketConnection } from "../base/socket-connection.ts";
 import type { ConnectionEvents, TransportConnection, TransportListener } from "../base/transport.ts";
 import { codeOf, messageOf } from "../base/trouble.ts";
-import type { Certificate } from "../native/addon.ts";
+import type { Certificate } from "./certificate.ts";
 import type { PeerPlace } from "./peer-network.ts";
 import type { PeerAcceptEvents, PeerTransport } from "./peer-transport.ts";
 

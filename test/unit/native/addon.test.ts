@@ -4,7 +4,6 @@
  */
 import { ptr } from "bun:ffi";
 import { describe, expect, test } from "bun:test";
-import { createPrivateKey, X509Certificate } from "node:crypto";
 import { closeSync, openSync, readFileSync, readSync } from "node:fs";
 import { join } from "node:path";
 import { compareVersions, glibcLimit, readGlibcFloor } from "../../../scripts/check-glibc.ts";
@@ -26,16 +25,6 @@ function countUsedPages(bytes: Uint8Array): number {
   expect(read).toBe(entries.byteLength);
   return entries.reduce((count, entry) => (entry >> 62n === 0n ? count : count + 1), 0);
 }
-
-test("each certificate has a key of its own, which fits", () => {
-  const [one, other] = [addon.makeCertificate("weir"), addon.makeCertificate("weir")];
-  const certificate = new X509Certificate(one.certificatePem);
-  expect(certificate.subject).toBe("CN=weir");
-  expect(certificate.checkPrivateKey(createPrivateKey(one.keyPem))).toBe(true);
-  expect(certificate.checkPrivateKey(createPrivateKey(other.keyPem))).toBe(false);
-  expect(certificate.verify(certificate.publicKey)).toBe(true);
-  expect(certificate.publicKey.asymmetricKeyDetails?.namedCurve).toBe("prime256v1");
-});
 
 describe("crc32c", () => {
   test("gives the published check values", () => {

@@ -2,12 +2,12 @@
 import { expect, test } from "bun:test";
 import { SystemClock } from "../../../src/base/system/system-clock.ts";
 import type { TransportConnection } from "../../../src/base/transport.ts";
-import { loadAddon } from "../../../src/native/load-addon.ts";
+import { makeCertificate } from "../../../src/peer/certificate.ts";
 import { meterTransport } from "../../../src/peer/metered-transport.ts";
 import { TlsTransport } from "../../../src/peer/tls-transport.ts";
 
 const makeTransport = (): TlsTransport =>
-  new TlsTransport(loadAddon().makeCertificate("weir"), new SystemClock(), (error) => {
+  new TlsTransport(makeCertificate(), new SystemClock(), (error) => {
     throw error;
   });
 

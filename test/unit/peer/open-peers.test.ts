@@ -2,7 +2,7 @@ import { afterEach, expect, test } from "bun:test";
 import { SystemClock } from "../../../src/base/system/system-clock.ts";
 import { SystemRandom } from "../../../src/base/system/system-random.ts";
 import type { Config } from "../../../src/config/config.ts";
-import { loadAddon } from "../../../src/native/load-addon.ts";
+import { makeCertificate } from "../../../src/peer/certificate.ts";
 import { openPeers } from "../../../src/peer/open-peers.ts";
 import type { PeerNetwork, PeerPlace } from "../../../src/peer/peer-network.ts";
 import { TlsTransport } from "../../../src/peer/tls-transport.ts";
@@ -21,7 +21,7 @@ function open(nodeId: number, config: Partial<Config> = {}): { readonly peers: P
   const onBug = (error: unknown): never => {
     throw error;
   };
-  const transport = new TlsTransport(loadAddon().makeCertificate("weir"), clock, onBug);
+  const transport = new TlsTransport(makeCertificate(), clock, onBug);
   const parts = { transport, clock, random: new SystemRandom(), logger: new RecordingLogger(), metrics: NO_METRICS, onBug };
   const peers = openPeers({ ...fakeConfig(), nodeId, ...config }, parts);
   opened.push(peers);

@@ -3,7 +3,7 @@ import { connect, type Socket } from "node:net";
 import tls from "node:tls";
 import { SystemClock } from "../../../src/base/system/system-clock.ts";
 import type { TransportConnection, TransportListener } from "../../../src/base/transport.ts";
-import { loadAddon } from "../../../src/native/load-addon.ts";
+import { makeCertificate } from "../../../src/peer/certificate.ts";
 import { PendingHandshakes, TlsTransport } from "../../../src/peer/tls-transport.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 
@@ -17,7 +17,7 @@ afterEach(() => {
 });
 
 function makeTransport(clock = new SystemClock() as ConstructorParameters<typeof TlsTransport>[1]): TlsTransport {
-  return new TlsTransport(loadAddon().makeCertificate("weir"), clock, (error) => {
+  return new TlsTransport(makeCertificate(), clock, (error) => {
     throw error;
   });
 }

@@ -10,6 +10,7 @@ import type { ReplicaImage } from "../../../../src/cluster/replicas/replica-stat
 import { StreamSides } from "../../../../src/cluster/replicas/stream-sides.ts";
 import { Bandwidth } from "../../../../src/flow/network/bandwidth.ts";
 import { loadAddon } from "../../../../src/native/load-addon.ts";
+import { makeCertificate } from "../../../../src/peer/certificate.ts";
 import { NetworkPeers } from "../../../../src/peer/network-peers.ts";
 import { TlsTransport } from "../../../../src/peer/tls-transport.ts";
 import type { Lsn } from "../../../../src/storage/types.ts";
@@ -32,7 +33,7 @@ test("small commits and commits above the holder's memory arrive byte for byte",
   const parts = { clock: new SystemClock(), random: new SystemRandom(), logger: new RecordingLogger(), crc32c: addon.crc32c };
   const place = { listen: { host: "127.0.0.1", port: 0 }, advertisedHost: "127.0.0.1" };
   const [ownerPeers, holderPeers] = [1, 2].map((nodeId) => {
-    const transport = new TlsTransport(addon.makeCertificate("weir"), parts.clock, onBug);
+    const transport = new TlsTransport(makeCertificate(), parts.clock, onBug);
     return new NetworkPeers({ ...parts, ...place, nodeId, transport, metrics: NO_METRICS, onBug });
   }) as [NetworkPeers, NetworkPeers];
   const folder = mkdtempSync(join(tmpdir(), "weir-copy-"));
