@@ -5,10 +5,11 @@
  */
 import { readdirSync } from "node:fs";
 import { join, resolve } from "node:path";
+import { installQemu, QEMU } from "../test/support/qemu-arm64.ts";
 import { TemporaryFolder } from "../test/support/temporary.ts";
 import { mustRunTool } from "../test/support/tools.ts";
 import { WeirProcess } from "../test/support/weir-process.ts";
-import { repositoryRoot, runMain, ScriptFailure } from "./lib/process.ts";
+import { runMain, ScriptFailure } from "./lib/process.ts";
 
 /** An emulated start takes minutes on a busy machine. */
 const TIMEOUT_MS = 20 * 60_000;
@@ -26,9 +27,8 @@ async function unpack(file: string, folder: string): Promise<string> {
 async function findEmulator(name: string): Promise<readonly string[]> {
   if (name.includes("arm64") === (process.arch === "arm64")) return [];
   if (process.arch === "arm64") throw new ScriptFailure(`${name} cannot be started on arm64; check the packages on x64`);
-  await mustRunTool([join(repositoryRoot, "test/support/setup-qemu-arm64.sh")], { timeoutMs: TIMEOUT_MS });
-  const home = join(repositoryRoot, "build/toolchain/qemu-arm64");
-  return [join(home, "usr/bin/qemu-aarch64-static"), "-L", join(home, "usr/aarch64-linux-gnu")];
+  await installQemu(TIMEOUT_MS);
+  return QEMU;
 }
 
 async function checkPackage(folder: string, name: string): Promise<void> {

@@ -29,7 +29,7 @@ import {
 import { dirname, join, relative, resolve } from "node:path";
 import { glibcLimit } from "./check-glibc.ts";
 import { writeAr } from "./lib/ar.ts";
-import { architectures, host } from "./lib/architectures.ts";
+import { architectures, hasRustLibrary, host } from "./lib/architectures.ts";
 import { COMMIT_FILE, readCommit } from "./lib/commit.ts";
 import { collectDependencies, renderDependencies, renderLicenses } from "./lib/licenses.ts";
 import { placePages, relinkPage } from "./lib/package-pages.ts";
@@ -65,8 +65,7 @@ function defaultTargets(): readonly string[] {
 
 function hasRustTarget(target: string): boolean {
   const triple = architectures[target]?.triple ?? "";
-  const library = tryCapture("rustc", ["--print", "target-libdir", "--target", triple]);
-  if (library !== undefined && existsSync(library)) return true;
+  if (hasRustLibrary(triple)) return true;
   console.error(`weir: ${target} is left out: Rust has no standard library for it (rustup target add ${triple})`);
   return false;
 }

@@ -4,10 +4,10 @@
  *
  *   npm run release -- vVERSION [--publish]
  */
-import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { architectures } from "./lib/architectures.ts";
+import { architectures, hasRustLibrary } from "./lib/architectures.ts";
 import { readCommit } from "./lib/commit.ts";
 import { localBinary, mustRun, repositoryRoot, runMain, ScriptFailure, tryCapture } from "./lib/process.ts";
 import { RELEASE_RUST, readReleaseNotes } from "./lib/release-rules.ts";
@@ -20,8 +20,7 @@ function checkCompiler(): void {
   const found = tryCapture("rustc", ["--version"])?.split(" ")[1];
   if (found !== RELEASE_RUST) throw new ScriptFailure(`a release is built with Rust ${RELEASE_RUST}, and this is ${found}`);
   for (const { triple } of Object.values(architectures))
-    if (!existsSync(tryCapture("rustc", ["--print", "target-libdir", "--target", triple]) ?? ""))
-      throw new ScriptFailure(`Rust has no standard library for ${triple}; run "rustup target add ${triple}"`);
+    if (!hasRustLibrary(triple)) throw new ScriptFailure(`Rust has no standard library for ${triple}; run "rustup target add ${triple}"`);
 }
 
 await runMain(async () => {

@@ -1,4 +1,7 @@
 /** The targets of a build, with their names in Rust and in Debian. */
+import { existsSync } from "node:fs";
+import { tryCapture } from "./process.ts";
+
 export interface Architecture {
   readonly triple: string;
   readonly debian: string;
@@ -10,3 +13,9 @@ export const architectures: Readonly<Record<string, Architecture>> = {
 };
 
 export const host = `linux-${process.arch}`;
+
+/** Whether the installed Rust has the standard library for `triple`. */
+export function hasRustLibrary(triple: string): boolean {
+  const folder = tryCapture("rustc", ["--print", "target-libdir", "--target", triple]);
+  return folder !== undefined && existsSync(folder);
+}

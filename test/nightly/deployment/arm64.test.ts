@@ -1,4 +1,4 @@
-// Watches: native scripts/build-addon.ts scripts/build.ts scripts/lib/bun-runtime.ts scripts/package.ts
+// Watches: native scripts/build-addon.ts scripts/build.ts scripts/lib/bun-runtime.ts scripts/lib/cargo.mjs scripts/package.ts
 /**
  * The executable for arm64, as scripts/package.ts builds it, under QEMU's user mode. The first run fetches the compiler and QEMU.
  *
@@ -7,6 +7,7 @@
 import { afterAll, beforeAll, expect } from "bun:test";
 import { join } from "node:path";
 import { version } from "../../../package.json";
+import { installQemu, QEMU } from "../../support/qemu-arm64.ts";
 import { TemporaryFolder } from "../../support/temporary.ts";
 import { hasTool, mustRunTool, repositoryRoot, testIf } from "../../support/tools.ts";
 import { hasWeir, WeirProcess, weirExecutable } from "../../support/weir-process.ts";
@@ -14,8 +15,6 @@ import { hasWeir, WeirProcess, weirExecutable } from "../../support/weir-process
 const BUILD_TIMEOUT_MS = 45 * 60_000;
 const EMULATION_TIMEOUT_MS = 20 * 60_000;
 const CODECS = ["none", "gzip", "snappy", "lz4", "zstd"];
-const QEMU_HOME = join(repositoryRoot, "build", "toolchain", "qemu-arm64");
-const QEMU = [join(QEMU_HOME, "usr/bin/qemu-aarch64-static"), "-L", join(QEMU_HOME, "usr/aarch64-linux-gnu")];
 
 const canRun = hasWeir && process.arch === "x64" && ["cargo", "micromamba", "apt-get"].every(hasTool);
 const testOnArm = testIf(canRun, "needs dist/weir, Debian on x64, cargo and micromamba");
@@ -24,7 +23,7 @@ const executable = join(out.path, `weir-${version}-linux-arm64.bin`);
 
 beforeAll(async () => {
   if (!canRun) return;
-  await mustRunTool([join(repositoryRoot, "test", "support", "setup-qemu-arm64.sh")], { timeoutMs: BUILD_TIMEOUT_MS });
+  await installQemu(BUILD_TIMEOUT_MS);
   const script = [process.execPath, join(repositoryRoot, "scripts", "package.ts")];
   await mustRunTool([...script, "--target", "linux-arm64", "--out", out.path, "--level", "1"], { timeoutMs: BUILD_TIMEOUT_MS });
 }, BUILD_TIMEOUT_MS);
