@@ -16,6 +16,7 @@ import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { describeLocalBuild } from "./lib/cargo.mjs";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 process.chdir(root);
@@ -58,12 +59,24 @@ function getBun(version) {
   return binary;
 }
 
+/**
+ * The broker's addon takes longest in a first start, and needs no Bun. `task.ts` later runs the same command, which waits for this one and
+ * reports any error.
+ */
+function startCargoEarly() {
+  const { args, environment } = describeLocalBuild("broker");
+  const cargo = spawn("cargo", args, { env: { ...process.env, ...environment }, stdio: ["ignore", "ignore", "inherit"] });
+  cargo.on("error", () => {});
+  process.on("exit", () => cargo.kill());
+}
+
 function installDependencies(version) {
   const inputs = createHash("sha256").update(readFileSync("package.json")).update(readFileSync("bun.lock")).digest("hex");
   const stamp = join("node_modules", ".weir-installed");
   const installed = existsSync(stamp) ? readFileSync(stamp, "utf8") : "";
   const bun = join("node_modules", ".bin", "bun");
   if (installed === inputs && existsSync(bun)) return bun;
+  if (process.argv[2] === "start" && !existsSync(join("build", "native"))) startCargoEarly();
   console.error("weir: installing dependencies (bun.lock)");
   mustRun(getBun(version), ["install", "--frozen-lockfile"], "installing dependencies");
   if (readBunVersion(bun) !== version) fail(`node_modules/.bin/bun is not Bun ${version}; remove node_modules and run this again`);

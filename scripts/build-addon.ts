@@ -1,24 +1,21 @@
 /**
- * Builds both Rust addons with one run of cargo, into build/native/weir.bin and parquet.bin.
+ * Builds the Rust addons with one run of cargo, into build/native/weir.bin and parquet.bin.
  *
- *   bun scripts/build-addon.ts [--target linux-x64|linux-arm64]
+ *   bun scripts/build-addon.ts [--target linux-x64|linux-arm64]   portable addons, as in a release
+ *   bun scripts/build-addon.ts --local broker|both                local addons, which compile faster and are for this machine alone
  *
- * The linker is zig's, through cargo-zigbuild, both from PyPI and kept in build/toolchain: it links against an old glibc, whatever this
+ * The linker of portable addons is zig's, through cargo-zigbuild, both from PyPI and kept in build/toolchain: it links against an old glibc, whatever this
  * machine has, and for either architecture. Where Python or PyPI cannot be had, plain cargo builds for this machine alone, with a notice.
  *
  * Rust's standard library for another architecture fits only the compiler that built it. If the installed Rust lacks it, micromamba gets both
  * from conda-forge, also into build/toolchain. Without micromamba, rustup adds the library to the installed Rust.
  */
 import { copyFileSync, existsSync, mkdirSync, readFileSync, realpathSync, renameSync, rmSync, writeFileSync } from "node:fs";
-import { availableParallelism, totalmem } from "node:os";
 import { delimiter, join, resolve } from "node:path";
 import { compareVersions, glibcLimit, readGlibcFloor } from "./check-glibc.ts";
+import { architectures, hasRustLibrary, host } from "./lib/architectures.ts";
+import { describeLocalBuild, listCargoOptions } from "./lib/cargo.mjs";
 import { mustRun, runMain, ScriptFailure, tryCapture } from "./lib/process.ts";
-
-const triples: Readonly<Record<string, string>> = {
-  "linux-x64": "x86_64-unknown-linux-gnu",
-  "linux-arm64": "aarch64-unknown-linux-gnu",
-};
 
 /** Older than the promise (check-glibc.ts), and new enough for every call the addon makes (statx, pwritev2). */
 const linkedGlibc = "2.28";
@@ -40,16 +37,7 @@ const outputFolder = "build/native";
 /** By the name of the output: the library as cargo names it. */
 const libraries = { "weir.bin": "libweir_native.so", "parquet.bin": "libweir_parquet.so" };
 
-const host = `linux-${process.arch}`;
-
-function readTarget(args: readonly string[]): string {
-  const [flag, target = host] = args;
-  const triple = triples[target];
-  if ((args.length > 0 && flag !== "--target") || args.length > 2 || triple === undefined) {
-    throw new ScriptFailure(`usage: bun scripts/build-addon.ts [--target ${Object.keys(triples).join("|")}]`);
-  }
-  return triple;
-}
+const usage = `usage: bun scripts/build-addon.ts [--target ${Object.keys(architectures).join("|")} | --local broker|both]`;
 
 /** True when zig and cargo-zigbuild are in build/toolchain, fetched now if need be. */
 function ensureZig(): boolean {
@@ -74,8 +62,7 @@ function installZig(): boolean {
 
 /** Answers the folder of a Rust that can build for `triple`, or undefined if the installed one can. */
 function ensureRust(triple: string): string | undefined {
-  const library = tryCapture("rustc", ["--print", "target-libdir", "--target", triple]);
-  if (library !== undefined && existsSync(library)) return undefined;
+  if (hasRustLibrary(triple)) return undefined;
   const home = join(toolchainHome, `rust-${condaRustVersion}`);
   if (existsSync(join(home, "complete"))) return home;
   if (tryCapture("micromamba", ["--version"]) !== undefined) return installCondaRust(home);
@@ -87,17 +74,13 @@ function ensureRust(triple: string): string | undefined {
 function installCondaRust(home: string): string {
   console.error(`weir: getting Rust ${condaRustVersion} from conda-forge (once)`);
   rmSync(home, { recursive: true, force: true });
-  const packages = ["rust", ...Object.values(triples).map((triple) => `rust-std-${triple}`)].map((name) => `${name}=${condaRustVersion}`);
+  const packages = ["rust", ...Object.values(architectures).map(({ triple }) => `rust-std-${triple}`)].map(
+    (name) => `${name}=${condaRustVersion}`,
+  );
   const options = ["--yes", "--quiet", "--no-deps", "--prefix", home, "--override-channels", "--channel", "conda-forge"];
   mustRun("micromamba", ["create", ...options, ...packages], { purpose: "getting Rust for another architecture" });
   writeFileSync(join(home, "complete"), "");
   return home;
-}
-
-/** One compiler for each core, but at most one for each GiB. Docker's virtual machine may have many cores and little memory. */
-function countJobs(): number {
-  const memoryBytes = Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
-  return Math.max(1, Math.min(availableParallelism(), Math.round(memoryBytes / 2 ** 30)));
 }
 
 function describeZig(triple: string): Record<string, string> {
@@ -113,11 +96,9 @@ function describeZig(triple: string): Record<string, string> {
 function build(triple: string, withZig: boolean, rustHome: string | undefined): void {
   const homes = [...(withZig ? [zigHome] : []), ...(rustHome === undefined ? [] : [rustHome])];
   const command = withZig ? ["zigbuild", "--target", `${triple}.${linkedGlibc}`] : ["build", "--target", triple];
-  const options = ["--release", "--workspace", "--locked", "--manifest-path", "native/Cargo.toml", "--target-dir", "native/target"];
-  mustRun("cargo", [...command, ...options], {
+  mustRun("cargo", [...command, "--release", "--workspace", ...listCargoOptions()], {
     purpose: "building the native addons",
     environment: {
-      CARGO_BUILD_JOBS: process.env.CARGO_BUILD_JOBS ?? String(countJobs()),
       PATH: [...homes.map((home) => join(home, "bin")), process.env.PATH].join(delimiter),
       ...(withZig ? describeZig(triple) : {}),
     },
@@ -134,22 +115,44 @@ function checkFloor(file: string, withZig: boolean): string {
   return floor;
 }
 
-await runMain(() => {
-  const triple = readTarget(process.argv.slice(2));
+function install(built: string, name: string): void {
+  const output = `${outputFolder}/${name}`;
+  mkdirSync(outputFolder, { recursive: true });
+  copyFileSync(built, `${output}.new`);
+  renameSync(`${output}.new`, output);
+}
+
+function buildPortable(triple: string): void {
   const withZig = ensureZig();
   if (!withZig) {
     const why = "zig cannot be had from PyPI (python3 with pip or venv, and a network, are needed)";
-    if (triple !== triples[host]) throw new ScriptFailure(`${why}; without it the addon is built for ${host} alone`);
+    if (triple !== architectures[host]?.triple) throw new ScriptFailure(`${why}; without it the addon is built for ${host} alone`);
     console.error(`weir: ${why}; building with plain cargo for this machine's glibc`);
   }
   build(triple, withZig, ensureRust(triple));
-  mkdirSync(outputFolder, { recursive: true });
   for (const [name, library] of Object.entries(libraries)) {
-    const [built, output] = [`native/target/${triple}/release/${library}`, `${outputFolder}/${name}`];
+    const built = `native/target/${triple}/release/${library}`;
     const floor = checkFloor(built, withZig);
-    copyFileSync(built, `${output}.new`);
-    renameSync(`${output}.new`, output);
-    console.error(`weir: ${output} needs GLIBC_${floor} (${triple}${withZig ? ", linked by zig" : ""})`);
+    install(built, name);
+    console.error(`weir: ${outputFolder}/${name} needs GLIBC_${floor} (${triple}${withZig ? ", linked by zig" : ""})`);
   }
+}
+
+function buildLocal(scope: "broker" | "both"): void {
+  const { args, environment } = describeLocalBuild(scope);
+  mustRun("cargo", args, { purpose: "building the native addons", environment });
+  for (const [name, library] of Object.entries(libraries)) {
+    if (scope === "both" || name === "weir.bin") install(`native/target/local/${library}`, name);
+  }
+}
+
+await runMain(() => {
+  const args = process.argv.slice(2);
+  const [flag, value = ""] = args.length === 0 ? ["--target", host] : args;
+  const triple = architectures[value]?.triple;
+  if (args.length > 2) throw new ScriptFailure(usage);
+  if (flag === "--target" && triple !== undefined) buildPortable(triple);
+  else if (flag === "--local" && (value === "broker" || value === "both")) buildLocal(value);
+  else throw new ScriptFailure(usage);
   return 0;
 });

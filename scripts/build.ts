@@ -2,14 +2,17 @@
  * Builds dist/weir, the one file a user needs: Bun's runtime, the bundled program as bytecode, the console's pages, and the native addons
  * (build/native/*.bin, embedded as plain assets and loaded from memory, see src/native/load-library.ts).
  *
- *   bun scripts/build.ts [--target linux-x64|linux-arm64]
+ *   bun scripts/build.ts [--target linux-x64|linux-arm64 | --external-addons]
  *
+ * With --external-addons, the executable reads the addons from build/native/ when it needs them. So it can be built before they exist.
  * The source maps are inside the executable; the copies that Bun writes beside it stay in build/executable/.
  */
 import { existsSync, mkdirSync, renameSync, rmSync } from "node:fs";
+import { join } from "node:path";
 import { ensureBunRuntime } from "./lib/bun-runtime.ts";
 import { writePages } from "./lib/bundle-pages.ts";
 import { readCommit } from "./lib/commit.ts";
+import { listExternalAddonFlags } from "./lib/external-addons.ts";
 import { localBinary, mustRun, repositoryRoot, runMain, ScriptFailure } from "./lib/process.ts";
 
 /** The npm package with Bun's runtime for each. */
@@ -47,8 +50,10 @@ function readTargetFlags(args: readonly string[]): readonly string[] {
 }
 
 await runMain(async () => {
-  const targetFlags = readTargetFlags(process.argv.slice(2));
-  for (const input of ["src/main.ts", "build/native/weir.bin", "build/native/parquet.bin"]) {
+  const args = process.argv.slice(2);
+  const hasExternalAddons = args.join(" ") === "--external-addons";
+  const moreFlags = hasExternalAddons ? listExternalAddonFlags(join(repositoryRoot, "build/native")) : readTargetFlags(args);
+  for (const input of ["src/main.ts", ...(hasExternalAddons ? [] : ["build/native/weir.bin", "build/native/parquet.bin"])]) {
     if (!existsSync(input)) throw new ScriptFailure(`${input} is missing; it is part of dist/weir`);
   }
   await writePages();
@@ -56,7 +61,7 @@ await runMain(async () => {
   rmSync("build/executable", { recursive: true, force: true });
   mkdirSync("build/executable", { recursive: true });
   const commit = `--define=BUILD_COMMIT=${JSON.stringify(await readCommit(repositoryRoot))}`;
-  mustRun(localBinary("bun"), ["build", ...flags, commit, ...targetFlags, ...entryPoints, "--outfile", "build/executable/weir"], {
+  mustRun(localBinary("bun"), ["build", ...flags, commit, ...moreFlags, ...entryPoints, "--outfile", "build/executable/weir"], {
     purpose: "building dist/weir",
   });
   renameSync("build/executable/weir", "dist/weir");

@@ -3,8 +3,9 @@
  * made; it is written after the output, so that an interrupted step runs again.
  */
 import { createHash } from "node:crypto";
-import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { ScriptFailure } from "./process.ts";
 
 export interface Step {
   /** Files and folders, relative to `root`. One that does not exist counts as absent, which is an input like any other. */
@@ -28,7 +29,7 @@ function* filesUnder(path: string): Generator<string> {
   }
 }
 
-export function hashInputs(root: string, step: Step): string {
+function hashInputs(root: string, step: Step): string {
   const hash = createHash("sha256");
   for (const fact of step.facts) hash.update(`fact ${fact}\n`);
   for (const input of step.inputs) {
@@ -50,9 +51,17 @@ export function isCurrent(root: string, step: Step): boolean {
   );
 }
 
-/** `inputsHash` is the one taken before the step ran, so that an edit during the step is not missed. */
-export function writeStamp(root: string, step: Step, inputsHash: string): void {
+/** Call this before a step runs, and the result when the step has succeeded. */
+export function beginStep(root: string, step: Step): () => void {
   const stamp = join(root, step.stamp);
-  mkdirSync(dirname(stamp), { recursive: true });
-  writeFileSync(stamp, inputsHash);
+  // The hash is taken first, so that an edit during the step is not missed.
+  const inputsHash = hashInputs(root, step);
+  // An interrupted step may have replaced some outputs. They must not count as current if the inputs change back.
+  rmSync(stamp, { force: true });
+  return () => {
+    const missing = step.outputs.find((output) => !existsSync(join(root, output)));
+    if (missing !== undefined) throw new ScriptFailure(`the build ended without ${missing}`);
+    mkdirSync(dirname(stamp), { recursive: true });
+    writeFileSync(stamp, inputsHash);
+  };
 }

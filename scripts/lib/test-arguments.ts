@@ -19,11 +19,18 @@ export function parseTestArguments(args: readonly string[]) {
   });
 }
 
+function runsFromSource(choice: string): boolean {
+  const path = relative(repositoryRoot, resolve(repositoryRoot, choice));
+  return SUITES_FROM_SOURCE.includes(choice) || /^test\/(?:unit|sim|mutants)(?:\/|$)/.test(path);
+}
+
 /** Whether a chosen test may start dist/weir. Unit tests and simulations import the source instead. */
 export function needsExecutable(args: readonly string[]): boolean {
   const { positionals } = parseTestArguments(args);
-  const runsFromSource = (choice: string): boolean =>
-    SUITES_FROM_SOURCE.includes(choice) ||
-    /^test\/(?:unit|sim|mutants)(?:\/|$)/.test(relative(repositoryRoot, resolve(repositoryRoot, choice)));
   return positionals.length === 0 || !positionals.every(runsFromSource);
+}
+
+/** Whether a chosen test may put dist/weir into an image, a package or a virtual machine. Those of a plain `npm test` do not. */
+export function needsPortableExecutable(args: readonly string[]): boolean {
+  return !parseTestArguments(args).positionals.every((choice) => choice === "smoke" || runsFromSource(choice));
 }

@@ -35,6 +35,7 @@ import { describeThisProcess } from "../machine/process-place.ts";
 import { SystemProcessor } from "../machine/processor.ts";
 import { SystemRoutes } from "../machine/routes.ts";
 import { loadAddon } from "../native/load-addon.ts";
+import { isLibraryPending } from "../native/load-library.ts";
 import { CheckedClock } from "../objectstore/checked-clock.ts";
 import { CredentialWatch } from "../objectstore/credential-watch.ts";
 import type { StorePlace } from "../objectstore/kinds/store-kind.ts";
@@ -165,7 +166,10 @@ export function makeSystemWorld(
       return schemaDecoder;
     },
     startChecker: (listener) => startChild(CHECKER_SUBCOMMAND, listener),
-    startTableWorker: (listener) => startChild(WORKER_SUBCOMMAND, listener),
+    startTableWorker: (listener) => {
+      if (isLibraryPending("parquet.bin")) throw new Error("npm start has not finished compiling the Parquet addon");
+      return startChild(WORKER_SUBCOMMAND, listener);
+    },
     findNetworkFileSystem,
     findMemoryStorage,
     makePeerTransport,

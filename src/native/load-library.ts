@@ -4,7 +4,7 @@
  * no harm.
  */
 import { dlopen, FFIType } from "bun:ffi";
-import { closeSync, readFileSync, writeSync } from "node:fs";
+import { closeSync, existsSync, readFileSync, writeSync } from "node:fs";
 import { assert } from "../base/assert.ts";
 import { messageOf, Trouble } from "../base/trouble.ts";
 
@@ -22,6 +22,9 @@ const MFD_NOEXEC_SEAL = 0x8;
  */
 const DESCRIPTOR_FOLDERS = { "weir.bin": "/proc/self/fd", "parquet.bin": "/proc/self/fd/." } as const;
 
+/** `scripts/build.ts` defines it for the executable of a first `npm start`. That one contains no addons, and reads them from this folder. */
+declare const BUILD_ADDON_FOLDER: string | undefined;
+
 const loadedNames = new Map<string, string>();
 
 /**
@@ -31,7 +34,7 @@ const loadedNames = new Map<string, string>();
 export function loadLibrary(name: keyof typeof DESCRIPTOR_FOLDERS, findPath: () => string): unknown {
   let path: string;
   try {
-    path = findPath();
+    path = tryGetExternalPath(name) ?? findPath();
   } catch (cause) {
     const message = `the native addon build/native/${name} is missing`;
     throw new Trouble({ code: "addon-missing", message, retryable: false, remedy: "run npm run build", cause });
@@ -50,6 +53,16 @@ export function loadLibrary(name: keyof typeof DESCRIPTOR_FOLDERS, findPath: () 
   } finally {
     if (descriptor >= 0) closeSync(descriptor);
   }
+}
+
+/** Whether this is the executable of a first `npm start`, and the addon has not been compiled yet. */
+export function isLibraryPending(name: keyof typeof DESCRIPTOR_FOLDERS): boolean {
+  const path = tryGetExternalPath(name);
+  return path !== undefined && !existsSync(path);
+}
+
+function tryGetExternalPath(name: string): string | undefined {
+  return typeof BUILD_ADDON_FOLDER === "string" ? `${BUILD_ADDON_FOLDER}/${name}` : undefined;
 }
 
 /**

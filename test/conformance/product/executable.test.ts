@@ -6,6 +6,7 @@ import { describe, expect, test } from "bun:test";
 import { chmodSync, copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { compareVersions, glibcLimit, readGlibcFloor } from "../../../scripts/check-glibc.ts";
+import { hasPortableAddons } from "../../../scripts/lib/steps.ts";
 import { cacheHome } from "../../support/installed-tools.ts";
 import { KafkaConnection } from "../../support/kafka-connection.ts";
 import { createTopicRaw, fetchAll, produceValues } from "../../support/raw-client.ts";
@@ -19,6 +20,10 @@ const hasDebianTree = existsSync(join(debianTree, "bin", "sh"));
 const canChroot = isRoot && hasTool("unshare") && hasTool("chroot") && hasTool("ldd");
 const noChroot = "needs root, unshare and chroot";
 
+const ADDONS = ["weir.bin", "parquet.bin"].map((name) => join(repositoryRoot, "build", "native", name));
+/** CI has portable addons, from `npm run build`. Local ones may need this machine's glibc and libgcc. */
+const isPortable = hasPortableAddons();
+
 async function serveOneRecord(weir: WeirProcess): Promise<void> {
   using connection = await KafkaConnection.open(weir.kafkaPort);
   expect((await createTopicRaw(connection, "alone")).errorCode).toBe(0);
@@ -28,7 +33,9 @@ async function serveOneRecord(weir: WeirProcess): Promise<void> {
 
 /** A tree that holds the executable's libraries and nothing else. */
 function makeLibraryTree(root: string): void {
-  const libraries = [...(tryRunToolSync(["ldd", weirExecutable]) ?? "").matchAll(/(\/\S+\.so\S*)/g)].map((match) => match[1] ?? "");
+  const libraries = [...(tryRunToolSync(["ldd", weirExecutable, ...(isPortable ? [] : ADDONS)]) ?? "").matchAll(/(\/\S+\.so\S*)/g)].map(
+    (match) => match[1] ?? "",
+  );
   expect(libraries.length).toBeGreaterThan(2);
   for (const library of libraries) {
     mkdirSync(join(root, dirname(library)), { recursive: true });
@@ -97,8 +104,8 @@ describe("dist/weir alone", () => {
     expect(readdirSync(present)).toEqual([]);
   });
 
-  testIf(hasWeir, weirMissing)("needs no newer glibc than promised, nor do the addons", () => {
-    for (const file of [weirExecutable, ...["weir.bin", "parquet.bin"].map((name) => join(repositoryRoot, "build", "native", name))]) {
+  testIf(hasWeir, weirMissing)("needs no newer glibc than promised, nor do portable addons", () => {
+    for (const file of [weirExecutable, ...(isPortable ? ADDONS : [])]) {
       const floor = readGlibcFloor(readFileSync(file));
       expect(floor).toBeDefined();
       expect(compareVersions(floor ?? "99", glibcLimit)).toBeLessThanOrEqual(0);

@@ -1,4 +1,4 @@
-// Watches: Dockerfile .dockerignore packaging/docker/make-tree scripts/bootstrap.mjs scripts/build-addon.ts scripts/build.ts scripts/write-licenses.ts test/support/source-image.ts
+// Watches: Dockerfile .dockerignore packaging/docker/make-tree scripts/bootstrap.mjs scripts/build-addon.ts scripts/build.ts scripts/lib/cargo.mjs scripts/write-licenses.ts test/support/source-image.ts
 /** `docker build .` in a fresh clone, with buildah in place of Docker. It builds the last commit, without uncommitted changes. */
 import { expect } from "bun:test";
 import { createContainer } from "../../chaos/deployment/container.ts";

@@ -4,9 +4,10 @@
  */
 import { ptr } from "bun:ffi";
 import { describe, expect, test } from "bun:test";
-import { closeSync, openSync, readFileSync, readSync } from "node:fs";
+import { closeSync, cpSync, openSync, readSync } from "node:fs";
 import { join } from "node:path";
-import { compareVersions, glibcLimit, readGlibcFloor } from "../../../scripts/check-glibc.ts";
+import { compareVersions, readGlibcFloor } from "../../../scripts/check-glibc.ts";
+import { listExternalAddonFlags } from "../../../scripts/lib/external-addons.ts";
 import { AssertionFailure } from "../../../src/base/assert.ts";
 import { loadAddon } from "../../../src/native/load-addon.ts";
 import { TemporaryFolder } from "../../support/temporary.ts";
@@ -126,10 +127,26 @@ describe("codecs", () => {
 });
 
 describe("the library", () => {
-  test.each(["weir.bin", "parquet.bin"])("%s asks for no newer glibc than promised", (name) => {
-    const floor = readGlibcFloor(readFileSync(join(repositoryRoot, "build/native", name)));
-    expect(floor).toBeDefined();
-    expect(compareVersions(floor ?? "", glibcLimit)).toBeLessThanOrEqual(0);
+  test("the executable of a first start can be built without the addons, and loads one as soon as it exists", async () => {
+    using folder = new TemporaryFolder("external-addon");
+    // In this copy, as in a fresh clone, there is no build/native/ to embed.
+    for (const module of ["base", "native"])
+      cpSync(join(repositoryRoot, "src", module), join(folder.path, "src", module), { recursive: true });
+    await Bun.write(
+      join(folder.path, "program.ts"),
+      `import { loadAddon } from "./src/native/load-addon.ts";
+      import { isLibraryPending } from "./src/native/load-library.ts";
+      import { loadParquetAddon } from "./src/native/parquet-addon.ts";
+      console.log(loadAddon().version, isLibraryPending("parquet.bin") ? "pending" : typeof loadParquetAddon().indexKeys);`,
+    );
+    const flags = ["--compile", "--bytecode", "--format=esm", ...listExternalAddonFlags(folder.path)];
+    await mustRunTool([process.execPath, "build", ...flags, "program.ts", "--outfile", "program"], { cwd: folder.path });
+    const runWith = (name: string): Promise<string> => {
+      cpSync(join(repositoryRoot, "build/native", name), join(folder.path, name));
+      return mustRunTool([join(folder.path, "program")], { cwd: "/" });
+    };
+    expect(await runWith("weir.bin")).toBe(`${addon.version} pending\n`);
+    expect(await runWith("parquet.bin")).toBe(`${addon.version} function\n`);
   });
 
   test("loads from inside an executable without a temporary directory and without the build's files", async () => {

@@ -3,7 +3,8 @@ import { expect, test } from "bun:test";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { hashInputs, isCurrent, type Step, writeStamp } from "../../../scripts/lib/stamp.ts";
+import { beginStep, isCurrent, type Step } from "../../../scripts/lib/stamp.ts";
+import { TemporaryFolder } from "../../support/temporary.ts";
 
 const step: Step = { inputs: ["in"], facts: ["host"], outputs: ["out"], stamp: "stamps/x" };
 
@@ -14,7 +15,7 @@ test("current after the stamp; stale after any change", () => {
     writeFileSync(join(root, "in", "a"), "1");
     writeFileSync(join(root, "out"), "made");
     expect(isCurrent(root, step)).toBe(false);
-    writeStamp(root, step, hashInputs(root, step));
+    beginStep(root, step)();
     expect(isCurrent(root, step)).toBe(true);
 
     writeFileSync(join(root, "in", "target", "cache"), "ignored");
@@ -31,4 +32,16 @@ test("current after the stamp; stale after any change", () => {
   } finally {
     rmSync(root, { recursive: true });
   }
+});
+
+test("a step that was interrupted, or has made no output, is not current", () => {
+  using folder = new TemporaryFolder("stamp");
+  expect(beginStep(folder.path, step)).toThrow("the build ended without out");
+  writeFileSync(join(folder.path, "out"), "made");
+  expect(isCurrent(folder.path, step)).toBe(false);
+  beginStep(folder.path, step)();
+  expect(isCurrent(folder.path, step)).toBe(true);
+  // A build for another target begins to replace the output, and never ends.
+  beginStep(folder.path, { ...step, facts: ["arm64"] });
+  expect(isCurrent(folder.path, step)).toBe(false);
 });

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { needsExecutable } from "../../../scripts/lib/test-arguments.ts";
+import { needsExecutable, needsPortableExecutable } from "../../../scripts/lib/test-arguments.ts";
 import { repositoryRoot } from "../../support/tools.ts";
 
 test.each([
@@ -17,3 +17,8 @@ test.each(["--no-skips", "-t unit", "fast chaos", "./test", "./test/unit/../conf
     expect(needsExecutable(line.split(" "))).toBe(true);
   },
 );
+
+test("a plain npm test takes the quick build of npm start, and other tests of the executable need that of a release", () => {
+  for (const args of [[], ["fast", "smoke"], ["./test/unit/base"]]) expect(needsPortableExecutable(args)).toBe(false);
+  for (const args of [["fast", "rest"], ["nightly"], ["./test/chaos/deployment"]]) expect(needsPortableExecutable(args)).toBe(true);
+});
