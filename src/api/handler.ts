@@ -90,23 +90,24 @@ export interface RequestContext {
   readonly requestBytes: number;
   readonly connection: ConnectionView;
   /**
-   * Marks the moment at which the request was read from the socket, as the handler's `noteArrival` returned it. A proof that this broker
-   * was not fenced must have begun after that moment.
+   * The moment at which the request was read from the socket, as returned by the handler's `noteArrival`. A check that this broker has not
+   * been fenced counts for this request only if it began after that moment.
    */
   readonly arrival?: Arrival | undefined;
   /**
-   * Set if another broker has forwarded the request, as a zone proxy (relay). `mayOvertake` is true if that proxy may have rejected an
-   * earlier batch of this client, or if that batch may have gone to another broker.
+   * Set if another broker, acting as a zone proxy (relay), has forwarded the request. `mayOvertake` is true if this request may arrive
+   * ahead of an earlier batch of the same client. The proxy may have rejected that batch, or the batch may have gone to another broker.
    */
   readonly relayed?: { readonly mayOvertake: boolean };
   /**
-   * A signal that ends the request's wait for records. For a Fetch, it fires when a FindCoordinator request is queued behind it, or the
-   * connection has closed. A ShareFetch reads in several concurrent parts, and there it fires when another part has a result.
+   * A signal that ends the request's wait for records. For a Fetch, it fires when a FindCoordinator request is queued behind the Fetch, or
+   * when the connection closes. A ShareFetch is split into parts that run concurrently, and one part's signal fires when another part has a
+   * result.
    */
   readonly stopWaiting?: Signal | undefined;
   /**
-   * Lets the connection's next request begin before this one has its response. A handler with `mayOverlap` calls it when the request has
-   * had all its effects, and only waits for them to be durable. The next request never begins synchronously within the call.
+   * Lets the connection's next request begin before this one has its response. A handler with `mayOverlap` calls it once the request's
+   * changes are applied in memory, and only need to become durable. The next request never begins synchronously within the call.
    */
   readonly onApplied?: (() => void) | undefined;
   /**
@@ -117,8 +118,8 @@ export interface RequestContext {
   /** Limits the large responses that are built at the same time. It is missing if a zone proxy (relay) has forwarded the request. */
   readonly largeResponses?: LargeResponses;
   /**
-   * The quotas against which `splitMs`, the request's processing time in later event-loop iterations, is counted. `request-time.ts` sets it
-   * if any client has a `request_percentage` quota.
+   * The quotas that are charged for `splitMs`, the time that the request uses in later event-loop iterations. `request-time.ts` sets this
+   * field if any client has a `request_percentage` quota.
    */
   quotas?: Pick<Quotas, "countRequestTime">;
 }
@@ -147,8 +148,8 @@ export interface SerialHandler<Request, Response> {
    */
   readonly mayOverlap?: boolean;
   /**
-   * Called when the request is read from the socket, to mark that moment. One proof that no failover has fenced this broker then covers all
-   * requests that arrived before the proof began (`fencing/answer-rules.ts`).
+   * Called when the request is read from the socket, to mark that moment. A later check that no failover has fenced this broker then counts
+   * for all requests that arrived before the check began (`fencing/answer-rules.ts`).
    */
   noteArrival?(): Arrival;
   /** Handles one request. Without `mayOverlap`, it is called only when every earlier request of the connection has been answered. */

@@ -14,7 +14,7 @@ export interface Finding {
 
 export type ReportFinding = (finding: Finding) => void;
 
-/** The advice for an object that the audited metadata log does not know, and that lies in another bucket than the cluster's. */
+/** The advice for an object that the audited metadata log does not know, if the object is in a bucket other than the cluster's own. */
 export const SHARED_BUCKET_ADVICE =
   "do not delete it while another copy of this cluster, such as the original of a backup, uses that bucket";
 

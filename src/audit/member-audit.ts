@@ -1,7 +1,7 @@
 /**
- * Audits the metadata pages (objects that list old segment objects) and the objects that they list, their members. All pages are read
- * before the bucket is listed, and again afterwards if something seems wrong. As in `bucket-audit.ts`, only what is wrong both times is
- * reported.
+ * Audits the metadata pages, which are objects that list old segment objects. It also audits the listed objects (the pages' members). All
+ * pages are read before the bucket is listed, and again afterwards if something seems wrong. As in `bucket-audit.ts`, a problem is reported
+ * only if both reads show it.
  */
 import type { ObjectInfo } from "../objectstore/object-store.ts";
 import type { AuditedCluster } from "./audited-cluster.ts";
@@ -47,16 +47,17 @@ export class MemberAudit {
   }
 
   /**
-   * Records that the bucket's listing has this object. Returns what the object is used for according to the metadata and its pages (index
-   * objects), or undefined if `begin` has not found it there.
+   * Records that the bucket's listing contains this object. Returns what the object is used for, according to the cluster metadata and its
+   * index objects (pages). Returns undefined if the walk in `begin` found no use.
    */
   markListed(object: ObjectInfo): WalkedUse | undefined {
     return this.#hasWalked ? this.#walked.markListed(object) : undefined;
   }
 
   /**
-   * Reports the pages (index objects) that cannot be read, and the objects that pages list but that are missing or have another size. It
-   * also looks for `orphans` in the pages. Objects whose keys are in `reported` are not reported again.
+   * Reports the index objects (pages) that cannot be read. Also reports each object that a page lists but that is missing or has the wrong
+   * size. `orphans` are objects that seem unreferenced, and the result says which of them a page lists after all. Objects whose keys are in
+   * `reported` are not reported again.
    */
   async finish(orphans: readonly ObjectInfo[], reported: ReadonlySet<string>): Promise<MemberVerdict> {
     const { cluster, onProgress } = this.#options;

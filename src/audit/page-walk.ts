@@ -1,10 +1,10 @@
 /**
- * Visits every stored offset range of every partition, also those listed in metadata pages in the bucket. Then it visits the objects listed
- * in unreferenced pages. Only the pages that are being walked are held in memory.
+ * Visits every stored offset range of every partition. That includes the ranges that are listed in pages, the index objects in the bucket
+ * that hold old metadata. Then it visits the objects listed in unreferenced pages. Only the pages that are being walked are held in memory.
  *
- * Meanwhile brokers may move a page's entries back into the metadata, and delete the page. Its partition is then walked again with newer
- * metadata, so an object may be visited twice. An object that stays in use during the whole walk is never left out, unless its page is
- * lost.
+ * During the walk, a broker may load a page's entries back into the cluster metadata, and delete the page. The page's partition is then
+ * walked again with newer metadata, so an object may be visited twice. An object that stays in use during the whole walk is never left out,
+ * unless its page is lost.
  */
 import { forEachAtOnce } from "../base/collections/lists.ts";
 import { Trouble } from "../base/trouble.ts";
@@ -16,7 +16,7 @@ import type { SegmentObject } from "../metadata/range-run.ts";
 import type { AuditedCluster } from "./audited-cluster.ts";
 
 export interface WalkedLog {
-  /** The topic, which may be a hidden one that retains deleted records for an undo. */
+  /** The topic. It may be a hidden topic, which keeps deleted records so that they can be restored. */
   readonly topic: TopicState;
   readonly partition: number;
 }
@@ -27,7 +27,7 @@ export interface PlacedRange {
    * only the first part of the run, the range is cut to that part.
    */
   readonly range: PageMember;
-  /** The partition that uses the range, or undefined if none does. */
+  /** The partition that uses this offset range, or undefined if none does. */
   readonly log: WalkedLog | undefined;
   /**
    * The chain of pages (index objects) through which the range is reached, beginning with the one that the cluster metadata refers to. It
@@ -38,7 +38,7 @@ export interface PlacedRange {
 
 /** A page (an index object) that cannot be read. If several forked topics share it, it is reported once for each of them. */
 export interface LostPage extends PlacedRange {
-  /** The damage, or undefined if the page is missing. */
+  /** A description of the page's damage, or undefined if the page is missing. */
   readonly damage: string | undefined;
 }
 
@@ -66,8 +66,8 @@ export function walkPages(cluster: AuditedCluster, options: WalkOptions): Promis
 }
 
 /**
- * Finds the offset ranges that lie in the objects for which `isSought` is true, in the cluster metadata and in its pages (index objects).
- * The result is by object key. An object that the metadata lists but that no partition refers to is left out.
+ * Finds the offset ranges that are stored in the objects for which `isSought` is true. It searches the cluster metadata and its index
+ * objects (pages), and returns the ranges by object key. An object is left out if the metadata lists it but no partition refers to it.
  */
 export async function findPlaces(
   cluster: AuditedCluster,
@@ -114,7 +114,10 @@ async function tryReadPage(cluster: AuditedCluster, page: SegmentObject): Promis
 class PageWalk {
   readonly #cluster: AuditedCluster;
   readonly #options: WalkOptions;
-  /** What has been walked: topic ids with partition counts, and the keys of unreferenced pages. */
+  /**
+   * The topics and pages that have been walked. A topic is stored as its id and its partition count, and an unreferenced page (an index
+   * object) as its key.
+   */
   readonly #seen = new Set<string>();
   readonly #lost: LostPage[] = [];
   #readCount = 0;
@@ -169,8 +172,8 @@ class PageWalk {
   }
 
   /**
-   * Filters the pages that could not be read, by reading the newest cluster metadata. Returns those that it still refers to, directly or
-   * through other pages. The others were deleted by a broker meanwhile, and are not lost.
+   * Returns those of the unreadable pages (index objects) that are really lost. A page is lost if the newest cluster metadata still refers
+   * to it, directly or through other pages. The other pages were deleted by a broker during the walk.
    */
   async #confirm(unread: readonly LostPage[]): Promise<readonly LostPage[]> {
     const { log } = this.#cluster;

@@ -66,8 +66,8 @@ export async function scrubBucket(options: ScrubOptions): Promise<Readonly<Objec
   const walked = new WalkedObjects();
   if (hasPages(log.image)) await walkPages(cluster, { visit: (placed) => walked.add(placed) });
   /**
-   * The missing or damaged objects that the metadata does not list directly. They are collected, so that one walk over the pages finds them
-   * all.
+   * The missing or damaged objects that the cluster metadata does not list directly. Only an index object (a page) can list them. They are
+   * collected here, so that one walk over all pages looks them all up.
    */
   const members: Suspect[] = [];
   const verify = async (key: string): Promise<number> => {

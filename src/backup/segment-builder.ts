@@ -19,8 +19,8 @@ export interface SegmentBuilderOptions {
   readonly store: ObjectStore;
   readonly crc32c: Crc32c;
   /**
-   * The writer's name in the keys of the new segment objects, where a broker would put its WAL's id. The keys have broker epoch 0, which no
-   * real broker has.
+   * The name that identifies this writer in the keys of the new segment objects. It takes the place of a broker's WAL id. The keys also
+   * have broker epoch 0, which no real broker has.
    */
   readonly writer: string;
   /** The 16 hex digits that are part of each object's key, to make it unique. */

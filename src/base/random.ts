@@ -1,4 +1,7 @@
-/** Randomness as the code sees it; the simulator gives a seeded implementation. `Math.random` and crypto are banned elsewhere. */
+/**
+ * The source of randomness for all code. The simulator supplies a seeded implementation. Calling `Math.random` or crypto directly is banned
+ * elsewhere.
+ */
 export interface Random {
   /** Uniform in [0, 1). */
   nextFloat(): number;

@@ -4,7 +4,7 @@
  * this file, so it imports nothing.
  */
 
-/** What a number without a unit counts. */
+/** The unit that applies to a number which is written without one. */
 export type Unit = "ms" | "seconds" | "minutes" | "hours" | "bytes";
 export type Amount = { readonly value: bigint } | { readonly problem: string };
 
@@ -63,7 +63,7 @@ export function parseAmount(given: string, unit: Unit): Amount {
     const factor = findFactor(isSize ? SIZES : [...WEEKS, ...DURATIONS], word);
     if (doubt !== undefined || factor === undefined || factor >= previous) return { problem: doubt ?? form };
     const [scaled, divisor] = [BigInt(whole + fraction) * factor, 10n ** BigInt(fraction.length)];
-    // A fraction of the smallest unit is rejected even if it is zero, because "1.000 ms" means 1000 ms in many languages.
+    // The smallest unit allows no decimals, not even zeros. In many languages, "1.000 ms" means a thousand milliseconds.
     const isPart = (factor === 1n && fraction !== "") || (scaled % divisor !== 0n && (!isSize || scaled < divisor));
     if (isPart) return { problem: `it must be a whole number of ${unit}` };
     [sum, previous] = [sum + scaled / divisor, factor];

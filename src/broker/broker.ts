@@ -34,8 +34,8 @@ import type { HttpListeners } from "./wire-http.ts";
 /** The longest time that a stopping broker waits for running HTTP API requests that change something. */
 const HTTP_CHANGES_MS = 2_000;
 /**
- * The longest time that a stopping broker waits to tell the new coordinators of its consumer groups about the members: their sessions, and
- * which of them have left.
+ * A stopping broker tells the new coordinators of its consumer groups about the members' sessions, and about members that have left. It
+ * waits at most this long for that.
  */
 const GROUP_MOVES_MS = 2_000;
 /**
@@ -72,11 +72,11 @@ export interface StartFacts {
   /** The listeners, with the ports that they are actually bound to. */
   readonly listeners: readonly ListenerConfig[];
   readonly advertised: readonly ListenerConfig[];
-  /** How the host for advertised listeners without a host was chosen. */
+  /** How the broker chose its advertised host, for the listeners that do not configure one. */
   readonly advertisedBy: string;
   readonly walDescription: string;
   readonly walId: string;
-  /** The ids of this node's earlier WALs that are not attached. The partitions whose newest records they hold are offline. */
+  /** The ids of this node's earlier WALs that are not attached. A partition is offline if its newest records are in one of them. */
   readonly missingWalIds: readonly string[];
   /** The duration of each step of the start. */
   readonly steps: Readonly<Record<string, number>>;
@@ -85,8 +85,9 @@ export interface StartFacts {
 /** The fraction of the shutdown timeout for which the broker waits for requests in flight, before it closes their connections. */
 const REQUESTS_SHARE = 0.4;
 /**
- * The fraction of the shutdown timeout for which a stopping broker waits for other brokers and for clients. In that time, brokers whose WAL
- * replicas it stores move them elsewhere or are failed over, and clients switch to the new leaders.
+ * The fraction of the shutdown timeout for which a stopping broker waits for other brokers and for clients. Clients need that time to
+ * switch to the new leaders. Other brokers may keep their WAL replicas on this broker, and must first move them elsewhere or be failed
+ * over.
  */
 const OTHERS_SHARE = 0.4;
 
@@ -183,13 +184,16 @@ export class Broker {
     return [...[...owned.storage.admission.getWarnings(), ...server.getWarnings()].map(toCondition), ...services.getWarnings()];
   }
 
-  /** Returns why topics that the setting `create.topics` lists do not exist yet. They do not keep the broker from being ready. */
+  /**
+   * Returns why some of the topics in the setting `create.topics` do not exist yet. Missing topics do not affect the broker's readiness.
+   */
   getMissingTopics(): readonly Condition[] {
     return this.parts.firstTopics.getWarnings();
   }
 
   /**
-   * Returns why this broker serves no client now, is about to stop, or lacks records of its own WAL. An empty list means that it is ready.
+   * Returns the reasons why this broker is not ready: it serves no clients now, is about to stop, or lacks records of its own WAL. An empty
+   * list means that it is ready.
    */
   getReadinessProblems(): readonly Condition[] {
     const { lease, owned, storeChecks, cluster, recovered } = this.parts;
@@ -203,8 +207,8 @@ export class Broker {
     const distrust = storeChecks.getDistrust();
     if (distrust !== undefined) problems.push({ text: `nothing is acknowledged: ${distrust.message}`, cause: findStoreCause(distrust) });
     problems.push(...cluster.fitness.describe().problems);
-    // The broker is not ready while it is still opening the partitions that it has recovered from its WAL. That is the last step of a
-    // start, and needs no operator.
+    // The broker is not ready while it is still opening the partitions that it has recovered from its WAL. That is the last step of
+    // startup, and ends without any action by the operator.
     const { count, trouble } = recovered.left;
     if (count > 0 && trouble === undefined) problems.push({ text: `${count} recovered partitions are not open yet` });
     // A missing or damaged WAL lasts until an operator acts. It makes the broker unready, so that a rolling restart that waits for
@@ -219,9 +223,9 @@ export class Broker {
   }
 
   /**
-   * Returns the failures during which the broker stays ready, such as an unavailable object store. Each of them can hit all brokers at
-   * once. If they made brokers unready, a load balancer would have no broker for a new client. They make the cluster unhealthy, so a
-   * rolling restart must wait.
+   * Returns the failures that do not make the broker unready, such as an unavailable object store. Such a failure can hit all brokers at
+   * once, and if all became unready, a load balancer would have no broker for new clients. These failures do make the cluster unhealthy, so
+   * a rolling restart must wait.
    */
   getImpairments(): readonly Condition[] {
     const { owned, store, cluster, recovered } = this.parts;
@@ -244,9 +248,9 @@ export class Broker {
   }
 
   /**
-   * Shuts down gracefully: stops accepting connections, answers pending requests, uploads the WAL's tail, and closes. Returns false if
-   * something still depends on the WAL or its device. No acknowledged record is lost in that case either. `leftMs` is the time until the
-   * machine is terminated. It shortens the waits for other brokers and clients, but not the upload.
+   * Shuts down gracefully: stops accepting connections, answers pending requests, uploads the records that are only in the WAL, and closes.
+   * Returns false if something still depends on the WAL or its device. Even then, no acknowledged record is lost. `leftMs` is the time
+   * until the machine is terminated. It shortens the waits for other brokers and clients, but not the upload.
    */
   async drain(reason: string, withinMs: number, leftMs = withinMs): Promise<boolean> {
     this.isDraining = true;

@@ -1,6 +1,6 @@
 /**
- * Constructs what a broker does together with other brokers. It watches them from step 5 of `wire-up.ts`, when it is registered.
- * It moves partitions from step 7, when it can own them.
+ * Constructs the components with which a broker cooperates with other brokers. The broker watches the others once it is registered (step 5
+ * of `wire-up.ts`). It moves partitions once it can lead them (step 7).
  */
 
 import { AccessWatch, readAuthorizerMode } from "../cluster/access-watch.ts";
@@ -95,9 +95,11 @@ export interface Cluster extends Service {
   countRelayed(bytes: number, requests: number): void;
   readonly moves: Pick<MoveQueue, "renew" | "list">;
   /**
-   * Hands all partitions over to other brokers, and waits up to `withinMs` until no other broker's WAL depends on a replica here. This
-   * broker runs no failovers after that. It keeps redirecting clients for `drain.linger.ms`, or longer while `isAwaited` returns true, but
-   * also within `withinMs`. It does not leave before `whenRelayed` has resolved. Returns true if this broker has left the cluster.
+   * Hands all partitions over to other brokers, and returns true if this broker has then left the cluster. Before leaving, it does the
+   * following:
+   * - It waits up to `withinMs` until no other broker's WAL depends on a replica here. After that, it runs no more failovers.
+   * - It keeps redirecting clients for `drain.linger.ms`, or longer while `isAwaited` returns true, but never beyond `withinMs`.
+   * - It waits for `whenRelayed` to resolve.
    */
   depart(withinMs: number, whenRelayed?: Promise<void>, beforeLeaving?: () => Promise<void>, isAwaited?: () => boolean): Promise<boolean>;
 }
@@ -166,8 +168,8 @@ export function wireCluster(parts: ServingParts, membership: Membership, holder:
     },
     beginDrain,
     depart(withinMs, whenRelayed, beforeLeaving, isAwaited) {
-      // This broker keeps running failovers (`membership`) until the other brokers' WAL replicas have left its device. The broker of such a
-      // replica may be dead, and only this broker can fail it over.
+      // Keep `membership`, which runs failovers, open until this broker's device holds no more replicas of other brokers' WALs. The owner
+      // of such a WAL may be dead, and only this broker can fail it over.
       const whenReleased = releaseReplicas({ metadata, holder, nodeId, clock }, withinMs)
         .finally(() => membership.close())
         .finally(() => whenRelayed);

@@ -1,6 +1,6 @@
 /**
- * Constructs the measurement of consumer lag, and the search for open transactions that block consumers. It also constructs the metrics
- * that build on them: those of detected application problems (findings), and those compatible with kafka_exporter.
+ * Constructs the components that measure consumer lag, and that find open transactions which block consumers. It also declares two sets of
+ * metrics that build on them: one for detected application problems (findings), and one that is compatible with kafka_exporter.
  */
 import type { Applications } from "../api/applications/applications.ts";
 import { declareExporterMetrics } from "../api/exporter/exporter-metrics.ts";

@@ -19,7 +19,7 @@ type Takes = "nothing" | "a value" | "an optional value";
 
 interface ServedFlag {
   readonly takes: Takes;
-  /** The subcommand that the flag asks for. */
+  /** The subcommand that this flag selects, for Kafka flags that name an action. */
   readonly subcommand?: string;
   /** Converts the flag and its value to words of Weir's command line. Throws the Trouble "usage" if the value is not supported. */
   readonly become: (value: string, subcommand: string | undefined) => readonly Piece[];

@@ -41,9 +41,9 @@ export async function findRack(
 }
 
 /**
- * Handles `broker.rack=auto` when no cloud is detected, so that the machine's zone cannot be read. The rack is then literally named "auto",
- * with a warning. But the broker refuses to start if its rack decides which zone gets the WAL's replica, because the replica could end up
- * in the broker's own zone. The exception is a `zone.buckets` that really has a zone named "auto".
+ * Handles `broker.rack=auto` when no cloud is detected, so that the machine's zone cannot be read. Normally the rack is then literally
+ * named "auto", with a warning. But if the rack decides which zone gets the WAL's replica, the broker refuses to start, because the replica
+ * could end up in its own zone. It does start if the setting `zone.buckets` really has a zone named "auto".
  */
 function keepAsName({ walRemote, zoneBuckets }: Pick<Config, "walRemote" | "zoneBuckets">): FoundRack {
   const choosesZone = walRemote !== undefined && walRemote.kind !== "bucket";

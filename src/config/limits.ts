@@ -1,13 +1,14 @@
 /**
- * Sizes that depend on each other, from a request to the object store, and the largest record batch that fits through all of them.
+ * Size limits that depend on each other. A record batch must fit into a request, a WAL write (commit), the WAL's ring buffer in memory and
+ * an object in the bucket. Together these determine the largest batch.
  *
  *   batch    <= largestBatchBytes     also if `max.message.bytes` is higher
  *   commit   =  batch + one page      durable in one write: at most a third of the ring, a quarter of the WAL
  *   request  >  batch                 at most socket.request.max.bytes; charged to request.memory.bytes before it is read
  *   object   >= batch                 cut at upload.size.bytes; a larger batch is a block, and nearly an object, by itself
  *
- * A *large* batch is one above LARGE_BATCH_BYTES. It has a commit of its own, and its own shares of request and catch-up memory, so that small
- * batches, which gather in commits of up to that size, do not wait for it.
+ * A *large* batch is one above LARGE_BATCH_BYTES. Small batches are collected into commits of up to that size. A large batch has a commit
+ * of its own, and its own shares of request and catch-up memory, so that small batches do not wait for it.
  */
 import { assert } from "../base/assert.ts";
 import type { ClientStateLimits } from "../flow/client-state.ts";
@@ -24,13 +25,14 @@ export const DEFAULT_DECODER_MEMORY_BYTES = 512 * MEBIBYTE;
 
 export const LARGE_BATCH_BYTES = 4 * MEBIBYTE;
 /**
- * The WAL's ring buffer in memory must be at least this many times as large as the largest WAL write (commit). A batch that does not fit
- * before the ring's end wastes up to its own size there, and small batches need room beside it.
+ * The WAL's ring buffer in memory must be at least this many times as large as the largest WAL write (commit). There are two reasons. A
+ * batch that does not fit before the end of the ring leaves that space unused, which wastes up to the batch's own size. And small batches
+ * need room beside a large one.
  */
 const RING_PARTS = 3;
 /**
- * The WAL must be at least this many times as large as its largest write (commit). The WAL's format requires it, because recovery accepts
- * no longer write.
+ * The WAL must be at least this many times as large as its largest write (commit). The WAL's format requires that, because recovery rejects
+ * any write that is larger.
  */
 const WAL_PARTS = 4;
 
@@ -68,16 +70,16 @@ export function deriveSizeLimits({ ringCapacityBytes, walCapacityBytes = Number.
 }
 
 /**
- * Returns the size of a WAL in memory (`wal=memory:`). It is chosen so that the WAL accepts batches as large as the ring buffer does,
- * within 64 to 512 MiB.
+ * Returns the size of a WAL in memory (`wal=memory:`), between 64 and 512 MiB. Within that range, it is just large enough for the largest
+ * batch that the ring buffer accepts.
  */
 export function deriveMemoryWalBytes(ringCapacityBytes: number): number {
   return clampToPages((ringCapacityBytes * WAL_PARTS) / RING_PARTS + MEBIBYTE, 64 * MEBIBYTE, 512 * MEBIBYTE);
 }
 
 /**
- * The minimum size of the default WAL. It fits a batch of 100 MiB, the default of `socket.request.max.bytes`, so the file is still enough
- * when the machine gets more memory.
+ * The minimum size of the default WAL file. It fits a batch of 100 MiB, the default of `socket.request.max.bytes`. So the file stays large
+ * enough if the machine later gets more memory, which allows larger batches.
  */
 const LEAST_QUICK_START_WAL_BYTES = 416 * MEBIBYTE;
 
@@ -98,7 +100,9 @@ export function deriveRingOnlyWalBytes(ringCapacityBytes: number): number {
   return clampToPages((ringCapacityBytes * WAL_PARTS) / RING_PARTS + MEBIBYTE, MEBIBYTE, Number.POSITIVE_INFINITY);
 }
 
-/** Describes the limit on the batch size for a message, with the setting that must be raised for a higher one. */
+/**
+ * Returns text for an error or warning. It states the largest batch size that this broker can store, and which setting limits that size.
+ */
 export function describeLargestBatch({ largestBatchBytes, boundBy }: SizeLimits): string {
   const bounds = {
     "socket.request.max.bytes": "socket.request.max.bytes",
@@ -150,20 +154,21 @@ export function deriveFetchPartitionLimit(limitBytes: number): number {
 }
 
 /**
- * Normally a tenth of the process's file descriptors is kept free of client connections. With fewer descriptors than this, no such reserve
- * is kept, because the broker's own files could use it up.
+ * Normally client connections may use only 90 % of the process's file descriptors. If the process has fewer descriptors than this, that
+ * limit is not applied, because the broker's own files could use up the remaining tenth.
  */
 const FEWEST_SHARED_DESCRIPTORS = 4_096;
 
 /**
- * The memory that is budgeted for one connection. An idle one takes 4.9 kB including kernel memory, or 11.3 kB with TLS. The difference is
- * left for the rest of the broker.
+ * The memory that is budgeted for one connection. An idle connection takes a little less: 4.9 kB including kernel memory, or 11.3 kB with
+ * TLS. The surplus is left for the rest of the broker.
  */
 const CONNECTION_BYTES = { plain: 6 * 1024, tls: 14 * 1024 };
 
 /**
- * Returns the number of connections above which the broker limits how many more each client application may open. It follows from the
- * memory and from 90 % of the file descriptors. One application can exceed it by 5 %, which still leaves descriptors free.
+ * Returns the broker's connection limit, which is derived from the memory and from 90 % of the file descriptors. Above this limit, the
+ * broker restricts how many more connections each client application may open. One application can exceed the limit by 5 %, which still
+ * leaves descriptors free.
  */
 export function deriveConnectionLimit(limitBytes: number, hasTls: boolean, descriptorCount = Number.POSITIVE_INFINITY): number {
   const byDescriptors = descriptorCount < FEWEST_SHARED_DESCRIPTORS ? Number.POSITIVE_INFINITY : descriptorCount * 0.9;
@@ -172,7 +177,6 @@ export function deriveConnectionLimit(limitBytes: number, hasTls: boolean, descr
 
 /**
  * The minimum time for which an admin request waits for the controller, even if the client's timeout is shorter. A client with such a short
- * timeout only wants the change to be started, and may treat a timeout as success. So the change is not cancelled when this time has
- * passed.
+ * timeout only wants to start the change, and may treat a timeout as success. So the change goes on even after this wait has timed out.
  */
 export const MIN_DEADLINE_MS = 1_000;

@@ -78,7 +78,10 @@ function findBrokerValue(config: Config, setting: TopicSetting): string | undefi
   return undefined;
 }
 
-/** The text of the value in force, to report or to store. Code that acts on a setting uses `getTopicValue`. `name` must be a topic setting. */
+/**
+ * Returns a topic setting's effective value as text, for reporting or storing it. Code that acts on a setting uses `getTopicValue` instead.
+ * `name` must be a topic setting.
+ */
 export function getEffectiveTopicSetting(config: Config, configs: Configs, name: string): string {
   const explicit = configs.get(name);
   if (explicit !== undefined) return explicit.trim();
@@ -132,7 +135,7 @@ function toCheck({ type, values, normalise, complaint, check }: TopicSetting): S
   };
 }
 
-/** Kafka's message when something is wrong with a topic's explicit configurations, else undefined. */
+/** Validates the configs that are set explicitly on a topic. Returns Kafka's error message, or undefined if they are valid. */
 export function findTopicConfigError(config: Config, configs: Configs): string | undefined {
   for (const name of configs.keys()) {
     if (BY_NAME.has(name)) continue;

@@ -24,7 +24,7 @@ const LISTENER = "http";
 export const ANONYMOUS = "User:ANONYMOUS";
 
 export interface HttpCaller {
-  /** For example "127.0.0.1:51234". */
+  /** The caller's address and port, such as "127.0.0.1:51234". */
   readonly remote: string;
   /** The Authorization header. */
   readonly authorization?: string | undefined;
@@ -42,7 +42,7 @@ export interface Identity {
   readonly principal: string;
   readonly groups?: readonly string[] | undefined;
   readonly by: "nothing" | "password" | "token" | "certificate";
-  /** When a token expires, by the wall clock. */
+  /** If the caller has authenticated with a token, the wall time at which that token expires. */
   readonly expiresAtMs?: number | undefined;
 }
 
@@ -89,7 +89,7 @@ export interface HttpAccessRules {
   startTokenLogins(): readonly SaslExchange[];
   /** Returns why an authenticated caller may not log in. */
   findObjection?(principal: string): string | undefined;
-  /** Returns an object that is replaced whenever any user changes, so that cached logins can be dropped. */
+  /** Returns an opaque object that is replaced whenever any user changes. A new object tells the caller to drop its cached logins. */
   getUsersToken(): object;
 }
 

@@ -168,7 +168,10 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
     return this.#poller.accept(copy);
   }
 
-  /** The newest metadata log entry, to be sent to other brokers. If it is undefined, they read the entry from the object store. */
+  /**
+   * The newest metadata log entry, for sending to other brokers. If this is undefined, the other brokers read the entry from the object
+   * store.
+   */
   get newestSlot(): SlotCopy | undefined {
     return this.#deps.log.newestSlot;
   }
@@ -298,9 +301,9 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
   }
 
   /**
-   * Returns a new producer id from the block of ids that this broker has reserved. If the block was reserved before the cluster's first
-   * cluster link was created, it is discarded and a new one is reserved. Its ids could collide with those of the link's source cluster, so
-   * linked topics do not accept them.
+   * Returns a new producer id from the block of ids that this broker has reserved. A block from before the cluster's first cluster link is
+   * discarded, and a new block is reserved. Linked topics do not accept the old block's ids, because they could collide with ids in the
+   * link's source cluster.
    */
   async allocateProducerId(deadlineMs: number): Promise<number> {
     while (this.#producerIdsLeft === 0 || this.#nextProducerId < (PRODUCER_ID_FLOOR.get(this.image, null) ?? 0)) {
@@ -314,8 +317,8 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
   /**
    * Makes this broker keep a spare block of producer ids from now on, so that producers can start while the object store is unavailable.
    *
-   * No spare block is reserved until the cluster has assigned its first producer id. Such a cluster may still become the target of a
-   * cluster link. A producer that moves here from the source cluster could not keep its id if this cluster had reserved the same id
+   * No spare block is reserved until the cluster has assigned its first producer id, because a new cluster may still become the target of a
+   * cluster link. A producer that then moves here from the source cluster can keep its id only if this cluster has not reserved that id
    * (`early-producer-ids.ts`).
    */
   keepProducerIds(): void {
@@ -611,9 +614,9 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
   }
 
   /**
-   * Waits for the metadata change `work`, and fails with a timeout error after `deadlineMs`. On a timeout, the changes that were submitted
-   * with the tag `ticket` are removed from the queue to the controller. Otherwise one could be applied late, and undo what the client has
-   * since done through another broker. Nothing is removed if there is no ticket, or if the deadline is 1 s or less.
+   * Waits for the metadata change `work`, and fails with a timeout error after `deadlineMs`. On a timeout, any changes that were submitted
+   * with `ticket` and are still queued for the controller are withdrawn. Otherwise such a change could be applied late, and undo what the
+   * client has since done through another broker. Nothing is withdrawn if there is no ticket, or if the deadline is 1 s or less.
    */
   #withDeadline<T>(work: Promise<T>, deadlineMs: number, ticket?: Ticket, waitedMs = 0): Promise<T> {
     return withDeadline(this.#deps.clock, deadlineMs - waitedMs, work, () => {

@@ -59,8 +59,8 @@ export function register(evaluation: DraftEditor, { registration }: Extract<Requ
     const others = [...draft.brokers()].filter((broker) => broker.nodeId !== nodeId);
     const old = findOldRelease(draft, others);
     // Old releases support only one broker per cluster. So a registration is rejected while another broker may be running such a release.
-    // The exception is the node id that registered most recently. It can restart without an upgrade of the brokers that were used before
-    // it.
+    // The exception is the broker that registered most recently. It may restart, even if brokers that the cluster used earlier were never
+    // upgraded.
     if (old !== undefined && others.some((other) => other.brokerEpoch > (current?.brokerEpoch ?? 0)))
       return { kind: "old-release", broker: old };
     if (old === undefined && others.length > 0) raiseFormat(evaluation, FORMAT_LEVELS.members);
@@ -72,8 +72,8 @@ export function register(evaluation: DraftEditor, { registration }: Extract<Requ
   const isReplaceable = current !== undefined && current.walId !== walId && isEmptyWalNoted(draft, current);
   assert(!isReplaceable || !isRunning(current), `the WAL of broker ${nodeId} is noted as empty while the broker runs`);
   // When a broker registers again, its previous broker epoch is recorded as ended. Garbage collection can then delete the objects that were
-  // uploaded in that epoch but never recorded in the metadata log. This is skipped after a clean stop, which has already recorded the end.
-  // The clean stop itself began a new epoch, but nothing was uploaded in that one.
+  // uploaded in that epoch but never recorded in the metadata log. After a clean stop this is not needed. The stop has already ended the
+  // old epoch, and nothing was uploaded in the new epoch that the stop began.
   if (current !== undefined && !hasLeft(current) && !isEmptyWalNoted(draft, current)) evaluation.add(endedEpochNote(current.brokerEpoch));
   if (current !== undefined && current.walId !== walId && !isReplaceable) noteFormerWal(evaluation, current);
   const isOverwritten = current !== undefined && side !== undefined && isFormattedOver(draft, current, member.walPlace);
@@ -134,8 +134,8 @@ function judgeRemoteWal(draft: ImageDraft, { nodeId, walId, expectedEpoch, side,
  * Returns whether a broker's new WAL, at `place`, has overwritten its old one. That is so if both are on the same device, and the old WAL
  * had no remote replica. The old WAL can then be removed from the metadata.
  *
- * An old WAL on another device must stay in the metadata. The broker may be started on that device again, and it refuses to start with a
- * used WAL that the metadata does not know.
+ * An old WAL on another device must stay in the metadata, because the broker may be started on that device again. A broker refuses to start
+ * with a used WAL that the metadata does not know.
  */
 function isFormattedOver(draft: ImageDraft, { nodeId, walId }: BrokerState, place: string): boolean {
   return !draft.takeovers.remoteWals.has(walId) && draft.getMember(nodeId)?.member.walPlace === place;
@@ -201,8 +201,8 @@ export function tryRaiseFormat(evaluation: DraftEditor, level: number): boolean 
  */
 function raiseFormat(evaluation: DraftEditor, level: number): void {
   const { draft } = evaluation;
-  // The defaults of settings that depend on the cluster's earlier release are stored before the format is upgraded. They are derived from
-  // the details of the brokers' processes, and an upgrade from format 1 removes those details for stopped brokers.
+  // The defaults of some settings depend on the release that the cluster ran before. Store them before upgrading the format. They are
+  // derived from the details of the brokers' processes, and an upgrade from format 1 removes those details for stopped brokers.
   keepUpgradeDefaults(evaluation);
   const hadPages = allows(draft, "pages");
   evaluation.add({ type: "cluster-format", level });

@@ -19,9 +19,9 @@ import type { ChangeOutcome, SweptEpoch } from "./changes.ts";
 import type { RecordEditor } from "./removal-rules.ts";
 
 /**
- * Each process numbers the objects that it uploads. Its settled count is a number below which all its objects are either recorded in the
- * metadata or marked for deletion. This function gives every broker a settled count of 0. It runs once, when the cluster is upgraded to a
- * storage format that has these counts. A process that only recovers a failed broker's WAL gets one too, because it also uploads objects.
+ * Gives every broker a settled count of 0. This runs once, when the cluster is upgraded to a storage format that has these counts. A broker
+ * numbers the objects that it uploads. All objects below its settled count are either recorded in the metadata or marked for deletion. A
+ * process that only recovers a failed broker's WAL gets a count too, because it also uploads objects.
  */
 export function beginCounts(editor: RecordEditor): void {
   const { draft } = editor;
@@ -38,10 +38,11 @@ export function raiseCount(editor: RecordEditor, writer: Writer, count: number):
 }
 
 /**
- * When a broker epoch has ended, garbage collection deletes the objects that were uploaded in it but never recorded in the metadata. This
- * function is called after that cleanup, and removes the epochs in `swept` from the list of those that still need it. Several brokers can
- * share an epoch. If one of them was still running when the cleanup began, its upload counter stays in the metadata, so that a later
- * cleanup covers its objects.
+ * Removes the broker epochs in `swept` from the list of epochs that still need a cleanup. After an epoch has ended, the garbage collector
+ * deletes the objects that were uploaded in it but never recorded in the metadata. This function runs after that cleanup.
+ *
+ * Several brokers can share an epoch, and one of them may still have been running when the cleanup began. That broker's upload counter
+ * stays in the metadata, so that a later cleanup covers its objects.
  */
 export function forgetEpochs(editor: RecordEditor, swept: readonly SweptEpoch[]): ChangeOutcome {
   for (const { epoch, walParts } of swept) {

@@ -24,8 +24,8 @@ export interface CoordinatorOptions {
   readonly crc32c: Crc32c;
   readonly decompress: Decompress;
   /**
-   * The size above which a coordinator compacts a partition of its internal topic, provided that the partition's current state is much
-   * smaller (`log-rewrite.ts`). The default is REWRITE_ABOVE_BYTES.
+   * A coordinator compacts a partition of its internal topic when the partition's log exceeds this size and is much larger than the current
+   * state in it (`log-rewrite.ts`). The default is REWRITE_ABOVE_BYTES.
    */
   readonly rewriteAboveBytes?: number | undefined;
   readonly movingRanges?: LogRewritesOptions["movingRanges"];

@@ -1,8 +1,9 @@
 /**
- * The interface to the stored delivery state of share-partitions, for partition leaders and the group coordinator. Each state is in one
- * partition of `__share_group_state`, maybe on another broker. `share/state/` implements it. Concurrent calls share a request.
+ * The interface through which partition leaders and the group coordinator reach the stored delivery state of share-partitions.
+ * `share/state/` implements it. Each state is stored in one partition of `__share_group_state`, which may be on another broker. Concurrent
+ * calls are combined into one request.
  *
- * No call rejects. A change is durable when "done" is returned, and so is every state that is returned.
+ * The returned promises never reject. A change is durable once its call returns "done". Every state that a call returns is durable too.
  */
 
 export interface SharePartitionKey {
@@ -11,7 +12,7 @@ export interface SharePartitionKey {
   readonly partition: number;
 }
 
-/** The delivery states, with Kafka's numbers. ACQUIRED is never stored. */
+/** The delivery states of records in a share group, with Kafka's numeric codes. ACQUIRED is never stored. */
 export const DeliveryState = { AVAILABLE: 0, ACQUIRED: 1, ACKNOWLEDGED: 2, ARCHIVING: 3, ARCHIVED: 4 } as const;
 export type DeliveryState = (typeof DeliveryState)[keyof typeof DeliveryState];
 
@@ -74,7 +75,7 @@ export type ShareStateRefusal =
   | "gone"
   /** The group has no state for this partition. */
   | "not-initialized"
-  /** A newer leader of the partition has read the state. */
+  /** The caller is fenced, because a newer leader of the partition has read the state since. */
   | "holder-fenced"
   /** The stored state has a different `StateVersion` than the request expects. */
   | "version-fenced";

@@ -37,16 +37,16 @@ export const CHECK_INTERVAL_MS = 50;
 /** If a write to the WAL's remote replica is still being sent after this time, that is a sign of a full network. */
 const SIDE_SENDING_MS = 200;
 /**
- * Detects a full network when the sockets show no queue. The WAL limits its bytes in flight so that writes take a target time. If they stay
- * at about that time for `forMs`, with at most `pauseMs` between two queued writes, a queue in the network is the cause. Writes to a slow
- * server may reach that time too, but do not stay there.
+ * The thresholds for detecting a full network when the sockets show no queue. The WAL limits its bytes in flight so that a write takes a
+ * target time. If writes keep taking about that time for `forMs`, they are queueing in the network. A gap of more than `pauseMs` between
+ * two such writes restarts the count. A slow server can also delay writes to the target time, but not steadily.
  */
 const CONTROL = { forMs: 3_000, pauseMs: 1_000 };
 /** The WAL counts as nearly full when this share of its space is used. The rest is reserved for producers that send little. */
 const NEARLY_FULL = 7 / 8;
 /**
- * An upload counts as still sending its bytes, which is a sign of a full network, if it is older than `afterMs` and has made progress
- * within `pauseMs`. If its socket cannot be observed, it counts only up to the age of `unwatchedMs`.
+ * An upload that is still sending its bytes is a sign of a full network. It counts as sending if it is older than `afterMs`, and has made
+ * progress within the last `pauseMs`. If its socket cannot be observed, it counts only until it is `unwatchedMs` old.
  */
 const UPLOAD_SENDING = { afterMs: 1_000, pauseMs: 1_000, unwatchedMs: 12_000 };
 /**
@@ -68,16 +68,16 @@ export class Bottleneck {
   readonly #options: BottleneckOptions;
   readonly #waitedSeconds: Readonly<Record<Resource, Counter>>;
   /**
-   * The resource (network or volume) in which bytes were last seen to queue, and when. `Bandwidth.isFull` cannot be used instead. It
-   * ignores the volume, and stays true while producers are only throttled or give way to consumers.
+   * The resource (network or volume) in which bytes were last seen to queue, and when. `Bandwidth.isFull` is no substitute: it ignores the
+   * volume, and it stays true while producers are merely throttled or giving way to consumers.
    */
   #queued: { readonly resource: Resource; readonly atMs: number } = { resource: "network", atMs: Number.NEGATIVE_INFINITY };
   #wasSideSending = false;
   /** The last time at which the kernel had a send queue for a write to the WAL's remote replica. */
   #seenMs = Number.NEGATIVE_INFINITY;
   /**
-   * Tracks a sign of a full network (see `CONTROL`). `sinceMs` is the time since which WAL writes have steadily taken about their target
-   * time. `atMs` is the last time at which one of them was delayed by a queue.
+   * The state for detecting a full network from the duration of WAL writes (see `CONTROL`). Since `sinceMs`, the writes have steadily taken
+   * about their target time. `atMs` is the last time at which a write was delayed by a queue.
    */
   readonly #control = { sinceMs: 0, atMs: Number.NEGATIVE_INFINITY };
   #countedMs = Number.NEGATIVE_INFINITY;
@@ -92,7 +92,10 @@ export class Bottleneck {
     this.#waitedSeconds = { network: declare("network"), volume: declare("volume") };
   }
 
-  /** The resource that is full. It is undefined if senders wait only briefly, for a slow server, or because of an outage. */
+  /**
+   * The resource that is full: the network or the WAL's volume. It is undefined if neither is, which includes brief waits, a slow server
+   * and an outage.
+   */
   get resource(): Resource | undefined {
     if (this.areUploadsBehind) return "network";
     return this.#options.clock.monotonicMs() - this.#queued.atMs < FULL_FOR_MS ? this.#queued.resource : undefined;
@@ -109,28 +112,30 @@ export class Bottleneck {
   }
 
   /**
-   * True if the network cannot keep up with the backlog of uploads. A slow or unavailable bucket does not count, so producers then keep
-   * filling the WAL. For a WAL without a remote replica it is true only when the WAL is nearly full, because writes to that WAL take no
-   * bandwidth from the uploads.
+   * True if uploads to the bucket are behind because the network is full. It is false if the cause is a slow or unavailable bucket, so
+   * producers then keep filling the WAL. A WAL without a remote replica uses no bandwidth. With such a WAL, uploads count as behind only
+   * when the WAL is nearly full.
    */
   get areUploadsBehind(): boolean {
     const { wal, bandwidth, getSide, getBacklogBytes, isUploadAwaited } = this.#options;
     if (bandwidth.uploads.openBytes === 0) return false;
-    // While a partition move or a shutdown waits for uploads on a full network, any active upload counts as a backlog, which holds
-    // producers back. That leaves few new records to upload in the phase in which the partitions are paused.
+    // While a partition move or a shutdown waits for uploads on a full network, any active upload counts as a backlog, so producers are
+    // held back. Then few new records are left to upload when the move or the shutdown pauses the partitions.
     if (isUploadAwaited() && bandwidth.isFull) return [...bandwidth.uploads.open].some(({ progress }) => isBelievedToSend(progress));
     const isLong = getSide() !== undefined && getBacklogBytes() >= bandwidth.uploads.window.bytes;
     return (isLong || wal.usedShare >= NEARLY_FULL) && this.#isUploadSending(UPLOAD_SENDING.afterMs);
   }
 
   /**
-   * Returns whether producers must wait for uploads to catch up. They do not wait for the whole backlog. For example, a burst has left 800
-   * MB, and uploads deliver 40 MB/s. Producers are then not blocked for 20 s, but may append 30 MB/s meanwhile.
+   * Returns whether producers must wait for uploads to catch up. Producers are slowed down, but not blocked until the whole backlog is
+   * gone. For example, a burst has left a backlog of 800 MB, and uploads deliver 40 MB/s. Instead of waiting for 20 s, producers may keep
+   * appending at 30 MB/s.
    */
   mustAwaitUploads(): boolean {
     const { wal, getBacklogBytes, isUploadAwaited } = this.#options;
     if (!this.areUploadsBehind) return false;
-    // The backlog is updated first. Otherwise the bytes that are admitted now would hide an upload that has finished since the last poll.
+    // Update the backlog before admitting more records. Otherwise the new bytes would hide the decrease from an upload that has finished
+    // since the last poll.
     this.#followBacklog();
     return getBacklogBytes() >= this.#backlog.allowedBytes || wal.usedShare >= NEARLY_FULL || isUploadAwaited();
   }
@@ -179,7 +184,7 @@ export class Bottleneck {
   }
 
   /**
-   * Records that producers are waiting because bandwidth is left to lagging consumers. The network stays marked as full, but the time of
+   * Records that producers are being held back to leave bandwidth for lagging consumers. The network stays marked as full, but the time of
    * the last observed queue is not updated.
    */
   noteGivingWay(): void {

@@ -1,13 +1,13 @@
 /**
- * Divides a full network between producers and lagging consumers, so that those consumers catch up. Otherwise TCP would divide it by
- * connections, and the WAL's remote replica uses 16 connections where a consumer uses one.
+ * Divides a saturated network between producers and lagging consumers, so that those consumers catch up. Otherwise TCP would give each
+ * connection an equal share, and the WAL's remote replica uses 16 connections where a consumer uses one.
  *
  * Each produced byte is sent twice, to the WAL's replica and in an upload. So a network of 100 MB/s carries 50 MB/s from producers. With
  * one lagging consumer group, producers get 29 MB/s and the group gets 42 MB/s. If the group reads more slowly, producers still get 25
  * MB/s.
  *
- * The limits apply only if the network was recently full, and the responses to the lagging consumers queue in it. So a slow bucket never
- * slows a consumer, and a consumer that does not read its socket never slows a producer.
+ * The rate limits apply only if the network was recently full and the responses to the lagging consumers are queueing in it. So a slow
+ * bucket never slows a consumer, and a consumer that does not read its socket never slows a producer.
  */
 import type { Clock } from "../base/clock.ts";
 import type { Movement } from "../base/waits/progress.ts";
@@ -25,7 +25,7 @@ export interface Reader {
 }
 
 interface Behind {
-  /** One object for each partition in which the last response did not reach the end. Only the identity of the objects matters. */
+  /** The partitions in which the consumer is still behind after its last response. Each is an opaque object, compared only by identity. */
   partitions: readonly object[];
   /** The byte counter of the consumer's socket at the last poll. */
   movedBytes: number | undefined;
@@ -41,7 +41,7 @@ interface Limits {
   readonly capacity: number;
   readonly read: number;
   readonly produced: number;
-  /** The rate limit of producers. `readers` is that of the consumers that are behind. */
+  /** `producers` is the rate limit for producers, and `readers` the one for lagging consumers. */
   readonly producers: number;
   readonly readers: number;
   readonly readerCount: number;
@@ -58,11 +58,15 @@ const QUEUE_LASTS_MS = 500;
  * the network is still full.
  */
 const AFTER_QUEUE_MS = 10_000;
-/** `catch-up.ended` is logged only after this long without limits. Limits that return sooner are not logged again. */
+/**
+ * The log event `catch-up.ended` is written only after this long without rate limits. If the limits return sooner, no new
+ * `catch-up.started` is logged either.
+ */
 const LOG_END_AFTER_MS = 4_000;
 /**
- * The responses to lagging consumers count as queued in the network if a socket was still sending in this share of a period's polls. The
- * share is lower while the rate limits apply, because responses then leave sooner.
+ * The sockets of lagging consumers are polled many times in each measuring period. If a socket was still sending at this fraction of the
+ * polls, the responses count as queued in the network. The lower threshold (`toGoOn`) applies while rates are limited, because responses
+ * then leave sooner.
  */
 const SENDING_SHARE = { toBegin: 1 / 2, toGoOn: 1 / 4 };
 /** A socket whose bytes have not moved for this long is waiting for its consumer, and not for the network. */
@@ -76,7 +80,10 @@ const GAIN = 1.45;
 const READERS_MARGIN = 0.9;
 /** Producers that reach this share of their rate limit are slowed by that limit, and not by the network. */
 const AT_LIMIT = 0.8;
-/** The most lagging consumer groups that each get a share of a full network. If more groups are behind, they divide these shares. */
+/**
+ * On a full network, each lagging consumer group gets its own share of the bandwidth, up to this many groups. If more groups lag, they
+ * split this many shares among them.
+ */
 const MAX_GROUPS = 3;
 /** The longest pause that either rate limiter imposes on a producer or a consumer. */
 const LONGEST_PAUSE_MS = 2_000;
@@ -128,8 +135,8 @@ export class CatchUpShare {
   }
 
   /**
-   * Records a fetch response that is really sent. `partitions` has those in which the response did not reach the end. It is undefined if
-   * the consumer has caught up.
+   * Records a fetch response that is being sent to a consumer. `partitions` has the partitions in which the consumer is still behind after
+   * this response. It is undefined if the consumer has caught up.
    */
   noteResponse(reader: Reader, bytes: number, partitions: readonly object[] | undefined): void {
     const behind = this.#behind.get(reader);
@@ -144,8 +151,8 @@ export class CatchUpShare {
   }
 
   /**
-   * Polls the sockets of the consumers that are behind, and updates the rate limits. `sinceQueueMs` is the time since WAL writes or uploads
-   * last queued in the network. Call it at short, even intervals until that is 15 s.
+   * Polls the sockets of the lagging consumers, and updates the rate limits. `sinceQueueMs` is the time since WAL writes or uploads last
+   * queued in the network. Call this method at short, even intervals until `sinceQueueMs` reaches 15 s.
    */
   check(sinceQueueMs: number): void {
     if (sinceQueueMs >= AFTER_QUEUE_MS) {
@@ -188,13 +195,15 @@ export class CatchUpShare {
     if (former === undefined && !wasFull) return;
     const average = (before: number | undefined, now: number): number =>
       before === undefined ? now : before + (now - before) / AVERAGED_PERIODS;
-    // The measured throughput is only a lower bound of the capacity, unless the network itself has slowed producers down.
+    // The measured throughput equals the network's capacity only if the network itself has slowed producers down. Otherwise it is just a
+    // lower bound.
     const isMeasured = former === undefined || (wasFull && produced < AT_LIMIT * former.producers);
     const capacity = average(former?.capacity, isMeasured ? carried : Math.max(carried, former.capacity));
     const averageRead = average(former?.read, read);
     const averageProduced = average(former?.produced, produced);
     const producers = Math.max(averageRead / (GAIN * groupCount), capacity / (2 + 2 * groupCount));
-    // Producers that need less than their share leave the rest to consumers, but keep enough to double their rate.
+    // If producers use less than their share of the network, consumers get the rest. Enough bandwidth stays reserved for producers to
+    // double their rate.
     const readers = READERS_MARGIN * Math.max((capacity * groupCount) / (1 + groupCount), capacity - 4 * averageProduced);
     this.#limits = { capacity, read: averageRead, produced: averageProduced, producers, readers, readerCount };
     const message = "the network is full and consumers are behind, so producers give way until those have caught up";

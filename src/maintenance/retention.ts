@@ -58,8 +58,8 @@ interface TopicTrim {
   /** The newest timestamp of the deleted records, or undefined if none are deleted. */
   newestMs: number | undefined;
   /**
-   * Is set if the first offset range that retention keeps has a timestamp more than a day in the future. It is that range's newest
-   * timestamp. Until it has expired, `retention.ms` deletes nothing more of the partition.
+   * A record timestamp that blocks retention, because it is more than a day in the future. It is the newest timestamp of the first offset
+   * range that retention keeps. Until that timestamp expires, `retention.ms` deletes nothing more from the partition.
    */
   blockedUntilMs: number | undefined;
 }
@@ -74,8 +74,8 @@ type ReadPages = ReadonlyMap<StreamKey, ReadonlyMap<string, readonly CommittedRa
 interface Findings {
   readonly pages: ReadPages;
   /**
-   * For each partition with an Iceberg table, the offset from which the table has not copied the records yet, so that retention must keep
-   * them. If such a partition has no entry, all its records are kept.
+   * For each partition with an Iceberg table, the first offset that the table has not copied yet. Retention must keep the records from
+   * there on. If such a partition has no entry, all its records are kept.
    */
   readonly limits: ReadonlyMap<StreamKey, number>;
 }
@@ -137,8 +137,8 @@ function openPages(
 }
 
 /**
- * Returns the end offset of the first consecutive offset ranges whose newest record is older than `ageMs`, or 0 if there is none. Ranges
- * that end above `limit` do not count.
+ * Returns the offset at which the expired ranges at the start of `ranges` end, or 0 if the first range has not expired. A range has expired
+ * if its newest record is older than `ageMs`. Ranges that end above `limit` do not count.
  */
 function findExpiredEnd(ranges: readonly CommittedRange[], limit: number, ageMs: number, nowMs: number): number {
   let end = 0;
@@ -177,8 +177,8 @@ export class Retention {
   readonly #options: RetentionOptions;
   readonly #tasks: PeriodicTasks;
   /**
-   * The partitions whose deleted batches still hold state of producers that have just expired. Each entry has the end offset of those
-   * batches, and the monotonic time at which the wait for the producers' last retries began.
+   * The partitions whose deleted batches are still kept for their producer state. Their producers have just expired, but may still be
+   * retrying. Each entry has the end offset of those batches, and the monotonic time at which the wait for such retries began.
    */
   readonly #waitingReleases = new Map<StreamKey, WaitingRelease>();
 
@@ -249,7 +249,7 @@ export class Retention {
     return offset > findRetainedStart(opened, logStartOffset, rules, nowMs);
   }
 
-  /** Lists the partitions that feed an Iceberg table, and that have records which are due for deletion. */
+  /** Lists the partitions that feed an Iceberg table and have records due for deletion. */
   async #listHeld(pages: ReadPages): Promise<readonly DueLog[]> {
     const { metadata, ownership, ranges, topicRules, hold, clock } = this.#options;
     const slices = new TimeSlices(clock, "retention");
@@ -267,8 +267,8 @@ export class Retention {
   }
 
   /**
-   * Asks, for each partition, from which offset its Iceberg table still needs the records. If that offset lies inside a page (an index
-   * object), the whole page stays until `paging/` has loaded it.
+   * For each partition, asks its Iceberg table for the first offset that the table still needs. If that offset lies inside an index object
+   * (a page), all records of the page are kept until `paging/` has loaded it into memory.
    */
   async #askHold(held: readonly DueLog[]): Promise<Findings["limits"]> {
     const ask = async ({ topic, stream, offset }: DueLog) =>
@@ -277,8 +277,8 @@ export class Retention {
   }
 
   /**
-   * Reads from the bucket the index objects (pages) in which the partitions' new log start offsets will lie. Retention needs the offset
-   * ranges that they list, to decide on each one.
+   * Fetches the index objects (pages) that cover the partitions' new log start offsets. A page lists offset ranges, and retention must
+   * decide for each range whether to keep it.
    */
   async #readFrontPages(): Promise<ReadPages> {
     const { metadata, ownership, topicRules, clock } = this.#options;
@@ -295,8 +295,8 @@ export class Retention {
   }
 
   /**
-   * Reads the pages (index objects) that contain the partition's new log start offset. A page that cannot be read stays until all of it has
-   * expired, and `paging/` reports it.
+   * Reads the index objects (pages) that cover the partition's new log start offset. If a page cannot be read, its records are kept until
+   * all of them have expired. The code in `paging/` reports such a page.
    */
   async #readFrontPagesOf(topic: TopicView, stream: StreamId): Promise<ReadonlyMap<string, readonly CommittedRange[]>> {
     const { metadata, ranges: port, clock } = this.#options;
@@ -316,8 +316,8 @@ export class Retention {
   }
 
   /**
-   * Logs the topics from which retention has deleted records, beginning with those whose deleted records were oldest. The logger names only
-   * a limited number of topics, and implausibly old records are the most important to report.
+   * Logs the topics from which retention has deleted records. Topics with the oldest deleted records come first, because the logger names
+   * only a limited number of topics, and implausibly old records matter most.
    */
   #log(trims: readonly TopicTrim[]): void {
     const { logger } = this.#options;
@@ -381,9 +381,9 @@ export class Retention {
   }
 
   /**
-   * Returns the offset below which a partition's deleted batches may now be dropped from the metadata. `expiredEnd` is the end of the
-   * batches whose producers have expired by their timestamps. Above the newest checkpoint of producer state, they are dropped only after a
-   * further wait, because a producer may still be retrying a batch with an old timestamp.
+   * Returns the offset below which a partition's deleted batches may now be dropped from the metadata. Judged by their timestamps, the
+   * batches below `expiredEnd` belong to expired producers. Those below the newest checkpoint of producer state are dropped at once. The
+   * others are dropped only after a further wait, because a producer may still be retrying a batch with an old timestamp.
    */
   #delayRelease(stream: StreamId, expiredEnd: number): number {
     const { ranges, config, clock } = this.#options;

@@ -143,7 +143,8 @@ export interface DeviceInspection {
   /** What already uses the device or one of its partitions: mount points, swap, RAID or LVM. It is read from /proc/mounts and sysfs. */
   readonly usedBy: readonly string[];
   /**
-   * What the first MiB contains: "" if it is all zero, "weir" for our header, or else a guess ("ext4", "xfs", "partition table", "data").
+   * What the device's first MiB contains: "" if it is all zero, "weir" for a WAL header, or else a guess ("ext4", "xfs", "partition table",
+   * "data").
    */
   readonly content: string;
 }

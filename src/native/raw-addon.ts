@@ -10,7 +10,7 @@ export interface RawAddon extends Omit<Addon, "version" | "crc32c" | "crc64Nvme"
   crc64Nvme(bytes: Uint8Array, seed: string): string;
   openDevice(options: OpenDeviceOptions, ring: () => void): RawDevice;
   unpackBlockNow(stored: Uint8Array, isZstd: boolean, target: Uint8Array): UnpackedBlock;
-  /** Sets KRB5_CONFIG for the library. */
+  /** Sets the environment variable KRB5_CONFIG for the MIT Kerberos library. */
   setKerberosConfig(path: string): void;
   /** Returns the realm of a host, or else the default realm. Returns "" if none is configured. */
   findKerberosRealm(host: string | undefined): Promise<string>;

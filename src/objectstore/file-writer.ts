@@ -19,8 +19,9 @@ const MIN_WRITE_BYTES = 256 * 1024;
 const MAX_WRITE_BYTES = 4 * 1024 * 1024;
 const WRITES_OF_OBJECT = 32;
 /**
- * A file is written in pieces. If one write takes longer than this, the following pieces are four times as large. Each write waits for an
- * event-loop iteration. So on a busy event loop, small pieces would let uploads fall behind producers, and the WAL would fill up.
+ * A file is written in pieces. If one write takes longer than this, the following pieces are four times as large. The reason is that each
+ * write waits for an event-loop iteration. On a busy event loop, small pieces would let uploads fall behind producers, and the WAL would
+ * fill up.
  */
 const BUSY_WRITE_MS = 8;
 const NEW_FILE = fsConstants.O_WRONLY | fsConstants.O_CREAT | fsConstants.O_EXCL;

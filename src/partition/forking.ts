@@ -8,9 +8,9 @@ import type { PartitionCheckpoint } from "./checkpoint-format.ts";
 import { NO_OFFSET, type ProducerSnapshot } from "./producer-state.ts";
 
 /**
- * Rolls the checkpoint of a fork's source partition back to `endOffset`, where the fork ends. Transactions that were open at that offset,
- * and are still open or aborted in the checkpoint, become open again. A checkpoint does not list committed transactions. So one that was
- * committed after `endOffset` cannot be reopened, and its records below that offset count as committed.
+ * Derives a forked partition's checkpoint by rolling the source partition's checkpoint back to `endOffset`, the fork point. A transaction
+ * that was open at that offset becomes open again, if the checkpoint lists it as open or aborted. A checkpoint does not list committed
+ * transactions. So a transaction that committed after `endOffset` is not reopened, and its records below that offset count as committed.
  */
 export function cutCheckpoint(checkpoint: PartitionCheckpoint, endOffset: number): PartitionCheckpoint {
   if (checkpoint.endOffset <= endOffset) return checkpoint;

@@ -104,8 +104,8 @@ export async function findByTimestamp(
 export async function findMaxTimestamp(log: PartitionLog, decompress: Decompress): Promise<FoundRecord | undefined> {
   let fromOffset = log.logStartOffset;
   /**
-   * The best candidate from the batch that contains the log start. It is set if that batch's max timestamp belongs to a record below the
-   * log start. It is then the record with the greatest timestamp among the batch's remaining records.
+   * The log start offset may lie inside a batch, and the batch's max timestamp may belong to a record that is already deleted. `rest` is
+   * then the record with the greatest timestamp among that batch's remaining records.
    */
   let rest: FoundRecord | undefined;
   for (let attempt = 0; attempt < MAX_TIMESTAMP_ATTEMPTS; attempt++) {
@@ -117,8 +117,8 @@ export async function findMaxTimestamp(log: PartitionLog, decompress: Decompress
     );
     const { found, nextOffset } = searched ?? {};
     if (found?.timestampMs === batch.maxTimestampMs) return rest !== undefined && rest.timestampMs >= found.timestampMs ? rest : found;
-    // The record with the batch's max timestamp was not found. Unless the log start explains that, log compaction has removed it meanwhile,
-    // and the search begins again.
+    // The record with the batch's max timestamp was not found. If the batch straddles the log start offset, that record may lie below it.
+    // Otherwise log compaction has just removed the record, and the search begins again.
     if (found === undefined || nextOffset === undefined || batch.baseOffset >= log.logStartOffset) continue;
     rest = found;
     fromOffset = nextOffset;

@@ -8,9 +8,9 @@ export interface ReplayStart {
 }
 
 /**
- * Returns the offset from which batch headers are replayed to rebuild a partition's producer state. That is normally the end of the
- * checkpoint. Batches above the checkpoint are replayed even if they are below the log start offset, as long as they are still stored.
- * Deleted batches can be missing only at the front. A hole anywhere else makes the replay fail.
+ * Returns the offset from which batch headers are replayed to rebuild a partition's producer state. Normally the replay starts where the
+ * checkpoint of that state ends. It includes batches below the log start offset, as long as they are still stored. Only the oldest batches
+ * may be missing. A hole later in the log makes the replay fail.
  *
  * `findFirstKept` returns the base offset of the first stored range that ends above an offset, or the end of the log if there is none.
  */
@@ -21,7 +21,7 @@ export function findReplayStart(
 ): ReplayStart {
   const checkpointEnd = checkpoint?.endOffset ?? 0;
   const replayStart = Math.max(checkpointEnd, Math.min(findFirstKept(checkpointEnd), logStartOffset));
-  // Without a checkpoint, the batches that a fork shares with its source are replayed only from the log start. When small objects are
-  // merged, the source's batches below the log start may be dropped, even a whole range of them.
+  // If there is no checkpoint, the batches that a forked topic shares with its source are replayed only from the log start offset. Older
+  // ones may be gone, even a whole range of them, because a merge of small objects may drop the source's batches below the log start.
   return { replayStart, sourceStart: checkpoint === undefined ? logStartOffset : replayStart };
 }

@@ -283,7 +283,10 @@ export class NetworkPeers implements PeerNetwork {
     return channel;
   }
 
-  /** Handles a connection with an unknown certificate. Nothing that it sends is processed until the metadata log has been read. */
+  /**
+   * Handles a connection with an unknown certificate, which may be that of a new broker. The metadata log is read to find out. Until then,
+   * nothing that the connection sends is processed.
+   */
   private async meet(arrival: PeerArrival, address: string, fingerprint: string, admit: () => void): Promise<void> {
     const refuse = (reason: string): void => {
       this.refuse(address, reason, fingerprint);
@@ -347,7 +350,10 @@ class Newcomers {
     this.learn = learn;
   }
 
-  /** Resolves when a read that began after this call has ended. Rejects with the error of that read. */
+  /**
+   * Requests a fresh read of the metadata log, one that begins after this call. Resolves when that read has ended, or rejects with its
+   * error.
+   */
   checkAgain(): Promise<void> {
     this.next ??= this.checkAfter(this.running);
     return this.next;

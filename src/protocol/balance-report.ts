@@ -48,8 +48,8 @@ export interface Hold<Partition> {
 export interface BalanceReport<Partition = NamedPartition> {
   readonly planner: number;
   /**
-   * How partitions are balanced. "joins" moves them only to brokers that join, because the cluster's format is too old for balancing by
-   * load.
+   * How partitions are balanced. In the mode "joins", partitions move only to brokers that join the cluster. That mode is used if the
+   * cluster's format is too old for balancing by load.
    */
   readonly mode: "load" | "joins" | "off";
   readonly meanUse: number;
@@ -79,8 +79,9 @@ export const BALANCE_CALL = ownCall<BalanceRequest, BalanceReport>(
 );
 
 /**
- * A tagged field of AlterPartitionReassignments that cordons or uncordons a broker. It has a node id of 4 bytes, and one byte that is 1 to
- * cordon (`isKeptEmpty`). A server that has applied it repeats the field in its response.
+ * A tagged field of AlterPartitionReassignments that cordons or uncordons a broker. A cordoned broker gets no partitions. The field has the
+ * node id in 4 bytes, and then one byte that is 1 to cordon and 0 to uncordon. A server that has applied it repeats the field in its
+ * response.
  */
 export const MARK_ORDER = ownField<MarkOrder>(10_104, {
   encode({ nodeId, isKeptEmpty }) {

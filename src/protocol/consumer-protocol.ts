@@ -110,8 +110,9 @@ export function renameSubscription(metadata: Uint8Array, rename: Rename): Uint8A
     const topics = reader.readStringArray(reader.readArrayLength("topics"), "topics");
     writer.writeArrayLength(topics.length);
     for (const topic of topics) writer.writeString(rename(topic), "topic");
-    // `keep()` makes the renamed topic list final, even if the rest of the subscription cannot be parsed. Some clients put their assignor's
-    // version into the version field, but do not send the owned partitions that this version requires.
+    // `keep()` saves the renamed topic list, even if the rest of the subscription cannot be parsed. That happens with some clients. They
+    // put their assignor's version into the version field, and then omit the owned partitions that a subscription of that version must
+    // have.
     keep();
     if (version < 1) return;
     const userDataAt = reader.pos;
@@ -127,9 +128,9 @@ export function renameAssignment(bytes: Uint8Array, rename: Rename): Uint8Array 
 }
 
 /**
- * Rewrites a consumer's subscription or assignment. The callback `copy` reads fields after the version, and writes their new form. The
- * bytes that it has not read are appended unchanged. If `copy` hits a decode error, only its output up to its last call of `keep` is used,
- * and the original bytes from that point on follow.
+ * Rewrites a consumer's subscription or assignment. The callback `copy` reads the fields after the version, and writes their new form. Any
+ * bytes that it does not read are appended unchanged. It may call `keep` to save its progress. After a decode error, the output is cut back
+ * to the last saved point, and the remaining input is appended unchanged.
  */
 function rewrite(bytes: Uint8Array, copy: (reader: Reader, writer: Writer, version: number, keep: () => void) => void): Uint8Array {
   const writer = new Writer();

@@ -213,8 +213,8 @@ async function reopenPartitions(acting: ActingBroker, lost: ReadonlyMap<StreamKe
 }
 
 /**
- * Stores in the bucket the position up to which a lost WAL was uploaded, as the WAL's assumed end. If a replica of the WAL turns up later,
- * its records beyond that position are saved for the operator to inspect.
+ * Stores a lost WAL's assumed end in the bucket. That is the position up to which the WAL was uploaded. If a replica of the WAL turns up
+ * later, its records beyond that position are saved for the operator to inspect.
  */
 async function noteAssumedEnd(walId: string, image: ClusterImage, { world, cluster }: ContinueStep): Promise<void> {
   if (!isInUse(image.getRemoteWal(walId))) return;
@@ -261,9 +261,8 @@ async function skipOffsets({ topicId, partition }: StreamId, commits: readonly T
   const skippedOffsets = countSkippedOffsets(metadata.image, topicId, partition);
   if (skippedOffsets === 0) return;
   const { leaderEpoch, committedEndOffset } = view;
-  // A DeleteRecords request may have moved the log start offset past the uploaded records, into those that were lost with the WAL. The lost
-  // offsets are filled with empty batches, which must begin where the uploaded records end. So the log start offset that is used here is
-  // capped at that point.
+  // Cap the log start offset at the end of the uploaded records. The empty batches that fill the lost offsets must begin exactly there. A
+  // DeleteRecords request may have moved the log start offset further, into the records that were lost with the WAL.
   const logStartOffset = Math.min(view.logStartOffset, committedEndOffset);
   // The process that gives up a lost WAL saves no snapshot of the partition's state. The partition's next leader rebuilds the state by
   // replaying the batches that this process appends.
@@ -283,9 +282,9 @@ async function skipOffsets({ topicId, partition }: StreamId, commits: readonly T
     await append(batch, MAX_EMPTY_OFFSETS, NO_TIMESTAMP);
   }
   for (const commit of commits) {
-    // A transaction that was open when the WAL was lost gets its commit marker only if the partition's uploaded records still end where
-    // they did when the open transactions were listed. Otherwise a late upload of the dead broker has added records. They may begin a new
-    // transaction of the same producer, which the marker would wrongly commit.
+    // Write the commit marker only if the partition's uploaded records still end where they ended when the open transactions were listed.
+    // If the end has moved, a late upload from the dead broker has added records. Those may begin a new transaction of the same producer,
+    // which the marker would wrongly commit.
     if (commit.committedEndOffset !== committedEndOffset) continue;
     const nowMs = world.clock.latestWallMs();
     await append(makeMarker({ ...commit, isCommit: true, transactionVersion: 0 }, nowMs, false, world.crc32c), 1, nowMs);

@@ -1,6 +1,7 @@
 /**
- * Gives a failed broker's partitions new leaders in groups (waves). Each wave moves as soon as its WAL records are uploaded. So the
- * partitions with little to upload are available first, and one upload is built while others are written and committed.
+ * Moves a failed broker's partitions to new leaders in groups, called waves. Each wave moves as soon as its WAL records are uploaded, so
+ * the partitions with little to upload become available first. The waves overlap: one upload is built while others are written and
+ * committed.
  */
 import { assert } from "../base/assert.ts";
 import { forEachAtOnce } from "../base/collections/lists.ts";
@@ -10,8 +11,8 @@ import type { LocalStorage } from "../storage/local-storage.ts";
 import type { StreamId } from "../storage/types.ts";
 
 /**
- * A failover moves partitions in groups (waves) with this many bytes of records, and uploads each group as one object. Smaller groups cost
- * more requests than they save time.
+ * A failover moves partitions in groups (waves) with this many bytes of records, and uploads each group as one object. With smaller groups,
+ * the time saved would not be worth the extra requests.
  */
 const WAVE_BYTES = 8 * 1024 * 1024;
 /**

@@ -1,7 +1,7 @@
 /**
- * Lists the transactions that are open where a partition's uploaded records end and its lost WAL begins, for the output of `weir restore`
- * and `weir wal abandon`. It only reads the bucket. `abandonment.ts` writes the markers of transactions that are proven to be committed.
- * The partitions' next leaders end all others (`transaction/reconciliation.ts`).
+ * When a WAL is lost, a transaction can be open at the end of a partition's uploaded records. This file lists such transactions, for the
+ * output of `weir restore` and `weir wal abandon`. It only reads the bucket. `abandonment.ts` writes the markers of the transactions that
+ * are proven to be committed. The partitions' next leaders end all others (`transaction/reconciliation.ts`).
  */
 import { forEachAtOnce } from "../base/collections/lists.ts";
 import { Trouble } from "../base/trouble.ts";
@@ -132,7 +132,7 @@ class TransactionFinder {
 
   /**
    * Reads the transaction coordinators' logs from the bucket, to learn whether each producer's transactions were committed or aborted. A
-   * result is final if the coordinator's WAL is lost, because its log then has no further records that could turn up later.
+   * result is final if the coordinator's own WAL is lost, because no further records of its log can then turn up.
    */
   async #readCoordinators(histories: readonly TransactionHistory[]) {
     const { topicId, partitionCount } = this.#image.getTopic(TRANSACTIONS_TOPIC)!;

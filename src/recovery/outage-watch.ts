@@ -1,7 +1,7 @@
 /**
- * Makes the recovery of a failed broker release the WAL during an outage of the object store. The recovery cannot finish then, and the
- * broker needs its WAL if it restarts. Slow uploads may also mean a large backlog, so the outage is detected by writing a small test
- * object.
+ * Detects an outage of the object store during the recovery of a failed broker, and makes the recovery release that broker's WAL. The
+ * recovery cannot finish during an outage, and the broker needs its WAL if it restarts. Slow uploads do not prove an outage, because the
+ * backlog may just be large. So the watch writes a small test object.
  */
 
 import type { TimerHandle } from "../base/clock.ts";

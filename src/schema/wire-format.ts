@@ -6,7 +6,8 @@
  * | 0, then 4 bytes | the id, big-endian |
  * | 1, then 16 bytes | the GUID |
  *
- * Protobuf's message indexes follow. All of this is either before the data, or the value of a header. The header wins.
+ * For Protobuf, the message indexes follow. These bytes are either a prefix of the data, or the value of a record header. If a record has
+ * both, the header wins.
  */
 
 export type RecordPart = "key" | "value";

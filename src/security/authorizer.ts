@@ -97,7 +97,7 @@ export interface Authorizer {
   isAllowedOnAny(who: Who, operation: Operation, type: AclResource, isQuiet?: boolean): boolean;
   /**
    * Returns what the ACLs alone say about the operation, ignoring super users and the default for resources without ACLs. It logs nothing.
-   * With `isLiteral`, an ALLOW counts only if it has exactly this name.
+   * With `isLiteral`, an ALLOW counts only if its resource name is exactly `name`.
    */
   findStated(who: Who, operation: Operation, type: AclResource, name: string, isLiteral?: boolean): StatedVerdict;
   /**

@@ -1,7 +1,7 @@
 /**
- * Formats a certificate's subject as Java's `X500Principal.getName()` does, in the form of RFC 2253 with the last part first. Existing
- * Kafka ACLs and mapping rules are written for exactly that text, so Java's peculiarities are kept. "=" and "#" are escaped everywhere. An
- * attribute that RFC 2253 has no keyword for is written as its OID and its DER in hexadecimal.
+ * Formats a certificate's subject as Java's `X500Principal.getName()` does: in RFC 2253 form, with the last component first. Existing Kafka
+ * ACLs and mapping rules are written for exactly that text, so Java's peculiarities are kept. For example, "=" and "#" are escaped
+ * everywhere. If RFC 2253 has no keyword for an attribute, it is written as its OID and its DER encoding in hexadecimal.
  */
 import { assert } from "../base/assert.ts";
 

@@ -1,9 +1,9 @@
 /**
- * Implements `scram.password.files.follow`: a user of `--add-scram` gets a new password when its password-file changes, even if no broker
- * was running then.
+ * Implements the setting `scram.password.files.follow`. A user that was created with `--add-scram` gets a new password when its password
+ * file changes, even if no broker was running at the time.
  *
  * The cluster stores a hash of the password that the file last had. The user's password changes only if the file differs from that hash.
- * Otherwise a restart would undo `weir user set-password`, and so bring back a password that has leaked.
+ * Otherwise a restart would undo `weir user set-password`, and could bring back a password that has leaked.
  */
 import { keepTrouble } from "../base/trouble.ts";
 import { type FirstUser, makeFirstUser, readPassword, type UserParts, warnIfOtherPassword } from "./first-users.ts";
@@ -14,8 +14,8 @@ export const READ_EVERY_MS = 10_000;
 export class PasswordFiles {
   readonly #parts: UserParts;
   /**
-   * The password that this broker last read from each user's file and stored in the cluster. While the file has that password, it is not
-   * stored again. Brokers see a changed Kubernetes Secret at different times, and one with the old file must not undo another's change.
+   * The password that this broker last read from each user's file and stored in the cluster. It is not stored again until the file changes.
+   * Brokers see a changed Kubernetes Secret at different times, so a broker that still has the old file would otherwise undo the change.
    */
   readonly #applied = new Map<FirstUser, string>();
   readonly #failing = new Set<FirstUser>();
@@ -44,8 +44,8 @@ export class PasswordFiles {
   }
 
   /**
-   * Makes `password`, which was read from the user's file, the user's password if it differs from what the file had before. Returns false
-   * if another broker has changed the credentials at the same time.
+   * Handles the `password` that was read from the user's file. If it differs from what the file had before, it becomes the user's password.
+   * Returns false if another broker has changed the credentials at the same time.
    */
   async #apply(first: FirstUser, password: string): Promise<boolean> {
     const { credentials, logger, deadlineMs } = this.#parts;
@@ -63,7 +63,7 @@ export class PasswordFiles {
       await warnIfOtherPassword({ ...first, password }, this.#parts);
       if (seen !== undefined) return true;
     }
-    // The hash of the file's password is stored last, so that the password change is repeated after a crash.
+    // Store the hash of the file's password last. If the broker crashes before that, the password change is repeated.
     return (await credentials.setOfFile(await make(mechanism), deadlineMs)) === "done";
   }
 }

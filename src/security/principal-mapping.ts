@@ -18,7 +18,7 @@ export function parsePrincipalRules(text: string): PrincipalMapping {
   const rules = [...text.trim().matchAll(RULES)].flatMap(([, whole = "", byDefault, pattern, replacement = "", letterCase]) => {
     if (byDefault !== undefined) return [(subject: string): string | undefined => subject];
     if (whole === "") return [];
-    // The regular expression also matches a rule with trailing text. Rebuilding the rule from its parts and comparing it rejects that.
+    // The regular expression also matches a rule with trailing text. To reject such a rule, rebuild it from its parts and compare the two.
     if (whole === `RULE:${pattern}/${replacement}/${letterCase}`) return [makeRule(pattern ?? "", replacement, letterCase ?? "", whole)];
     throw badRule(whole, "each rule is DEFAULT or RULE:PATTERN/REPLACEMENT/, perhaps with L or U behind it");
   });
@@ -35,8 +35,8 @@ function makeRule(pattern: string, replacement: string, letterCase: string, whol
   const compiled = compilePattern(pattern);
   if (compiled.kind === "invalid-pattern") throw badRule(whole, `its pattern is wrong: ${compiled.reason}`);
   const groups = compiled.groupCount;
-  // As in Kafka, a reference to a capture group that the pattern lacks is literal text. With fewer than twelve capture groups, `$12` is
-  // the first one followed by a 2.
+  // As in Kafka, a reference to a capture group that does not exist is literal text. If the pattern has fewer than twelve groups, `$12`
+  // means group 1 followed by the digit 2.
   const escaped = replacement.replace(/\$(\d+)/g, (reference: string, group: string) => {
     let number = Number(group);
     while (number > groups && number >= 10) number = Math.floor(number / 10);

@@ -60,8 +60,8 @@ export class TokenExpiry {
 
   async #removeExpired(): Promise<void> {
     const { tokens, clock, logger, deadlineMs } = this.#options;
-    // A token is removed only if it has expired even by the earliest time that this broker's clock may really mean. While the clock is
-    // uncertain, this broker already rejects the token, but brokers with a better clock may rightly still accept it.
+    // This broker's clock may be uncertain, so a token is removed only if it has expired even at the earliest possible current time. Until
+    // then this broker may already reject the token, while brokers with a better clock rightly still accept it.
     const nowMs = clock.earliestWallMs();
     const expired = [...tokens.list()].filter(([, token]) => token.expiresMs < nowMs).map(([tokenId]) => tokenId);
     if (expired.length === 0) return;

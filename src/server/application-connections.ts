@@ -37,7 +37,10 @@ export class ApplicationConnections<Connection extends StateClient> {
     this.#options = options;
   }
 
-  /** Counts a new connection. Returns the connections that the caller must close. */
+  /**
+   * Counts a new connection. If the broker now has too many, this returns the oldest connections that have sent no request yet. The caller
+   * must close them.
+   */
   add(connection: Connection): Connection[] {
     const { budget } = this.#options;
     this.#silent.add(connection);

@@ -298,8 +298,8 @@ export class KafkaServer {
   }
 
   /**
-   * Starts to serve requests. After a pause of this process, the server calls `catchUp` and holds requests until it resolves. It must
-   * resolve when this broker has read the latest changes from the metadata log.
+   * Starts to serve requests. If this process has been paused, the server calls `catchUp`, and holds requests until the returned promise
+   * resolves. That must happen when this broker has read the latest changes from the metadata log.
    */
   startServing(handlers: readonly ApiHandler[], catchUp?: () => Promise<void>): void {
     this.dispatcher.setHandlers(handlers);

@@ -82,9 +82,9 @@ export class Shares {
   }
 
   /**
-   * Loads a share-partition that no member has fetched since the log was opened, so that the age of its oldest unfinished record can be
-   * reported. The group coordinator calls this repeatedly. The share-partition is released by the first call that finds that record known.
-   * With delayed delivery, that is once a record is due.
+   * Loads a share-partition only to report the age of its oldest unfinished record. That is needed if no member has fetched it since the
+   * log was opened. The group coordinator calls this repeatedly. Once the oldest record is known, the next call releases the
+   * share-partition. With delayed delivery, it stays loaded until a record is due.
    */
   watch(groupId: string, log: PartitionLog): void {
     const key = { groupId, topicId: log.topicId, partition: log.partition };
@@ -122,7 +122,7 @@ export class Shares {
 
   /**
    * Unloads all share-partitions at shutdown. Waiting fetches get an error, so that their members look for the next leader. Acquired
-   * records are not released, because that would store their raised delivery count.
+   * records are not released, because a release would store their increased delivery count.
    */
   close(): void {
     this.#isClosed = true;

@@ -18,7 +18,10 @@ export interface Demand {
   readonly stopWaiting?: Signal | undefined;
   readonly isRecordLimit: boolean;
   readonly batchSize: number;
-  /** Returns the byte limit just before records are acquired. Undefined means that the member may acquire none now, which ends its wait. */
+  /**
+   * Returns the fetch's byte limit. It is called just before records are acquired. Undefined means that the member may acquire no records
+   * now, which ends its wait.
+   */
   getMaxBytes(): number | undefined;
   /** Returns whether the member may read the partition. It is called just before records are acquired. */
   mayRead(partition: SharePartition): boolean;

@@ -30,7 +30,7 @@ export class LiveLogLevel {
   #setting: LogLevel;
   #root: KafkaLogLevel | undefined;
 
-  /** `setting` is the level that `logger` has now. */
+  /** `setting` is the value of `logger.level`. The logger must already be set to that level. */
   constructor(logger: Logger, setting: string) {
     this.#logger = logger;
     this.#setting = tryParseLogLevel(setting) ?? "info";
@@ -55,7 +55,8 @@ export class LiveLogLevel {
   followSetting(setting: string): void {
     const previous = this.level;
     this.#setting = tryParseLogLevel(setting) ?? this.#setting;
-    // The metadata log does not store who has changed a setting. With two requests at once, either may be the cause.
+    // Name the client that changed the setting only if exactly one such request is pending. The metadata log does not store who made a
+    // change, so with two requests either could be the cause.
     this.#apply(previous, "logger.level", this.#requesters.length === 1 ? this.#requesters[0] : undefined);
   }
 

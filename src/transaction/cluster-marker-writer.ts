@@ -1,4 +1,7 @@
-/** Writes transaction markers to partitions on any broker: directly here, and by a request to the leader elsewhere. */
+/**
+ * Writes transaction markers to partitions on any broker. It writes directly to the partitions that this broker leads, and sends a request
+ * to the leaders of the others.
+ */
 import { ignoreTrouble } from "../base/trouble.ts";
 import type { MarkerResult, MarkerWriter } from "../coordinator/marker-writer.ts";
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
@@ -23,7 +26,8 @@ interface MarkersBody {
 export const MARKERS = peerCall<MarkersBody, readonly MarkerResult[]>("markers");
 
 /**
- * The timeout of a request to a partition leader. The coordinator retries markers without a response, and a duplicate marker does no harm.
+ * The timeout of a request to a partition leader. If no response arrives, the coordinator sends the marker again. A duplicate marker does
+ * no harm.
  */
 const ANSWER_WITHIN_MS = 10_000;
 

@@ -1,16 +1,16 @@
 /**
- * Limits how many verification requests between two brokers may wait at the transaction coordinator for a busy transactional id
- * (`held-requests.ts`). Sender and receiver each apply the limit, for each other broker. It is half of the open requests that the
- * connection allows, so the other half stays free for verifications that need not wait. Above the limit, a busy transactional id gets
- * CONCURRENT_TRANSACTIONS at once, as in Kafka.
+ * When a transactional id is busy, a broker's request to verify a transaction can wait at the coordinator (`held-requests.ts`). This file
+ * limits the number of such waiting requests between two brokers. The sender and the receiver both enforce the limit. It is half of the
+ * open requests that their connection allows, so the other half stays free for verifications that need not wait. Above the limit, a request
+ * for a busy transactional id gets CONCURRENT_TRANSACTIONS at once, as in Kafka.
  */
 import { OPEN_TRANSACTION_CALLS_MAX } from "../peer/open-calls.ts";
 import type { PeerNetwork } from "../peer/peer-network.ts";
 
 export const HELD_MAX = OPEN_TRANSACTION_CALLS_MAX / 2;
 /**
- * The lower limit on waiting verifications that applies if the other broker runs Weir 0.3. That release stops reading from the connection
- * at 256 open requests of all kinds, and then does not answer pings either.
+ * The reduced limit on waiting verification requests that applies if the other broker runs Weir 0.3. That release stops reading from the
+ * connection at 256 open requests of all kinds, and then does not answer pings either.
  */
 export const HELD_WITH_SHARED_LIMIT_MAX = 128;
 

@@ -1,6 +1,7 @@
 /**
- * Encodes and decodes the records of __transaction_state as Kafka 4.4's TransactionLog does. Key type 0 is the transactional id. The value
- * has version 0, or 1 from transaction.version 1 on. A null value is a tombstone. The last epoch is not stored, as in Kafka.
+ * Encodes and decodes the records of __transaction_state as Kafka 4.4's TransactionLog does. The key has type 0, and holds the
+ * transactional id. The value has version 1 if `transaction.version` is at least 1, and otherwise version 0. A null value is a tombstone.
+ * As in Kafka, the producer's previous epoch (`lastProducerEpoch`) is not stored.
  */
 
 import type { Crc32c } from "../base/crc32c.ts";

@@ -45,7 +45,7 @@ export type Decision =
   /** The request needs no write, because the state is already as requested. */
   | { readonly kind: "done" }
   | { readonly kind: "append"; readonly next: TransactionFields }
-  /** For InitProducerId, the open transaction is aborted first, and the client retries. */
+  /** InitProducerId has found an open transaction. The coordinator must abort it first, and the client then retries. */
   | { readonly kind: "abort-first"; readonly next: TransactionFields };
 
 const DONE: Decision = { kind: "done" };
@@ -78,8 +78,8 @@ export function decideInit(entry: TransactionEntry, { timeoutMs, expected, serve
 }
 
 /**
- * Returns whether the producer that the request names is accepted (KIP-360). It is if it has the current producer id, or if the
- * transactional id was just created. A retried request may also have the previous producer id, whose epochs were exhausted.
+ * Returns whether InitProducerId accepts the producer id that the request names (KIP-360). It accepts the current producer id, and any id
+ * if the transactional id was just created. A retried request may also name the previous producer id, whose epochs were exhausted.
  */
 function isKnownProducer(fields: TransactionFields, expected: ProducerIdentity): boolean {
   const { producerId, producerEpoch, previousProducerId } = fields;
@@ -93,8 +93,8 @@ function needsNewId(entry: TransactionEntry, { isRetired }: RuleContext): boolea
 }
 
 /**
- * Returns whether the request is a retry of the one that just gave the transactional id a new producer id. It then still has the previous
- * producer id and epoch.
+ * Returns whether this request is a retry of the request that has just given the transactional id a new producer id. Such a retry still
+ * carries the previous producer id and epoch.
  */
 function wasJustReplaced(fields: TransactionFields, { producerId, producerEpoch }: ProducerIdentity): boolean {
   const isPrevious = producerId !== fields.producerId && producerId === fields.previousProducerId;

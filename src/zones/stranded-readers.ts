@@ -1,6 +1,7 @@
 /**
- * Redirects consumers whose zone proxy (relay) has gone. franz-go stays with a preferred read replica for 30 minutes, even a dead one,
- * unless the leader or leader epoch changes. So the leader raises the epoch of the partitions whose consumers it sent there.
+ * Brings consumers back from a zone proxy (relay) that has gone. The Go client franz-go stays with its preferred read replica for 30
+ * minutes, even if that replica is dead. Only a change of the leader or the leader epoch ends that earlier. So the leader raises the epoch
+ * of each partition whose consumers it has sent to that proxy.
  */
 import { isRunning } from "../metadata/broker-status.ts";
 import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
@@ -20,8 +21,8 @@ export interface StrandedReadersOptions {
 }
 
 /**
- * How many runs of `check`, at four a second, are skipped after a bump of leader epochs has failed. That is 10 s. A bump pauses its
- * partitions for up to 2 s if the bucket is slow, so it is not repeated at once.
+ * After a failed attempt to bump leader epochs, this many runs of `check` are skipped. At four runs a second, that is 10 s. The attempt is
+ * not repeated at once, because it pauses its partitions for up to 2 s if the bucket is slow.
  */
 const RETRY_AFTER_CHECKS = 40;
 

@@ -21,9 +21,9 @@ function listRoutes({ listeners, addresses }: Application): string[] {
 }
 
 /**
- * Lists the applications that keep sending Metadata requests and never get further, which suggests that they cannot reach the advertised
- * addresses. An application is left out if another one produces or fetches from the same hosts through the same listeners. The addresses
- * are then reachable, so it is just a tool that needs only metadata.
+ * Lists the applications that keep sending Metadata requests and never get further. They probably cannot reach the advertised addresses. An
+ * application is left out if another application on the same hosts produces or fetches through the same listeners. That proves the
+ * addresses reachable, so the first application is just a tool that needs only metadata.
  */
 export function listMetadataOnly(applications: Applications): MetadataOnlyFields[] {
   const nowMs = applications.options.clock.monotonicMs();

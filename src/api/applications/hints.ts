@@ -31,8 +31,8 @@ const SLOW_MS = 15;
  */
 const LARGE_REQUEST_BYTES = 512 * 1024;
 /**
- * The number of empty fetches within 30 s from which a consumer gets the tuning hint `busy-polling`. That is 100 a second, the most that a
- * consumer with `fetch.max.wait.ms=10` would send.
+ * A consumer gets the tuning hint `busy-polling` if it sends at least this many empty fetches within 30 s. That is 100 a second, the most
+ * that a consumer with `fetch.max.wait.ms=10` would send.
  */
 const MIN_EMPTY_FETCHES = 3_000;
 export const SHORT_WAIT_MS = 10;
@@ -91,8 +91,8 @@ export class Habits {
   #findSmallBatches(): ClientHintFields | undefined {
     const { produceCount } = this;
     const meanMs = this.produceMs / produceCount;
-    // `crowdedCount` counts the responses that became ready while five requests were in flight. It need only reach a tenth of all requests,
-    // because five requests often complete together, and only the first of them is then counted.
+    // `crowdedCount` counts the responses that became ready while five requests were in flight. A tenth of all requests is enough for the
+    // hint. The five requests often complete together, and then only the first is counted.
     if (produceCount < 5 * MIN_COUNT || this.crowdedCount < produceCount / 10 || meanMs < SLOW_MS || this.isThrottled) return undefined;
     const size = BATCH_SIZES[this.#fullBatchCounts?.findIndex((count) => count >= 0.8 * produceCount) ?? -1];
     if (size === undefined) return undefined;

@@ -1,6 +1,6 @@
 /**
- * Returns whether the broker is isolated. That is so if it can reach no other broker, and its lease has expired, which means that it has
- * not been able to check for 10 s whether a failover has fenced it. An isolated broker must not name leaders or coordinators to clients. It
+ * Returns whether the broker is isolated: it can reach no other broker, and its lease has expired. The lease expires when the broker has
+ * been unable to check for 10 s whether a failover has fenced it. An isolated broker must not name leaders or coordinators to clients. It
  * still reports its health to Weir's own client (`isAboutBrokers`).
  */
 import { OWN_CLIENT_SOFTWARE } from "../../protocol/causes/error-causes.ts";

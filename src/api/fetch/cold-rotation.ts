@@ -1,7 +1,8 @@
 /**
- * Orders the reads of a Fetch whose partitions must come from the object store. Waiting for all would take as long as the slowest GET, and
- * memory may not suffice to read ahead in each. So a response has the partitions whose records are ready, and the others are prefetched in
- * the order of the request. Prefetched records are sent as soon as they arrive, however the client orders its partitions.
+ * Orders the reads of a Fetch whose partitions must come from the object store. Waiting for all partitions would take as long as the
+ * slowest GET, and there may not be enough memory to prefetch them all. So a response contains the partitions whose records are ready, and
+ * the others are prefetched in the order of the request. Prefetched records are sent as soon as they arrive, however the client orders its
+ * partitions.
  */
 import type { Clock } from "../../base/clock.ts";
 import { TimeSlices } from "../../base/time-slices.ts";
@@ -9,18 +10,18 @@ import type { PartitionLog } from "../../partition/partition-log.ts";
 import type { ConnectionView } from "../handler.ts";
 
 /**
- * The maximum number of a fetch's partitions that are prefetched from the object store. A response has about 16 such partitions, so these
- * fill four responses. Sending those takes about as long as reading an index and a block from the object store.
+ * The maximum number of a fetch's partitions that are prefetched from the object store. About 16 such partitions fit into a response, so
+ * this is enough for four responses. Sending four responses takes about as long as reading an index and a block from the object store.
  */
 const ANNOUNCED_PARTITIONS = 64;
 /**
- * This many fetches at the start of a connection trigger no prefetch from the object store. A consumer that wants only one record still
- * sends a second fetch before it disconnects.
+ * A connection's first fetches, up to this number, trigger no prefetch from the object store. The number is 2 because even a consumer that
+ * wants only one record sends a second fetch before it disconnects.
  */
 const UNANNOUNCED_FETCHES = 2;
 /**
- * Prevents starvation of a fetch's first partition. If it could not be prefetched for this long, for lack of memory, the response waits
- * until it has been read from the object store.
+ * Prevents starvation of a fetch's first partition. If lack of memory has prevented its prefetch for this long, the response waits until
+ * the partition has been read from the object store.
  */
 const STARVING_MS = 500;
 
@@ -60,7 +61,7 @@ export function findColdRotation(connection: ConnectionView, clock: Clock): Cold
 class ColdRotation {
   fetchCount = 0;
   readonly #clock: Clock;
-  /** The last time that the first partition of a request was read or being prefetched. */
+  /** When a fetch's first partition was last served, which means that it was read or that its prefetch was under way. */
   #firstServedMs: number;
 
   constructor(clock: Clock) {
@@ -79,8 +80,8 @@ class ColdRotation {
     };
     await read(cold.filter(isDue));
     for (const { log, target, fromOffset, seenEnd } of unread.values().take(ANNOUNCED_PARTITIONS)) {
-      // `announceRead` starts a prefetch, which sends its requests in microtasks. The await lets them run, so that their time counts
-      // towards this event-loop iteration.
+      // `announceRead` starts a prefetch, which sends its requests in microtasks. This await lets the previous prefetch's microtasks run,
+      // so that their time counts towards this event-loop iteration's time limit.
       await (rotation.isOver ? rotation.next() : undefined);
       const maxBytes = Math.min(target.maxBytes, shareBytes);
       log?.announceRead(fromOffset, { endOffset: seenEnd, maxBytes, atLeastOneBatch: false, streamsInRotation: cold.length });
@@ -91,8 +92,9 @@ class ColdRotation {
     if (!hasNoRoom) this.#firstServedMs = nowMs;
     if (hasEnough() && nowMs - this.#firstServedMs < STARVING_MS) return;
     this.#firstServedMs = nowMs;
-    // The first partition has not been read yet. Wait for it, and then add the partitions whose prefetch has finished meanwhile. If there
-    // was no memory to prefetch it and the response is still too small, skip this, so that all partitions are read concurrently below.
+    // If the fetch's first partition has not been read yet, wait for it. Then add the partitions whose prefetch has finished meanwhile.
+    // There is one exception: memory was too short to prefetch the first partition, and the response is still too small. All partitions are
+    // then read concurrently below.
     if (unread.has(first) && (hasEnough() || !hasNoRoom)) {
       await read([first]);
       await read([...unread].filter(isDue));

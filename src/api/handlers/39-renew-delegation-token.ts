@@ -1,8 +1,8 @@
 /**
  * RenewDelegationToken (key 39), versions 1-2 (KIP-48).
  *
- * The owner or a renewer extends a token's expiry, at most to its maximum lifetime. The renewal period is at most
- * `delegation.token.expiry.time.ms`. A period of 0 or less means that maximum.
+ * The owner or a renewer extends a token's expiry, but not beyond the token's maximum lifetime. The renewal period is capped at
+ * `delegation.token.expiry.time.ms`. If the request's period is 0 or less, that setting's value is used.
  */
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {

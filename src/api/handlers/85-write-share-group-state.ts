@@ -35,8 +35,8 @@ export class WriteShareGroupStateHandler extends BaseHandler<Services, WriteShar
     return answerPartitions(request, newPartitionResult, async (key, asked) => {
       const change = findNegative("leader epoch", asked.leaderEpoch) ?? findNegative("state epoch", asked.stateEpoch) ?? readChange(asked);
       if ("errorCode" in change) return change;
-      // A write to a share-partition's state must name the state's version, which is its creation time and its state epoch. The request has
-      // no creation time, so that is taken from the stored state.
+      // The share coordinator accepts a write only with the version of the share-partition's state, which is a creation time and a state
+      // epoch. Kafka's request has no creation time, so it is taken from the stored state.
       const stored = await shareCoordinator.summarize(key);
       if (typeof stored === "string") return toErrorFields(stored, "Write");
       const version = { createdMs: stored.createdMs, stateEpoch: Math.min(asked.stateEpoch, stored.stateEpoch) };

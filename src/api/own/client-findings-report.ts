@@ -1,7 +1,7 @@
 /**
- * Reports this broker's evidence of misconfigured producers and connections, such as expired timestamps or skewed partitions. A topic is
- * reported to users who may describe it. An application is named to users who may see it in `weir cluster clients`. ACL denials are not
- * logged.
+ * Reports this broker's evidence of misconfigured producers and connections, such as expired timestamps or skewed partitions. A user sees
+ * only the topics that it may describe, and only the applications that `weir cluster clients` would show it. ACL denials in that filtering
+ * are not logged.
  */
 import { ignoreTrouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
@@ -24,8 +24,8 @@ import { getVisibility, type OwnService, startReport } from "./own-service.ts";
 type Services = Pick<ApiServices, "applications" | "authorizer" | "clock" | "config" | "decompress" | "metadata" | "partitions">;
 
 /**
- * The permission to see who produces to a topic, and how the records are spread. If a tenant shares its topic with other tenants, they do
- * not get this permission.
+ * The permission to see who produces to a topic, and how its records are spread over the partitions. Sharing a topic with other tenants
+ * does not give them this permission.
  */
 const DESCRIBE_OWN_TOPIC: Right = { ...PERMISSIONS[60].topic, isNeverShared: true };
 const WRITERS_MAX = 5;
@@ -83,8 +83,8 @@ export const CLIENT_FINDINGS_SERVICE: OwnService<Services, ClientFindingsRequest
       uneven: takeFirst(uneven.filter(isWanted)),
       isWorking: (request.applications ?? []).map((name) => maySee(name) && applications.find(name)?.isWorking === true),
       writes: (request.topics ?? []).flatMap((name) => {
-        // If the hot-partition warning `topic-uneven` is silenced for a producer of this topic, this broker omits the topic's record
-        // counts. That suppresses the warning, which needs the counts of all brokers.
+        // The hot-partition warning `topic-uneven` is computed from the record counts of all brokers. If it is silenced for a producer of
+        // this topic, this broker leaves out its counts, which suppresses the warning.
         const topic = isUnevenSilenced(name) ? undefined : findTopic(name);
         return (topic && reportWrites(applications, topic)) ?? [];
       }),

@@ -1,8 +1,8 @@
 /**
- * Serves a Produce at a zone proxy (relay). Batches for leaders in other zones travel through temporary objects (parcels). The others go to
- * the ordinary handler, which also counts the whole request against the client's quota. The client gets one response.
+ * Serves a Produce at a zone proxy (relay). Batches for leaders in other zones travel through temporary objects (parcels). All other
+ * batches go to the ordinary handler, which also counts the whole request against the client's quota. The client gets one response.
  *
- * If the outcome of a forwarded request is unknown, the client's connection is closed, and nothing more of it is forwarded.
+ * If the outcome of a forwarded request is unknown, the client's connection is closed, and none of its later requests is forwarded.
  */
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import { inspectFirstBatch, tryReadIdempotentProducer } from "../../partition/batch/batch-validation.ts";
@@ -44,8 +44,8 @@ export class RelayedProduce implements Handler {
   readonly #relay: Relay;
   readonly #own: Handler;
   /**
-   * For each connection, the monotonic time at which this broker last rejected a batch without forwarding it, for example because it did
-   * not know the topic yet. The connection's next batches may be forwarded, and so overtake that one.
+   * For each connection, the monotonic time at which this broker last rejected a batch instead of forwarding it. That happens if it does
+   * not know the topic yet, for example. The connection's next batches may be forwarded, and so overtake the rejected batch.
    */
   readonly #refusedMs = new WeakMap<ConnectionView, number>();
   readonly #broken = new WeakSet<ConnectionView>();
@@ -67,9 +67,8 @@ export class RelayedProduce implements Handler {
   }
 
   /**
-   * Returns whether a partition that this broker leads lacks the batch that precedes the producer's batch in this request. The preceding
-   * batch may still be at a zone proxy. Another broker may have sent the producer here because of a metadata change that this broker has
-   * not read yet.
+   * Returns whether the producer's previous batch is missing from a partition that this broker leads. That batch may still be at a zone
+   * proxy. In that case, a metadata change has sent the producer to this broker, and this broker may not have read the change yet.
    */
   #lacksPreviousBatch({ topicData }: ProduceRequest, context: RequestContext): boolean {
     const { routes } = this.#relay;
@@ -83,8 +82,9 @@ export class RelayedProduce implements Handler {
           const producer = tryReadIdempotentProducer(records);
           if (typeof log === "string" || producer === undefined || producer.baseSequence <= 0) return false;
           const { producerId, producerEpoch, baseSequence } = producer;
-          // A partition that a cluster link copies gets a batch only after the source cluster has stored it, so it always lacks the batches
-          // in flight. For such a partition, only a completely unknown producer counts as a missing batch.
+          // A cluster link copies this partition, so a batch arrives here only after the source cluster has stored it. The batches in
+          // flight are therefore always absent. So the previous batch counts as missing only if the partition does not know the producer at
+          // all.
           if (log?.isCopy === true) return !log.knowsProducer(producerId);
           return log?.hasSequenceOf({ producerId, producerEpoch, lastSequence: baseSequence - 1 }) !== true;
         });
@@ -208,7 +208,8 @@ export class RelayedProduce implements Handler {
     context: RequestContext,
   ): Promise<ProduceResponse | undefined> {
     const ofOwners = Promise.all([...all].map(async ([owner, { answer }]) => [owner, (await answer)!] as const));
-    // The local handler may use the request's buffer until its response is complete, so that is awaited even after a failure.
+    // Wait for the local handler's response even if another part of the request has failed. The handler may use the request's buffer until
+    // then.
     const answers = await ofOwners.finally(() => Promise.allSettled([all.get(HERE)?.answer]));
     if (request.acks === 0) return undefined;
     const response = joinProduce(request, keys, new Map(answers));
@@ -234,8 +235,8 @@ export class RelayedProduce implements Handler {
 }
 
 /**
- * Encodes a request for forwarding. Throws EncodeError if its transactional id was not valid UTF-8, and has become too long through
- * decoding.
+ * Encodes a request for forwarding. Throws EncodeError if the transactional id is now too long. That can happen if the client sent invalid
+ * UTF-8, which grows when it is decoded.
  */
 function encode(part: ProduceRequest, { apiVersion }: RequestContext, buffers: RelayBuffers): LentBytes {
   const writer = new Writer();
@@ -243,7 +244,7 @@ function encode(part: ProduceRequest, { apiVersion }: RequestContext, buffers: R
   const { pieces, sizeBytes } = writer.finish();
   const body = buffers.take(sizeBytes);
   let at = 0;
-  // All pieces are plain bytes, because the records of a decoded request refer to its receive buffer.
+  // The cast is safe. The records of a decoded request are views of its receive buffer, so every piece is a plain byte array.
   for (const piece of pieces as Uint8Array[]) {
     body.bytes.set(piece, at);
     at += piece.length;

@@ -1,18 +1,22 @@
 /**
  * A time series store for the console's charts, with a fixed amount of memory for each row.
  *
- * Time is counted in steps, and a cell covers one or more steps. A tier is one resolution. It has a ring of cells of equal length. A cell
- * is one array with the values of all rows, at 16 bits a value. It is allocated when it first has a value, so an idle broker keeps none.
- * Each cell knows its first step, so nothing has to be cleared while the broker is idle, and the wall clock may jump.
+ * - A step is the unit of time.
+ * - A cell covers one or more steps. It is one array with the values of all rows, at 16 bits a value.
+ * - A tier is one resolution: a ring of cells that all cover the same number of steps.
+ *
+ * A cell is allocated when it first has a value, so an idle broker keeps none. Each cell knows its first step, so nothing has to be cleared
+ * while the broker is idle, and the wall clock may jump.
  */
 import type { HistorySpan } from "../../protocol/stats-report.ts";
 
 /**
  * One resolution of a time series. Each stored value (cell) covers `cellSteps` time steps, and the last `keptSteps` time steps are kept.
  *
- * A table lists its tiers from fine to coarse. A tier's `cellSteps` must be a multiple of that of the finer tiers. A tier must reach
- * further back than the next finer one, by at least one cell of the next coarser tier. So it always has a cell border at which that coarser
- * tier can continue.
+ * A table lists its tiers from fine to coarse, and they must follow two rules:
+ * - A tier's `cellSteps` is a multiple of the `cellSteps` of all finer tiers.
+ * - Take three consecutive tiers: fine, medium and coarse. The medium tier reaches further back than the fine one, by at least one coarse
+ *   cell. So it always has a cell border at which the coarse tier can continue.
  */
 export interface Tier {
   readonly cellSteps: number;
@@ -29,8 +33,8 @@ export interface Cell {
 }
 
 /**
- * The number of time intervals (cells) that are stored beyond those that a tier must keep. One is for a requested span that begins in the
- * middle of an interval, and one for a client whose clock is behind.
+ * Each resolution (tier) stores this many more time intervals than it must keep. One is needed when a requested time span begins in the
+ * middle of an interval. The other is needed when a client's clock is behind.
  */
 const SPARE_CELLS = 2;
 
@@ -67,8 +71,8 @@ class Ring {
   }
 
   /**
-   * Makes `open` hold the time interval that contains `step`. If it held another interval, that one is first packed and stored in the ring.
-   * `length` is the number of values in use.
+   * Moves on to the time interval that contains `step`. The array `open` collects the values of the current interval. When the interval
+   * changes, those values are packed into the ring of past intervals, and `open` is cleared. `length` is the number of values in use.
    */
   advanceTo(step: number, length: number): void {
     const firstStep = step - (step % this.tier.cellSteps);

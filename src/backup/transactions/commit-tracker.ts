@@ -2,10 +2,10 @@
  * Decides which committed Kafka transactions belong to a backup's restore point, and whether all their commit markers were seen. It does no
  * I/O.
  *
- * A transaction is identified by its producer id and its commit time, which the coordinator's record and all its markers have. Each
- * producer has a cutoff time (`limitMs`). Its transactions up to that time belong to the point, and later ones do not. The cutoff is never
- * before a commit that the point's metadata includes in any partition. So a wrong clock can change which further transactions are included,
- * but cannot split one.
+ * A transaction is identified by its producer id and its commit time. The coordinator's record and all commit markers carry both. Each
+ * producer has a cutoff time (`limitMs`). Its transactions up to that time belong to the restore point, and later ones do not. If the
+ * point's metadata includes a commit in any partition, the cutoff is at least that commit's time. So a wrong clock can change which other
+ * transactions are included, but cannot split a transaction.
  *
  * A rewrite of the coordinator's log may have removed the list of a transaction's partitions. Such a transaction counts as complete once
  * every broker has uploaded a newer record.
@@ -16,8 +16,9 @@ import type { PartialTransactions } from "../point-format.ts";
 
 export interface CommitTrackerOptions {
   /**
-   * Transactions that were committed up to this time are added to the restore point, even if they are uploaded only later, until
-   * `closeLimits` is called. Otherwise a pipeline's later transaction could be saved without an earlier one of another producer.
+   * Transactions that were committed up to this time belong to the restore point, even if they are uploaded later. Such late uploads are
+   * accepted until `closeLimits` is called. Otherwise the backup could have a pipeline's later transaction but lack an earlier one from
+   * another producer.
    */
   readonly pointMs: number;
   /** The caller passes all commit markers from this time on to `noteMarker`. */
@@ -28,7 +29,8 @@ export interface CommitTrackerOptions {
    */
   readonly findNewestMs: (place: TopicPartition) => number | undefined;
   /**
-   * Returns the record timestamp up to which all partition leaders have uploaded their WALs: each has uploaded a record at least that new.
+   * Returns the timestamp up to which all partition leaders have uploaded their WALs. Each leader has uploaded a record with this timestamp
+   * or a later one.
    */
   readonly getUploadedMs: () => number;
 }
@@ -113,8 +115,8 @@ export class CommitTracker {
     this.#raise(producer, timeMs, isInImage);
     const { sinceMs, findNewestMs } = this.#options;
     if (timeMs >= sinceMs) producer.startsMs.set(timeMs, fields.startTimestampMs);
-    // Decides in which of the transaction's partitions a commit marker must still be found. For a commit before `sinceMs`, the marker is
-    // assumed to be uploaded if the partition has a record that is at least as new.
+    // Returns whether the transaction's commit marker must still be found in this partition. A commit before `sinceMs` needs no search if
+    // the partition has a record from the commit time or later. Its marker is then assumed to be uploaded.
     const isExpected = (place: TopicPartition): boolean => {
       const newestMs = findNewestMs(place);
       return newestMs !== undefined && (timeMs >= sinceMs || newestMs < timeMs);
@@ -133,8 +135,8 @@ export class CommitTracker {
   }
 
   /**
-   * Records that the point's metadata image includes, or once included, the producer's commit or abort marker of that time. The producer's
-   * earlier markers in that partition were then uploaded too.
+   * Records the time of the producer's last commit or abort marker in a partition, as of the restore point. The marker may since have been
+   * deleted. It still proves that the producer's earlier markers in that partition were uploaded too.
    */
   noteLastMarker(place: TopicPartition, producerId: number, timeMs: number): void {
     this.#get(producerId).lastMarkersMs.set(partitionKey(place), timeMs);
@@ -174,8 +176,8 @@ export class CommitTracker {
   }
 
   /**
-   * Returns whether waiting for further uploads may complete a recently committed transaction whose markers are not all seen. `isFollowed`
-   * says whether new batches of a partition can still be added to the restore point.
+   * Returns whether it is worth waiting for further uploads. That is so if a recently committed transaction still lacks markers that they
+   * may bring. `isFollowed` says whether new batches of a partition can still be added to the restore point.
    */
   awaitsUploads(isFollowed: (place: TopicPartition) => boolean): boolean {
     const isAwaited = ({ timeMs, place }: Doubt): boolean => timeMs >= this.#options.sinceMs && (place === undefined || isFollowed(place));
@@ -196,8 +198,8 @@ export class CommitTracker {
   #listDoubts(producer: Producer): Doubt[] {
     const { limitMs, loggedMs, commits, markers, lastMarkersMs } = producer;
     const doubts: Doubt[] = markers.size === 0 ? [] : listUnknown(producer, this.#options.getUploadedMs()).map((timeMs) => ({ timeMs }));
-    // A producer's markers are written in order. So a later marker in a partition proves that its earlier markers there were uploaded too.
-    // That holds even if those can no longer be found, for example after `__consumer_offsets` was rewritten.
+    // A producer's commit markers are written in order. So one marker in a partition proves that the producer's earlier markers in that
+    // partition were uploaded too. That holds even if they can no longer be found, for example after `__consumer_offsets` was rewritten.
     const isInPoint = (timeMs: number): boolean => timeMs <= limitMs && commits.has(timeMs);
     const lastMs = new Map(Array.from(markers, ([key, offsets]) => [key, offsets.keys().filter(isInPoint).reduce(max, -1)]));
     const findProvenMs = (place: TopicPartition, key = partitionKey(place)): number =>
@@ -229,9 +231,9 @@ export class CommitTracker {
 }
 
 /**
- * Returns the commit times of this producer's transactions whose partitions are unknown, because their records in `__transaction_state`
- * were not seen. Any broker's WAL could still hold a marker of such a transaction. Commits before `uploadedMs` are left out, because all
- * brokers have uploaded that far.
+ * Returns the commit times of this producer's transactions whose partitions are unknown. They are unknown if the transaction's records in
+ * `__transaction_state` were not seen. Any broker's WAL could then still hold one of its markers. Commits before `uploadedMs` are left out,
+ * because all brokers have uploaded their records up to that time.
  */
 function listUnknown({ limitMs, startsMs, ongoing, markers }: Producer, uploadedMs: number): number[] {
   const isUnknown = (timeMs: number): boolean => !startsMs.has(timeMs) || !ongoing.has(startsMs.get(timeMs)!);

@@ -1,4 +1,7 @@
-/** Runs the steps of a background job on the current thread: the job thread, or the only thread of a process without clients. */
+/**
+ * Runs the steps of a background job on the current thread. That is either the broker's job thread, or the only thread of a process that
+ * serves no clients.
+ */
 import { assert } from "../assert.ts";
 import type { BlockJobs, JobKind, JobSteps, Jobs, RunningJob } from "../jobs.ts";
 

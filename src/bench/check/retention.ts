@@ -8,11 +8,11 @@ import type { RetentionSettings } from "../bench-result.ts";
 import type { Violations } from "./violations.ts";
 import type { WriteCounts } from "./write-counts.ts";
 
-/** The tolerated clock skew. A broker's clock may be this far ahead, but by no more than half of `retention.ms`. */
+/** How far ahead a broker's clock may be. The check tolerates this much, or half of `retention.ms` if that is less. */
 const SKEW_MS = 60_000;
 /**
- * A deletion by size counts as justified if at least this share of `retention.bytes` remains in the partition. It is only half, because the
- * bench can only estimate the size of a log.
+ * A deletion by size counts as justified if at least this fraction of `retention.bytes` remains in the partition. The fraction is so low
+ * because the bench can only estimate the size of a log.
  */
 const REMAINING_SHARE = 0.5;
 const MAX_CHANGES = 20;
@@ -32,13 +32,13 @@ const toLimit = (value: number): number => (value < 0 ? Number.POSITIVE_INFINITY
 export class Retention {
   /** The last settings that brokers have reported, the latest last. */
   readonly changes: RetentionSettings[] = [];
-  /** Why the server's settings cannot be read. */
+  /** Set if the topic's retention settings cannot be read from the server. It says why. */
   unknownReason: string | undefined;
   /** Set if the bench can neither prove nor rule out a loss of records. It says why, and makes the run's verdict "incomplete". */
   doubt: string | undefined;
   /**
-   * Whether `OffsetLedger` may drop its data about deleted offsets. It becomes false when the reading after the load begins, which needs
-   * all of it.
+   * Whether `OffsetLedger` may drop its data about deleted offsets. It becomes false when the bench begins to read the topic again after
+   * the load has ended, because that read needs all the data.
    */
   mayForget = true;
   readonly #options: RetentionOptions;

@@ -47,13 +47,16 @@ class PartitionQueue {
   readonly batches: OutgoingBatch[] = [];
   inFlight = 0;
   sentTo: LeaderConnection | undefined;
-  /** The monotonic time since which the oldest batch in flight has been waited for: when it was sent, or when the batch before it ended. */
+  /**
+   * The monotonic time at which the wait for the oldest batch in flight began. That is when the batch was sent, or when the batch before it
+   * ended.
+   */
   sentMs = 0;
   retryMs = 0;
   hasFailed = false;
   /**
-   * True once a batch of this partition is stored. Until then only one batch is in flight. A leader accepts any first sequence number of a
-   * new producer, so a second batch could overtake a first one that is retried.
+   * True once the leader has stored a batch of this partition. Until then, only one batch may be in flight. A leader accepts any sequence
+   * number as a new producer's first, so the second batch could overtake the first while that one is retried.
    */
   hasStored = false;
   nextSequence = 0;
@@ -71,7 +74,7 @@ export class BatchSender {
   mayLinger = true;
   readonly #options: BatchSenderOptions;
   readonly #connections: LeaderConnections;
-  /** The queues that have batches. */
+  /** The queues that hold at least one batch, by partition. */
   readonly #busy = new Map<number, PartitionQueue>();
   readonly #queues = new Map<number, PartitionQueue>();
   #lingering: { readonly untilMs: number; readonly timer: TimerHandle } | undefined;
@@ -195,7 +198,8 @@ export class BatchSender {
 
   async #request(leader: LeaderConnection, batches: readonly OutgoingBatch[]): Promise<void> {
     const { leaders, transactionalId, onError, onProgress } = this.#options;
-    // These partitions go to the back of the queue, so that a full request does not always leave out the same ones.
+    // Move this request's partitions to the back of the queue. Otherwise, when requests are full, the same partitions would always be left
+    // out.
     for (const { partition } of batches) if (this.#busy.delete(partition)) this.#busy.set(partition, this.#queues.get(partition)!);
     const partitionData = batches.map(({ partition, sealed }) => ({ index: partition, records: sealed! }));
     const topicData = [newTopicProduceData({ name: leaders.topic, partitionData })];

@@ -1,6 +1,6 @@
 /**
- * One producer of a run. It writes the records of its plan as they become due, and retries them until they are acknowledged. If the cluster
- * no longer accepts its producer id, it continues as a new writer, and the records in flight count as unacknowledged.
+ * One producer of a benchmark run. It sends its planned records as they become due, and retries them until they are acknowledged. If the
+ * cluster no longer accepts its producer id, it continues with a new id or epoch, and the records in flight count as unacknowledged.
  */
 import type { BufferPool } from "../../base/buffer-pool.ts";
 import type { TimerHandle } from "../../base/clock.ts";
@@ -33,9 +33,9 @@ const COMMIT_INTERVAL_MS = 100;
 const ABORT_EVERY = 10;
 const ABORTED_RECORDS = 3;
 const NEW_WRITER_PAUSE_MS = 100;
-/** A producer gives up after this number of consecutive producer ids with which nothing was acknowledged. */
+/** A producer gives up after it has used this many producer ids in a row without getting any record acknowledged. */
 const MAX_FAILED_WRITERS = 100;
-/** How long after the planned end overdue records are still written. */
+/** A producer that is behind its plan keeps writing overdue records for this long after the planned end of the run. */
 const LATE_MS = 2_000;
 /** After these errors, a producer can continue under a new id or epoch. */
 const PRODUCER_STATE_ERRORS: ReadonlySet<string> = new Set([
@@ -285,7 +285,7 @@ export class LoadProducer {
     return this.plan.getNextMs(nowMs) === Number.POSITIVE_INFINITY || nowMs >= this.plan.endMs + LATE_MS;
   }
 
-  /** Returns undefined if a record is due and waits for buffer space. */
+  /** Returns how long to sleep until the next record is due. Returns undefined if a record is already due but has to wait for room. */
   #findPauseMs(): number | undefined {
     const { nowMs } = this.#options.measurements;
     const pauseMs = Math.min(this.plan.getNextMs(nowMs), this.plan.endMs) - nowMs;
@@ -303,9 +303,9 @@ export class LoadProducer {
   }
 
   /**
-   * Adds the records that are due to batches, and returns whether it has stopped at `maxBytes`. Records without a key stay in one partition
-   * for one event-loop iteration or one batch. With `batch.size` or `linger.ms`, they stay for the bytes of a full batch, as in Java's
-   * producer (KIP-794).
+   * Generates the records that are due, and adds them to batches. Returns whether it stopped because it reached `maxBytes`. Records without
+   * a key go to the same partition until the event-loop iteration ends or the batch is full. With `batch.size` or `linger.ms`, the
+   * partition changes only after a full batch's worth of bytes, as in Java's producer (KIP-794).
    */
   #writeDue(session: Session, maxBytes: number): boolean {
     const { measurements, values, load } = this.#options;

@@ -1,4 +1,4 @@
-/** HTML in which every text is escaped, unless it is itself the result of the tag `html`. */
+/** Builds HTML with the template tag `html`. Every inserted value is escaped, unless it was itself built with that tag. */
 import { cutText } from "../../base/text/cut-text.ts";
 import { escapeControls } from "../../base/trouble.ts";
 

@@ -1,7 +1,8 @@
 /**
- * Prevents a WAL with `express:` from keeping its replica in the broker's own availability zone, if `zone.buckets` lists a bucket under the
- * wrong zone name. Zone names differ between AWS accounts, so the zone id in a bucket's name is compared with the machine's zone id. While
- * the machine's id cannot be read, it is taken from the bucket that is listed for this broker's rack.
+ * Checks that a WAL with `express:` does not keep its replica in the broker's own availability zone. That could happen if the setting
+ * `zone.buckets` lists a bucket under the wrong zone name. Zone names differ between AWS accounts, so the check compares the zone id in the
+ * bucket's name with the machine's zone id. While the machine's zone id cannot be read, the check uses that of the bucket listed for this
+ * broker's rack.
  */
 
 import { type Backoff, longestPauseMs } from "../../base/backoff.ts";
@@ -19,7 +20,7 @@ export interface OwnZoneCheck {
   /** Returns why the bucket must not be used, or undefined if it may be used. */
   findObstacle(store: string): Promise<string | undefined>;
   /**
-   * Returns true while the machine's zone id cannot be read, so that `findObstacle` guesses it from `broker.rack`. Calling `findObstacle`
+   * Returns true while the machine's zone id cannot be read. `findObstacle` then guesses the id from `broker.rack`. Calling `findObstacle`
    * again retries the read.
    */
   isProvisional(): boolean;

@@ -1,4 +1,7 @@
-/** Constructs the replicas (sides) of this broker's WAL in buckets. The first is made between registration and opening the WAL. */
+/**
+ * Constructs the remote replicas (sides) of this broker's WAL that are stored in buckets. The first replica is created after the broker has
+ * registered, and before it opens the WAL.
+ */
 
 import { assert } from "../../base/assert.ts";
 import type { Lease } from "../../cluster/lease.ts";
@@ -24,7 +27,10 @@ const DOUBT_AFTER_MS = 2_000;
 export interface Sides {
   /** The WAL's first remote replica, or undefined if the WAL has only its device. */
   readonly first: WalSide | undefined;
-  /** Creates a replica in the cluster's bucket, or in one that `wal` or `zone.buckets` names. */
+  /**
+   * Creates a remote replica for this broker's WAL. It is stored in the cluster's bucket, or in a bucket that the setting `wal` or
+   * `zone.buckets` names.
+   */
   makeSide(listing: SideListing): WalSide;
   /**
    * Probes that a bucket for WAL replicas supports conditional writes. With `races` it also tests simultaneous ones. Rejects with a
@@ -33,13 +39,13 @@ export interface Sides {
   probe(store: string, signal: AbortSignal, races?: boolean): Promise<void>;
   /** Counts the buckets for WAL replicas that have versioning enabled, which shows in their responses to writes. */
   countVersioned(): number;
-  /** This must be called after the WAL is closed. */
+  /** Call this only after the WAL is closed. */
   close(): Promise<void>;
 }
 
 /**
- * Chooses the WAL's first remote replica, which the broker's registration records. A WAL that can change its replica always begins in the
- * cluster's bucket. No other broker stores a replica yet, and any other bucket may be down.
+ * Chooses the WAL's first remote replica, which is recorded in the broker's registration. If the WAL can change its replica later, the
+ * first one is always in the cluster's bucket. At that point no other broker stores a replica for it yet, and any other bucket may be down.
  */
 export function chooseFirstSide(config: Config): SideListing | undefined {
   const { walRemote } = config;
@@ -63,8 +69,9 @@ export async function wireSides({ config, world, metadata, peers, work }: Regist
     metadata.image
       .brokers()
       .some((other) => other.nodeId !== config.nodeId && isRunning(other) && !isAnswering(peers.getState(other.nodeId)));
-  // This broker assumes that it may have been failed over only if the metadata log is overdue and another broker is silent too. An overdue
-  // log alone means a slow bucket. Brokers that still get this one's pings would not fail it over before its lease has expired.
+  // This broker suspects that it has been failed over only if two things hold: it has not read the metadata log for too long, and another
+  // broker is not answering. The first alone just means a slow bucket. Brokers that still receive this broker's pings would not fail it
+  // over before its lease has expired.
   const mayBeTakenOver = (): boolean => lease !== undefined && lease.unreadMs > DOUBT_AFTER_MS && missesPeer();
   const makeSide = (listing: SideListing): WalSide => {
     assert(listing.place.kind === "bucket", "a peer side is made by its own factory");

@@ -1,6 +1,7 @@
 /**
- * `weir doctor`: whether this machine reaches the running brokers, and whether they could reach it. A broker gets a TLS handshake at its
- * peer listener and an ApiVersions request at each of its listeners. Neither authenticates or changes anything.
+ * The checks of `weir doctor` that this machine reaches the running brokers, and that they could reach it. They send each broker a TLS
+ * handshake at its peer listener, and an ApiVersions request at each of its other listeners. The checks do not authenticate, and change
+ * nothing.
  */
 import { formatHostAndPort } from "../../base/ip-address.ts";
 import { type AddressState, askListeners } from "../../broker/start/peer-check.ts";

@@ -1,6 +1,7 @@
 /**
- * `weir doctor`: checks the places that hold WAL replicas. They are the WAL's bucket and the buckets of `zone.buckets`. With `peer:`, this
- * broker's device is one too, because it stores the replicas of other brokers. Probe objects are deleted.
+ * The checks of `weir doctor` for the places that hold WAL replicas: the WAL's bucket, and the buckets in the setting `zone.buckets`. If
+ * the setting `wal` includes `peer:`, this broker's device is checked too, because it stores the replicas of other brokers. The checks
+ * delete their test objects.
  */
 import { renderBytes } from "../../base/text/render-bytes.ts";
 import { ignoreTrouble } from "../../base/trouble.ts";
@@ -238,8 +239,8 @@ async function measureRate(transfer: (index: number, worker: number) => Promise<
 }
 
 /**
- * Returns the row about a volume's throughput. `bytesPerSecond` is the rate of the whole volume, which holds the WALs of `walCount`
- * brokers.
+ * Returns the row of `weir doctor`'s report about a volume's throughput. `bytesPerSecond` is the rate of the whole volume, which holds the
+ * WALs of `walCount` brokers.
  */
 export function judgeThroughput(bytesPerSecond: number, source: string, walCount = 1): Check {
   const [whole, half] = [bytesPerSecond, bytesPerSecond / 2].map((rate) => Math.round(rate / 1e6));

@@ -1,4 +1,7 @@
-/** `weir wal evacuate --device`: finds which broker's WAL is on a device. It reads the WAL header, because paths and boot ids change. */
+/**
+ * Finds out which broker's WAL is on a device, for `weir wal evacuate --device`. It reads the WAL's header, because device paths and boot
+ * ids can change.
+ */
 import { statSync } from "node:fs";
 import { resolve } from "node:path";
 import { mistake } from "../../base/trouble.ts";
@@ -56,8 +59,8 @@ export async function readDeviceOrder(text: string, world: World): Promise<Evacu
     const message = `${path} holds the WAL ${walId}, which broker ${claimedBy.nodeId} does not use any more`;
     const isNeeded = image.hasPartitionsOf(walId) || listHeldBy(image.remoteWals(), claimedBy.nodeId).length > 0;
     if (isNeeded) throw mistake("wal-replaced", message, "start that broker with this volume");
-    // The cluster no longer uses this WAL, but it may contain records that their partitions lack. They are saved to the bucket first,
-    // because the error below says "nothing depends on it", and the operator will then delete the volume.
+    // The cluster no longer uses this WAL, but the WAL may hold records that are missing from their partitions. Save those to the bucket
+    // first. The error below says "nothing depends on it", so the operator will then delete the volume.
     const isRescued = hasRemoteSide(read.header) && (await saveRemains(devicePlace, cluster, world));
     const saved = isRescued
       ? "; records that their partitions lack were saved below rescued/ in the bucket (docs/restore.md#rescued-records)"

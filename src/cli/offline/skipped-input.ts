@@ -1,4 +1,7 @@
-/** Tells the operator where restored applications may skip input, because their offsets are ahead of their output. */
+/**
+ * Warns the operator that applications may skip input after a restore. That happens if their committed offsets were restored, but the
+ * output that they had produced up to those offsets was not.
+ */
 import type { PointFacts } from "../../backup/point-format.ts";
 import { renderTable } from "../output.ts";
 
@@ -8,8 +11,8 @@ const REMEDY = "To process that input again, set the groups back before they sta
 export const AFTER_LOST_WAL = `committed offsets may be ahead of lost output, also those of Kafka Connect, so applications may skip the input that it was made from. ${REMEDY}`;
 
 /**
- * Returns a warning that restored applications may skip input, because the backup point may have their committed offsets but lack the
- * output that they had produced by then. Returns "" if all brokers confirmed that they had uploaded everything for that point.
+ * Returns a warning that restored applications may skip input. The backup point may have their committed offsets, but lack the output that
+ * they had produced by then. Returns "" if all brokers confirmed that they had uploaded everything for that point.
  */
 export function describeSkippedInput({ unconfirmedBrokers: brokers }: PointFacts): string {
   if (brokers === undefined)

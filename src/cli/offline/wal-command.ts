@@ -32,8 +32,8 @@ export interface WalCommandArguments {
   /** For `format` only: overwrites any existing content. */
   readonly force?: boolean;
   /**
-   * For `format` only: an existing WAL is kept. Together with this option, `force` overwrites only unrecognized data on a block device,
-   * such as the random bytes of a new encrypted volume.
+   * For `format` only: do not overwrite an existing WAL. This option also restricts `force`, which then overwrites only unrecognized data
+   * on a block device, such as the random bytes of a new encrypted volume.
    */
   readonly ifBlank?: boolean;
   readonly output?: "table" | "json";
@@ -145,9 +145,9 @@ export async function examine(
 }
 
 /**
- * Determines whether the device is blank, or holds a WAL or other data. If `readDeviceContent` finds neither a WAL nor a known signature,
- * the native addon's result in `inspection.content` is used. The addon also recognizes content that has only a short magic number, such as
- * a boot sector.
+ * Determines whether the device is blank, or holds a WAL or other data. `readDeviceContent` is asked first. If it finds neither a WAL nor a
+ * known signature, the native addon's guess in `inspection.content` is used. The addon recognizes more, such as a boot sector, which has
+ * only a short magic number.
  */
 async function readContent(device: WalDevice, inspection: DeviceInspection, crc32c: Crc32c): Promise<DeviceContent> {
   const content = await readDeviceContent(device, inspection.kind === "file" ? "file" : "block", crc32c);
@@ -161,8 +161,8 @@ function nameContent(content: DeviceContent): string {
 }
 
 /**
- * Throws a Trouble if the device is in use, for example mounted, or is not blank. `subcommand` is the verb in the error's advice: "use
- * --force, which formats it and destroys its data".
+ * Throws a Trouble if the device is in use, for example mounted, or is not blank. `subcommand` is inserted into the error's advice. For
+ * example, "formats" gives "use --force, which formats it and destroys its data".
  */
 export async function refuseUsed(
   path: string,

@@ -122,8 +122,8 @@ export async function describeTopics(session: BrokerSession, names: readonly str
     const whole = topics.filter(({ name }) => !restoring.includes(name));
     const reading = Promise.all([EARLIEST, LATEST].map((place) => readPlaces(client, whole, place, onMissing)));
     const [starts, ends] = await reading.catch(async (error: unknown) => {
-      // A topic that is being restored from a backup answers ListOffsets with NOT_LEADER_OR_FOLLOWER. Such topics are looked up now, so
-      // that the retry can skip their offsets.
+      // ListOffsets fails with NOT_LEADER_OR_FOLLOWER for a topic that is being restored from a backup. Find out which topics are being
+      // restored, so that the retry does not ask for their offsets.
       if (codeOf(error) === "not-leader-or-follower") restoring = await listRestoring(client, topics);
       throw error;
     });
@@ -142,8 +142,8 @@ export async function describeTopics(session: BrokerSession, names: readonly str
   ]);
   const findingsByTopic = Map.groupBy(findings, ({ topic }) => topic);
   const getFindings = (topic: string) => findingsByTopic.get(topic) ?? [];
-  // `unchecked` has a message for each kind of problem that could not be checked. They are not printed for a server that reports no
-  // applications, such as Apache Kafka. Nor are they with exit code 1, where a warning about missing data was printed already.
+  // `unchecked` has a message for each kind of problem that could not be checked. The messages are left out in two cases. The server may
+  // report no applications at all, as with Apache Kafka. Or the exit code is 1, and a warning about missing data has already been printed.
   if (exitCode === 0 && described.some(({ name }) => getWriters(name).writers !== null))
     for (const sentence of unchecked) session.warn(sentence);
   if (output === "json") {

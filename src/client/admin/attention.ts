@@ -140,8 +140,8 @@ function judgeBrokers(
   for (const broker of cluster.brokers) {
     const note = noteOf(broker.id);
     const vitals = cluster.vitals.get(broker.id);
-    // A degraded WAL can appear both in the cluster's list of brokers and in that broker's own warnings. If it is in both, only the
-    // broker's warning is shown, because it has the reason.
+    // A degraded WAL can be reported twice: in the cluster's list of brokers, and in the affected broker's own warnings. In that case only
+    // the broker's warning is shown, because it gives the reason.
     const isWarnedOf = vitals && readConditions(vitals).warnings.some(({ cause }) => FALLBACK_CAUSES.has(cause));
     judgeBroker(isWarnedOf ? { ...broker, degraded: null } : broker, note);
     judgeVitals(broker.id, vitals, note);

@@ -33,9 +33,9 @@ export function addFailures(brokers: readonly BrokerReportFields[], failures: re
 }
 
 /**
- * Lists the brokers that have failed within a day, are neither back nor replaced, and are no longer in `brokers`. A broker with a remote
- * WAL replica disappears from that list after its failover. The result is not merged into `brokers`, because scripts wait until a failed
- * broker has disappeared from there.
+ * Lists the brokers that have failed within the last day and have disappeared from `brokers`, unless they are back or replaced. A broker
+ * with a remote WAL replica disappears from that list after its failover. The result is kept apart from `brokers`, because scripts wait for
+ * a failed broker to leave that list.
  */
 export function listRemoved(brokers: readonly BrokerReportFields[], failures: readonly FailureReport[]): ListedBroker[] {
   const ids = new Set(brokers.map(({ id }) => id));

@@ -40,8 +40,8 @@ export async function listTables(client: KafkaClient, question: Partial<TablesRe
 export async function describeTable(client: KafkaClient, topic: string): Promise<TablesAnswer> {
   const answer = await listTables(client, { topics: [topic], hasDetail: true });
   if (answer.tables.length > 0) return answer;
-  // The list of tables also omits a topic that does not exist, or that this user may not describe. A Metadata request finds out whether
-  // that is the cause.
+  // The topic may have no table, or it may not exist, or this user may not describe it. The empty list does not say which, so a Metadata
+  // request finds out.
   const refusal = await client.topics([topic]).then(() => undefined, keepTrouble);
   if (refusal !== undefined) throw (await tryExplainTableName(client, topic, refusal)) ?? refusal;
   const remedy = answer.obstacle?.replace(/\.$/, "") ?? `set ${TABLE_SETTING} of the topic to append, upsert or debezium`;

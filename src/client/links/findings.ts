@@ -22,7 +22,10 @@ export class Findings {
   /** Findings that do not fail the verification, such as expected differences and parts that were skipped on purpose. */
   readonly notes: Finding[] = [];
 
-  /** Runs `work`. If it rejects with a Trouble, that is added to `unread`, and the result is undefined. */
+  /**
+   * Runs `work`, which reads a part of a cluster. If it fails with a Trouble error, the failure is added to `unread`, and the result is
+   * undefined.
+   */
   async reading<Value>(subject: Subject, work: () => Promise<Value>): Promise<Value | undefined> {
     try {
       return await work();

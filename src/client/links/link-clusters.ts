@@ -18,7 +18,10 @@ export interface LinkClusters {
    * "conflict") are left out.
    */
   listLinkedTopics(): Promise<readonly string[]>;
-  /** Makes the link resume copying a group whose offsets were written to the source. Rejects with a Trouble. */
+  /**
+   * Makes the link resume copying a consumer group's offsets, after those offsets were written back to the source cluster. Rejects with a
+   * Trouble.
+   */
   followGroup(group: string): Promise<void>;
 }
 
@@ -26,8 +29,9 @@ export const isSwitched = ({ state }: LinkedTopicStatus): boolean => state === "
 export const isLinked = ({ state }: LinkedTopicStatus): boolean => state !== "waiting" && state !== "conflict";
 
 /**
- * Returns whether a cluster link still copies a consumer group's offsets of one topic ("copying"), or the group has "moved" to this cluster
- * for it. Returns undefined if the link has not copied the group's offsets of that topic.
+ * Returns a consumer group's state for one topic of a cluster link. "copying" means that the link still copies the group's offsets, and
+ * "moved" that the group now consumes the topic in this cluster. Returns undefined if the link has not copied the group's offsets of that
+ * topic.
  */
 export function findGroupState(status: LinkedGroupStatus | undefined, topic: string): LinkedGroupStatus["state"] | undefined {
   if (status?.movedTopics === undefined) return status?.state;

@@ -1,8 +1,8 @@
 /**
- * Tracks the records of a compacted partition that only one of a link's two clusters has. Such a record is forgotten when a later record
- * has the same key, because log compaction then explains its absence.
+ * Compares a compacted partition on a link's two clusters, and tracks the records that only one of them has. Such a record is forgotten
+ * when a later record has the same key, because log compaction then explains its absence.
  *
- * To bound memory, one pass over the log tracks a limited number of keys. If there are more, it drops half of them by their hashes, and
+ * To bound memory, one pass over the log tracks a limited number of keys. If there are more, it drops half of the keys, chosen by hash, and
  * leaves those to a later pass.
  */
 import type { WhichCluster } from "./cluster-view.ts";
@@ -26,7 +26,7 @@ export class MissingKeys {
   /** The sets of key hashes that this pass has dropped. Later passes must check them. */
   readonly laterSlices: KeySlice[] = [];
   readonly #maxKeys: number;
-  /** The missing records by the hash of their keys, in the order of their offsets. */
+  /** The missing records, keyed by the hash of the record's key. The map is in offset order. */
   readonly #records = new Map<number, MissingRecord>();
   #slice: KeySlice;
 

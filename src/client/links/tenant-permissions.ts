@@ -1,6 +1,6 @@
 /**
- * Converts the ACLs of a link's source cluster into ACLs inside a tenant. The link stores the result, and `weir link verify` compares with
- * it.
+ * Converts the ACLs of a link's source cluster into ACLs inside a tenant. The link stores the converted ACLs, and `weir link verify` uses
+ * them as the expected ones.
  */
 import { type Acl, EVERY_USER, PatternType, Permission, WILDCARD } from "../../security/acl.ts";
 import { AclResource, Operation } from "../../security/authorizer.ts";

@@ -24,7 +24,7 @@ const DEFAULT_PORT = 9092;
 export interface OwnProperties {
   /** The values of those client properties that the subcommand interprets itself (`ownKeys`), as far as the user has set them. */
   readonly values: ReadonlyMap<string, string>;
-  /** The names of the properties that the user has set and that have no effect, in the form for messages. */
+  /** The names of the properties that the user has set but that have no effect, formatted for display. */
   readonly unusedKeys: readonly string[];
 }
 
@@ -201,8 +201,8 @@ function takeSettings(take: Take, input: ClientSettingsInput): Omit<ClientSettin
 }
 
 /**
- * Rejects an unused key that looks like a typo of a security setting in `missing`, the keys that were looked for and are not set. With a
- * mistyped `security.protocol`, for example, a command would silently use no TLS.
+ * Rejects an unused key that looks like a typo of a security setting. With a mistyped `security.protocol`, for example, a command would
+ * silently use no TLS. `missing` has the settings that were looked up and are not set.
  */
 function refuseMistypedSecurity(unused: Iterable<GivenValue>, missing: ReadonlySet<string>): void {
   const candidates = [...missing].filter((key) => /^(security|ssl|sasl)\./.test(key));

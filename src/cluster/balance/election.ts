@@ -19,7 +19,7 @@ export function knowsBalancer(image: ClusterImage, nodeId: number): boolean {
   return member !== undefined && allows(member, "balance");
 }
 
-/** Returns the planner's node id, from the point of view of the broker `ownId`. */
+/** Returns the node id of the planner, the broker that plans partition moves, as the broker `ownId` sees it. */
 export function findPlanner(image: ClusterImage, peers: Pick<PeerNetwork, "getState">, ownId: number): number | undefined {
   const isThere = (nodeId: number): boolean => {
     const state = peers.getState(nodeId);

@@ -11,8 +11,8 @@ import type { Batch } from "./round.ts";
 import { mayTake, type Usage, useOf } from "./usage.ts";
 
 /**
- * The maximum number of target brokers in a zone for one source broker. The source hands over to one target after the other, and each
- * hand-over pauses its partitions.
+ * When a broker moves partitions back to their home zone, it spreads them over at most this many brokers of that zone. It hands over to
+ * those brokers one after the other, and each hand-over pauses the partitions that it moves.
  */
 const TAKERS_PER_ZONE = 4;
 
@@ -83,7 +83,10 @@ class Gains {
     return this.#holdings.count(nodeId, false) + (this.#totals.get(nodeId) ?? 0);
   }
 
-  /** Assigns one partition to the target broker with the fewest partitions of the topic, and then in total. Returns its node id. */
+  /**
+   * Assigns one partition to the broker in `takers` that has the fewest partitions of this topic. A tie goes to the broker with the fewest
+   * partitions overall. Returns the broker's node id.
+   */
   pick(takers: readonly Usage[], topicId: string): number {
     const gainOf = (nodeId: number): number => this.#ofTopics.get(`${nodeId} ${topicId}`) ?? 0;
     const countOf = ({ nodeId }: Usage): number => this.#holdings.countOfTopic(nodeId, topicId) + gainOf(nodeId);

@@ -1,4 +1,7 @@
-/** Logs and exports this broker's cordons (marks), which keep partitions away from it, and removes expired ones. */
+/**
+ * Watches this broker's cordons (marks), which keep partitions away from it. It logs them, exports them as metrics, and removes the expired
+ * ones.
+ */
 import type { Clock } from "../../base/clock.ts";
 import { ignoreTrouble } from "../../base/trouble.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
@@ -52,7 +55,8 @@ export class OwnMarks {
 
   #follow(): void {
     const { metadata, logger, onCleared } = this.#options;
-    // Ignore the cordons once this broker's registration has been replaced. A failover removes them, which must not count as their end.
+    // Stop tracking this broker's cordons, which keep partitions away from it, once its registration has been replaced. A failover removes
+    // the cordons, but that must not count as uncordoning the broker.
     if (metadata.image.getBroker(this.#options.nodeId)?.brokerEpoch !== metadata.brokerEpoch) return;
     const before = this.#marks;
     this.#marks = listMarks(metadata.image, getOwnRegistration(this.#options));

@@ -26,9 +26,9 @@ export function areApart(own: Location, other: Location): boolean {
 }
 
 /**
- * Returns the size in bytes of the largest WAL replica that a running broker could store for the broker at `own`. That is the largest
- * replica region on the devices of the brokers in other zones and on other machines. Returns undefined if there is no such broker, or if
- * one has not reported its size.
+ * Returns the size in bytes of the largest WAL replica that another running broker could store for the broker at `own`. Only brokers in
+ * another zone and on another machine qualify. Each reports the size of the replica regions on its device. Returns undefined if no broker
+ * qualifies, or if one of them has not reported that size.
  */
 export function findLargestRegion(image: ClusterImage, own: Location): number | undefined {
   const sizes = image

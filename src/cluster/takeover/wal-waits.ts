@@ -27,9 +27,9 @@ export interface WaitEvidence {
 }
 
 /**
- * The causes for which a failed broker's partitions may still lack a leader, the most informative first. If brokers report different
- * causes, the earliest in this list is shown. For example, it does not matter that one broker cannot reach the bucket while another one is
- * recovering the WAL.
+ * The reasons why a failed broker's partitions may still lack a leader, the most informative first. If brokers report different reasons,
+ * the earliest in this list is shown. For example, if one broker is recovering the WAL, it does not matter that another cannot reach the
+ * bucket.
  */
 const PRECEDENCE: readonly WalWait["cause"][] = [
   "second-side",

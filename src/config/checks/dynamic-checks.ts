@@ -1,6 +1,7 @@
 /**
- * Validates combinations of dynamic broker settings, with the messages of Kafka's KafkaConfig.validateValues, then ListenerConnectionQuota,
- * DynamicThreadPool, DynamicLogConfig and SocketServer of 4.4. Each check runs only when one of its settings changes.
+ * Validates combinations of dynamic broker settings. Each check runs only when one of its settings changes. The error messages come from
+ * Kafka 4.4: first those of KafkaConfig.validateValues, and then those of ListenerConnectionQuota, DynamicThreadPool, DynamicLogConfig and
+ * SocketServer.
  */
 import { LISTENER_LIMITS, listenerLimitOf, parseAddressOverrides } from "../accept-limits.ts";
 import type { Config } from "../config.ts";

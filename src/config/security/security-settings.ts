@@ -1,6 +1,7 @@
 /**
- * Decides what happens with each of Kafka's security settings. One that is set but not supported stops the start, because ignoring it would
- * leave the broker less protected than the operator thinks. `test/unit/config/security/security-settings.test.ts` keeps the table complete.
+ * Decides how Weir treats each of Kafka's security settings. If an unsupported one is set, the broker refuses to start, because ignoring it
+ * would leave the broker less protected than the operator thinks. `test/unit/config/security/security-settings.test.ts` checks that the
+ * table is complete.
  */
 import { mistake, type Trouble } from "../../base/trouble.ts";
 import { findListenerSetting, listenerKeyOf, splitMechanism } from "../accept-limits.ts";
@@ -13,7 +14,7 @@ import { SASL_MECHANISMS } from "./sasl-settings.ts";
 interface Refusal {
   /** What to do instead. */
   readonly remedy: string;
-  /** Values that change nothing here, in addition to Kafka's default. */
+  /** The values that are accepted because they change nothing in Weir. Kafka's default is always accepted too. */
   readonly harmless?: readonly string[];
 }
 
@@ -68,7 +69,7 @@ export const SECURITY_SETTINGS: Readonly<Record<string, Treatment>> = {
   "ssl.secure.random.implementation": "harmless",
   // In Kafka this applies when a broker connects to other brokers, so it restricts no client.
   "ssl.endpoint.identification.algorithm": "harmless",
-  // These protect the connections between brokers, which use separate certificates in Weir.
+  // In Kafka, these two settings protect the connections between brokers. Weir's brokers use separate certificates for those connections.
   "ssl.allow.dn.changes": "harmless",
   "ssl.allow.san.changes": "harmless",
 
@@ -88,7 +89,7 @@ export const SECURITY_SETTINGS: Readonly<Record<string, Treatment>> = {
   // These say how a broker renews its own Kerberos ticket. A Weir broker needs none.
   ...harmless("sasl.kerberos.", "kinit.cmd min.time.before.relogin"),
   ...harmless("sasl.kerberos.ticket.renew.", "jitter window.factor"),
-  // These say how a broker authenticates to other servers.
+  // The following Kafka settings say how a broker authenticates to other servers.
   ...harmless("sasl.", "client.callback.handler.class mechanism.controller.protocol mechanism.inter.broker.protocol"),
   ...harmless("sasl.login.", "callback.handler.class class connect.timeout.ms read.timeout.ms retry.backoff.max.ms retry.backoff.ms"),
   ...harmless("sasl.login.refresh.", "buffer.seconds min.period.seconds window.factor window.jitter"),

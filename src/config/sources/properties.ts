@@ -1,6 +1,7 @@
 /**
- * Java's .properties syntax (java.util.Properties#load): `key=value`, `key: value`, `key value`, comments with # or !, a trailing
- * odd backslash continues the line, \t \n \r \f \uXXXX and any other escaped character. The last of equal keys wins.
+ * Parses Java's .properties syntax (java.util.Properties#load). A line is `key=value`, `key: value` or `key value`, or a comment that
+ * begins with # or !. An odd number of backslashes at the end continues the line. The escapes are \t \n \r \f and \uXXXX, and any other
+ * escaped character stands for itself. If a key occurs twice, the last value wins.
  */
 import { mistake } from "../../base/trouble.ts";
 
@@ -13,7 +14,9 @@ export interface PropertyLine {
 
 const isBlank = (char: string | undefined): boolean => char === " " || char === "\t" || char === "\f";
 
-/** Throws Trouble "config-bad-syntax" for a malformed \uXXXX; everything else means something in this syntax. */
+/**
+ * Parses the text of a properties file. The only possible error is a malformed \uXXXX escape, which throws the Trouble "config-bad-syntax".
+ */
 export function parseProperties(text: string, sourceName: string): readonly PropertyLine[] {
   const naturalLines = text.split(/\r\n|\n|\r/);
   const properties: PropertyLine[] = [];

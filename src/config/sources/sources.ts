@@ -73,8 +73,8 @@ export function readArgumentSettings(option: string, texts: readonly string[], c
 const GUARD_LINE = /^\s*(authorizer\.class\.name|ssl\.client\.auth|listener\.name\.[\w.-]+|listener\.security\.protocol\.map)\s*=/;
 
 /**
- * Checks whether a stray backslash makes a security setting part of the value that begins on line `first`. Returns the line number of that
- * setting, or undefined.
+ * A backslash at the end of a line continues the value on the next line. This checks whether the value that begins on line `first` swallows
+ * a security setting in that way. Returns the line number of that setting, or undefined.
  */
 function findSwallowedLine(lines: readonly string[], first: number): number | undefined {
   for (let line = first; /(?<!\\)(\\\\)*\\$/.test(lines[line - 1] ?? ""); line++) {

@@ -1,4 +1,7 @@
-/** The largest record batch of a topic: its `max.message.bytes`, up to what this broker can store (`config/limits.ts`). */
+/**
+ * Determines the largest record batch that a topic accepts. That is the topic's `max.message.bytes`, capped at what this broker can store
+ * (`config/limits.ts`).
+ */
 import type { Config } from "../config.ts";
 import { describeLargestBatch, type SizeLimits } from "../limits.ts";
 import { getTopicValue, parseTopicValue } from "../topic-settings.ts";

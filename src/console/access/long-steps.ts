@@ -16,8 +16,8 @@ const LONG_STEP_BYTES = 32 * 1024;
 const ITERATION_BYTES = 256 * 1024;
 
 /**
- * The last entry in each broker's queue of large parsing steps. The broker's clock serves as the key. The promise resolves when that step
- * may run, with the bytes that count against its event-loop iteration so far.
+ * Large request bodies wait in a queue to be parsed. This is the last entry of each broker's queue, keyed by the broker's clock. The
+ * promise resolves when that body may be parsed. Its value is the number of bytes admitted so far in that event-loop iteration.
  */
 const lastInQueue = new WeakMap<Clock, Promise<number>>();
 

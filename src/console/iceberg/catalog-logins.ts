@@ -84,7 +84,8 @@ export class CatalogLogins {
     }
     const secret = form.get("client_secret");
     const client = secret === null ? parseBasic(caller.authorization ?? "") : { user: form.get("client_id") ?? "", password: secret };
-    // If its token has expired, Java's client sends the password with the token exchange. That is handled as a new login.
+    // A token exchange without a password renews the token. If the token has already expired, Java's client sends the password too, and the
+    // exchange is handled as a new login.
     if (grant === EXCHANGE && client === undefined) return this.#renew(form.get("subject_token") ?? "", endsAtMs);
     if (client === undefined || client.user === "") {
       throw new ApiProblem(401, "login-failed", "client_id must be a user of the cluster, and client_secret that user's password");

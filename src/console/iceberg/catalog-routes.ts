@@ -185,9 +185,8 @@ async function findTable({ services, who, table }: Call, needs: readonly Operati
 }
 
 /**
- * Returns an Iceberg table's metadata pointer and the name of its topic. If the topic is deleted, it returns undefined, although the
- * pointer remains for a moment. For a member of a tenant, it also returns undefined if the topic is outside that tenant, even if the topic
- * is shared with it.
+ * Returns an Iceberg table's metadata pointer and the name of its topic. Returns undefined if the topic is deleted, although the pointer
+ * outlives the topic for a moment. A tenant's member also gets undefined for a topic outside the tenant, even for a shared one.
  */
 function getTable(
   { metadata: { image }, authorizer }: ConsoleServices,

@@ -1,8 +1,8 @@
 /**
- * The produce routes of Confluent's REST Proxy, as its public API reference describes them. They are at the root of `http.listener`,
- * because many clients take only a host and a port. `isForRestProxy` distinguishes them from the console's pages.
+ * Implements the produce routes of Confluent's REST Proxy, following its public API reference. The routes are at the root of
+ * `http.listener`, because many clients accept only a host and a port. `isForRestProxy` tells them from the console's pages.
  *
- * Many producers may share one principal. So requests beyond the limit of concurrent ones wait in a queue, as at the schema registry.
+ * Requests above the concurrency limit wait in a queue, as at the schema registry, because many producers may share one principal.
  */
 import { type Context, Hono } from "hono";
 import { hostOf } from "../../base/ip-address.ts";

@@ -47,7 +47,7 @@ const BYTES_OF_A_RECORD = 400;
 
 /**
  * Counts the JavaScript objects of a request's records against the memory limit, because small records take far more memory than their JSON
- * text. The first MAX_RECORDS records are not counted. `reportBytes` is the size of the names that each record's delivery report repeats.
+ * text. The first MAX_RECORDS records are not counted. Each record's delivery report repeats some names, and `reportBytes` is their size.
  */
 export function chargeRecords(call: ProxyCall, count: number, reportBytes = 0): void {
   if (count > MAX_RECORDS) call.charge((count - MAX_RECORDS) * (BYTES_OF_A_RECORD + reportBytes));

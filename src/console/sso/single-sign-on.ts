@@ -75,8 +75,8 @@ export class SingleSignOn {
       const objection = this.#findObjection(user, admitGroups(`User:${user}`, fitted, logger));
       const groups = fitted.known.map((group) => group.slice(GROUP_PREFIX.length));
       if (objection === undefined) return this.#cookies.seal({ user, endsAtMs, groups, hasUnknownGroups: fitted.gap !== undefined });
-      // The error tells an administrator to add the user to `console.oidc.users`. If the console now admits unlisted users, it also says to
-      // add `*`, because a list with only this one name would lock all others out.
+      // The error tells an administrator to add the user to `console.oidc.users`. If the console currently admits unlisted users, the error
+      // also says to add `*`, because a list with only this one name would lock all others out.
       const entries = this.settings.takesOthers ? "this name and *" : "this name";
       throw new RefusedAccount(user, objection, `an administrator can allow it by listing ${entries} in console.oidc.users`);
     });

@@ -71,8 +71,8 @@ export interface GarbageCollectorDependencies extends Omit<SweepDependencies, "i
 }
 
 /**
- * The metadata of old data objects is stored in index objects in the bucket (metadata pages). One run of the garbage collector loads such
- * pages for at most this long. Otherwise deleting a large topic would hold up the deletion of all other unreferenced objects.
+ * To delete old data objects, the garbage collector must first load the index objects (metadata pages) that list them. One run spends at
+ * most this long on that. Otherwise deleting a large topic would hold up the deletion of all other unreferenced objects.
  */
 const PAGE_IN_FOR_MS = 60_000;
 const PAGE_WRITES_AT_ONCE = 8;
@@ -91,8 +91,9 @@ export class GarbageCollector {
   readonly #pages: DeadPages;
   readonly #rate = new DeletionRate();
   /**
-   * The unreferenced objects that the garbage collector will delete in its next run. Each run notes the objects for the following one. That
-   * gives readers which still use an object a grace period to finish, counted from the start of the run that notes it.
+   * The unreferenced objects that the garbage collector will delete in its next run. Each run selects the objects for the run after it. The
+   * time in between is a grace period, in which readers that still use such an object can finish. It is counted from the start of the
+   * selecting run.
    */
   #seen: Seen | undefined;
   /** The keys of the unreferenced index objects (metadata pages) that the garbage collector's last run left for the next run. */
@@ -214,8 +215,9 @@ export class GarbageCollector {
   }
 
   /**
-   * An object whose data was rewritten into other objects is kept for a while before it is deleted. To save memory, this moves the metadata
-   * of such objects into index objects in the bucket (metadata pages). If a write fails, the next garbage collection tries again.
+   * Moves the metadata of replaced objects into index objects in the bucket (pages), to save memory. An object is replaced when its data
+   * has been rewritten into other objects, and is then kept for a while before it is deleted. If a write fails, the next garbage collection
+   * tries again.
    */
   async #pageReplaced(): Promise<void> {
     const { log, clock, logger, pageWriter, replacedRetentionMs: retentionMs, isActiveController } = this.#deps;

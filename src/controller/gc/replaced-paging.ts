@@ -23,9 +23,9 @@ export interface ReplacedPaging {
 }
 
 /**
- * Objects that merging or compaction has replaced stay in the bucket for `retentionMs` before they are deleted. To save memory meanwhile,
- * their metadata is moved to index objects in the bucket (pages). This function yields the objects for each new page: `width` objects that
- * were replaced at about the same time. Pages are grouped in the same way, so one page can index `width` other pages.
+ * Yields the objects for each new index object (page): `width` objects that merging or compaction replaced at about the same time. Replaced
+ * objects stay in the bucket for `retentionMs`, and moving their metadata to pages saves memory meanwhile. Pages are grouped in the same
+ * way, so one page can list `width` other pages.
  */
 export function* chooseReplaced(kept: Iterable<ObjectState>, { width, retentionMs, nowMs }: ReplacedPaging): Generator<ObjectState[]> {
   const spanMs = RETENTION_SHARE * retentionMs;

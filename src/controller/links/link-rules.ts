@@ -125,13 +125,12 @@ export function restoreLinkedTopic(editor: DraftEditor, topicId: string, topic: 
   for (const { name: link } of fork.hiddenSource === undefined ? [] : listLinks(editor.draft)) {
     const deleted = DELETED_ENTRIES.get(editor.draft, { link, topic });
     if (deleted?.topicId !== fork.sourceTopicId) continue;
-    // A topic that is restored after its deletion lacks the records that had not been uploaded to the bucket. If some of those were
-    // replicated by a cluster link, new records will reuse their offsets. The topic then no longer matches the link's source topic, so its
-    // connection to the link is not restored.
+    // An undeleted topic lacks the records that had not been uploaded to the bucket. If the cluster link had copied some of those records,
+    // new records will reuse their offsets. The topic then no longer matches its source topic, so its replication state is not restored.
     if (deleted.entry.endOffsets?.some((offset, partition) => offset > (fork.endOffsets[partition] ?? 0))) return;
-    // A cluster link chooses the leader epoch with which the partitions of each of its topics begin (`firstTerm`). A topic that is restored
-    // after its deletion is a clone of the deleted topic, and its partitions must be opened like those of any other clone. So `firstTerm`
-    // is reset to 0, which means that the link's choice no longer applies.
+    // Reset `firstTerm`, the leader epoch that the cluster link chose for the topic's partitions to begin with. The value 0 means that the
+    // link's choice no longer applies. An undeleted topic is a clone of the deleted topic, so its partitions must be opened like those of
+    // any other clone.
     editor.add(LINKED_TOPICS.record(topicId, { ...deleted.entry, firstTerm: 0 }));
     for (const table of [DELETED_AFTER_SWITCH, DELETED_ENTRIES]) table.remove(editor, { link, topic });
   }

@@ -76,8 +76,8 @@ export function finishResync(editor: DraftEditor, edit: ResyncFinish, topics: To
   const forkError = findForkError(draft, whole, partitionCount);
   if (forkError !== undefined) return refused("link-topic-invalid", forkError);
   // A resync replaces a diverged topic by a new copy of its source in another cluster. It may clone the diverged topic twice, and each
-  // cloning raises the leader epochs by one. The new copy's first leader epoch must be above the result. So if the highest leader epoch is
-  // 7, the copy begins at 10 or above.
+  // clone raises the leader epochs by one. The new copy's first leader epoch must be higher still. So if the topic's highest leader epoch
+  // is 7, the copy begins at 10 or above.
   const firstTerm = partitions.reduce(
     (highest, { leaderEpoch }) => Math.max(highest, leaderEpoch + 3),
     edit.sourceEpoch + LEADER_EPOCH_DISTANCE,
@@ -102,9 +102,9 @@ export function finishResync(editor: DraftEditor, edit: ResyncFinish, topics: To
   const start = canFork ? { fork: { sourceTopicId: keptId, endOffsets: commonEnds } } : { partitionCount: edit.sourcePartitionCount };
   expectDone(topics.create(copyId, { ...alike, ...start }));
   if (edit.tableEnds !== undefined) giveTableToCopy(editor, topicId, copyId, edit.tableEnds);
-  // A resync replaces a topic by a new copy, which takes over the topic's Iceberg table. That table may have rows from before the topic's
-  // partition count was last increased. So the copy needs to know the offsets at which the increase happened. They are stored for it here,
-  // because a copy that begins empty does not inherit them.
+  // The new copy takes over the topic's Iceberg table, which may have rows from before the topic's partition count was last increased. So
+  // the copy must know the offsets at which that increase happened. Store those offsets for the copy, because a copy that begins empty does
+  // not inherit them.
   if (edit.tableEnds !== undefined && growth !== undefined && growth.partitionCount <= edit.sourcePartitionCount)
     editor.add(GROWTHS.record(copyId, growth));
   const { link } = entry;
@@ -128,8 +128,8 @@ function giveTableToCopy(editor: DraftEditor, topicId: string, copyId: string, e
   if (binding === undefined) return;
   TABLE_BINDINGS.remove(editor, topicId);
   // With `weir table resume`, an operator may have accepted that the Iceberg table lacks the topic's records below some offset, say 500.
-  // The topic is now replaced by a copy whose records may differ from an earlier offset on, say 300. The accepted offset is then lowered to
-  // 300, because the operator's decision did not cover those different records.
+  // The copy that now replaces the topic may have different records from a lower offset on, say 300. The accepted offset is then lowered to
+  // 300, because the operator's decision did not cover the copy's records.
   const acceptedEnds = binding.acceptedEnds?.map((end, partition) => Math.min(end, endOffsets[partition] ?? 0));
   editor.add(TABLE_BINDINGS.record(copyId, { ...binding, acceptedEnds, resynced: { topicId, endOffsets } }));
   const pointer = TABLE_POINTERS.getUncached(draft, binding.name);

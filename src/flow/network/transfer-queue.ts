@@ -7,7 +7,10 @@ import type { OptionalRateLimiter } from "./optional-rate-limiter.ts";
 
 export interface TransferQueueOptions extends WindowShape {
   readonly clock: Clock;
-  /** Returns a limit on the bytes in flight that applies in addition to the window, or Infinity if there is none. */
+  /**
+   * Returns an additional limit on the bytes in flight, or Infinity if there is none. It applies on top of the queue's own limit
+   * (`window`).
+   */
   readonly getLimitBytes: () => number;
   /** A transfer waits until this rate limiter allows it. */
   readonly limiter?: OptionalRateLimiter;

@@ -9,27 +9,27 @@
 import type { Throttling } from "./throttle-detector.ts";
 
 /**
- * The time for which the broker stays below a measured rate, to see whether the stalls end. It is short, because a CPU quota also causes
- * regular stalls, and the rate is then no limit of the volume (decision 0016).
+ * How long the broker stays below a suspected rate limit of its volume, to see whether the write stalls end. The trial is short because the
+ * suspicion may be wrong: a CPU quota also causes regular stalls (decision 0016).
  */
 export const TRIAL_MS = 4_000;
 /** Two measured rates count as the same volume limit if they differ by at most this share. */
 const SAME_LIMIT_SHARE = 0.1;
 /**
- * The broker tests whether its disk volume has a rate limit by slowing down its own I/O. The limit is confirmed only if the time in which
- * writes stall then falls below this fraction of its earlier value.
+ * The broker tests whether its disk volume has a rate limit by slowing down its own I/O. To confirm the limit, the time that writes spend
+ * stalled must fall below this fraction of what it was before.
  */
 const HELPED_SHARE = 0.5;
 /**
- * Relaxes the test of whether the disk volume has a rate limit, for volumes that throttle by queueing requests. In that test the broker
- * slows down, and the time in which writes stall must normally fall by half. A queueing volume improves less, because writes still wait
- * behind reads, so a fall to below 75% (`helpedShare`) is enough. A volume counts as queueing if its stalls were observed within 1 s
- * (`mostSpanMs`), because a queue causes short stalls.
+ * A more lenient test for the rate limit of a disk volume that throttles by queueing requests. In the test the broker slows down, and
+ * normally the time in which writes stall must fall by half. On a queueing volume writes still wait behind reads, so a fall to below 75%
+ * (`helpedShare`) is enough. A queue causes short stalls, so a volume counts as queueing if its stalls were observed within 1 s
+ * (`mostSpanMs`).
  */
 const QUEUE = { helpedShare: 0.75, mostSpanMs: 1_000 };
 /**
- * The broker tests whether its disk volume has a rate limit by slowing down and then resuming its full load. The limit is confirmed only if
- * writes soon stall again. They must do so within twice the time over which the stalls were measured, plus this margin.
+ * To test whether its disk volume has a rate limit, the broker slows down and then resumes its full load. The limit is confirmed only if
+ * writes soon stall again. The deadline for that is twice the period over which the earlier stalls were measured, plus this margin.
  */
 const RETURN_MS = 500;
 
@@ -42,15 +42,14 @@ export class LimitTrial {
   #isLimiting = true;
   #limitedUntilMs: number;
   /**
-   * The broker tests whether its disk volume has a rate limit by slowing down its own I/O. The limit is not confirmed if writes are still
-   * stalled for at least this fraction of that slowdown.
+   * The broker tests whether its disk volume has a rate limit by slowing down its own I/O. If writes still stall for at least this fraction
+   * of the time, slowing down has not helped, and the limit is not confirmed.
    */
   readonly #uselessShare: number;
   #stalledMs = 0;
   /**
-   * The broker tests whether its disk volume has a rate limit by slowing down and then resuming its full load. This is how long the I/O
-   * rate has been near the suspected limit since the slowdown ended. Time at a lower rate is not counted, because such a rate cannot reveal
-   * the limit.
+   * How long the I/O rate has been near the suspected limit since the broker ended its trial slowdown and resumed its full load. Time at a
+   * lower rate is not counted, because such a rate cannot reveal the limit.
    */
   #loadedMs = 0;
 
@@ -69,7 +68,7 @@ export class LimitTrial {
   }
 
   /**
-   * Advances the test of whether the disk volume has a rate limit, in which the broker slows down and then resumes its full load.
+   * Advances the trial, in which the broker slows down and then resumes its full load to see whether the disk volume has a rate limit.
    * `loadedMs` is how long the I/O rate was near the suspected limit since the last call.
    */
   review(nowMs: number, loadedMs: number): void {
@@ -79,8 +78,8 @@ export class LimitTrial {
 
   /**
    * Decides whether stalled writes confirm that the disk volume has a rate limit. The broker tests for such a limit by slowing down and
-   * then resuming its full load. `delivered` is the I/O rate that the volume reached during the stalls. The result is "paced" if the stalls
-   * overlap the slowdown, because they then prove nothing.
+   * then resuming its full load. `delivered` is the I/O rate that the volume reached during the stalls. Stalls that overlap the slowdown
+   * prove nothing, and give the result "paced".
    */
   judge(nowMs: number, delivered: number, { spanMs, stalledShare }: Throttling): "paced" | "confirmed" | "unconfirmed" {
     const isSame = isSameLimit(delivered, this.rate);

@@ -2,15 +2,17 @@
  * Keeps a WAL below the IOPS and throughput limits of its volume. A cloud volume applies these limits to reads and writes together, and
  * beyond them it delays requests by tens of milliseconds. docs/decisions/0016 has the reasons for these rules:
  *
- * - A small commit waits for a rate limiter, and collects more requests meanwhile (`write-rate.ts`). The first writes after a quiet time
- *   never wait.
- * - A commit that cannot save an operation by growing waits only for limits that are configured.
- * - Writes for other brokers' WAL replicas never wait, because those brokers limit their rate. They leave less capacity for this WAL.
- * - Reads get the capacity that writes leave (`read-queue.ts`). While no limit is known, that of a gp3 volume is assumed, and is raised as
- *   the load needs.
+ * - A small commit (WAL write) waits for a rate limiter, and collects more requests meanwhile (`write-rate.ts`). The first writes after a
+ *   quiet time never wait.
+ * - If collecting more requests would not save a disk operation, the commit waits only for limits that the operator has configured.
+ * - Writes for other brokers' WAL replicas never wait, because those brokers limit their own rate. Such writes leave less capacity for this
+ *   WAL.
+ * - Reads get the capacity that writes leave (`read-queue.ts`). While no limit is known, the limit of an AWS gp3 volume is assumed, and is
+ *   raised as the load needs.
  * - If the volume throttles anyway, the rate that it delivered may be its limit (`stall-watch.ts`, `throttle-detector.ts`). A trial of a
  *   few seconds confirms or rejects that (`volume-limit.ts`, `limit-trial.ts`).
- * - Brokers whose WAL files share a volume divide what is assumed of it. With four files, each WAL usually makes 375 small writes a second.
+ * - Brokers whose WAL files share a volume divide its assumed limits among them. With four files, each WAL usually makes 375 small writes a
+ *   second.
  *
  * The budget only delays operations. Ordering and durability do not depend on it.
  */
@@ -35,12 +37,13 @@ export const USUAL_WRITES_PER_SECOND = 800;
 /** The WAL may always make at least this many small writes a second, however few IOPS the volume has. */
 const FEWEST_WRITES_PER_SECOND = 150;
 /**
- * The share of the volume's IOPS that writes may use while there are reads too. Writes can be merged to need fewer operations, and reads
- * cannot.
+ * The fraction of the volume's IOPS that writes may use while they compete with reads. Writes can manage with fewer operations by being
+ * merged, but reads cannot.
  */
 const WRITE_SHARE = 0.5;
 /**
- * This broker's own WAL always keeps this share of the write IOPS, however much the replicas of up to three other WALs on the volume use.
+ * The fraction of the write IOPS that is always left for this broker's own WAL. The volume may also hold the replicas of up to three other
+ * WALs, which cannot take that fraction away.
  */
 const OWN_WRITE_SHARE = 0.25;
 /**
@@ -52,8 +55,9 @@ const COPY_DELAY_MS = 10;
 /** The share of the volume's limits that is reserved for reads, so that writes cannot stop them completely. */
 const READ_RESERVE_SHARE = 0.025;
 /**
- * Uploads to the bucket must be able to read the WAL faster than it is written. Unless a volume limit is configured, they are guaranteed
- * this multiple of the write throughput, and enough IOPS to reach it with reads of 16 KiB (UPLOAD_READ_BYTES).
+ * Uploads to the bucket must be able to read the WAL faster than it is written. So uploads are guaranteed this multiple of the write
+ * throughput, and enough IOPS to reach that rate with reads of 16 KiB (UPLOAD_READ_BYTES). The guarantee does not apply if a limit is
+ * configured for the volume.
  */
 const UPLOAD_FACTOR = 2;
 const UPLOAD_READ_BYTES = 16 * 1024;
@@ -75,8 +79,8 @@ const REVIEW_MS = 250;
  */
 const EXHAUSTED_REVIEWS = 4;
 /**
- * After this long without a write, the WAL counts as idle, and reads have no acknowledgement to delay. Reads then obey only the configured
- * limits of the volume, and not measured or assumed ones.
+ * The WAL counts as idle after this long without a write. Reads then cannot delay any acknowledgement. So they obey only the limits that
+ * are configured for the volume, and not measured or assumed ones.
  */
 const IDLE_MS = 200;
 /** The longest time for which one read should occupy the volume. A read that would take longer is split if possible. */
@@ -87,8 +91,8 @@ export interface StatedVolumeLimits {
   readonly iops?: number | undefined;
   readonly bytesPerSecond?: number | undefined;
   /**
-   * The number of brokers whose WAL files are on the volume. While the volume's limits are neither configured nor measured, each assumes an
-   * equal share of a gp3 volume's. The default is 1.
+   * The number of brokers whose WAL files are on the volume. The default is 1. Until the volume's limits are configured or measured, each
+   * broker assumes that it gets an equal share of the limits of an AWS gp3 volume.
    */
   readonly walCount?: number | undefined;
 }
@@ -121,8 +125,9 @@ export class VolumeBudget {
   readonly #statedWrites = new Allowance(Number.POSITIVE_INFINITY);
   /**
    * Two rate limiters that keep disk reads within the volume's IOPS and throughput. Reads and writes both count against them, but only
-   * reads wait. `#stated` enforces only the limits that the operator configured, and applies while the WAL is not being written. `#whole`
-   * applies otherwise. Where no limit is configured, it enforces a measured one or assumes that of an AWS gp3 volume.
+   * reads wait.
+   * - `#stated` applies while the WAL is idle. It enforces only the limits that the operator has configured.
+   * - `#whole` applies while the WAL is being written. If a limit is not configured, it uses a measured limit or that of an AWS gp3 volume.
    */
   readonly #stated = new Allowance(1_000);
   readonly #whole = new Allowance(100);
@@ -221,8 +226,8 @@ export class VolumeBudget {
   }
 
   /**
-   * Charges a write against the disk volume's IOPS and throughput limits. The write belongs to another broker's WAL replica that is stored
-   * on this volume. It is never delayed here, because that broker limits its own write rate.
+   * Charges a write to another broker's WAL replica against this volume's IOPS and throughput limits. The write is never delayed here,
+   * because the other broker limits its own write rate.
    */
   countReplicaWrite(bytes: number): void {
     const nowMs = this.#clock.monotonicMs();
@@ -234,7 +239,10 @@ export class VolumeBudget {
     this.#report.writes.count(bytes, 0);
   }
 
-  /** Whether a single read of `bytes` is short enough not to delay the WAL's writes, and so acknowledgements, noticeably. */
+  /**
+   * Whether a single read of `bytes` is so short that it does not noticeably delay the WAL's writes. Such a delay would also delay
+   * acknowledgements.
+   */
   isShortRead(bytes: number): boolean {
     const isUnlimited = this.#bytes.known === undefined && this.#isIdle(this.#clock.monotonicMs());
     return isUnlimited || bytes <= (this.#bytes.allowed * READ_MS) / 1000;
@@ -288,13 +296,13 @@ export class VolumeBudget {
 
   #learn(nowMs: number, throttling: Throttling): void {
     const { kind, delivered, readShare } = throttling;
-    // No volume has a limit below LEAST_REPORTED. If a few writes all seem slow, the usual cause is a process that is short of CPU and
-    // notices their completion late.
+    // Do not report throttling at rates below LEAST_REPORTED, because no volume has such a low limit. If so few writes all seem slow, this
+    // process is usually short of CPU, and notices their completion late.
     if (delivered.operations >= LEAST_REPORTED.operations || delivered.bytes >= LEAST_REPORTED.bytes)
       this.#report.noteThrottled(throttling);
-    // Some disk volumes throttle by queueing requests. The broker can react by limiting itself to the rate that it measured, but does not
-    // if the volume gets few reads. There are then hardly any reads to slow down, and WAL appends already merge into fewer, larger writes
-    // while the volume's queue is full.
+    // Some disk volumes throttle by queueing requests. The broker normally reacts by limiting itself to the rate that it measured. With few
+    // reads that would not help. There are hardly any reads to slow down, and WAL appends already merge into fewer, larger writes while the
+    // volume's queue is full.
     if (kind === "queued" && readShare < LEAST_READ_SHARE) return;
     // The volume has throttled, and this decides whether its IOPS limit or its throughput limit was hit. The broker compares the measured
     // IOPS and throughput with its own rate limits. If exactly one of the two is near its limit, that one was hit. Otherwise small

@@ -213,14 +213,15 @@ function balance(holders: readonly Holder[]): void {
 }
 
 /**
- * The most members that one assignment may visit while it searches for chains of members to pass partitions along (`moveAlongChains`). That
- * takes some tens of milliseconds. A group of thousands of members with different topics may end up less balanced.
+ * Limits the search for chains of members to pass partitions along (`moveAlongChains`). One assignment may visit members this many times,
+ * which takes some tens of milliseconds. Because of the limit, a group of thousands of members with different topics may end up less
+ * balanced.
  */
 const MAX_CHAIN_CHECKS = 1_000_000;
 
 /**
- * Balances members that share no topic, by passing partitions along a chain of other members. For example, A has 3 partitions, B has 2 and
- * C has 1. A gives one to B, and B gives one of another topic to C. Returns whether a partition has moved.
+ * Balances members that have no topic in common, by passing partitions along a chain of other members. For example, A has 3 partitions, B
+ * has 2 and C has 1. A gives one to B, and B gives C a partition of another topic. Returns whether any partition has moved.
  */
 function moveAlongChains(
   holders: readonly Holder[],
@@ -229,8 +230,8 @@ function moveAlongChains(
 ): boolean {
   let hasMoved = false;
   /**
-   * The members that were visited by a search for a chain that found no member with two fewer partitions. Later searches skip them, because
-   * no chain through them can succeed.
+   * The members that an unsuccessful search has visited. That search found no member with at least two partitions fewer, so no chain
+   * through these members can succeed. Later searches skip them.
    */
   const settled = new Set<Holder>();
   for (const holder of [...holders].sort((a, b) => b.count - a.count)) {
@@ -330,7 +331,7 @@ class HolderHeap {
   readonly #holders: Holder[];
 
   constructor(holders: readonly Holder[]) {
-    // A sorted array is a heap.
+    // A sorted array already satisfies the heap order.
     this.#holders = [...holders].sort((a, b) => a.count - b.count);
   }
 

@@ -5,8 +5,8 @@
  * A heartbeat has four steps:
  * 1. It creates or updates its member.
  * 2. It raises the group epoch if subscriptions, the preferred assignor or the topics have changed.
- * 3. It computes a new target if the group epoch is above the target's, and the last target is old enough.
- * 4. It moves the member one step towards its target.
+ * 3. It computes a new target assignment if the last one is from an earlier group epoch, and is old enough.
+ * 4. It moves the member one step towards its target assignment.
  *
  * Neighbours: `consumer-member.ts` has step 4, and `assignors.ts` step 3. In `classic-members.ts`, a JoinGroup takes the same steps.
  */
@@ -78,7 +78,7 @@ export interface MemberUpdate {
   readonly zone: string | undefined;
   /**
    * True if this request converts the consumer group to a classic group. The group epoch is then not raised, and no target assignment is
-   * computed. If the member's subscription has changed, it keeps its partitions until its next assignment.
+   * computed. So the member keeps its partitions until its next assignment, even if its subscription has changed.
    */
   readonly downgrades?: boolean;
 }
@@ -230,8 +230,9 @@ export function planMember(group: ConsumerGroup, update: MemberUpdate, context: 
   const nextAssignor = preferredAssignor(assignorCounts, (name) => !countsBefore.has(name)) ?? context.defaultAssignor;
   const isPatternKnown = subscription.pattern === "" || group.patterns().has(subscription.pattern);
   const isBumped = hasTopicsChanged || (hasPatternChanged && isPatternKnown) || assignor !== nextAssignor;
-  // The group epoch rises by 1 if the member's subscription or the preferred assignor has changed, and by 1 more if a regex subscription
-  // now matches other topics. That mirrors Kafka, which resolves regexes in a separate step after the heartbeat.
+  // The group epoch rises by 1 if the member's subscription or the preferred assignor has changed. It rises by another 1 if the set of
+  // topics that a regex subscription matches has changed. That mirrors Kafka, which resolves regexes in a separate step after the
+  // heartbeat.
   const bumps = Number(isBumped) + Number(patterns.haveTopicsChanged);
   let { epoch } = group;
   if (!downgrades && (bumps > 0 || group.isMetadataStale)) {
@@ -360,8 +361,8 @@ class SubscribedIds {
   describe(memberId: string, subscription: MemberSubscription, before: Assignment): AssignorMember {
     const { topics, pattern, instanceId } = subscription;
     const viewer = this.#viewers.get(memberId);
-    // The member has a regex subscription, but which topics it is authorized to see is unknown until its next heartbeat. Until then, it
-    // counts as subscribed to the topics that it names and those of its previous target assignment.
+    // The member has a regex subscription, but the topics that it is authorized to see are unknown until its next heartbeat. Until then, it
+    // counts as subscribed to the topics that it lists by name, plus the topics of its previous target assignment.
     if (pattern !== "" && viewer === undefined && this.#viewers.size > 0)
       return { memberId, instanceId, topicIds: this.#resolve([...topics, ...this.#listNames(before)]), before };
     const key = JSON.stringify(pattern === "" ? topics : [pattern, viewer?.key, topics]);

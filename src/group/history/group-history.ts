@@ -1,8 +1,8 @@
 /**
- * Records the rebalances and offset events of this broker's groups. The history is only in memory, and affects no group. A group's history
- * outlives the group, and is dropped when its partition of __consumer_offsets moves away.
+ * Records the rebalances and offset events of this broker's groups. The history is only in memory, and never affects a group's behaviour. A
+ * group's history outlives the group, and is dropped when its partition of __consumer_offsets moves away.
  *
- * Neighbours: `rebalance-log.ts` and `offset-log.ts` (one group), `api/own/group-history.ts` (who may read it).
+ * Neighbours: `rebalance-log.ts` and `offset-log.ts` hold the history of one group. `api/own/group-history.ts` decides who may read it.
  */
 import type { Clock } from "../../base/clock.ts";
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
@@ -40,8 +40,8 @@ const MAX_TOPICS = 10;
  */
 const MAX_DEPARTURE_TOPICS = 50;
 /**
- * The history converts monotonic times to wall-clock times with a stored difference between the two clocks. That difference is updated only
- * if it is off by more than this. So clock jitter does not change the time since which a group's history is reported to be complete.
+ * The history converts monotonic times to wall-clock times by adding a stored offset. The offset is updated only when it is off by more
+ * than this. Otherwise clock jitter would keep changing the reported time at which a group's complete history begins.
  */
 const CLOCK_STEP_MS = 1000;
 /** A group with a longer id has no history, because the id alone would take more memory than the history. */
@@ -63,7 +63,9 @@ export class GroupHistory {
   readonly #rewinds: RecentEvents<RewindFields>;
   readonly #replacements: RecentEvents<ReplacementFields>;
   #entryCount = 0;
-  /** The wall-clock time at which a group's history was last evicted. A group without a history may have had events until then. */
+  /**
+   * The wall-clock time of the last eviction of any group's history. A group that has no history now may have had events until that time.
+   */
   #evictedMs = 0;
   /** Wall time minus monotonic time. Measurements of it differ by up to 1 ms, so the value is replaced only when the wall clock jumps. */
   #wallOffsetMs = Number.NEGATIVE_INFINITY;
@@ -128,8 +130,8 @@ export class GroupHistory {
   }
 
   /**
-   * Records that a request of this member was answered with FENCED_INSTANCE_ID, or with UNKNOWN_MEMBER_ID if it had no instance id. If the
-   * member was replaced, that shows that its process still runs.
+   * Records that a request of this member was rejected with FENCED_INSTANCE_ID, or with UNKNOWN_MEMBER_ID if the request had no instance
+   * id. For a member that was replaced, such a request proves that its process is still running.
    */
   noteFenced(groupId: string, memberId: string): void {
     this.#rebalances.get(groupId)?.noteFenced(cutText(memberId, MAX_TEXT_CHARS));

@@ -9,7 +9,7 @@ import type { Bounds } from "./partition-probes.ts";
 import { findRetry, RETRYING_MS } from "./stall.ts";
 
 /**
- * A consumer that began to read at the end of a topic has skipped the records before. That is reported for this long, or until the consumer
+ * A consumer that starts at the end of a topic skips the existing records. The skip is reported for this long, or until the consumer
  * receives its first record.
  */
 const REPORTED_MS = 3_600_000;
@@ -36,7 +36,7 @@ export interface Beginning {
 /** Tracks one group's partitions that had no committed offset. An instance exists while the group has members. */
 export class Beginnings {
   readonly #sinceMs: number;
-  /** The monotonic time since which the group's members have been receiving records although the group has no committed offset at all. */
+  /** The group's members may be receiving records without ever committing an offset. This is the monotonic time at which that began. */
   #uncommittedSinceMs: number | undefined;
   #retrySinceMs: number | undefined;
 
@@ -73,8 +73,8 @@ export class Beginnings {
    * without a committed offset. `hasOffsets` says that the group has offsets for other partitions.
    */
   judgeUncommitted(group: string, probed: readonly ProbedPartition[], hasOffsets: boolean, nowMs: number): GroupFindingFields[] {
-    // A retry loop is reported only for a partition that exactly one connection with the member's client id fetches. A Fetch names no
-    // group, so with several such connections the one that retries could belong to another group.
+    // Report a retry loop only if exactly one connection with the member's client id fetches the partition. A Fetch does not name its
+    // group. So with several such connections, the one that retries could belong to another group.
     const retrying = probed.filter(({ fetchers }) => fetchers.length === 1 && findRetry(fetchers, -1) !== undefined);
     const reading = hasOffsets ? undefined : probed.find(({ fetchers }) => fetchers.length > 0 && fetchers.every(hasReceived));
     this.#retrySinceMs = retrying[0] && (this.#retrySinceMs ?? nowMs);

@@ -5,8 +5,8 @@
 import type { Bounds, Place } from "./partition-probes.ts";
 
 /**
- * The layout of one entry of `#marks`, the history of end offsets. An entry says that the partition had the end offset END at least from
- * FIRST_MS to LAST_MS. It is stored as three numbers, which take half the memory of an object.
+ * The layout of one entry of `#marks`, the history of the partition's end offsets. An entry is three numbers: an end offset (END), and the
+ * first and last time at which that offset was seen. Three numbers take half the memory of an object.
  */
 const [END, FIRST_MS, LAST_MS, MARK_LENGTH] = [0, 1, 2, 3];
 /** The most past end offsets, each with its times, that are kept for one partition. */
@@ -81,8 +81,8 @@ export class WatchedPartition {
   }
 
   /**
-   * Drops one entry of the history of end offsets: the one whose removal leaves the smallest time gap relative to its age. The oldest and
-   * the newest stay.
+   * Drops one entry from the history of end offsets, but never the oldest or the newest. Dropping an entry leaves a time gap between its
+   * neighbours. The entry with the smallest ratio of that gap to its age is chosen.
    */
   #thin(nowMs: number): void {
     const marks = this.#marks;

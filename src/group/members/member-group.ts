@@ -1,7 +1,7 @@
 /**
- * The base class of consumer, share and streams groups: members, epochs and target assignments, built from the log's records. No IO and no
- * decisions. `apply` takes one record at a time, during a load and afterwards. Each type adds its own records and what it derives from its
- * members.
+ * The base class of consumer, share and streams groups. It holds the members, the epochs and the target assignments, which it builds from
+ * the records of __consumer_offsets. It does no IO and makes no decisions. `apply` takes one record at a time, during a load and
+ * afterwards. Each group type adds its own records, and the state that it derives from its members.
  *
  * Invariant: the state is the result of applying the records in order.
  */
@@ -79,8 +79,8 @@ export abstract class MemberGroup<W extends GroupWords> implements HistoryGroup 
    */
   abstract isSubscribedTo(topic: string): boolean;
   /**
-   * Checks whether the client may commit these offsets for the group, and returns the error for the whole request if not. `offsets` leaves
-   * out those that get an error of their own, because their metadata is too long.
+   * Returns the error for the whole request if the client may not commit these offsets for the group. `offsets` excludes any offset whose
+   * metadata is too long, because such an offset gets an error of its own.
    */
   abstract findCommitError(committer: Committer, kind: CommitKind, offsets: Iterable<CommittedPartition>): GroupError | undefined;
   /**
@@ -88,7 +88,9 @@ export abstract class MemberGroup<W extends GroupWords> implements HistoryGroup 
    */
   abstract findFetchError(fetcher: OffsetFetcher | undefined): GroupError | undefined;
   protected abstract applyOwn(change: W["own"]): void;
-  /** Yields the records that only this group type has. Each is built from the state at the moment when it is requested. */
+  /**
+   * Yields the records that only this group type has. They are built lazily, so each reflects the state at the moment when it is yielded.
+   */
   protected abstract ownChanges(): Iterable<W["own"]>;
   protected abstract ownTombstones(): Iterable<W["own"]>;
   /** Updates the state that is derived from members. `change` is 1 if the value is added, and -1 if it is removed. */
@@ -127,15 +129,15 @@ export abstract class MemberGroup<W extends GroupWords> implements HistoryGroup 
     return this.#memberBytes;
   }
 
-  /** The estimated memory of the records that only this group type has. */
+  /** The estimated memory of the group's type-specific records, which consumer, share and streams groups do not have in common. */
   get ownBytes(): number {
     this.#ownBytes ??= estimateBytes([...this.ownChanges()]);
     return this.#ownBytes;
   }
 
   /**
-   * Returns the bytes that must fit into the memory budget because `changes` enlarge the subscriptions of existing members. Growth up to
-   * FREE_MEMBER_BYTES for each member does not count.
+   * Returns how many more bytes the subscriptions of existing members will take after `changes`. Those bytes must fit into the memory
+   * budget. Growth up to FREE_MEMBER_BYTES for each member does not count.
    */
   countGrowth(changes: readonly Change<W>[]): number {
     let bytes = 0;
@@ -272,7 +274,10 @@ export abstract class MemberGroup<W extends GroupWords> implements HistoryGroup 
     else if (this.#staticIds.get(instanceId) === memberId) this.#staticIds.delete(instanceId);
   }
 
-  /** Yields the records of the group's whole state. Each is built from the state at the moment when it is requested. */
+  /**
+   * Yields the records that make up the group's whole state. They are built lazily, so each reflects the state at the moment when it is
+   * yielded.
+   */
   *changes(): Generator<Change<W>, void> {
     yield { kind: "group-epoch", value: this.#epochRecord };
     for (const [memberId, { subscription }] of this.#members) yield { kind: "member", memberId, value: subscription };

@@ -46,7 +46,7 @@ export type CommonChange<W extends GroupWords> =
   | { readonly kind: "target"; readonly memberId: string; readonly value: W["target"] | undefined }
   | { readonly kind: "progress"; readonly memberId: string; readonly value: W["progress"] | undefined };
 
-/** One record of a group. */
+/** One of a group's records in __consumer_offsets, in decoded form. */
 export type Change<W extends GroupWords> = CommonChange<W> | W["own"];
 
 export interface Decoded<W extends GroupWords> {

@@ -25,7 +25,7 @@ import { isTargetDue } from "./member-plans.ts";
 import { type Change, type Decoded, type GroupWords, isRefusal, type Member, type Refusal, refuse } from "./member-types.ts";
 import { mayReplace } from "./replacements.ts";
 
-/** A group of any type. */
+/** A group of any type: classic, consumer, share or streams. */
 export interface KnownGroup {
   readonly kind: GroupType;
   readonly state: string;
@@ -39,7 +39,7 @@ export interface ShardGroupsOptions {
   readonly logger: Logger;
   readonly metrics: GroupMetrics;
   readonly history: GroupHistory;
-  /** The groups of all types. */
+  /** The groups by id, including those of other group types. */
   readonly groups: Map<string, KnownGroup>;
   wallMs(): number;
   image(): ImageView;
@@ -132,7 +132,7 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
    */
   close(): void {}
 
-  // --- finding ---
+  // --- looking up groups ---
 
   *all(): Generator<G, void> {
     for (const group of this.options.groups.values()) if (group.kind === this.kind) yield group as KnownGroup as G;
@@ -259,8 +259,8 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
   // --- history ---
 
   /**
-   * Records in the group's history that a new process takes the instance id of an active static member. Call it before the records of a
-   * heartbeat or a JoinGroup are applied.
+   * Adds an event to the group's history if a new process takes over the instance id of an active static member. Call it before applying
+   * the records that a heartbeat or a JoinGroup writes.
    */
   protected noteReplacement(group: G, memberId: string, instanceId: string | undefined): void {
     const old = group.getStaticMember(instanceId);
@@ -324,7 +324,7 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
     return { memberId, clientId, clientHost, sessionTimeoutMs, rebalanceTimeoutMs, session, membership };
   }
 
-  // --- time ---
+  // --- sessions and timeouts ---
 
   /** Restarts the member's session. Call it when the records of its heartbeat are applied. */
   protected hear(group: G, { memberId, memberEpoch }: { readonly memberId: string; readonly memberEpoch: number }): void {

@@ -4,7 +4,10 @@ import type { EndpointPartitions, StreamsMember, TopicPartitions } from "./strea
 import { type TaskId, toTaskLists } from "./tasks.ts";
 import { listInputs, type Topology } from "./topology.ts";
 
-/** Returns one entry for each member that has an endpoint. Clients merge the entries of a process. */
+/**
+ * Returns one entry for each member that has an endpoint. Several members may belong to one Kafka Streams process. The clients merge those
+ * entries themselves.
+ */
 export function listEndpoints(members: readonly StreamsMember[], topology: Topology, getTopic: GetTopic): EndpointPartitions[] {
   const inputs = new Map(topology.subtopologies.map((part) => [part.subtopologyId, listInputs(part)]));
   // Converts tasks to the input partitions that they read. A subtopology has as many tasks as its largest input topic has partitions, so a

@@ -1,11 +1,17 @@
-/** The topology of a streams application as its members send it, and the checks that need no topic to exist. */
+/**
+ * The topology of a Kafka Streams application, as its members send it. This file also has those checks of a topology that do not depend on
+ * which topics exist.
+ */
 import type { StreamsGroupTopologyValue, Subtopology, TopicInfo } from "../../protocol/messages/records/streams-group-topology.ts";
 import { sortedUnique } from "../members/member-plans.ts";
 
 export type Topology = StreamsGroupTopologyValue;
 export type { Subtopology, TopicInfo };
 
-/** The most tasks of a group. The records of a member that has them all must fit into one batch of __consumer_offsets. */
+/**
+ * The maximum number of tasks in a group. One member may get all tasks, and its records must still fit into one batch of
+ * __consumer_offsets.
+ */
 export const MAX_TASKS = 50_000;
 /** The number of subtopologies is limited, because deriving partition counts takes quadratic time in it. */
 const MAX_SUBTOPOLOGIES = 1_000;
@@ -47,8 +53,8 @@ export function isSameTopology(a: Topology, b: Topology): boolean {
 }
 
 /**
- * Returns the partition count of each repartition topic. That is the count that the topology gives for it, or else that of the largest
- * input of the subtopology that writes to it. A topic is absent if its count cannot be derived. Subtopologies may form a cycle, as in a
+ * Returns the partition count of each repartition topic. If the topology gives no count, the topic gets as many partitions as the largest
+ * input of the subtopology that writes to it. A topic is left out if its count cannot be derived. Subtopologies may form a cycle, as in a
  * foreign-key join, if one of them also has an input from outside the cycle.
  */
 export function deriveRepartitionCounts({ subtopologies }: Topology, countSource: (topic: string) => number): Map<string, number> {

@@ -1,10 +1,10 @@
 /**
- * Stops copying a topic that was deleted in a link's source cluster. Otherwise the copying of consumer group offsets would wait for that
- * topic, and nobody could delete its copy.
+ * Stops copying a topic that was deleted in a link's source cluster. Otherwise the link would wait for that topic before it copies consumer
+ * group offsets, and nobody could delete the local copy.
  *
- * The topic may only seem deleted, because a source broker had outdated metadata. So copying resumes if the source lists the topic again.
- * The partition leaders then check by its topic id that it is the same topic. If the source has no topic ids, a topic that reappears counts
- * as recreated, and stays stopped.
+ * A topic may look deleted only because a source broker had outdated metadata. So copying resumes if the source lists the topic again. The
+ * partition leaders then compare topic ids to check that it is the same topic. If the source has no topic ids, a topic that reappears
+ * counts as recreated, and stays stopped.
  */
 import type { Clock } from "../../base/clock.ts";
 import { groupBySize } from "../../base/collections/lists.ts";

@@ -1,6 +1,6 @@
 /**
- * Forwards the batches that are produced to a linked topic to the source cluster, and acknowledges each only when it is copied back and
- * durable. So no promotion, link failover or broker failure loses an acknowledged batch.
+ * When a client produces to a topic that a cluster link copies, this forwards the batches to the source cluster. A batch is acknowledged
+ * only when it has been copied back and is durable. So no promotion, link failover or broker failure loses an acknowledged batch.
  *
  * Neighbours: `api/produce/linked-produce.ts` decides what is forwarded, held or rejected. `source-routes.ts` has the connections.
  */
@@ -142,9 +142,9 @@ export class Forwarder {
   }
 
   /**
-   * Notes that a former leader or an earlier process of this broker may have forwarded batches of the topic, which may still reach the
-   * source cluster. That blocks a promotion for 15 s (`UNKNOWN_OUTCOME_MS`). The caller passes the true remaining time to the returned
-   * function once the former leader has reported it.
+   * Blocks a promotion of the topic for 15 s (`UNKNOWN_OUTCOME_MS`). A former leader, or an earlier process of this broker, may have
+   * forwarded batches that can still arrive at the source cluster. Once the former leader has reported the true remaining time, the caller
+   * passes it to the returned function.
    */
   inheritUnknownOutcome(topicId: string): (doubtMs: number) => void {
     const key = Symbol();
@@ -154,9 +154,9 @@ export class Forwarder {
   }
 
   /**
-   * Returns for how long a batch that this broker has forwarded may still reach the source cluster. The partition's next leader asks for
-   * this, and delays a promotion for as long. For a batch that still awaits its response, it is the request timeout plus 15 s
-   * (`UNKNOWN_OUTCOME_MS`).
+   * Returns how much longer a batch that this broker has forwarded could still arrive at the source cluster. The partition's next leader
+   * asks for this time, and delays any promotion until it has passed. If a batch still awaits its response, the time is the request timeout
+   * plus 15 s (`UNKNOWN_OUTCOME_MS`).
    */
   getHandedDoubtMs(id: StreamId): number {
     return this.#listUnfinished(id).length > 0 ? SOURCE_ANSWER_MS + UNKNOWN_OUTCOME_MS : this.#getDoubtMs(id.topicId);
@@ -207,9 +207,9 @@ export class Forwarder {
       answered.resolve(said);
     };
     const leftMs = (): number => Math.max(LEAST_COPY_WAIT_MS, begunMs + timeoutMs - clock.monotonicMs());
-    // Handles the expiry of the producer's timeout. A batch that was not sent to the source yet fails. One that was sent keeps waiting for
-    // the source's response, or for the connection's timeout. If it failed now, the source could still append it after the producer's later
-    // batches.
+    // Runs when the producer's timeout expires. If the batch has not been sent to the source cluster yet, it fails. If it has been sent, it
+    // keeps waiting for the source's response or the connection's timeout. Failing it now would be unsafe, because the source could still
+    // append it after the producer's later batches.
     const giveUp = (): ForwardOutcome | Promise<ForwardOutcome> => {
       if (isSent) return answered.promise;
       isOver = true;
@@ -255,17 +255,17 @@ export class Forwarder {
    */
   async #awaitCopy({ log, batch }: Forward, said: ForwardOutcome, endBefore: number, leftMs: number): Promise<ForwardOutcome> {
     if (said.kind !== "written" && said.kind !== "duplicate") return said;
-    // The source reports a duplicate, or an offset that the copy had already passed when the batch was forwarded. That is valid only for a
-    // producer's retry, so the copy must already have the batch's sequence number. Otherwise the source has lost records or recreated the
-    // topic, and is reusing offsets at which the copy has other records.
+    // The source may report a duplicate, or an offset that the copy had already passed when the batch was forwarded. Both are valid only if
+    // the batch is a producer's retry, and the copy then already has its sequence number. If it does not, the source has lost records or
+    // recreated the topic, and is reusing offsets at which the copy has other records.
     const isOld = said.kind === "duplicate" || said.baseOffset < endBefore;
     if (isOld && !log.hasSequenceOf(batch)) return unknown("the source reports an offset for the batch at which the copy does not have it");
     const endOffset = said.kind === "written" ? said.baseOffset + batch.recordCount : log.logEndOffset;
     if (!(await this.#options.copies.awaitCopied(log, endOffset, leftMs)))
       return unknown("the source has the batch, and the copy does not yet");
     const entry = LINKED_TOPICS.get(this.#options.metadata.image, log.topicId);
-    // After a promotion or failover, the log also grows by local writes and by skipped offsets. So reaching the batch's offset no longer
-    // proves that the batch was copied.
+    // The local log has reached the batch's offset. That proves that the batch was copied only while the link still copies the topic. After
+    // a promotion or failover, the log also grows by local writes and by skipped offsets.
     const isCopied = entry?.state === "promoted" ? endOffset <= (entry.endOffsets?.[log.partition] ?? 0) : isCopy(entry);
     return isCopied ? said : unknown("the topic was switched before the batch was copied");
   }

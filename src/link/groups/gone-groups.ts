@@ -1,6 +1,6 @@
 /**
- * Deletes the copied offsets of consumer groups that a link's source cluster has deleted or expired, so that short-lived groups do not pile
- * up here. That happens only after a group has been missing for `offsets.retention.minutes`, because the source may only be denying access,
+ * When a link's source cluster deletes or expires a consumer group, this deletes the group's copied offsets, so that short-lived groups do
+ * not pile up here. It first waits until the group has been missing for `offsets.retention.minutes`. The source may only be denying access,
  * or may have lost its data.
  */
 import type { Clock } from "../../base/clock.ts";
@@ -18,8 +18,8 @@ export interface GoneGroupsOptions {
 }
 
 /**
- * Notes which linked groups are missing at the source, and deletes those that have been missing for long enough. `listed` must have all
- * groups of the source. Rejects with a Trouble.
+ * Records which of the link's consumer groups are missing at the source cluster. Deletes the local copy of a group that has been missing
+ * for `offsets.retention.minutes`. `listed` must have all groups of the source. Rejects with a Trouble.
  */
 export async function forgetGoneGroups(options: GoneGroupsOptions, link: string, listed: ReadonlyMap<string, unknown>): Promise<void> {
   const { clock, config, metadata, sender } = options;

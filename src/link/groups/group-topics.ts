@@ -26,8 +26,9 @@ const REPORT_MS = 2_000;
 const CATCH_UP_MS = 4_000;
 
 /**
- * Returns a consumer group's link state from the cluster metadata, which says whether its offsets are still copied or it has moved here.
- * State whose link no longer exists counts as absent. Such state can be written while the link is being deleted.
+ * Returns a consumer group's entry for a cluster link. The entry says whether the link still copies the group's offsets, or the group has
+ * moved to this cluster. An entry is ignored if its link no longer exists, which can happen if it was written while the link was being
+ * deleted.
  */
 export function findLinkedGroup(image: ImageView, groupId: string): LinkedGroup | undefined {
   const entry = LINKED_GROUPS.get(image, groupId);
@@ -35,8 +36,8 @@ export function findLinkedGroup(image: ImageView, groupId: string): LinkedGroup 
 }
 
 /**
- * Whether the link may copy this group's offsets and make its clients wait. It must not for the groups of other tenants. The exception is a
- * group that the link was already copying when a tenant adopted it.
+ * Whether the link may copy this group's offsets and make the group's clients wait. It may not if the group belongs to a tenant outside the
+ * link's scope. The exception is a group that the link was already copying when a tenant adopted it.
  */
 export function mayHaveGroup(image: ImageView, link: Link, groupId: string): boolean {
   if (isInScope(image, link, groupId) || LINKED_GROUPS.get(image, groupId)?.link === link.name) return true;
@@ -74,8 +75,8 @@ export function isCopied(image: ImageView, link: Link, name: string): boolean {
 }
 
 /**
- * Returns whether a consumer group must still move here for a linked topic before it consumes it, because the source cluster may have newer
- * offsets.
+ * Returns whether a consumer group must first be moved to this cluster before it may consume a linked topic. That is needed while the
+ * source cluster may have newer offsets for the group.
  */
 export function isOpen(topicState: TopicState, groupState: GroupTopicState | undefined): boolean {
   if (topicState === undefined) return false;
@@ -124,9 +125,12 @@ export function isStreamsTopic(groupId: string, name: string): boolean {
 }
 
 /**
- * Waits until every linked topic that has finished its initial backfill has all records that the source had before this call. Returns the
- * names of those topics. Group offsets that were read before the call can then be committed here, because the records that the group had
- * produced by then are here too. Rejects with the Trouble "link-copy-behind".
+ * Waits for the linked topics to catch up, so that they have all records that the source had before this call. Topics that are still in
+ * their initial backfill are skipped. Returns the names of the topics that have caught up. Rejects with the Trouble "link-copy-behind" if
+ * one does not.
+ *
+ * Group offsets that were read before this call can then be committed here, because the records that the group had produced by then have
+ * been copied too.
  */
 export async function catchUpTopics(image: ImageView, link: Link, copies: ClusterCopies): Promise<ReadonlySet<string>> {
   const active = [...listLinkedTopics(image, link.name)].flatMap(([topicId, entry]) => {

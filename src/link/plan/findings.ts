@@ -1,7 +1,7 @@
 /** The result of one check in the dry run of a cluster link. */
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 
-/** What one check adds to a plan. */
+/** The warnings and obstacles that one check adds to the plan of a cluster link. */
 export interface Findings {
   readonly warnings?: readonly LinkProblem[];
   readonly obstacles?: readonly LinkProblem[];

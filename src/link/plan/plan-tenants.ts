@@ -1,4 +1,7 @@
-/** For the dry run of a cluster link: where the tenants of the two clusters differ, and whether the source's topics fit into a tenant. */
+/**
+ * The tenant checks in the dry run of a cluster link. They find tenants that the source cluster lacks, and check that the source's topics
+ * fit the limits of the link's tenant.
+ */
 
 import type { KafkaClient, TopicInfo } from "../../client/kafka-client.ts";
 import { tryReadTenantName } from "../../config/topics/tenant-names.ts";
@@ -45,7 +48,8 @@ export function checkRoom(image: ImageView, topics: readonly TopicInfo[]): Findi
 }
 
 /**
- * Compares the tenants of the two clusters for the source's topics and ACLs, and reports those that only one has. Rejects with a Trouble.
+ * Finds the tenants that the source's topics and ACLs belong to, and reports those that exist in only one of the two clusters. Rejects with
+ * a Trouble.
  */
 export async function planTenants(
   image: ConfigSource,

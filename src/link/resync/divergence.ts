@@ -1,9 +1,10 @@
 /**
- * For the resync of a linked topic: finds the offset at which a partition's log diverges from the source's. The topic's Iceberg table and
- * log compaction need it.
+ * Finds the offset at which a linked partition's log diverges from the source's, for a resync. The offset is needed if the topic has an
+ * Iceberg table or is compacted.
  *
- * This can be later than the offset from `common-end.ts`. That one requires equal bytes in both logs, and retention or log compaction may
- * have removed those. A table still has the rows of such records, so here the leader epochs are accepted as evidence too.
+ * It can be higher than the offset that `common-end.ts` finds. That search needs equal batches in both logs, and retention or log
+ * compaction may have removed them. A table still has the rows of such records, so this file also accepts matching leader epochs as
+ * evidence.
  */
 import { LEADER_EPOCH_DISTANCE } from "../../metadata/links/link-maps.ts";
 import { readStoredBatch, type StoredBatch } from "../../partition/batch/batch-layout.ts";
@@ -25,8 +26,8 @@ export interface Divergence {
    */
   readonly cutsRecords: boolean;
   /**
-   * Whether the source has, or may later get, different records at offsets that this log has already used. It is false if the source was
-   * failed over from this log, because a failover skips those offsets.
+   * Whether the source has, or may later get, different records at offsets that this log has already used. It is false if the source began
+   * as a copy of this log and was then failed over, because a failover skips those offsets.
    */
   readonly reusesOffsets: boolean;
   readonly sourceStart: number;
@@ -66,9 +67,10 @@ export async function findDivergence(
 }
 
 /**
- * Handles a failback, in which the source cluster was earlier a copy of this log. Returns the offset at which that copy was promoted or
- * failed over, or undefined if there is no sign of that. The source's leader epochs show the offset, because a former copy's own epochs
- * begin far above those that it copied. If the source has deleted records beyond that offset, the result is its log start offset instead.
+ * Handles a failback, in which the source cluster's partition was once a copy of this log. Returns the offset at which that copy was
+ * promoted or failed over, or undefined if there is no sign of that. The source's leader epochs show the offset, because a former copy's
+ * own epochs begin far above those that it copied. If the source has deleted its records up to a later offset, the result is the source's
+ * log start offset instead.
  */
 async function findSwitch(log: PartitionLog, source: SourceLog): Promise<number | undefined> {
   if (source.leaderEpoch < log.leaderEpoch + LEADER_EPOCH_DISTANCE / 2) return undefined;
@@ -102,8 +104,8 @@ async function readSourceBatch(source: SourceLog, offset: number): Promise<Store
 }
 
 /**
- * Returns the offset of the source's next record from `offset` on. A Fetch from the source passes over the offsets that a failover has
- * skipped.
+ * Returns the offset of the source cluster's first record at or after `offset`. A failover may have left a gap in the source's offsets, and
+ * a Fetch jumps over such a gap.
  */
 async function findNextRecord(source: SourceLog, offset: number): Promise<number> {
   const next = await readSourceBatch(source, offset);
@@ -137,9 +139,9 @@ async function hasCommittedFrom(log: PartitionLog, offset: number): Promise<bool
 }
 
 /**
- * Returns whether the source's log compaction may have removed a tombstone that this log never received. That needs a tombstone from before
- * `expiredBeforeMs`. It is ruled out if the last record that both logs share, or the source's first record after it, is newer than that
- * time.
+ * Returns whether the source's log compaction may have removed a tombstone that this log never received. Compaction removes only tombstones
+ * from before `expiredBeforeMs`. So the answer is no if the last record that both logs share is newer than that time, or if the source's
+ * next record is.
  */
 async function mayLackTombstones(log: PartitionLog, source: SourceLog, offset: number, firstNew: number, expiredBeforeMs: number) {
   if (offset === 0 || source.end <= firstNew) return false;

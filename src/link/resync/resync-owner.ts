@@ -21,7 +21,10 @@ import { type Divergence, findDivergence, type SourceLog } from "./divergence.ts
 export interface EndsRequest {
   readonly topicId: string;
   readonly attemptId: string;
-  /** A position in the metadata log at or after the entry that stopped the topic for the resync. The leader first catches up to there. */
+  /**
+   * The position up to which the leader must first read the metadata log. By that position, the log has the entry that stopped the topic
+   * for the resync.
+   */
   readonly slot: number;
   readonly partitions: readonly number[];
   /** Whether the leader must also find where its log diverges from the source's (`parting`). The topic's Iceberg table needs that. */
@@ -51,8 +54,8 @@ export interface OwnerParts {
 }
 
 /**
- * Uploads the records of this broker's partitions. Returns each one's end offset, and the offset up to which it equals the source's log.
- * Rejects with a Trouble.
+ * Uploads the WAL records of this broker's partitions. Returns two offsets for each partition: its end offset, and the offset up to which
+ * its log matches the source cluster's. Rejects with a Trouble.
  */
 export async function findEnds(parts: OwnerParts, request: EndsRequest): Promise<PartitionEnds[]> {
   const { metadata, partitions, storage, sources, topicRules, clock } = parts;
@@ -82,8 +85,8 @@ export async function findEnds(parts: OwnerParts, request: EndsRequest): Promise
       const commonEnd = leaderId === undefined ? 0 : await findCommonEnd(log, { client, topic, partition, leaderId });
       const parting = sourceLogs && (await findDivergence(log, sourceLogs[partition], commonEnd, expiredBeforeMs));
       assert(Math.max(commonEnd, parting?.offset ?? 0) <= endOffset, "two logs part at or below the end of this one", topic, partition);
-      // If the source may have removed tombstones that this log lacks, the partition is copied again from the start. Otherwise the keys
-      // that they deleted would stay here.
+      // The source may have compacted away tombstones that this log never received. The partition is then copied again from the start, or
+      // the keys that those tombstones deleted would stay here for ever.
       ends.push({ partition, endOffset, commonEnd: parting?.mayLackTombstones ? 0 : commonEnd, ...(parting && { parting }) });
     });
     return ends;

@@ -1,6 +1,6 @@
 /**
- * Decides whether a link without `--tenant` may copy the topic `_schemas`. That copy replaces this cluster's whole schema registry. All
- * tenants would then inherit the source's registry settings, and could not register schemas.
+ * Decides whether a link without `--tenant` may copy the topic `_schemas`. The risk is that the copy replaces this cluster's whole schema
+ * registry. All tenants would inherit the source's registry settings, and could no longer register schemas.
  */
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import { SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";
@@ -10,8 +10,8 @@ import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import { readSourceTenants } from "../permissions/missing-tenants.ts";
 
 /**
- * Returns why `_schemas` must not be copied. Returns undefined if the source has all tenants of this cluster, so that its registry is
- * theirs too. Rejects with a Trouble.
+ * Returns why a cluster link must not copy the topic `_schemas`, or undefined if it may. It may if every tenant of this cluster also exists
+ * at the source, because the source's schema registry then serves the same tenants. Rejects with a Trouble.
  */
 export async function findRegistryRefusal(source: KafkaClient, image: ResourceSource): Promise<LinkProblem | undefined> {
   const tenants = listLiveTenants(image).map(({ name }) => name);

@@ -1,6 +1,7 @@
 /**
  * A Kafka client for the source cluster of a link. Each new connection uses the link's current settings, and is checked before it is used.
- * Credentials are sent only to the bootstrap addresses in the same file, and to the brokers that the cluster at those addresses advertises.
+ * The link's settings file has both the credentials and the bootstrap addresses. The credentials are sent only to those addresses, and to
+ * the brokers that the cluster there advertises.
  */
 import { escapeControls, keepTrouble, messageOf, nonRetryable, Trouble } from "../../base/trouble.ts";
 import { ClientConnection, type ConnectionOptions, formatPlace, type Place } from "../../client/client-connection.ts";
@@ -33,12 +34,12 @@ export class SourceClient extends KafkaClient {
   readonly #bootstrap: Place[];
   #clusterId: string | undefined;
   /**
-   * The addresses to which connections may be opened, or undefined for any. It is set when the bootstrap address in the link's file
-   * changes, so that the new credentials do not go to brokers that only the former cluster has advertised.
+   * The addresses to which connections may be opened, or undefined if any is allowed. The restriction begins when the bootstrap address in
+   * the link's settings file changes. It keeps the new credentials away from brokers that only the former cluster has advertised.
    */
   #allowed: Set<string> | undefined;
 
-  /** Throws the Trouble of `readSettings`. */
+  /** Throws if `readSettings` cannot read the link's client settings. */
   constructor(source: SourceClientOptions) {
     const { transport, clock, random, softwareVersion, namePrefix } = source;
     const { clientId, connectTimeoutMs, requestTimeoutMs, bootstrap: first } = source.readSettings();
@@ -100,7 +101,7 @@ export class SourceClient extends KafkaClient {
       return connection;
     } catch (error) {
       connection?.close();
-      // An error that is not a Trouble comes from a SASL exchange that could not parse the source's messages.
+      // Expected errors are of the class `Trouble`. Any other error comes from a SASL exchange that could not parse the source's messages.
       if (!(error instanceof Trouble)) throw connectionTrouble(formatPlace(place), `authentication has failed: ${messageOf(error)}`);
       // The original "broker-unreachable" error is thrown instead of the reworded one, because that code makes the client try the next
       // bootstrap server.

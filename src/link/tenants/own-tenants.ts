@@ -15,8 +15,8 @@ import type { PlannedLink } from "../link-services.ts";
 import { readSourceTenants } from "../permissions/missing-tenants.ts";
 
 /**
- * Returns the tenants among `names` that the link may copy into. Those are the tenants that the source has too, and those that have topics
- * of the link, for example because the tenant has adopted them. Rejects with a Trouble.
+ * Returns the tenants among `names` that the link may copy into. A tenant qualifies if the source cluster has it too. It also qualifies if
+ * it already owns some of the link's topics, for example because it has adopted them. Rejects with a Trouble.
  */
 export async function findOwnTenants(
   image: ImageView,

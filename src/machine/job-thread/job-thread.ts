@@ -1,7 +1,8 @@
 /**
- * Sends work from the event loop to the job thread, a background thread for uploads and merges. The thread starts with the first step, and
- * lives as long as the process. It is never terminated, because the native addon may be working for it. If the system starts no thread,
- * that step rejects with the retryable Trouble "thread-not-started", and the next step tries again.
+ * Sends work from the event loop to the job thread, a background thread for uploads and merges. A job runs as a series of steps, each of
+ * which is one call to the thread. The thread starts with the first step, and lives as long as the process. It is never terminated, because
+ * the native addon may be working for it. If the operating system cannot start the thread, the step rejects with the retryable Trouble
+ * "thread-not-started", and the next step tries again.
  *
  * Invariant: a step's promise resolves or rejects only when the thread reports the step's end. So if the thread hangs, the memory that it
  * was given is not reused, and its requests count as stalled.

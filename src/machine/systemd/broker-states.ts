@@ -81,8 +81,8 @@ export class BrokerStates {
   }
 
   /**
-   * Returns the combined state for systemd. The start is over when one broker serves, and each other one serves or has failed. So one
-   * missing volume does not hold up the systemd unit.
+   * Returns the combined state for systemd. Startup is complete when at least one broker is serving, and every other broker is serving or
+   * has failed. So one missing volume does not hold up the systemd unit.
    */
   getState(): ServiceState {
     const brokers = [...this.#brokers.values()];

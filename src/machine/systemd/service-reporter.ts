@@ -9,8 +9,8 @@ import { escapeControls } from "../../base/trouble.ts";
 
 export interface ServiceState {
   /**
-   * "stopping" promises that the process ends. A drain after a cloud's termination notice counts as "serving", because the process keeps
-   * running afterwards.
+   * The phase "stopping" is a promise that the process will end. So a broker that drains its partitions after a cloud's termination notice
+   * stays in "serving", because the process keeps running afterwards.
    */
   readonly phase: "starting" | "serving" | "stopping";
   /** One line for `systemctl status`. */
@@ -22,8 +22,8 @@ export type SendState = (state: ServiceState) => boolean;
 
 export const CHECK_EVERY_MS = 1_000;
 /**
- * An unchanged state is reported again after this time. It is a time and not a number of checks, because checks can be rare. An event loop
- * whose iterations take 15 s makes only four checks in the watchdog's minute, and must report at each of them.
+ * An unchanged state is reported again after this time. The interval is a time and not a number of checks, because checks can be rare. If
+ * each event-loop iteration takes 15 s, only four checks run in the watchdog's minute, and each of them must send a report.
  */
 const REPEAT_AFTER_MS = 5_000;
 /** The maximum length of a status. systemd drops a message of more than 4096 bytes, and an escaped character takes up to four. */

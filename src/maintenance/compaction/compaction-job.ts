@@ -40,7 +40,7 @@ export interface BatchPlan {
    * above this offset, so compaction must keep those headers.
    */
   readonly stateEnd: number;
-  /** An offset below which every transaction that has records in the compacted ranges has its commit or abort marker. */
+  /** All transactions with records in the compacted ranges have ended by this offset: their commit or abort markers lie below it. */
   readonly decidedEnd: number;
   readonly aborted: readonly AbortedTransaction[];
   /**
@@ -83,9 +83,7 @@ export class CompactionJob extends RewriteJob {
   readonly #tools: CompactionTools;
   readonly #map: KeyMap;
   readonly #isAborted: BatchCompactionOptions["isAborted"];
-  /**
-   * The ids of the producers that have an open transaction at the batch which compaction's first pass, the scan for keys, has read last.
-   */
+  /** The ids of the producers with an open transaction, as of the last batch that compaction's first pass has read. */
   readonly #open = new Set<number>();
   /**
    * The offset at which the map from keys to their newest offsets became full, or undefined if it has not. This compaction run then ends
@@ -119,8 +117,8 @@ export class CompactionJob extends RewriteJob {
   }
 
   /**
-   * Ends the first pass of log compaction, which has collected the newest offset of each key. Returns `endOffset`, up to which this run
-   * compacts. That is the planned end, or the offset at which the key map became full.
+   * Ends the first pass of log compaction, which has collected the newest offset of each key. The returned `endOffset` is where this run
+   * stops compacting. It is the planned end, or the offset at which the key map became full.
    */
   endFirstPass(): { readonly endOffset: number; readonly forkLimit: number } {
     const plan = this.#plan;
@@ -128,10 +126,10 @@ export class CompactionJob extends RewriteJob {
     // records of those keys are removed, and the newer ones are kept.
     const hasKeysBehind = this.#fullAt !== undefined;
     const endOffset = this.#fullAt ?? Math.max(plan.endOffset, plan.compactedEnd);
-    // `forkLimit` is the lowest offset at which a clone of the topic may end after this run. Suppose that a record in a transaction has
-    // superseded an older one, which compaction removes. A clone that ends before the commit marker aborts that transaction, and would then
-    // lack the key. So if a transaction is open here, or the map has keys from above `endOffset`, the limit is an offset by which all those
-    // transactions have ended.
+    // `forkLimit` is the lowest offset at which a clone of the topic may end after this run. For example, a transaction writes a key at
+    // offset 90 and commits at 110, and compaction removes the key's older record. A clone that ends at 100 would abort the transaction,
+    // and so lose the key completely. That can happen if a transaction is open at `endOffset`, or if the key map has keys from above
+    // `endOffset`. The limit is then an offset by which all those transactions have ended.
     const forkLimit = this.#open.size > 0 || hasKeysBehind ? plan.decidedEnd : endOffset;
     const onHorizon = (horizonMs: number): void => {
       this.#horizonMs = Math.min(this.#horizonMs, horizonMs);
@@ -208,9 +206,10 @@ function makeRules({ stateEnd, purgedEnd }: BatchPlan, options: BatchCompactionO
       if (!remaining.delete(batch.producerId) && !isNeeded) bytes = undefined;
     } else if (bytes !== undefined && (batch.attributes & TRANSACTIONAL_BIT) !== 0) remaining.add(batch.producerId);
     if (bytes !== undefined) return { bytes, maxTimestampMs: toEntryTime(getInt64Number(bytes, MAX_TIMESTAMP_AT)) };
-    // This batch has no records left. It is still kept as an empty batch in two cases. One is that a new leader needs its header to rebuild
-    // producer state. The other is that it is the last batch of this run: a clone of the topic may end there, and a stored offset range
-    // must not end with missing offsets.
+    // This batch has no records left. It is still kept as an empty batch in two cases:
+    // - A new leader needs the batch's header to rebuild producer state.
+    // - It is the last batch of this compaction run. A clone of the topic may end there, and a stored offset range must not end with
+    //   missing offsets.
     return isReplayed || batch.lastOffset + 1 >= endOffset ? empty(old) : undefined;
   };
   return { compact, empty };

@@ -87,8 +87,8 @@ export class CompactionNotes {
   }
 
   /**
-   * Records whether the log's last batch keeps its tombstones, which depends on the topic's `max.compaction.lag.ms`. If it no longer does,
-   * the known expiry time of the tombstones is forgotten, because that time did not include the last batch.
+   * Records whether the log's last batch keeps its tombstones, which depends on the topic's `max.compaction.lag.ms`. When that changes to
+   * false, the cached expiry time of the tombstones is dropped, because it was computed without the last batch.
    */
   noteRule(keepsLastBatch: boolean): void {
     if (this.#keepsLastBatch && !keepsLastBatch) this.#horizonMs = undefined;

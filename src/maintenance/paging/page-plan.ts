@@ -18,9 +18,8 @@ import { isYieldedKey } from "../../storage/upload/object-keys.ts";
 /** The number of offset ranges that a full page lists. A page is an index object in the bucket that holds the metadata of old ranges. */
 export const PAGE_WIDTH = 32;
 /**
- * Objects that were uploaded uncompressed can be compressed later only while their metadata is in memory. This limits how many of a
- * partition's such objects are kept in memory for that, instead of being moved to an index object (a page). The unit is full pages, so it
- * is 8 times PAGE_WIDTH objects.
+ * Objects that were uploaded uncompressed can be compressed later only while their metadata is in memory. A partition keeps the metadata of
+ * at most this many times PAGE_WIDTH such objects in memory for that purpose. The rest may move to index objects in the bucket (pages).
  */
 const YIELDED_PAGES = 8;
 
@@ -45,9 +44,7 @@ export interface PageRules {
    * too. By default, no range must.
    */
   readonly isUnfit?: (range: RangeEntry) => boolean;
-  /**
-   * If true, the metadata of objects that were uploaded uncompressed stays in memory for now, because merging is about to compress them.
-   */
+  /** If true, objects that were uploaded uncompressed keep their metadata in memory for now, because a merge is about to compress them. */
   readonly holdsYielded?: boolean;
   /** If true, the metadata of offset ranges that are not compacted yet stays in memory, because log compaction must see the age of each. */
   readonly holdsDirty?: boolean;
@@ -63,8 +60,8 @@ export interface PageRules {
 type Verdict = "waits" | "stays" | `with ${string}`;
 
 /**
- * A topic, or a clone that may share offset ranges with it. For this topic, only the metadata of ranges within [fromOffset, endOffset) may
- * move from memory to the bucket.
+ * A topic or one of its clones, which may share offset ranges. Only its ranges within [fromOffset, endOffset) may have their metadata moved
+ * from memory to the bucket.
  */
 interface Relative {
   readonly topic: TopicState;
@@ -95,9 +92,9 @@ export function planPageOuts(image: ClusterImage, stream: StreamId, rules: PageR
     const isBorder = (at: number): boolean => isDeeper(at) || (verdicts[at] !== "waits" && verdicts[at] !== verdict);
     let shortest = Number.POSITIVE_INFINITY;
     if (isDeeper(from - 1) && isDeeper(to)) shortest = 1;
-    // Too few offset ranges for a full index object (page) still get one, if the ranges on both sides cannot join them. If these ranges are
-    // pages themselves, they must fill at least half a page. The obstacles on both sides are often temporary, and pages that list only two
-    // pages would make the tree of pages deep.
+    // These ranges may be too few to fill an index object (a page). They still get a page if their neighbours on both sides cannot join
+    // them. Ranges that are themselves pages must fill at least half of the new page. The reason is that the neighbours can often join
+    // later, and pages that list only two pages would make the tree of pages deep.
     else if (isBorder(from - 1) && isBorder(to)) shortest = depth === 0 ? 2 : Math.max(2, rules.width / 2);
     for (const run of divide(ranges.slice(from, to), rules.width, shortest)) runs.push(run);
   }
@@ -154,8 +151,8 @@ function makeJudge(image: ClusterImage, topic: TopicState, partition: number, ru
     const { object, baseOffset, endOffset } = range;
     if (isYieldedKey(object.key) && holdsYielded === true && ++yieldedCount <= (YIELDED_PAGES + 1) * width) return "waits";
     if (isNeeded(own, partition, range)) return "waits";
-    // The metadata of the offset range in which the compacted part of the log ends stays in memory. Log compaction needs it to measure the
-    // bytes before and after that offset.
+    // The compacted part of the log ends in some offset range. That range keeps its metadata in memory, because log compaction needs it to
+    // measure the compacted and the uncompacted bytes.
     if (endOffset >= compactedEndOffset && (baseOffset < compactedEndOffset || holdsDirty === true)) return "waits";
     if (object.page === undefined) {
       if (isUnfit?.(range) === true) return "stays";
@@ -175,9 +172,9 @@ function makeJudge(image: ClusterImage, topic: TopicState, partition: number, ru
 }
 
 /**
- * Returns the offsets of a partition whose metadata may move from memory to the bucket. They exclude the oldest `keptCount` offset ranges,
- * which retention deletes next. They also exclude the newest range and those above the checkpoint of producer state, which are read when
- * the partition is opened.
+ * Returns the span of a partition's offsets whose metadata may move from memory to the bucket. The span leaves out the oldest `keptCount`
+ * offset ranges, because retention deletes them next. It also leaves out the ranges that are read when the partition is opened: the newest
+ * one, and those after the checkpoint of producer state.
  */
 function toRelative(topic: TopicState, partition: number, keptCount: number): Relative {
   const { ranges } = topic.partitions[partition]!;
@@ -207,9 +204,9 @@ function findFront(topic: TopicState, partition: number): number {
 }
 
 /**
- * Returns whether a cloned topic may use only the first part of the offset ranges that an index object (a page) lists. That is possible if
- * the page is older than the clone, and the offsets that the clone shares with its source end with this page. Only the page's content shows
- * whether it extends beyond that end.
+ * Returns whether a cloned topic might end its shared offsets in the middle of this index object (page), and so use only the page's first
+ * part. That is possible if the page is older than the clone, and is the last range that the clone shares with its source. Only reading the
+ * page would show whether it extends beyond the shared offsets.
  */
 function mayBeCut({ fork }: TopicState, partition: number, { object, endOffset }: RangeEntry): boolean {
   if (object.page === undefined || fork === undefined) return false;
@@ -217,8 +214,9 @@ function mayBeCut({ fork }: TopicState, partition: number, { object, endOffset }
 }
 
 /**
- * Lists a topic's original and all clones that descend from it, in a fixed order with the hidden copies of deleted topics last. If several
- * of them share an offset range, only the first moves its metadata between memory and the bucket.
+ * Lists a topic's family: the original topic and all clones that descend from it. The order is fixed, with the hidden copies of deleted
+ * topics last. If several of these topics share an offset range, only the first of them moves the range's metadata between memory and the
+ * bucket.
  */
 function listFamily(image: ClusterImage, topic: TopicState, partition: number): readonly TopicState[] {
   const rootOf = ({ fork, topicId }: TopicState): string => fork?.sources[0]?.topicId ?? topicId;
@@ -233,9 +231,9 @@ function hasRange({ partitions }: TopicState, partition: number, { object, baseO
 }
 
 /**
- * Returns the index objects in the bucket (pages) whose offset ranges must be loaded back into memory. Those are the pages that may list
- * records which the partition no longer has, or which retention deletes next (rule I4 in `metadata/pages/README.md`). A loaded page may
- * list further such pages, which a later call returns.
+ * Returns the index objects in the bucket (pages) whose offset ranges must be loaded back into memory. A page must be loaded if it may list
+ * records that the partition no longer has, or records that retention deletes next (rule I4 in `metadata/pages/README.md`). A loaded page
+ * may list further such pages, which a later call returns.
  */
 export function planPageIns(image: ClusterImage, { topicId, partition }: StreamId): readonly RangeEntry[] {
   const topic = image.getTopicOrHidden(topicId);
@@ -257,9 +255,9 @@ export function planPageIns(image: ClusterImage, { topicId, partition }: StreamI
 }
 
 /**
- * Returns a partition's index objects in the bucket (pages) that list objects which were uploaded uncompressed, oldest first. Such a page
- * must be loaded into memory before merging can compress those objects. The result is empty while enough such objects are already in memory
- * for merging to work on.
+ * Some objects are uploaded uncompressed, and compressed later by a merge. This returns a partition's index objects (pages) that list such
+ * objects, oldest first. A page must be loaded into memory before a merge can compress its objects. The result is empty while the in-memory
+ * metadata already lists enough uncompressed objects to merge.
  */
 export function findYieldedPages(image: ClusterImage, { topicId, partition }: StreamId, width: number): readonly RangeEntry[] {
   const topic = image.getTopicOrHidden(topicId);
@@ -270,8 +268,9 @@ export function findYieldedPages(image: ClusterImage, { topicId, partition }: St
     else if (isYieldedKey(range.object.key)) yieldedCount += 1;
   });
   if (topic === undefined || pages.length === 0 || yieldedCount >= YIELDED_PAGES * width) return [];
-  // If a topic and its clones share an index object (a page), only the topic that would write the page may load it back into memory.
-  // Otherwise that topic's leader, which may lack the CPU time to compress the listed objects, would move their metadata out again.
+  // If a topic and its clones share an index object (a page), only one of them writes that page, and only that topic may load it back into
+  // memory. If another topic loaded it, the writer's leader might lack the CPU time to compress the listed objects, and would move their
+  // metadata out again.
   const family = listFamily(image, topic, partition);
   return pages.filter((page) => family.find((each) => hasRange(each, partition, page)) === topic);
 }

@@ -10,8 +10,8 @@ type Indexed = Pick<TopicState, "name" | "tenantName" | "partitionCount" | "hidd
 /** Two indexes over the names of all topics. Deleted topics are left out, even while `weir topic undelete` can still restore them. */
 export interface DottedNames {
   /**
-   * Maps a name whose dots are replaced by underscores to the sorted real names. For example, `a_b_c` may map to `a.b.c` and `a.b_c`. There
-   * can be several, because the controller accepts names that collide.
+   * The topic names, keyed by the name with each dot replaced by an underscore. For example, the key `a_b_c` may map to `a.b.c` and
+   * `a.b_c`. A key can have several names, in sorted order, because the controller accepts names that collide.
    */
   readonly byUnified: CowMap<readonly string[]>;
   /**

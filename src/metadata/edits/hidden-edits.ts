@@ -1,7 +1,6 @@
 /**
- * A hidden fork is an invisible copy of a topic that is kept for undeletion. This file applies the metadata records that create such
- * copies. The records that end one are applied elsewhere: "topic-deleted" removes the copy, and "topic-forked" creates the undeleted topic
- * from it.
+ * Applies the metadata records that create a hidden fork, which is an invisible copy of a topic that is kept for undeletion. Two other
+ * record types are applied elsewhere: "topic-deleted" removes the copy, and "topic-forked" creates the undeleted topic from it.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -80,9 +79,10 @@ function forkHidden(
 }
 
 /**
- * Returns the state of a partition for the hidden copy from which its topic can be undeleted. The copy has only the records that are
- * uploaded to the bucket. Undeletion clones it at its end, so neither the log start offset nor the lowest offset allowed for cloning may
- * lie beyond that end. For example, if the uploaded records end at 100, a log start offset of 120 is lowered to 100.
+ * Returns a partition's state for the hidden copy from which its topic can be undeleted. The copy has only the records that are uploaded to
+ * the bucket, and an undelete clones it at its end offset. So the log start offset and the lowest offset at which it may be cloned
+ * (`forkLimitOffset`) are capped at that end offset. For example, if the uploaded records end at 100, a log start offset of 120 becomes
+ * 100.
  */
 function toCommitted(partition: PartitionState): PartitionState {
   const { committedEndOffset, logStartOffset, forkLimitOffset } = partition;

@@ -1,6 +1,7 @@
 /**
- * The format of a metadata page: an object that lists old objects, its *members*, and takes their place in the image to save memory. A
- * committed object is either in the image or a member of exactly one page (`docs/decisions/0030-old-ranges-leave-the-image.md`).
+ * The format of a metadata page: an object in the bucket that lists old objects, its *members*. To save memory, the in-memory cluster
+ * metadata (the image) lists the page instead of its members. Every committed object is listed either in the image or in exactly one page
+ * (`docs/decisions/0030-old-ranges-leave-the-image.md`).
  *
  * | offset | bytes | field                                      |
  * |--------|-------|--------------------------------------------|

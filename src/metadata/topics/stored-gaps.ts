@@ -1,10 +1,10 @@
 /**
- * Finds the large gaps in a partition's offsets. A restore from a backup, a lost WAL or the failover of a cluster link leaves such a gap.
- * The search uses only the offset ranges in the metadata, so every broker knows the gaps without opening the partition's log.
+ * Finds the large gaps in a partition's offsets. Such a gap is left by a restore from a backup, by a lost WAL, or by the failover of a
+ * cluster link. The search uses only the offset ranges in the metadata, so every broker knows the gaps without opening the partition's log.
  *
- * A gap spans at least 2^31 offsets. So a range with that many offsets but fewer than 2^31 bytes must contain a gap. Old ranges are
- * combined into one when their metadata moves to the bucket (a metadata page). If such a combined range has 2 GiB or more, a gap in it is
- * found only when the partition's log is opened.
+ * A gap spans at least 2^31 offsets. So a range with that many offsets but fewer than 2^31 bytes must contain a gap. The test can miss a
+ * gap in old data: when the metadata of old ranges moves to the bucket, they are combined into one range, which may have 2 GiB or more.
+ * Such a gap is found only when the partition's log is opened.
  */
 import { GAP_STEP, type Gap, type Gaps } from "../../base/collections/offset-gaps.ts";
 import type { PartitionState } from "../entities.ts";

@@ -27,7 +27,9 @@ export const REDIRECTS: ReadonlySet<number | undefined> = new Set([301, 302, 307
 const NEVER_SENT =
   /ConnectionRefused|ECONNREFUSED|ENOTFOUND|EAI_AGAIN|FailedToOpenSocket|DNS|Unable to connect|certificate|CERT_|_CERT|TLS handshake failed/i;
 
-/** Classifies a call that timed out or was aborted. Returns undefined if the caller should get its own abort reason. */
+/**
+ * Classifies a call that timed out or was aborted. Returns undefined if the call should simply fail with the reason of its abort signal.
+ */
 export function classifyEnded({ operation, sent, timedOut }: CallFailure): StoreTroubleCode | undefined {
   if (operation === "createOnce" && sent) return "store-outcome-unknown";
   return timedOut ? "store-timeout" : undefined;

@@ -3,7 +3,7 @@
 export interface ReadBody {
   readonly bytes: Uint8Array;
   /**
-   * The number of body bytes that arrived. It exceeds the length of `bytes` if the body did not fit the buffer, and so was not read to its
+   * The number of body bytes that arrived. If it exceeds the length of `bytes`, the body did not fit the buffer and was not read to its
    * end.
    */
   readonly receivedBytes: number;

@@ -1,7 +1,7 @@
 /**
- * The credentials, region and certificate authorities that a process has last read from the cloud vendors' files and services. Stores that
- * it opens later, and its child processes, fall back on these values, because the files may be deleted or half written by then. It holds
- * secrets. This file must not load the SDK.
+ * Remembers the credentials, the region and the certificate authorities that a process last read from the cloud vendors' files and
+ * services. The files may later be deleted or half written. Object stores that are opened later, and child processes, then fall back on the
+ * remembered values. These values include secrets. This file must not load the AWS SDK.
  */
 import type { Credentials } from "./s3-credentials.ts";
 

@@ -64,9 +64,9 @@ export class S3RuleReader implements RuleReader {
 }
 
 /**
- * Returns after how many days a lifecycle rule removes the old version that a deleted WAL object leaves in a versioned bucket. Returns
- * undefined if the rule may never remove it. A WAL object is written once, so it leaves only one version. A rule that keeps the newest
- * noncurrent versions keeps that one, and a rule that filters by tag or size may not match it.
+ * In a versioned bucket, a deleted WAL object leaves a noncurrent version behind. This returns the number of days after which the lifecycle
+ * rule removes that version, or undefined if it may never do so. There are two such cases. A rule that filters by tag or size may not match
+ * the object. And a rule that keeps the newest noncurrent versions keeps this one, because a WAL object has only one version.
  */
 function findVersionDays({ Filter, NoncurrentVersionExpiration: expiration }: LifecycleRuleOutput): number | undefined {
   const { Tag, Tags = [], ObjectSizeGreaterThan, ObjectSizeLessThan } = { ...Filter, ...Filter?.And };

@@ -62,8 +62,8 @@ export class LogCopy {
   constructor(log: CopiedLog, access: CopyAccess, firstTerm: number) {
     this.#log = log;
     this.#access = access;
-    // `firstTerm` is the copy's first leader epoch in this cluster. A failover skips a range of offsets, and may store that gap under the
-    // epoch before it. So that earlier epoch belongs to this cluster too.
+    // `firstTerm` is the copy's first leader epoch in this cluster. A link failover leaves a gap in the offsets, and may store that gap
+    // under the epoch `firstTerm - 1`. So that epoch belongs to this cluster too.
     this.#firstOwnEpoch = firstTerm - 1;
   }
 
@@ -108,8 +108,8 @@ export class LogCopy {
   }
 
   /**
-   * Advances the log end to `offset` without adding records. It appends one empty batch that covers only `offset - 1`, however far the log
-   * end moves. So the batch cannot be mistaken for the long empty batches that mark a lost WAL.
+   * Advances the log end offset to `offset` without adding records. However far the end moves, this appends one empty batch that covers
+   * only the offset `offset - 1`. So it cannot be mistaken for the empty batches that mark a lost WAL, which cover many offsets.
    */
   skipTo(offset: number, reservation: Reservation, isLoss = false): CopyOutcome {
     const { logEndOffset } = this.#log;
@@ -170,8 +170,8 @@ export class LogCopy {
       room.release();
     }
     const gapStartOffset = this.#listOwnEpochs()[0]!.startOffset;
-    // If the log start has moved past the beginning of the skipped offsets, the failover was completed earlier, and there is nothing to
-    // abort.
+    // A link failover leaves a gap in the offsets. If the log start offset has moved past the beginning of that gap, the failover was
+    // completed earlier, and no transaction is left to abort.
     if (gapStartOffset > 0 && gapStartOffset === log.logStartOffset && !this.#endsWithGap(gapStartOffset)) return true;
     for (const open of log.listOpenTransactions()) {
       if (open.firstOffset >= gapStartOffset) continue;
@@ -202,9 +202,9 @@ export class LogCopy {
   }
 
   /**
-   * Treats open transactions that begin below `stableOffset`, the source cluster's last stable offset, as committed. The source has decided
-   * all of them, and their markers were copied. So one that is still open here has no marker at the source. That happens if the source is a
-   * Weir topic that was forked or resynced in the middle of that transaction (`forking.ts`).
+   * Treats the open transactions that begin below `stableOffset` as committed. That is the source cluster's last stable offset, so the
+   * source has ended them all, and any markers have been copied. A transaction that is still open here therefore has no marker at the
+   * source. That happens if the source is a Weir topic that was forked or resynced in the middle of the transaction (`forking.ts`).
    */
   settleBelow(stableOffset: number): void {
     for (const { producerId, firstOffset } of this.#log.listOpenTransactions())

@@ -126,8 +126,8 @@ export class BackgroundOpening {
   }
 
   /**
-   * Opens those of the partitions that were written in the last 10 s, without waiting for a background round. Their producer state is then
-   * read while the former leader still redirects the clients. A later round retries the partitions that fail here.
+   * Immediately opens each of these partitions that was written in the last 10 s, without waiting for a background round. Its producer
+   * state is then read while the former leader is still redirecting the clients. If opening fails, a later round retries.
    */
   #openAtOnceIfBusy(ids: readonly StreamId[]): Promise<void> {
     const { partitions, clock } = this.#options;

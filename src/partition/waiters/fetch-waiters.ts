@@ -28,7 +28,7 @@ interface Resumable {
 
 class Waiter implements FetchWaiter {
   readonly isReadCommitted: boolean;
-  /** The waiter lists of the fetch's logs, of its deadline and of its abort signal. */
+  /** The lists in which this fetch waits: one for each of its logs, one for its deadline and one for its abort signal. */
   readonly #lists: readonly WaiterList[];
   readonly #places: readonly WaiterPlace[];
   readonly #woken: TaskQueue<Waiter>;
@@ -84,8 +84,8 @@ export class FetchWaiters {
   /** The pending deadlines in units of TICK_MS, as a binary heap with the nearest first. Each has a list of waiters in `#buckets`. */
   readonly #ticks: number[] = [];
   /**
-   * The waiters of each abort signal. A connection's fetches share a signal. It gets one permanent listener, because adding and removing
-   * one costs more than the rest of a wait.
+   * The waiting fetches of each abort signal. All fetches of a connection share one signal. Each signal gets one permanent listener,
+   * because adding and removing a listener would cost more than the rest of a wait.
    */
   readonly #bySignal = new WeakMap<Signal, WaiterList>();
   #timer: TimerHandle | undefined;

@@ -5,13 +5,13 @@
 import type { GroupMemberFields, RebalanceCause, RetentionFields } from "./group-history.ts";
 
 export type RebalancePattern =
-  /** Members that are alive miss `max.poll.interval.ms` or their rebalance timeout. */
+  /** Members are alive, but exceed `max.poll.interval.ms` or their rebalance timeout. */
   | "slow"
   /** Member after member is removed from the group by a timeout, each soon after it has joined. */
   | "expiring"
   /** Running processes take a `group.instance.id` from each other. */
   | "fencing"
-  /** One member after another leaves soon after it has joined. */
+  /** Members keep leaving the group soon after they have joined. */
   | "leaving"
   /** The same members rebalance again and again. */
   | "rejoining";
@@ -30,9 +30,9 @@ export type HistoryFindingFields = { readonly group: string } & (
       /** Whether the same client id caused each of the rebalances. */
       readonly isOneClient: boolean;
       /**
-       * For the pattern "expiring", in which members keep timing out, this says what harm that has done. "removed-alive" means that a
-       * removed member was still alive, and has come back on the same connection. "others-waited" means that the other members had to wait
-       * for its session timeout. Earlier releases leave the field out.
+       * The harm that was done by members that keep timing out (the pattern "expiring"). "removed-alive" means that a removed member was
+       * still alive, and has come back on the same connection. "others-waited" means that the other members had to wait until a member's
+       * session timed out. Earlier releases leave the field out.
        */
       readonly harm?: "removed-alive" | "others-waited";
     }

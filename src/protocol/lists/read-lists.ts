@@ -1,4 +1,7 @@
-/** Reads the lists of a large message in steps. The generated `readXInSteps` functions call these. */
+/**
+ * Reads the lists of a large message in steps, with a yield after each step. The generated `readXInSteps` functions call the functions in
+ * this file.
+ */
 import { ELEMENTS_IN_STEP, type Steps } from "../../base/work/steps.ts";
 import type { Reader } from "../reader.ts";
 
@@ -15,7 +18,7 @@ export function* readFlatList<Entry>(reader: Reader, version: number, length: nu
   return entries;
 }
 
-/** Reads a list in steps whose entries contain lists themselves. */
+/** Reads, in steps, a list whose entries contain further lists. */
 export function* readNestedList<Entry>(reader: Reader, version: number, length: number, read: Read<Steps<Entry>>): Steps<Entry[]> {
   const entries: Entry[] = [];
   while (entries.length < length) if (entries.push(yield* read(reader, version)) % ELEMENTS_IN_STEP === 0) yield;

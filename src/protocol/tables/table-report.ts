@@ -25,7 +25,7 @@ export interface OffsetGap {
 export const TABLE_STATES = ["starting", "current", "behind", "waiting", "stopped", "off", "unknown"] as const;
 export type TableState = (typeof TABLE_STATES)[number];
 
-/** The problems after which `weir table resume` lets a stopped table go on. */
+/** The codes of the problems that stop a table but allow `weir table resume` to restart it. */
 export const RESUMABLE_CODES = ["table-changes-lost", "table-keys-changed", "table-source-truncated"] as const;
 export type ResumableCode = (typeof RESUMABLE_CODES)[number];
 
@@ -65,8 +65,8 @@ export interface TableDetail {
   readonly warehouse: string | null;
   readonly location: string | null;
   /**
-   * The text of the newest error row since the current broker began to commit to the table. It may quote a part of a record, so it needs
-   * READ on the topic.
+   * The error text of the table's newest error row. Only rows since this broker began to commit to the table count. The text may quote part
+   * of a record, so seeing it requires READ on the topic.
    */
   readonly lastError: string | null;
   /** The top-level columns. A type is written as in SQL, such as `list<string>`. */
@@ -76,7 +76,7 @@ export interface TableDetail {
    * `warnings`.
    */
   readonly unfitValues?: number | null;
-  /** Sentences on why a query may give a wrong result. They name columns. */
+  /** Warnings that a query of the table may give a wrong result. Each is a sentence that names the affected columns. */
   readonly warnings?: readonly string[];
   readonly partitions: readonly { readonly partition: number; readonly offset: number | null; readonly end: number }[];
 }

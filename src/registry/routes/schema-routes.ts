@@ -19,15 +19,15 @@ interface Found {
   /** The one of `versions` that is shown in the response. The caller is allowed to read it. */
   readonly first: Version;
   /**
-   * The subject whose ACLs let the caller read the schema. Other brokers may cache the response for that subject's readers, until a schema
-   * is permanently deleted. It is undefined if the response must not be cached, because it can change in other ways.
+   * The subject whose ACLs let the caller read the schema. Other brokers may cache the response for that subject's readers, until any
+   * schema is permanently deleted. The field is undefined if something else could change the response, which must then not be cached.
    */
   readonly lastingBy: string | undefined;
 }
 
 /**
- * Finds the schema with the id in the request's path. The query parameter `subject` chooses the context. If it names no context, the id may
- * be of any context that has that subject.
+ * Finds the schema whose id is in the request's path. The query parameter `subject` selects the schema context to search. If the parameter
+ * names no context, any context that has that subject is searched.
  */
 function findById(request: RouteRequest): Found {
   const { state, parameter, names } = request;
@@ -50,8 +50,8 @@ function findById(request: RouteRequest): Found {
 }
 
 /**
- * Looks up a schema id for a request that concerns one tenant. The tenant's own users find only its schemas. Other callers, such as
- * operators, also find schemas that belong to no tenant, because they may write records with those to the tenant's topics.
+ * Looks up a schema id for a request that concerns one tenant. The tenant's own users find only the tenant's schemas. Other callers, such
+ * as operators, also find schemas that belong to no tenant, because they may use such schemas for records in the tenant's topics.
  */
 function findForTenant(request: RouteRequest, all: readonly Version[], tenant: string, meant: string): Found {
   const { names } = request;
@@ -73,8 +73,8 @@ const isShared = (request: RouteRequest, version: Version): boolean =>
   request.names.isOfOwner(version.subject) && findReadingRight(request, [version]) !== undefined;
 
 /**
- * Finds the schema for a record of a topic that another tenant shares with the caller. It fails with 403 and not 404. After "not found", a
- * client would ask again without the subject, and might get its own tenant's schema with that id.
+ * Finds the schema for a record of a topic that another tenant shares with the caller. If there is none, the status is 403 and not 404.
+ * After a 404, a client would ask again without the subject, and might get its own tenant's schema with that id.
  */
 function findShared(request: RouteRequest, all: readonly Version[], meant: string): Found {
   const { names, parameter } = request;
@@ -93,13 +93,13 @@ function isAccepted(request: RouteRequest, version: Version): boolean {
 }
 
 /**
- * Looks up a schema id for a tenant's user who can also read topics that other tenants share with it.
+ * Looks up a schema id for a user whose tenant can also read topics that other tenants share with it.
  *
- * Imported schemas keep their ids, so one id may stand for different schemas in the user's tenant and in a sharing one. Only the request's
- * subject tells which is meant. Without it, an ambiguous id gets status 403.
+ * Imported schemas keep their ids, so one id may stand for one schema in the user's tenant and for another in a sharing tenant. Only the
+ * request's subject tells which is meant. If the request has no subject, an ambiguous id gets status 403.
  *
- * In a sharing tenant, the subjects of shared topics are considered. So are subjects of RecordNameStrategy, because a shared record may use
- * them. A share that was offered but not accepted is considered only if the id is not found otherwise.
+ * In a sharing tenant, the search covers the subjects of the shared topics. It also covers subjects of RecordNameStrategy, because records
+ * in a shared topic may use them. Topics that were offered but not yet accepted are searched only if the id is found nowhere else.
  */
 function findForReader(request: RouteRequest, all: readonly Version[], meant: string): Found {
   const { names, parameter } = request;
@@ -123,8 +123,8 @@ function findForReader(request: RouteRequest, all: readonly Version[], meant: st
 }
 
 /**
- * Finds the schema with the GUID in the request's path. A tenant's user finds its tenant's schemas, and those of topics that other tenants
- * share with it. A share that its tenant has not accepted yet is used only if the caller could otherwise not read the schema.
+ * Finds the schema whose GUID is in the request's path. A tenant's user finds the tenant's schemas, and the schemas of topics that other
+ * tenants share with it. Shared topics that the tenant has not accepted yet count only if the caller could otherwise not read the schema.
  */
 function findByGuid(request: RouteRequest): Found {
   const all = request.state.findByGuid(request.parameter.toLowerCase());
@@ -192,7 +192,7 @@ function listContexts(request: RouteRequest): Promise<Written> {
   const { home } = request.names;
   const shown = new Set([DEFAULT_CONTEXT, home]);
   const prefix = getText(request, "contextPrefix") ?? "";
-  // "" stands for the caller's own context, which always exists.
+  // The empty subject "" stands for the caller's own schema context, which always exists.
   return writeList(request, ["", ...request.state.listSubjects()], (subject) => {
     const context = subject === "" || request.names.isOutside(subject) ? home : getContext(subject);
     if (subject !== "" && (shown.has(context) || !request.permissions.may("list", subject))) return [];

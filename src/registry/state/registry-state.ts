@@ -90,7 +90,9 @@ export class RegistryState {
   /** The size of all versions. */
   sizeBytes = 0;
   settingBytes = 0;
-  /** The bytes of versions and settings, by the tenant that their subjects would belong to if it existed. */
+  /**
+   * The bytes of schema versions and settings, by tenant name. The name is derived from the subject, whether or not such a tenant exists.
+   */
   readonly #tenantBytes = new Map<string, number>();
   /** Each subject's versions, sorted by version. No list is empty. */
   readonly #subjects = new Map<string, readonly Version[]>();
@@ -126,9 +128,9 @@ export class RegistryState {
   }
 
   /**
-   * Returns the versions with this schema GUID. A version that another registry stored without a GUID has two. One is computed as
-   * Confluent's registry does. The other is Weir's own hash (`digest`), which an earlier release gave out instead. Produced records may
-   * carry either, so both are matched.
+   * Returns the versions with this schema GUID. If another registry stored a version without a GUID, two GUIDs match it. One is computed in
+   * the same way as in Confluent's registry. The other is Weir's own hash (`digest`), which an earlier release returned as the GUID.
+   * Produced records may carry either.
    */
   findByGuid(guid: string): readonly Version[] {
     const all = this.#byGuid.get(guid);
@@ -178,8 +180,8 @@ export class RegistryState {
   }
 
   /**
-   * Encodes `record` for `_schemas`. A deletion becomes one tombstone for each spelling of its key, or log compaction would let an older
-   * value return.
+   * Encodes `record` for `_schemas`. The topic may hold the same key in several JSON spellings. A deletion becomes one tombstone for each
+   * spelling, because otherwise an older value could come back after log compaction.
    */
   encode(record: StoredRecord): PlainRecord[] {
     const [key, value] = [formatKey(record), formatValue(record)];
@@ -307,8 +309,9 @@ export class RegistryState {
     this.#byId[change](version.id, version);
     this.#byGuid[change](version.digest, version);
     if (version.guid !== version.digest) this.#byGuid[change](version.guid, version);
-    // A soft-deleted version is also indexed by the GUID that Confluent's registry would compute, because produced records may carry that.
-    // When an earlier release soft-deleted a version from another registry, it overwrote that GUID with Weir's own hash.
+    // Also index a soft-deleted version by the GUID that Confluent's registry would compute, because produced records may carry that GUID.
+    // The version itself may have lost it. When an earlier release soft-deleted a version from another registry, it overwrote the GUID with
+    // Weir's own hash.
     else if (version.isDeleted) this.#byGuid[change](computeContentGuid(version.content), version);
     for (const reference of version.content.references) {
       this.#referrers[change](nameVersion(qualify(reference.subject, getContext(version.subject)), reference.version), version);

@@ -28,7 +28,7 @@ export class AcceptedIds {
       this.#scopes.delete(scope);
     }
     const ids = this.#scopes.get(demand.scope) ?? new Map<SchemaId, number>();
-    // Move this topic's cached ids to the end of the map. Those of deleted topics are never updated, so they stay in front, and are evicted
+    // Move this topic's entry to the end of the map. Entries of deleted topics are never updated, so they stay in front and are evicted
     // first.
     this.#scopes.delete(demand.scope);
     this.#scopes.set(demand.scope, ids.set(id, confirmedMs));

@@ -28,8 +28,8 @@ export class CheckRunner {
   readonly #clock: Pick<Clock, "monotonicMs">;
   readonly #write: (response: Buffer) => void;
   /**
-   * Maps a schema id to the hash of its schema. The key also has the request's `scope`, which names the topic and changes every 30 s, so
-   * that ids are resolved again. Compiled schemas are cached by the hash instead, so a new scope does not compile them again.
+   * Maps a scope and a schema id to the hash of the schema. A request's `scope` names the topic, and changes every 30 s so that ids are
+   * resolved again. Compiled schemas are cached by hash (`#checks`), so a new scope does not compile them again.
    */
   readonly #digests = new BoundedMap<string, string>(MAX_KNOWN_IDS);
   readonly #checks = new LruCache<ValueCheck>(MAX_CACHED_CHARACTERS, { maxEntries: MAX_CACHED_SCHEMAS });

@@ -18,9 +18,9 @@ export class Candidate {
   readonly given: SchemaContent;
   readonly isNormalized: boolean;
   /**
-   * True if the client skips map entries when it numbers the nested messages of a Protobuf schema. A map entry is the `message` block with
-   * the option `map_entry` that stands for a map field. Records name their message by that number, so the stored text must give the same
-   * numbers.
+   * True if the client skips map entries when it numbers the nested messages of a Protobuf schema. A map entry is a `message` block with
+   * the option `map_entry`, which stands for a map field. A record identifies its message type by these numbers, so the stored schema text
+   * must give the same numbers as the client's.
    */
   readonly skipsMapEntries: boolean;
   readonly #asked: Asked;
@@ -46,9 +46,9 @@ export class Candidate {
   static async open(asked: Asked, subject: string, sent: SchemaContent, normalize: boolean): Promise<Candidate> {
     checkSize(sent.text);
     const given = { ...sent, references: sent.references.map((reference) => resolve(asked, subject, reference)) };
-    // Confluent's Java serializer sends Protobuf map fields as nested `map_entry` messages. If it asks for normalization, it expects the
-    // registry to remove those, and skips them when it numbers the nested messages. So they are moved last, where they do not affect the
-    // other messages' numbers.
+    // Confluent's Java serializer sends Protobuf map fields as nested `map_entry` messages. When it asks for normalization, it expects the
+    // registry to remove those messages, and so skips them when it numbers the nested messages. Weir moves them to the end instead, where
+    // they do not affect the other messages' numbers.
     const skipsMapEntries = normalize && given.type === "PROTOBUF" && given.text.includes("map_entry");
     const text = skipsMapEntries ? await printSchema(asked, subject, given, "maps-last") : given.text;
     return new Candidate(asked, subject, { ...given, text }, normalize, skipsMapEntries);
@@ -87,8 +87,8 @@ export class Candidate {
   }
 
   /**
-   * Returns whether the subject's latest version fails a strict parse too. Another registry may have accepted it, and new versions may then
-   * keep such a defect.
+   * Returns whether the subject's latest version also fails strict parsing. Another registry may have accepted that version. New versions
+   * are then allowed to be flawed too.
    */
   async #followsFlawedVersion(): Promise<boolean> {
     const { latest } = this;
@@ -107,15 +107,18 @@ export class Candidate {
   }
 }
 
-/** Resolves a reference, and checks the permission for it. A reference would otherwise show its schema to a caller who may not read it. */
+/**
+ * Resolves a reference to another schema, and checks that the caller may read that schema. Without the check, a caller could see any schema
+ * by referring to it.
+ */
 function resolve(asked: Asked, subject: string, reference: Reference): Reference {
   const target = asked.state.findReferenced(subject, reference);
   if (target === undefined || findReadingRight(asked, [target]) === undefined) {
     asked.permissions.demand("read", qualify(reference.subject, getContext(subject)));
   }
   if (target === undefined) throw missingReference(reference);
-  // A tenant's schema may not refer to one that another tenant shares with it. The reference would outlast the sharing, and would keep
-  // that tenant from deleting its schema.
+  // A tenant's schema may not refer to a schema that another tenant has shared. The reference would remain after the sharing ends, and the
+  // owner could then not delete its schema.
   if (asked.names.isOfOwner(target.subject) && !asked.names.isOutside(subject)) asked.permissions.demandInside(target.subject);
   return { name: reference.name, subject: reference.subject, version: target.version };
 }

@@ -21,8 +21,8 @@ export function expectNotFull(asked: Asked, subject: string): void {
 
 /**
  * Throws a RegistryError if the subject's tenant has used up its share of the registry. A tenant may grow only while the registry's free
- * space is larger than the tenant's own size. So it takes at most half of what all others leave: 256 MiB of an empty registry of 512 MiB,
- * and a second tenant then 128 MiB.
+ * space is larger than the tenant's own size. So it takes at most half of the space that the others leave. In an empty registry of 512 MiB,
+ * the first tenant can take 256 MiB, and the second 128 MiB.
  */
 export function expectTenantNotFull({ state, config, names }: Asked, subject: string): void {
   const tenant = names.findTenant(subject);

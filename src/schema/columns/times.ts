@@ -52,8 +52,8 @@ export const TIMESTAMP_MILLIS: IntegerMeaning = {
 export const TIMESTAMP_MICROS: IntegerMeaning = {
   type: "timestamptz",
   put(column, position, low, high) {
-    // Checks that the time is within the years 1 to 9999, without a bigint. `upper` and both bounds are exact doubles. Near a bound their
-    // difference is exact too.
+    // Check that the time is within the years 1 to 9999, without using a bigint. `upper` and both bounds are exact as doubles. So is the
+    // difference between `upper` and a bound, if the two are close.
     const upper = high * TWO_TO_32;
     if (upper - FIRST_SECOND * 1e6 + (low >>> 0) >= 0 && upper - END_SECOND * 1e6 + (low >>> 0) < 0) column.addLong(position, low, high);
     else column.state.countNulled();
@@ -91,8 +91,8 @@ export function putDateText(column: FixedColumn, position: number, text: string)
 }
 
 /**
- * Parses an RFC 3339 timestamp, which needs an offset. As Java and PostgreSQL print them, the seconds may be absent, and the offset may be
- * `+0100` or `+01`.
+ * Parses an RFC 3339 timestamp, which must have a UTC offset. The forms that Java and PostgreSQL print are accepted too: the seconds may be
+ * absent, and the offset may be `+0100` or `+01`.
  */
 export function putTimestampText(column: FixedColumn, position: number, text: string): void {
   const match = TIMESTAMP_TEXT.exec(text);

@@ -1,8 +1,10 @@
 /**
- * The broker's end of the checker, a sandboxed child process that validates a whole record batch against its schemas and responds once.
+ * The broker's interface to the checker, a sandboxed child process. The child validates a whole record batch against its schemas, and sends
+ * one response.
  *
- * The parent does not open the batch, so it does not know its schema ids. The child remembers schemas by scope and id. If it lacks one, it
- * lists all ids of the batch, and the parent sends the batch again with their schemas. `registry/validation/check-runner.ts` is the child's side.
+ * The broker does not parse the batch, so it does not know the batch's schema ids. The child caches schemas by scope and id. If it lacks
+ * one, it responds with all ids of the batch, and the broker sends the batch again with their schemas.
+ * `registry/validation/check-runner.ts` runs in the child.
  */
 import { tryParseJson } from "../../base/text/json.ts";
 import { BrokenProtocol } from "../../machine/child-frames.ts";
@@ -70,8 +72,8 @@ export class BatchChecker {
     const job = new Job({ task, schemas, records, readValue, resolve: ([only]) => resolve(only!), reject }, this.#refusals);
     this.#dispatcher.submit(job);
     const abandon = (): void => {
-      // A check that has already begun continues, with a copy of the batch. If it exceeds a limit, that is remembered, and the producer's
-      // retry is rejected at once.
+      // If the check has already begun, it continues with a copy of the batch. Should it exceed the time or memory limit, that result is
+      // remembered, and the producer's retry is rejected at once.
       if (this.#queue.takeAll((each) => each === job).length === 0) records[0] = new Uint8Array(batch);
     };
     return { result, abandon };

@@ -33,7 +33,7 @@ const getRank = (job: Job): number => job.sinceMs + (getKey(job) === SCHEMAS ? j
 export class JobQueue {
   length = 0;
   bytes = 0;
-  /** The queues, with the one that is served next first. A topic's queue is removed when it is empty. */
+  /** The queues, in the order in which they will be served. A topic's queue is removed when it is empty. */
   readonly #queues = new Map<QueueKey, Queue>([SCHEMAS, RECORDS].map((key) => [key, { jobs: [], bytes: 0 }]));
 
   /** An empty queue accepts a job of any size. */

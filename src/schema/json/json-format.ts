@@ -64,14 +64,14 @@ export const jsonFormat: SchemaFormat<ParsedJsonSchema> = {
       const validator = validators.get(graph)!;
       validator.check(record, json.length);
       const sent = printExactJson(record);
-      // Missing properties get their defaults only where Confluent's REST Proxy adds them. It does not for schemas of draft 2019-09 or
-      // later, for which it uses a different validator library.
+      // Add the defaults of missing properties only where Confluent's REST Proxy would. It adds none for schemas of draft 2019-09 or later,
+      // for which it uses a different validator library.
       if (dialect !== "rest-proxy" || findDraft(schema, "#") >= 2019) return sent;
       if (!defaults.has(graph)) defaults.set(graph, new PropertyDefaults(graph));
       if (!defaults.get(graph)!.addTo(record, Buffer.byteLength(sent))) return sent;
       const completed = printExactJson(record);
-      // The added defaults can violate a keyword such as `maxProperties`. In that case the record is encoded without them, because a topic
-      // that validates its values would otherwise reject a record that was valid as sent.
+      // The added defaults can violate a keyword such as `maxProperties`. The record is then encoded without them. Otherwise a topic with
+      // schema validation would reject a record that was valid as it was sent.
       return validator.accepts(record, completed.length) ? completed : sent;
     });
     return new TextEncoder().encode(text);

@@ -88,7 +88,7 @@ export interface Oneof extends Declared<"oneof", OneofDescriptorProto, MessageTy
 export interface EnumType extends Declared<"enum", EnumDescriptorProto, Scope> {
   readonly values: EnumValue[];
   readonly valuesByName: Map<string, EnumValue>;
-  /** The values by number. Among aliases, this has the first. */
+  /** The enum's values by number. If several values have the same number (aliases), the map has the first one. */
   readonly valuesByNumber: Map<number, EnumValue>;
 }
 

@@ -69,7 +69,7 @@ export function readGroups(sources: readonly Claims[], claims: readonly string[]
   return { known: [...known], gap };
 }
 
-/** Returns the value of `Who.groups` for a new login, and logs a warning if some groups are unknown. */
+/** Returns the list of groups for a user who has just logged in (`Who.groups`). Logs a warning if some of the user's groups are unknown. */
 export function admitGroups(principal: string, { known, gap }: TokenGroups, logger: Logger): readonly string[] | undefined {
   if (gap === undefined) return known.length === 0 ? undefined : known;
   const [cause, remedy] = GAPS[gap];

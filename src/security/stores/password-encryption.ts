@@ -155,8 +155,8 @@ export function derivePkcs12Key(input: Pkcs12KeyInput, purpose: keyof typeof PUR
   while (output.length < length) {
     const part = hashRepeatedly(digest, state, iterations);
     output = Buffer.concat([output, part]);
-    // Prepare `state` for the next round. Each of its blocks except the first is treated as a big-endian number. To that are added 1 and
-    // the digest, repeated to the size of a block.
+    // Prepare `state` for the next round. Treat each block except the first as a big-endian number, and add `addend` + 1 to it. `addend` is
+    // the digest, repeated to fill one block.
     const addend = fillBlocks(part).subarray(0, blockBytes);
     for (let start = blockBytes; start < state.length; start += blockBytes) {
       let carry = 1;

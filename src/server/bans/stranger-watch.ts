@@ -11,10 +11,7 @@ const BAN_MS = 1000;
  * make, even many behind one address.
  */
 const MAX_STRANGERS = 100;
-/**
- * The maximum number of client addresses whose connections without a Kafka request are counted in one second. Further addresses are not
- * banned.
- */
+/** The maximum number of client addresses that are tracked in one second. Further addresses are not counted, and so cannot be banned. */
 const MAX_REMEMBERED = 1000;
 
 export class StrangerWatch {

@@ -7,10 +7,11 @@
  * | 0        | tombstone     | removes the state                                                              |
  * | 1        | ShareUpdate   | is merged. Without a snapshot before it, it is ignored                         |
  *
- * A snapshot with many ranges is continued by updates, so no record needs a large batch. A crash between them loses nothing, because the
- * snapshot is merged into what the log said before.
+ * A snapshot with many ranges is split into a snapshot record and further update records, so no record needs a large batch. A crash
+ * between those records loses nothing, because the replay merges the snapshot into the earlier state.
  *
- * Kafka has no field for the holder's broker epoch. It is the tagged field 10000, an int64, which Kafka's readers skip.
+ * Weir also stores the broker epoch of the partition's leader. Kafka has no field for that, so it is the tagged field 10000, an int64,
+ * which Kafka's readers skip.
  */
 import type { StateRecord } from "../../coordinator/log-rewrite.ts";
 import { DeliveryState, type StateRange, type WindowHolder } from "../../coordinator/share-state-port.ts";
@@ -29,8 +30,8 @@ const MAX_INT32 = 0x7fff_ffff;
 const MAX_INT16 = 0x7fff;
 
 /**
- * Caps the number of acknowledged or archived offsets at what Kafka's int32 field can hold. It can be exceeded after a lost WAL, because
- * the partition then skips a larger range of offsets.
+ * Caps the number of acknowledged or archived offsets at what Kafka's int32 field can hold. The number can be higher after a WAL was lost,
+ * because the partition then skips more offsets than fit into an int32.
  */
 export function clampFinishedCount(count: number): number {
   return Math.min(count, MAX_INT32);

@@ -10,7 +10,7 @@ import type { MergeRun, PlannedRun } from "./merge-plan.ts";
 
 /**
  * A block of a merged segment object. A `FinishedBlock` is copied unchanged from an input object. A `JoinedBlock` was built from several
- * input blocks by the background job, which still holds its bytes.
+ * input blocks by the background merge job, and its bytes are still held by that job.
  */
 export type OutputBlock = FinishedBlock | JoinedBlock;
 

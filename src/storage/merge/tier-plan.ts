@@ -14,9 +14,9 @@ import { findRuns, MAX_RUN_SHARE, type MergeLimits, sizeOf } from "./merge-plan.
 type Run = readonly CommittedRange[];
 
 /**
- * Limits the number of offset ranges of one partition in the metadata. A partition may have this many small ranges, plus one for each large
- * range: with 100 large ranges, 700 small ones. Above that, small ranges are merged again. Newly uploaded ranges that await their first
- * merge, up to 360, are not counted.
+ * Limits how many offset ranges one partition has in the metadata. A partition may have this many small ranges, plus one more for each
+ * large range. For example, 100 large ranges allow 700 small ones. Above the limit, small ranges are merged again. Up to 360 newly uploaded
+ * ranges that await their first merge do not count.
  */
 export const SPARE_RANGES = 600;
 /**
@@ -33,8 +33,8 @@ export interface TierOptions {
   readonly limits: MergeLimits;
   readonly objectBytes: number;
   /**
-   * True if the cluster has very many partitions and offset ranges. Normally only tiny ranges are merged again before a partition has too
-   * many. With this option, every range that is not large is treated as tiny. The default is false.
+   * True if the cluster has very many partitions and offset ranges. The default is false. Normally, only tiny ranges are merged again while
+   * a partition is below its limit on ranges. With this option, every range that is not large counts as tiny.
    */
   readonly isCrowded?: boolean;
   readonly isLarge: (range: CommittedRange) => boolean;
@@ -59,8 +59,8 @@ export function planTiers(ranges: Run, options: TierOptions): readonly Run[] {
   const group = (within: MergeLimits): Run[] => findRuns(ranges, isBelow(fullBytes), within).flatMap((run) => fill(run, fullBytes));
   const groups = group(limits);
   const isEnough = groups.reduce((saved, { length }) => saved + length - 1, 0) >= excess;
-  // The limit on a merged range's time span is ignored if it keeps too few ranges from being merged. That happens if the records'
-  // timestamps, which producers choose, are far out of order.
+  // Ignore the limit on a merged range's time span if too few ranges can be merged within that limit. That happens if producers send
+  // timestamps that are far out of order.
   return selectCheapest(isEnough ? groups : group({ ...limits, maxSpanMs: Number.POSITIVE_INFINITY }), excess + SLACK_RANGES);
 }
 
@@ -99,8 +99,8 @@ function fill(run: Run, fullBytes: number): Run[] {
  * Each of `groups` is a list of offset ranges that could be merged into one. This chooses groups that together reduce the number of ranges
  * by `count`, while copying the fewest bytes. The result is in offset order.
  *
- * Among groups of about the same cost, the newest are preferred, because retention keeps them the longest. Partitions that share objects
- * then also choose the same objects.
+ * Among groups of about the same cost, the newest are preferred, because retention keeps them the longest. That rule also makes partitions
+ * that share objects choose the same objects to merge.
  */
 function selectCheapest(groups: readonly Run[], count: number): Run[] {
   const priced = groups.map((run, at) => ({ run, at, price: Math.floor(Math.log2(1 + sizeOf(run) / (run.length - 1)) / 2) }));

@@ -1,7 +1,7 @@
 /**
- * The segment object: an immutable object that holds blocks of record batches of one or many streams. This file owns the format;
- * `segment-writer.ts` makes it, `segment-index.ts`, `data-block.ts` and `check-segment.ts` read it. All integers are big-endian;
- * every offset, position and timestamp has 64 bits (no 32-bit delta anywhere) and is within 2^53.
+ * The format of a segment object, an immutable object that holds blocks of record batches from one or more partitions (streams).
+ * `segment-writer.ts` writes it. `segment-index.ts`, `data-block.ts` and `check-segment.ts` read it. All integers are big-endian.
+ * Every offset, position and timestamp has 64 bits (no 32-bit delta anywhere) and is within 2^53.
  *
  *   object     header | block ... block | checkpoint ... checkpoint | index | footer        (no gaps: every byte is under a CRC32C)
  *
@@ -63,8 +63,8 @@
  *       28     8      magic "WEIRSEGF"
  *       36     4      CRC32C of bytes 0..35
  *
- * One read of the last SEGMENT_TAIL_BYTES always holds index and footer (the writer keeps the index that small), so any batch
- * is found with two ranged reads: the tail, then its block.
+ * The writer keeps the index so small that the last SEGMENT_TAIL_BYTES of the object always hold the index and the footer. So two ranged
+ * reads find any batch: one for the end of the object, and one for the batch's block.
  */
 import { nonRetryable, Trouble } from "../../base/trouble.ts";
 

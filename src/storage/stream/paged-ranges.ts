@@ -62,8 +62,8 @@ export function prefetchPages(source: RangeSource, id: StreamId, offset: number)
 }
 
 /**
- * Reads the offset ranges that an index object (`page`) lists. Pages can be nested, and `root` is the top-level page through which the
- * in-memory metadata leads to this one. Returns undefined if the metadata no longer refers to `root`, and the caller must then restart its
+ * Reads the offset ranges that an index object (`page`) lists. Pages can be nested. `root` is this page's top-level ancestor, which the
+ * in-memory metadata refers to. If the metadata no longer refers to `root`, the result is undefined, and the caller must restart its
  * search. Rejects with a Trouble if the page cannot be read.
  */
 export async function readMembers(

@@ -1,7 +1,7 @@
 /**
- * Detects the sequential consumers of one stream, and sizes their read-ahead windows. A read that begins where an earlier one ended is
- * sequential, and doubles the window. A reader that seeks starts without a window, so that a lookup does not fetch blocks that nobody
- * reads.
+ * Detects the sequential consumers of one partition, and sizes their read-ahead windows. A window is the number of bytes that are
+ * prefetched for a consumer. A read that begins where an earlier one ended is sequential, and doubles the window. A reader that seeks
+ * starts without a window, so that a lookup does not fetch blocks that nobody reads.
  *
  * Beyond its usual size, a window grows only while its consumer waits for the object store. So a store with high latency gets more parallel
  * requests. A window shrinks if the cache has evicted a block before the consumer reached it. All windows share one space in the cache
@@ -72,8 +72,8 @@ export class Cursor {
   get allowedBytes(): number {
     const { room } = this.#limits;
     const shareBytes = room.getShare(this.#user, this.streamsInRotation);
-    // If the consumer reads several partitions in turn, a read-ahead that is smaller than one read of this partition is useless. It would
-    // only take cache space from the partitions that are read next.
+    // If the consumer reads several partitions in turn, prefetching less than one read's worth of this partition is useless. It would only
+    // take cache space from the partitions that are read next.
     const usefulBytes = this.streamsInRotation > 1 && shareBytes < this.#lastReadBytes ? 0 : shareBytes;
     return Math.min(this.windowBytes, Math.max(usefulBytes, room.getAnnouncedShare(this.#user, this.#announcedBytes)));
   }

@@ -26,8 +26,8 @@ export class TailSlice implements RecordsSlice {
   readonly #log: StreamLog;
   readonly #firstSequence: number;
   /**
-   * A response is copied to its socket in several steps. This is the sequence number of the batch in which the last step ended, where the
-   * next one continues. `#cursorStart` is the byte position of that batch within these records.
+   * A response is copied to its socket in several steps. This is the sequence number of the batch in which the last step ended and the next
+   * step continues. `#cursorStart` is that batch's byte position within this slice.
    */
   #cursorSequence: number;
   #cursorStart = 0;

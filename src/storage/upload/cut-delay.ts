@@ -1,7 +1,7 @@
 /**
- * Decides whether an upload of the WAL, which is due because of its size, waits for more records. A delayed upload writes large objects
- * that need no merging (decision 0028), or adds less metadata in a cluster with many partitions (decision 0029). The code has no side
- * effects.
+ * Decides whether an upload of the WAL should wait for more records, although enough bytes have accumulated to trigger it. A delayed upload
+ * writes large objects that need no merging (decision 0028), or adds less metadata in a cluster with many partitions (decision 0029). The
+ * code has no side effects.
  *
  * A *cut* is the set of records that one upload takes. The WAL's space is freed in order, so an upload cannot leave out single partitions.
  * All partitions therefore wait together.
@@ -50,13 +50,13 @@ export interface CutLimits {
 /** About how long an upload takes. The WAL's memory buffer must also have space for the records that arrive during that time. */
 const UPLOAD_MS = 1_000;
 /**
- * A partition's records in an upload get an object of their own from a certain size on (`largeBytes`). The upload keeps waiting for a
- * partition until it has this multiple of that size. Objects of twice the size need half as many PUT requests.
+ * In an upload, a partition with at least `largeBytes` of records gets an object of its own. The upload keeps waiting until the partition
+ * has this many times `largeBytes`, because objects of twice the size need half as many PUT requests.
  */
 const GOAL_SHARE = 2;
 /**
- * Delaying an upload helps a partition if it then has enough bytes for an object of its own. The upload is delayed only if such partitions
- * have more than this share of its bytes. A smaller gain is not worth keeping records only in the WAL for longer.
+ * An upload can be delayed so that more partitions collect enough bytes for objects of their own. It is delayed only if the partitions that
+ * would benefit hold more than this fraction of the upload's bytes. A smaller gain is not worth keeping records only in the WAL for longer.
  */
 const MIN_GAIN_SHARE = 1 / 16;
 

@@ -38,13 +38,13 @@ export function isYieldedKey(key: string): boolean {
 }
 
 /**
- * Says which acknowledged records are certain to be in the bucket once an uploaded object is recorded in the metadata log. It is encoded in
- * the object's key. A backup reads it there, to find out up to which moment its copy is complete (decision 0052).
+ * Says which acknowledged records are certain to be in the bucket once an uploaded object is recorded in the metadata log. The proof is
+ * encoded in the object's key. A backup reads it from there, to learn up to which moment the backup is complete (decision 0052).
  */
 export interface UploadProof {
   /**
-   * The number of a metadata log entry, which stands for a moment in time. Once this object is recorded in the metadata log, all records
-   * that this broker had acknowledged at that moment are uploaded and recorded.
+   * The number of a metadata log entry, which serves as a point in time. The proof covers all records that this broker had acknowledged by
+   * then. They are uploaded and recorded in the metadata log as soon as this object is recorded there.
    */
   readonly slot: number;
   /** True if all other objects of the same upload are recorded in the metadata log before this one, so that it completes the upload. */

@@ -22,8 +22,8 @@ const PIECE_BLOCKS = 128;
 const DISTANCE_BLOCKS = 64;
 const AHEAD_BLOCKS = 512;
 /**
- * Unused blocks of a new WAL file are filled with zeros in advance only while the WAL's writes have at most this many blocks. The zeros
- * speed up later writes to those blocks, but double the bytes written. That pays off only for small writes.
+ * Unused blocks of a new WAL file are filled with zeros in advance, but only while the WAL's writes are small: at most this many blocks.
+ * The zeros speed up later writes to those blocks, and double the bytes written. That pays off only for small writes.
  */
 const SMALL_COMMIT_BLOCKS = 8;
 /**
@@ -49,7 +49,8 @@ export class Prewriter {
   #zeros: Uint8Array | undefined;
   #smallCommits = 0;
   /**
-   * Unused blocks of the WAL file are filled with zeros in advance. This is the log sequence number at which the latest such write ends.
+   * The WAL position (log sequence number) at which the latest write of zeros ends. Such writes fill unused blocks of the WAL file in
+   * advance.
    */
   #writtenLsn = 0;
   #piece: { readonly lsn: number; readonly settled: Promise<void> } | undefined;

@@ -1,12 +1,14 @@
 /**
- * Checks a whole WAL for `weir wal verify`, without the metadata log. It reads every commit on the device, and joins commits that follow
- * each other into runs. The run with the highest epoch, and then the highest LSN, is the newest.
+ * Checks a whole WAL for `weir wal verify`, without the metadata log. It reads every commit (WAL write) on the device, and joins
+ * consecutive commits into runs. The newest run is the one with the highest epoch and, within that epoch, the highest log sequence number
+ * (LSN).
  *
- * A gap between two runs is damage if a commit states that the gap was durable. Otherwise the log ends at the gap, and the later commits
- * are leftovers of writes that a crash interrupted. Runs that are more than the device's capacity behind the newest one are leftovers too.
+ * A gap between two runs is damage if a commit records that the WAL was already durable there. Otherwise the log ends at the gap, and the
+ * later commits are leftovers of writes that a crash interrupted. A run is also a leftover if it lies more than the device's capacity
+ * behind the newest run.
  *
- * In a WAL replica, only the commits between its first position and its end count. The same space may still hold commits of an earlier
- * replica.
+ * In a WAL replica, only the commits between the replica's first position and its end are counted. The same space may still hold commits of
+ * an earlier replica.
  */
 import { type ScanOptions, WalScanner } from "./scan.ts";
 import type { CommitHeader, WalHeader } from "./wal-format.ts";

@@ -1,7 +1,6 @@
 /**
- * Validates the result of a job that converts records or merges files for an Iceberg table. The checks ensure that a result which adds
- * files also advances an offset or replaces a file. So `draft.ts` can recognize a result that is already committed, and rejects it the
- * second time.
+ * Validates the result of a job that converts records or merges files for an Iceberg table. A result that adds files must also advance an
+ * offset or replace a file. That rule lets `draft.ts` recognize a result that is already committed, and reject it the second time.
  */
 import { parseFileName } from "../files/file-names.ts";
 import type { ConvertJob, JobResult, MergeJob, TableJob } from "../jobs/table-job.ts";

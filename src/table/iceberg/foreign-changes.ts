@@ -1,6 +1,6 @@
 /**
- * Detects changes that other engines, such as Spark, have made to an Iceberg table and after which Weir must stop writing to it. Each one
- * throws the Trouble "table-changed-outside". Other engines may merge files, expire snapshots, add optional columns, and add or delete
+ * Detects when another engine, such as Spark, has changed an Iceberg table so that Weir must stop writing to it. The checks then throw an
+ * error with the code "table-changed-outside". Other engines may merge files, expire snapshots, add optional columns, and add or delete
  * rows.
  */
 import { isObject } from "../../base/text/json.ts";
@@ -66,7 +66,8 @@ export function checkSchema(metadata: TableMetadata): TableSchema {
   const schema = checkType({ ...current, type: "struct" }, "", new Set(), 0) as TableSchema;
   for (const name of [...FIRST_SCHEMA.fields.map((field) => field.name), KAFKA_TYPED_KEY]) {
     const [field, first] = [findColumn(schema, name), findColumn(FIRST_SCHEMA, name)];
-    // A column that was dropped and added again has another id, and is null in the earlier rows.
+    // The column must have the same id in all schema versions. If it was dropped and added again, it has a new id, and is null in the
+    // earlier rows.
     const hasItsId = metadata.schemas.every((earlier) => (findColumn(earlier, name) ?? field)?.id === field?.id);
     if (hasItsId && (first === undefined || (field !== undefined && isAlike(field.type, first.type)))) continue;
     throw changedOutside(`another engine has removed, renamed or changed the table's column ${name}`, "undo that change");

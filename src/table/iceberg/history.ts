@@ -27,7 +27,10 @@ export const MAX_MAINTAINED_SNAPSHOTS = 10_000;
  * The maximum number of snapshots that one commit expires in a catalog that maintains its tables itself. Each expiry is a separate update.
  */
 const MAX_MAINTAINED_EXPIRIES = 100;
-/** The minimum time for which the files of a replaced snapshot are kept. The result of a job that has run for longer may be rejected. */
+/**
+ * The minimum time for which the files of a replaced snapshot are kept. If a table job runs for longer than this, its result may be
+ * rejected.
+ */
 export const MIN_KEPT_MS = 5 * 60_000;
 /**
  * A snapshot can expire while queries or jobs still need its files. The time for which they are needed is divided into this many spans. One
@@ -91,8 +94,9 @@ export function planExpiry(history: History, historyMs: number, earliestMs: numb
   const { metadata, progress, ancestors } = history;
   const named = new Set(Object.values(metadata.refs).map((ref) => ref["snapshot-id"]));
   const onMain = new Set(ancestors);
-  // Finds Weir's own snapshots that are neither ancestors of the main snapshot nor named by a tag or branch. Such a snapshot had a tag when
-  // the snapshots around it expired, or another engine has expired a later one. Snapshots of other engines are left to those engines.
+  // Matches Weir's own snapshots that are neither ancestors of the main snapshot nor named by a tag or branch. A snapshot can end up like
+  // that in two ways: it had a tag while the snapshots around it expired, or another engine has expired a later snapshot. Snapshots of
+  // other engines are left to those engines.
   const isUnreferenced = (each: Snapshot) =>
     !onMain.has(each) && !named.has(each["snapshot-id"]) && isOwnList(history, each["manifest-list"]);
   const areUnreferencedOld = ancestors[0] !== undefined && earliestMs - getCommitMs(ancestors[0]) >= historyMs;
@@ -120,8 +124,8 @@ export function planExpiry(history: History, historyMs: number, earliestMs: numb
   }
 
   const needed = Math.min(kept[0]?.sequenceNumber ?? Infinity, ancestors[oldest]?.["sequence-number"] ?? 0);
-  // A job that began before the table's first snapshot names its files with the sequence number 0. While such a job may still run, the
-  // floor stays at 0. So those uncommitted files are not deleted as unused.
+  // A job that began before the table's first snapshot names its files with the sequence number 0. Unused files with a number below `floor`
+  // may be deleted. So `floor` stays at 0 while such a job may still be running, which protects its uncommitted files.
   const hasFirstJobs = needed === 1 && (kept.length > 0 || isNeeded(getCommitMs(ancestors[oldest]!)));
   const floor = Math.max(progress.floor, hasFirstJobs ? 0 : needed);
   const isPassed = (sequenceNumber: number) => sequenceNumber > progress.floor && sequenceNumber <= floor;

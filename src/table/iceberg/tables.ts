@@ -1,8 +1,8 @@
 /**
  * The interface by which a broker commits to Iceberg tables, in terms of offsets and files. It hides snapshots, manifests and their expiry.
  *
- * Each method rejects with a Trouble. If it is not retryable, the table must stop, and the Trouble has the remedy. After a rejected change
- * the outcome is unknown, so the caller loads the table again.
+ * The methods reject with a `Trouble` error. If the error is not retryable, the table must stop, and the error says how to fix the problem.
+ * When a change fails, it may have been applied anyway, so the caller loads the table again.
  */
 import type { TableMode, TopicTable } from "../../config/tables/table-config.ts";
 import type { OffsetGap } from "../../protocol/tables/table-report.ts";
@@ -18,8 +18,8 @@ import type { KeyHistory } from "../rows/key-history.ts";
  * A job of an upsert table uses this to tell two cases apart. If records were compacted before the table began to read them, no harm is
  * done. But if compaction has overtaken the table, it may have removed a tombstone that the table needs.
  *
- * An append table stores this mark only while its own offset is below `endOffset`. It then keeps the compaction that had happened by `atMs`
- * from being reported as a new gap in the table.
+ * An append table stores this value only while its own offset is below `endOffset`. It then knows that the compaction up to `atMs` is old,
+ * and does not report it as a new gap in the table.
  */
 export type CompactionMark = readonly [endOffset: number, atMs: number];
 
@@ -40,8 +40,8 @@ export interface TableVersion extends TablePlace {
   /** The topic and the mode of the table. This is undefined if Weir has not created the table. `schema` then has no fields. */
   readonly origin: TableOrigin | undefined;
   /**
-   * Set if the table has stopped for good, because its offset in some partition was beyond the end of that partition's log. It is the error
-   * message that describes this.
+   * An error message that is set if the table has stopped for good. That happens when the table's offset in some partition is beyond the
+   * end of that partition's log.
    */
   readonly aheadOfLog?: string | undefined;
   readonly schema: TableSchema;
@@ -51,7 +51,10 @@ export interface TableVersion extends TablePlace {
    * a snapshot uses it.
    */
   readonly floor: number;
-  /** For each partition, the offset below which the table has all records. A missing partition has never been converted. */
+  /**
+   * For each partition, the offset below which the table has all records. A partition has no entry if none of its records was ever
+   * converted to rows.
+   */
   readonly offsets: ReadonlyMap<number, number>;
   /** The most recent ranges of offsets that the topic had deleted or compacted before they reached the table. */
   readonly gaps: readonly OffsetGap[];
@@ -68,7 +71,10 @@ export interface TableVersion extends TablePlace {
   readonly keys?: KeyHistory | undefined;
   /** The number of values that were ever written as null because their columns could not hold them. */
   readonly unfitValues?: number | undefined;
-  /** The totals of the current snapshot. Only `errorRows` counts all error rows that were ever written, including removed ones. */
+  /**
+   * The totals of the current snapshot. `errorRows` is the exception: it counts all error rows that were ever written, including removed
+   * ones.
+   */
   readonly totals: Readonly<Record<"rows" | "deletedRows" | "files" | "bytes" | "errorRows", number>>;
 }
 
@@ -87,8 +93,8 @@ export interface TableChange {
   readonly unfitValues?: number | undefined;
   readonly keys?: KeyHistory | undefined;
   /**
-   * How far log compaction had progressed in the partitions of `offsets`. If a partition is in `offsets` but not in this map, the table's
-   * stored value for it is removed.
+   * How far log compaction had progressed in each partition that this change advances. If a partition is in `offsets` but not in this map,
+   * the table forgets its stored compaction progress.
    */
   readonly marks?: ReadonlyMap<number, CompactionMark> | undefined;
   /** With this change, the table has all offsets that were uploaded before this wall time. */
@@ -105,13 +111,13 @@ export type OpenFile = Pick<DataFile, "path" | "content" | "partition" | "rowCou
 };
 
 export interface Tables {
-  /** `identity` names the catalog, and `maintains` says whether it merges and deletes files itself. See `Catalog`. */
+  /** `identity` names the Iceberg catalog. `maintains` says whether the catalog merges and deletes files itself. See `Catalog`. */
   readonly identity: string;
   readonly maintains: boolean;
   /** Loads a table without reading a manifest. */
   load(name: string): Promise<TableVersion | undefined>;
   create(name: string, origin: TableOrigin, schema: TableSchema): Promise<TableVersion | "exists">;
-  /** Returns true if it is known without a request that `version` must be reloaded, for example because its credentials expire soon. */
+  /** Returns true if `version` is already known to need reloading, for example because its credentials expire soon. It makes no request. */
   isStale(version: TableVersion): boolean;
   /**
    * Lists the replaceable files, oldest first. In an append table these are Weir's files below FULL_FILE_BYTES, and in other tables all
@@ -127,13 +133,14 @@ export interface Tables {
    * Transfers the table to a new topic that replaces its former one, after an undeletion or the resync of a cluster link. The two topics
    * have the same records up to `endOffsets`.
    *
-   * A table offset beyond `endOffsets` is lowered to it. That duplicates no rows, because the table has none at those offsets. After an
-   * undeletion, the table's offset can be higher only because it followed the log start offset past records that were never uploaded. A
-   * resync has checked the log itself.
+   * If the table's offset in a partition is beyond `endOffsets`, it is lowered to that end. No rows are duplicated, because the table has
+   * none at the offsets in between. After an undeletion, those offsets belong to records that were never uploaded: the table has only
+   * followed the log start offset past them. In a resync, the resync itself has checked the log.
    */
   adopt(version: TableVersion, topicId: string, endOffsets: readonly number[]): Promise<TableVersion | "conflict">;
   /**
-   * Stores permanently in the table that it has offsets which its topic's log lacked. `finding` is the message that names those offsets.
+   * Permanently marks the table as being ahead of its topic: it has offsets that the topic's log lacked. `finding` is the message that
+   * names those offsets.
    */
   markAhead(version: TableVersion, finding: string): Promise<TableVersion | "conflict">;
   /**

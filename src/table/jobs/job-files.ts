@@ -49,8 +49,8 @@ export class JobFiles {
   };
 
   /**
-   * Validates the worker's outcome, uploads its new files, and returns which files the table gains and loses. `merged` has the indexes,
-   * among the job's files, of those that a merge has replaced.
+   * Validates the worker's outcome, uploads its new files, and returns which files the table gains and loses. `merged` lists the files that
+   * a merge has replaced, as indexes into the job's files.
    */
   async settle(
     worker: WorkerProcess,

@@ -11,7 +11,7 @@ const [FIRST_SURROGATE, LAST_SURROGATE, LAST_CODE_POINT] = [0xd800, 0xdfff, 0x10
 
 export interface Bounds {
   readonly lower: Buffer;
-  /** The upper bound. It is undefined if no value within the length limit is at least as great as the maximum. */
+  /** The upper bound. It is undefined if every value within the length limit is less than the column's maximum. */
   readonly upper: Buffer | undefined;
 }
 

@@ -53,8 +53,8 @@ export class Reading {
    */
   readonly notes: TopFields;
   /**
-   * The extended table schema that records of this schema need. It is undefined if the table already has all their columns. Only then may
-   * `read` be called.
+   * The table's schema, extended by the columns that these records need. It is undefined if the table already has all those columns. `read`
+   * may be called only if it is undefined.
    */
   readonly wanted: TableSchema | undefined;
   /** Whether the schema's name ends in ".Value", as the names of Debezium's schemas for table rows do. */
@@ -215,7 +215,8 @@ function listColumns(row: Shape | undefined): readonly Shape[] {
 }
 
 /**
- * Whether a record's field must not have this column name. The whole prefix `_kafka_` is reserved, so that a later release can add columns.
+ * Whether this column name is reserved, so that a record's field may not use it. The whole prefix `_kafka_` is reserved, so that a later
+ * release can add columns.
  */
 function isReserved(name: string): boolean {
   return isMetadataColumn(name) || (foldName(name).startsWith(KAFKA_PREFIX) && !name.endsWith("_"));

@@ -1,6 +1,6 @@
 /**
- * Runs at a zone proxy, and forwards the requests of one client connection to one leader (a lane). Their bodies travel through temporary
- * objects in a bucket. The requests keep the client's order, even if a later body is stored first. No request is sent twice.
+ * A lane is a zone proxy's path from one client connection to one leader. This file forwards a lane's requests. Their bodies travel through
+ * temporary objects in a bucket. The requests keep the client's order, even if a later body is stored first. No request is sent twice.
  */
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import { PARCEL_DEADLINE_MS, type ParcelPlace } from "../parcels/parcel-place.ts";
@@ -34,7 +34,7 @@ export type AskOutcome = Uint8Array | "not-sent" | "unknown";
 
 export type LaneEnd = "client" | "link" | "owner" | "timeout";
 
-/** The connection from a zone proxy to a leader, as one relayed client connection (lane) uses it. */
+/** A zone proxy's connection to a leader. This interface is what one relayed client connection (a lane) needs of it. */
 export interface LaneCarrier {
   /** Resolves when the connection to the leader is open, or when opening it has failed. */
   readonly whenSettled: Promise<void>;
@@ -97,7 +97,7 @@ export class RelayLane {
     return outcome;
   }
 
-  /** Makes the Fetch that waits at the leader return now. */
+  /** Tells the leader to respond now to a Fetch that is waiting there for records. */
   endWait(): void {
     this.#queueTail = this.#queueTail.then(() => {
       if (this.#sent.size > 0) this.#carrier.send({ type: "wake" });

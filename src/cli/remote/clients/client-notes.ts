@@ -11,7 +11,7 @@ import { counted } from "../../output.ts";
 import { nameApplications } from "../client-text.ts";
 
 export interface TopicWriters {
-  /** The applications that have written in the last hour. Null if the server does not report them. */
+  /** The applications that have written to the topic in the last hour. Null if the server does not report applications. */
   readonly writers: readonly Pick<Application, "principal" | "clientId" | "addresses">[] | null;
   /**
    * The node ids of the brokers whose list of applications is missing or incomplete. `writers` may lack applications that use those

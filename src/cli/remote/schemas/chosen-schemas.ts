@@ -14,8 +14,8 @@ export type ChoiceFlags = Readonly<Partial<Record<`${RecordPart}${"Schema" | "Me
 
 /**
  * Runs `consume` with a decoder for the schemas that the options choose. The schemas are read before any record. A topic can mix types, so
- * a record that does not fit is printed raw, and `consume` goes on. The command then fails at its end, because its reader has not received
- * the JSON that it expects. Rejects with a Trouble.
+ * a record that does not fit its schema is printed raw, and `consume` goes on. The command then fails at the end, because whoever reads its
+ * output has not received the expected JSON. Rejects with a Trouble.
  */
 export async function withChosenSchemas<Result>(
   session: BrokerSession,

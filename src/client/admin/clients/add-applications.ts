@@ -34,9 +34,8 @@ export interface Application extends ApplicationFields {
 }
 
 /**
- * Weir's own CLI and console are normally hidden from the list of applications, even if they got errors. Those are mostly typing mistakes
- * that the user has already seen. They are listed if they got an error from one of these APIs. Null stands for an error outside any
- * request.
+ * An error from one of these APIs makes Weir's own CLI or console appear in the list of applications. Null stands for an error outside any
+ * request. Their other errors do not, because those are mostly typing mistakes that the user has already seen.
  */
 const APIS_OF_APPLICATIONS: readonly (string | null)[] = ["Produce", "SaslHandshake", "SaslAuthenticate", null];
 
@@ -68,8 +67,9 @@ export function addApplications(reported: readonly ApplicationFields[], nowMs: n
 }
 
 /**
- * Adds a reason and a remedy to those transaction errors of an application that the reporting broker could not explain. They are taken from
- * `aborts`, the transaction aborts that the coordinators have reported, by transactional id and producer epoch.
+ * Adds a reason and a remedy to an application's transaction errors that the reporting broker could not explain. `aborts` has the
+ * transaction aborts that the coordinators have reported. An error gets the explanation of the abort with the same transactional id and
+ * producer epoch.
  */
 export function explainByAborts(application: ApplicationFields, aborts: readonly AbortFields[]): ApplicationFields {
   const errors = application.errors.map(({ unexplainedEpoch, ...error }) => {

@@ -47,8 +47,9 @@ export function shortenFindings<Found extends Attention>(
     const more = all.length - kept.length + (omitted.get(code) ?? 0);
     if (more === 0) return kept;
     const message = `And ${showCount(more)} more of these ${what}.`;
-    // The summary gets the severity of the most severe finding that it replaces. If only the brokers have left findings out, their severity
-    // is unknown, and that of the last one shown is used. That is an upper bound, because brokers send the most severe first.
+    // The summary gets the severity of the most severe finding that it stands for. If all omitted findings were dropped by the brokers,
+    // their severities are unknown. The summary then gets the severity of the last finding shown. That is an upper bound, because brokers
+    // send the most severe findings first.
     const { severity = "info" } = sorted[shown] ?? kept.at(-1) ?? {};
     return [...kept, { severity, code: `${code}-more`, message, remedy, broker: null }];
   });

@@ -11,10 +11,7 @@ import type { ConnectSettings } from "../../../config/security/connect-settings.
 import { loadTrusted } from "../../../security/certificates.ts";
 
 const WORKER_TIMEOUT_MS = 5000;
-/**
- * The time limit for trying one Kafka Connect worker after the other. If an attempt fails later than this after the first one began, no
- * further worker is tried.
- */
+/** If a Kafka Connect worker fails, the request is tried at the next worker, but only within this time after the first attempt began. */
 const FAILOVER_MS = 9000;
 /** The maximum size of a response, which is parsed on the broker's event loop. */
 const MAX_RESPONSE_MIB = 16;

@@ -16,8 +16,8 @@ export const hasFailure = ({ status }: RawConnector): boolean =>
   [status.connector, ...status.tasks].some(({ state }) => state === "FAILED");
 
 /**
- * Returns the consumer group of a sink connector. The name needs no check for secrets, because it is shown only if the cluster has such a
- * group.
+ * Returns the consumer group of a sink connector. The name comes from the connector's settings, but needs no check for secrets. It is shown
+ * only if the cluster really has a group of that name.
  */
 function findGroup({ name, status, info }: RawConnector): string | undefined {
   return status.type === "sink" ? (info.config["consumer.override.group.id"]?.trim() ?? `connect-${name}`) : undefined;

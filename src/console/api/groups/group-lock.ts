@@ -34,8 +34,8 @@ export async function tryWithLock<Result>(kafka: KafkaClient, groupId: string, w
     await heartbeat(LEAVE)
       .then(() => deleteGroup(kafka, groupId))
       .catch((error: unknown) => {
-        // A failure to release the lock is ignored. The member of the lock's consumer group then expires by its session timeout, and the
-        // empty group expires later.
+        // A failure to release the lock is ignored. The lock is a membership in a consumer group, so it ends by the session timeout anyway.
+        // The empty group expires later.
         if (!(error instanceof Trouble)) throw error;
       });
   }

@@ -54,8 +54,8 @@ export async function changeAcls(
   const before = await filterInSlices(startListing(scope.services), present, (acl) => mayDecideLoss(acl, changed));
   const after = kind === "add" ? [...before, ...changed] : before.filter((acl) => !changed.some((gone) => matchesAcl(gone, acl)));
   const settings = readAuthorizerSettings(scope.services.config);
-  // `ownLoss` warns users that the change takes permissions from themselves. It is "none" for a tenant's administrator, from whom no ACL
-  // can remove a permission.
+  // `ownLoss` warns the user if the change would take away the user's own permissions. It is "none" for a tenant's administrator, because
+  // no ACL can take a permission from an administrator.
   const ownLoss =
     settings === undefined || tenants.length > 0 ? "none" : findOwnLoss(toWho(scope.user), settings, { before, after, changed });
   const warnings = (kind === "add" ? changed : [])

@@ -1,10 +1,11 @@
 /**
  * Scans one partition for a read over HTTP, in either direction. Every record up to the offset `scanned` has been examined. `found` holds
- * the matching records that are not in the response yet. `position`, where the next read continues, lies before those. So no record is lost
- * or repeated, wherever the read stops.
+ * the matching records that are not in the response yet. The next read continues at `position`, which lies before the records in `found`.
+ * So no record is lost or repeated, wherever the read stops.
  *
  * Kafka's protocol reads only forwards. To go backwards, the scan fetches a window, which is a range of offsets that ends at `scanned`. If
- * one Fetch response does not cover the window, it is discarded, and a smaller window is fetched. A window of one offset always fits.
+ * one Fetch response does not cover the window, the response is discarded, and a smaller window is fetched. A window of one offset always
+ * fits.
  */
 
 import { countBigRecords, type Gaps } from "../../../base/collections/offset-gaps.ts";
@@ -147,8 +148,8 @@ export class PartitionScan {
     const window = batches.filter(({ baseOffset }) => baseOffset < this.#scanned);
     const offsets = Number(this.#scanned - earlierOf(fetchOffset, window[0]?.baseOffset ?? fetchOffset));
     const bytes = window.reduce((sum, batch) => sum + batch.bytes.length, 1);
-    // `growth` is the factor by which the next range of offsets may be larger than this one. It leaves room in the Fetch for one average
-    // batch, because that range may begin inside a batch, which is then fetched whole.
+    // `growth` is the factor by which the next window of offsets may be larger than this one. The Fetch must keep room for one extra batch
+    // of average size, because the window may begin inside a batch, which is then fetched whole.
     const growth = (WINDOW_SHARE * (roomBytes - bytes / Math.max(1, window.length))) / bytes;
     this.#windowOffsets = Math.max(1, Math.floor(offsets * (this.#rules.filter === undefined ? Math.min(WINDOW_GROWTH, growth) : growth)));
     if (await this.#scanBatches(window.reverse())) this.#moveTo(fetchOffset);
@@ -176,8 +177,8 @@ export class PartitionScan {
     const { isBackwards, skipped, scanned, slices, isSpent, expand } = this.#rules;
     const getFarEnd = (batch: FetchedBatch): bigint => (isBackwards ? batch.baseOffset : batch.nextOffset);
     let bytesBefore = scanned.bytes;
-    // Batches below this index are not offered to the background search job, which skips batches without a match. The index moves ahead
-    // each time that the job skips nothing. Otherwise, with frequent matches, both the job and this loop would examine every batch.
+    // The background search job skips batches without a match. It is offered only the batches from this index on. Whenever the job skips
+    // nothing, the index moves ahead. Otherwise, if matches are frequent, both the job and this loop would examine every batch.
     let skimsFrom = 0;
     for (let at = 0; at < batches.length; at++) {
       const batch = batches[at]!;
@@ -247,8 +248,8 @@ export class PartitionScan {
     const mayBeKey = filter === undefined || (decodes && decodesAll) ? undefined : tryMakeKeyTest(filter, batch, decodes);
     for (let index = first; index !== end; index += step) {
       if (mayBeKey !== undefined && this.#waiting.length === 0) {
-        // In a search by key, `findKey` skips up to KEYS_IN_A_RUN records whose keys cannot match. It never skips the last record of that
-        // run. The code below must see that record, so that it can yield to the event loop and advance the scan's position.
+        // In a search by key, `findKey` skips records whose keys cannot match, in runs of up to KEYS_IN_A_RUN. It never skips the last
+        // record of a run. The code below needs that record to advance the scan's position, and to yield to the event loop.
         const found = batch.findKey(index, index + step * (Math.min(KEYS_IN_A_RUN, Math.abs(end - index)) - 1), mayBeKey);
         scanned.records += Math.abs(found - index);
         index = found;

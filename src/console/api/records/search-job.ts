@@ -31,7 +31,7 @@ export interface SearchTools {
 export interface Skimmed {
   readonly batches: number;
   readonly records: number;
-  /** The number of decompressed bytes. */
+  /** The decompressed size of the batches without a match. */
   readonly contentBytes: number;
 }
 

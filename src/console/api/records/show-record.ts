@@ -37,7 +37,8 @@ export function showRecord(record: ConsumedRecord, isCut: boolean, decoded?: Dec
 
 function showDecoded(record: ConsumedRecord, part: RecordPart, decoded: Decoded, maxBytes: number): DecodedPart | undefined {
   if (decoded.kind === "plain") return undefined;
-  // Schema id 0 is not reported as a problem, because a small 64-bit number also begins with five zero bytes.
+  // Schema id 0 is not reported as a problem. It is encoded as five zero bytes, and a plain 64-bit number with a small value begins the
+  // same way.
   if (decoded.kind === "problem" && decoded.id === 0) return undefined;
   const { chosen } = decoded;
   const named = chosen && { subject: chosen.subject, version: chosen.version, message: chosen.message };

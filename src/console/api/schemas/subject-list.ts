@@ -32,8 +32,9 @@ async function listNames(scope: UserScope, { topic, deleted }: SubjectQuery): Pr
 }
 
 /**
- * Lists the schema registry subjects of a tenant's topic. They may be stored in the tenant's schema context or in the default context. They
- * are returned as TOPIC-key and TOPIC-value, where TOPIC includes the tenant's prefix. The registry resolves those names for both contexts.
+ * Lists the schema registry subjects of a tenant's topic. The subjects may be stored in the tenant's schema context or in the default
+ * context. Either way, they are returned as TOPIC-key and TOPIC-value, where TOPIC includes the tenant's prefix. The registry finds a
+ * subject by that name in both contexts.
  */
 async function listOfTenantTopic(scope: UserScope, query: SubjectQuery, topic: string): Promise<string[]> {
   const permissions = makePermissions(scope);
@@ -62,7 +63,7 @@ export async function listSubjects(scope: UserScope, query: SubjectQuery): Promi
   const rows = items.filter(({ subject }) => !/^\.{0,2}$/.test(subject));
   const permissions = makePermissions(scope);
   await forEachAtOnce(rows, ROWS_AT_ONCE, async (row) => {
-    // The permission is checked first, because a denial would add a line to the audit log.
+    // Check the permission before asking the registry. If the registry denied the read, that would add a line to the audit log.
     const latest = permissions.may("read", row.subject)
       ? await unlessRefused(registry.readVersion(row.subject, "latest", query.deleted === "true"), 403, 404)
       : undefined;

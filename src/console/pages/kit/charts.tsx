@@ -16,7 +16,7 @@ interface TimeChartProps {
   timesMs: readonly number[];
   /** The lines of the chart, at most four. */
   series: readonly { readonly label: string; readonly values: Values }[];
-  /** For each point in time, whether its values are incomplete, so that the true ones may be higher. Such points are dashed. */
+  /** For each point in time, whether its data is incomplete. The true values may then be higher, and the point is drawn dashed. */
   isPartial?: readonly boolean[];
   /** The note below the chart that explains why some values are incomplete. */
   partialNote?: string;

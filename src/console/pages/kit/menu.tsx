@@ -13,7 +13,7 @@ interface MenuProps {
   icon: IconName;
   /** The button shows only its icon. The label is then its tooltip, and its name for screen readers. */
   hideLabel?: boolean;
-  /** A field in the menu differs from its default, so the button is highlighted. */
+  /** True if a field in the menu differs from its default. The menu's button is then highlighted. */
   isSet?: boolean;
   /** Buttons, links and fields. They exist only while the menu is open, so a dialog that they open belongs outside the menu. */
   children: ComponentChildren;

@@ -37,7 +37,7 @@ function findMaxItems(checker: Checker, writer: Writer): number {
 
 function* checkItems(checker: Checker, writer: Writer, reader: SchemaNode, maxItems: number): Generator<Finding> {
   const [writerLength, readerLength] = [getTupleLength(writer), reader.prefixItems?.length ?? 0];
-  // The loop ends with the first index beyond the `prefixItems` of both schemas. All further items have the same schemas as that one.
+  // The last index checked is the first one beyond the `prefixItems` of both schemas. All later items have the same schemas as that item.
   for (let index = 0; index <= Math.max(writerLength, readerLength) && index < maxItems; index++) {
     const schema = reader.prefixItems?.[index] ?? reader.items;
     if (!schema) return;
@@ -92,8 +92,8 @@ function meetsContains(checker: Checker, writer: Writer, reader: SchemaNode, max
 }
 
 /**
- * Whether `unevaluatedItems` in the writer's schema is at least as strict as in the reader's schema. It must apply to every array item that
- * the reader's keyword applies to, and allow only values that the reader's accepts.
+ * Whether `unevaluatedItems` is at least as strict in the writer's schema as in the reader's. For that, the writer's keyword must cover
+ * every array item that the reader's keyword covers. It must also allow only values that the reader's keyword allows.
  */
 function leavesSameItems(checker: Checker, writer: Writer, reader: SchemaNode, closed: SchemaNode): boolean {
   const { budget } = checker;

@@ -1,6 +1,7 @@
 /**
- * Validates a produced Protobuf value without building it. It rejects what Protobuf's parsers reject, and a field with the wrong wire type,
- * which they would drop. Unlike `check-wire.ts`, it has no limits for JSON, and does not open an Any.
+ * Validates a produced Protobuf value without building a message object. It rejects everything that Protobuf's parsers reject. It also
+ * rejects a field with the wrong wire type, which those parsers would silently drop. Unlike `check-wire.ts`, it does not apply the limits
+ * for conversion to JSON, and does not look inside a google.protobuf.Any.
  */
 import type { DescMessage, Registry } from "@bufbuild/protobuf";
 import { WireType } from "@bufbuild/protobuf/wire";
@@ -27,7 +28,8 @@ interface Fields {
 }
 
 export function makeProtobufCheck(schema: LinkedSchema): ValueCheck {
-  // The message indexes of the previous value, and the validators for them. Most values have the same indexes as the one before.
+  // A value begins with message indexes, which identify its message type in the schema. Most values have the same indexes as the previous
+  // value, so the last indexes and their validators are cached.
   let indexes = NO_BYTES;
   let walks: readonly Walk[] = [];
   return (bytes, start, end) => {

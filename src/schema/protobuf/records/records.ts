@@ -99,9 +99,9 @@ export function countUnknownFields(schema: LinkedSchema, message: MessageType, b
 }
 
 /**
- * Checks bytes without message indexes against a message type that the user has chosen. Unknown fields are allowed, because a newer version
- * of the message has more fields. But much unrelated data also parses as a message with unknown fields. Throws a SchemaError if the bytes
- * are more likely such data.
+ * Checks a record against a message type that the user has chosen. `bytes` is plain Protobuf, without the message indexes of Confluent's
+ * wire format. Unknown fields are allowed, because a newer version of the message may have more fields. But unrelated data often parses as
+ * a message with unknown fields too. Throws a SchemaError if the bytes look like unrelated data.
  */
 export function checkChosenMessage(schema: LinkedSchema, message: MessageType, bytes: Uint8Array): void {
   const walk = (each: MessageType) => useLibrary(schema, each, (type, registry) => checkWire(type, bytes, registry));
@@ -172,8 +172,8 @@ export function useLibrary<Result>(
     (cause) => {
       if (!cause.includes("call stack"))
         return new SchemaError(`The record does not fit the schema: ${clip(cause.replace(/\s+/g, " ").replace(/\.$/, ""), 300)}.`);
-      // The library has overflowed the stack while it prepared all reachable types by recursion. Its registry is discarded, because it
-      // would keep the half-prepared types and then skip their fields.
+      // The Protobuf library prepares all reachable message types by recursion, and has overflowed the stack. Discard its type registry.
+      // Otherwise it would keep the half-prepared types, and skip their fields in later records.
       registries.delete(schema);
       return new SchemaError("The record cannot be converted, because the chain of its message types is too long.");
     },

@@ -36,8 +36,8 @@ export function escapeBytes(bytes: Uint8Array): string {
 }
 
 /**
- * Returns the text as a quoted .proto string. Letters of any script stay unescaped. The unescaped characters are fixed ranges, because
- * Unicode's categories change with the version of the runtime.
+ * Returns the text as a quoted .proto string. Letters of any script stay unescaped. The regular expression uses fixed ranges instead of
+ * Unicode categories, because the categories change with the version of the runtime.
  */
 export function quote(text: string): string {
   const escaped = text.replace(/[^ -~\u00a0-\u2027\u202f-\u2065\u206a-\ufefe\uff00-\uffff]|["\\]/g, (letter) =>

@@ -139,8 +139,8 @@ class OAuthLogin implements Login {
   }
 
   /**
-   * Requests an OAuth token, and reports the outcome to `credentialWatch`. A failure is reported only if an earlier token exists. Without
-   * one, every catalog request fails with the error anyway.
+   * Requests an OAuth token, and reports the outcome to `credentialWatch`. A failure is reported only if there is an earlier token. With no
+   * token at all, every catalog request fails and shows the error anyway.
    */
   async #askAndReport(): Promise<Token> {
     const { clock, credentialWatch } = this.#parts;

@@ -8,7 +8,7 @@ import { parseFileName } from "../../files/file-names.ts";
 import type { ManifestEntry } from "./manifest-format.ts";
 
 /**
- * Stands for the age of a data file that is unknown. It is a time so far in the future that the table's retention never removes the file.
+ * The time that is used for a data file whose age is unknown. It is so far in the future that the table's retention never removes the file.
  */
 export const NEVER_MS = Number.MAX_SAFE_INTEGER;
 
@@ -17,8 +17,8 @@ const IDS_PER_MS = 100n;
 const FIRST_PLAUSIBLE_MS = Date.UTC(2011, 0);
 const LAST_ID_MS = Date.UTC(4000, 0);
 /**
- * One minute, as a difference of snapshot ids. If the clock is behind the time in the last id by less than this, the new id is the last id
- * plus one, so that ids keep rising.
+ * Snapshot ids encode the commit time, and this is the distance between two ids that are one minute apart. If the clock is less than a
+ * minute behind the last id, the new id is the last id plus one, so that ids keep rising.
  */
 const SMALL_STEP = 60_000n * IDS_PER_MS;
 

@@ -5,8 +5,8 @@ import { type FieldShape, optional, type RecordShape, required, type Shape } fro
 
 export const Status = { existing: 0, added: 1, deleted: 2 } as const;
 /**
- * The content types of a file in an Iceberg table. A whole manifest has only one of the first two. For a manifest, `deletes` covers both
- * position and equality deletes.
+ * The content types of files in an Iceberg table. A manifest has a content type too, but only `rows` or `deletes`. For a manifest,
+ * `deletes` covers both position and equality deletes.
  */
 export const Content = { rows: 0, deletes: 1, equalityDeletes: 2 } as const;
 
