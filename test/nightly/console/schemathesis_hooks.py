@@ -26,6 +26,8 @@ BEYOND_SCHEMA = {
     "invalid-tombstone": "the parameter needs an empty body",
     "invalid-sequence": "the two headers need each other, and a partition",
     "tenant-admin-invalid": "an administrator is a user or a group of no other tenant, and only a present one can be removed",
+    "tenant-pattern-invalid": "a group or client belongs to one tenant, has a star only at its end, and only a present one can be removed",
+    "invalid-silence": "each scope has other codes, and the silences of a later release may have codes that this one lacks",
     "tenant-unchanged": "a change must name a limit or an administrator",
     "link-request-invalid": "the pattern .* is taken for a regular expression, and all patterns together have a limit",
 }

@@ -38,7 +38,7 @@ export const FindingList = pageOf(Finding)
 export type FindingList = z.infer<typeof FindingList>;
 
 export const Silence = z
-  .object({
+  .strictObject({
     code: z.string().max(100).openapi({ description: "The code of the finding.", example: "group-stuck" }),
     scope: z.enum(["group", "application"]),
     name: z

@@ -145,6 +145,7 @@ test.each([
   ["usage", 400],
   ["link-has-topics", 409],
   ["source-login-refused", 409],
+  ["tenant-unknown", 409],
   ["link-controller-silent", 503],
   ["store-unavailable", 503],
 ])("the refusal %s has the status %d, and keeps its remedy", async (code, status) => {
