@@ -35,12 +35,14 @@ const SHARED_STEPS: readonly Step[] = [
   buildFirst((z) => z.string().regex(/./).max(1).refine(Boolean).openapi({})),
   buildFirst((z) => z.number().int().min(0).max(1)),
   buildFirst((z) => z.object({ first: z.enum(["first"]).optional().nullable().default(null) })),
+  () => import("../protocol/report-schemas.ts"),
   () => import("./api/api-router.ts"),
   () => import("../client/registry/answers.ts"),
   () => import("./api/records/record-schemas.ts"),
 ];
 
 const API_STEPS: readonly Step[] = [
+  () => import("../client/admin/result-schemas.ts"),
   () => import("./api/records/produce-schemas.ts"),
   () => import("./api/stats/stats-schemas.ts"),
   () => import("./api/cluster/cluster-schemas.ts"),
