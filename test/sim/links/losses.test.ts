@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 /** What a copy and its failover show when log compaction, retention or a lost WAL has removed something. */
 import { expect, test } from "bun:test";
 import { deleteRecords } from "../../../src/client/admin/topic-changes.ts";

@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 /** One of two clocks, a broker's or the bucket's, is eight days off: when something is written, or when it is looked at later. */
 
 import { expect, test } from "bun:test";

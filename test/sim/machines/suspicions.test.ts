@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 /** Who is suspected, who answers, and how long a suspect has. All times are virtual. */
 import { expect, test } from "bun:test";
 import { isOfLog } from "../world/store-rules.ts";

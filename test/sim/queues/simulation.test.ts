@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 /** Fixed seeds of the scenarios with share groups. `scripts/soak.ts --queues` runs fresh ones. */
 import { expect, test } from "bun:test";
 import { expectNothingFound } from "../expect-nothing-found.ts";

@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 /** Settings that Kafka accepts and describes, and the broker's own limit for a batch. */
 import { expect, test } from "bun:test";
 import { describeBrokerConfigs } from "../../../src/api/config-answers.ts";

@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 /** What a broker answers while it cannot rule out that it was taken over. `test/sim/machines/zombie.test.ts` has whole brokers. */
 import { describe, expect, test } from "bun:test";
 import { ANSWER_RULES, fenceHandlers } from "../../../src/api/fencing/answer-rules.ts";

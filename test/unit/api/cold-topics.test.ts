@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 /** Requests that name partitions which are not open. */
 import { expect, test } from "bun:test";
 import { Trouble } from "../../../src/base/trouble.ts";

@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 import { describe, expect, test } from "bun:test";
 import { REQUESTS, UNKNOWN_ID } from "../../support/every-request.ts";
 import { ApiHarness } from "../support/api-harness.ts";

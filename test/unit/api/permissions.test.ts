@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 /** What a client without permissions is told, for every API and version, beside the recorded answers of Apache Kafka 4.4. */
 import { describe, expect, test } from "bun:test";
 import type { ApiHandler } from "../../../src/api/handler.ts";

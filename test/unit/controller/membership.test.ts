@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 /** Several brokers in one metadata log: the format that they need, who gets partitions, and how a broker gives them away and goes. */
 import { describe, expect, test } from "bun:test";
 import type { Trouble } from "../../../src/base/trouble.ts";

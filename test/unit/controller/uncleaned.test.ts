@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 /** The way back from log compaction in the metadata log: what is kept, for how long, and what a restored topic refers to. */
 import { expect, test } from "bun:test";
 import { countUncleanedReferences, describeReference, findReferences } from "../../../src/audit/references.ts";

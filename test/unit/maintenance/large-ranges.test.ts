@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 /** Large ranges are written once, and end up alone in their objects: a whole broker under the virtual clock. A range is large from 8 KiB on. */
 import { expect, test } from "bun:test";
 import { FORMAT_LEVELS } from "../../../src/metadata/cluster-format.ts";

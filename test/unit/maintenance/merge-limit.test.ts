@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 /** The limit that merging and log compaction share, and the metrics that show whether merging keeps up. Under the virtual clock. */
 import { describe, expect, test } from "bun:test";
 import { loadConfig } from "../../../src/config/load-config.ts";

@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 /** Compression that yields and catches up: a whole broker under the virtual clock, judged by its bucket and by what its clients read. */
 import { expect, test } from "bun:test";
 import type { Jobs } from "../../../src/base/jobs.ts";

@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 /** The table of a deleted topic, in a whole broker. It has rows that the topic has lost, so it cannot be built again. */
 import { expect, test } from "bun:test";
 import { UNDELETE_ID, UNDELETE_SOURCE } from "../../../src/config/fork-settings.ts";

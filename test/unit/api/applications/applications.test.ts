@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 import { describe, expect, spyOn, test } from "bun:test";
 import { MAX_APPLICATIONS, OTHER_CLIENTS } from "../../../../src/api/applications/applications.ts";
 import { MAX_EXAMINED_ERRORS } from "../../../../src/api/applications/error-subjects.ts";

@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 /** The causes of rejected batches, from the real handler to the operator's explanation. Each message is replaced on the way. */
 import { expect, test } from "bun:test";
 import { getErrorKind } from "../../../../src/api/applications/error-kinds.ts";

@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 /** A fetch that repeats gets the same bytes, at the same time, as one that is served in the ordinary way. */
 import { expect, spyOn, test } from "bun:test";
 import { MAX_KEPT_BYTES, REPEATS, RepeatedRequests, UNUSED_MS } from "../../../../src/api/fetch/repeated-requests.ts";

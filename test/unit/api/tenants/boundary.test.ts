@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 /**
  * Every API in every version, and each of Weir's own calls, as a member of the tenant `shop` with the names and ids of others. Two brokers
  * get the same requests (`twin-brokers.ts`). Equal answers show that no name, record or figure of others is in them.

@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 /** `auto:` with AWS's prices and the default window, under hours of commits. Both kinds of place are fakes. */
 import { expect, test } from "bun:test";
 import { AutoPreference } from "../../../../src/cluster/sides/auto-preference.ts";

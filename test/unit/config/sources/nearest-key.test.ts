@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 /** What counts as a typing mistake: every slip in a known key, and no key that real files hold. */
 import { describe, expect, test } from "bun:test";
 import { SETTINGS } from "../../../../src/config/settings.ts";

@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 import { expect, test } from "bun:test";
 import { listRunningFirst } from "../../../../src/group/lag/lag-order.ts";
 import { byUrgency } from "../../../../src/group/lag/watched-group.ts";

@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 import { expect, test } from "bun:test";
 import { declareLagMetrics } from "../../../../src/group/lag/lag-metrics.ts";
 import { GROUP_LAG_CALL } from "../../../../src/protocol/lag/lag-report.ts";

@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 import { expect, test } from "bun:test";
 import { judgeLag } from "../../../../src/client/admin/lag-attention.ts";
 import { findAll, Member, startWorld } from "./consumer-world.ts";

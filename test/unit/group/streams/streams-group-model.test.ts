@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 /** Random lives of a streams group, judged by what its members run. */
 import { expect, test } from "bun:test";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";

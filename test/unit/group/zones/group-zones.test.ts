@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 /** Groups in three zones, through the handlers: where a member's zone comes from, and when zones alone begin a rebalance. */
 import { describe, expect, test } from "bun:test";
 import { fromTaskLists, splitTaskId, toTaskLists } from "../../../../src/group/streams/tasks.ts";

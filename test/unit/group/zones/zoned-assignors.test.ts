@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 /** The assignors with zones, over seeded groups. Each result is held against the same assignor without zones, and against a search of all. */
 import { describe, expect, test } from "bun:test";
 import { type AssignorMember, assignRange, assignUniform } from "../../../../src/group/consumer/assignors.ts";

@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 import { expect, test } from "bun:test";
 import { BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
 import type { ColumnType, ListType, MapType, StructType } from "../../../../src/schema/columns/table-schema.ts";

@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 import { expect, test } from "bun:test";
 import { jsonFormat } from "../../../../src/schema/json/json-format.ts";
 import { MAX_INCOMPATIBILITIES } from "../../../../src/schema/limits.ts";

@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 import { expect, test } from "bun:test";
 import { Budget } from "../../../../src/schema/budget.ts";
 import { parseExactJson } from "../../../../src/schema/exact-json.ts";

@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 /** Damaged input of each kind. Only a SchemaError may be thrown, and whatever is accepted must come back. WEIR_FUZZ_SEED changes the seed. */
 import { expect, test } from "bun:test";
 import type { LinkedSchema } from "../../../../src/schema/protobuf/link/link.ts";

@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 /** The uploader: when it cuts, what it commits in which order, and what it does while the store or the metadata log say no. */
 import { expect, test } from "bun:test";
 import { Trouble } from "../../../../src/base/trouble.ts";

@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 /**
  * Three brokers disagree about who commits, are paused and killed, and lose answers of jobs and of the catalog. After each step a query must
  * return exactly the rows below the table's offsets, and in the end the table must be complete. `MODEL_SEEDS=N` runs more seeds.

@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 /** The hold in a whole broker under the virtual clock, with a real table whose store fails on demand. */
 import { expect, test } from "bun:test";
 import { TABLE_HOLDS } from "../../../../src/metadata/maps/table-holds.ts";

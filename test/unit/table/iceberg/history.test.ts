@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 import { expect, test } from "bun:test";
 import { MAX_MAINTAINED_SNAPSHOTS, MAX_SNAPSHOTS, MIN_KEPT_MS } from "../../../../src/table/iceberg/history.ts";
 import { HOUR, LATER, Lake, MINUTE, troubleOf } from "./lake.ts";

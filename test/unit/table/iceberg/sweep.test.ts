@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 import { describe, expect, test } from "bun:test";
 import { ROUND_FILES } from "../../../../src/table/iceberg/sweep.ts";
 import { FIRST_SCHEMA } from "../../../../src/table/rows/kafka-columns.ts";

@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 /** Two committers and their sweeps, with pauses of hours before any request, failures, lost answers and another engine. */
 import { expect, test } from "bun:test";
 import { ignoreTrouble, Trouble } from "../../../../src/base/trouble.ts";

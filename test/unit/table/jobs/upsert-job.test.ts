@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 import { expect, test } from "bun:test";
 import { loadParquetFiles } from "../../../../src/table/parquet/load-parquet.ts";
 import { SeededRandom } from "../../support/seeded-random.ts";
