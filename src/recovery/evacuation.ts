@@ -12,6 +12,7 @@
  *    next one that starts.
  *
  * An evacuation runs in a process of its own (`weir wal evacuate`), so a record that crashes the recovery crashes no serving broker.
+ * The exception is a partition with a large producer state, whose batches only its new leader replays (`partition/opening/stateless-tail.ts`).
  * During an outage of the object store the process releases the WAL, because its broker may be restarted. The evacuation then starts over.
  * After any other failure the process records in the metadata log that it gives up, so that the next attempt need not wait for a timeout.
  */

@@ -6,6 +6,9 @@
  * records are uploaded without a checkpoint, like most uploads of a running broker. The new leader loads the older checkpoint, and replays
  * the batches above it.
  *
+ * Producers that appear only in the WAL are not counted here. They take at most twice the size of their batches, and
+ * `recovery/evacuation-waves.ts` limits how many bytes of batches are handed over at once.
+ *
  * Neighbours: `hand-over.ts` calls this for each partition, and `log-loader.ts` opens the partitions whose state is small.
  */
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
