@@ -38,7 +38,6 @@ describe("Kafka's settings", () => {
         else expect([name, setting.kafkaDefault]).toEqual([name, kafkaDefault]);
       }
     },
-    300_000,
   );
 
   test("every meaning is of a setting that Kafka has, and every changed default says why", () => {
