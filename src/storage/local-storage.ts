@@ -25,7 +25,7 @@ import { SegmentCache } from "./cache/segment-cache.ts";
 import { Rewriter } from "./compaction/rewriter.ts";
 import { OUTPUT_MEMORY_SHARE } from "./merge/merge-plan.ts";
 import { Merger } from "./merge/merger.ts";
-import type { CommittedRangesPort, ObjectCommitPort, ObjectReplacementPort } from "./ports.ts";
+import type { CheckpointPlace, CommittedRangesPort, ObjectCommitPort, ObjectReplacementPort } from "./ports.ts";
 import { CompressionBudget, type ProcessorTimes } from "./segment/compression-budget.ts";
 import type { IsBatchCompressed } from "./segment/data-block.ts";
 import { REWRITE_MEMORY_IDLE_MS } from "./segment/repack-block.ts";
@@ -464,9 +464,7 @@ export class LocalStorage implements Storage, MovableStorage {
       const place = this.#ranges.getCheckpoint(id);
       if (place === undefined) return undefined;
       if (place.objectKey === missingKey) break;
-      const storedAs = place.storedAs ?? id;
-      const index = await this.#cache.getIndex(place.objectKey, storedAs);
-      const entry = index?.findStream(storedAs);
+      const { index, entry } = await this.#readIndexEntry(id, place);
       if (index !== undefined && entry?.checkpoint?.endOffset !== place.endOffset) {
         throw segmentDamaged(place.objectKey, "index", `it lacks the checkpoint of ${streamKey(id)} at ${place.endOffset}`);
       }
@@ -481,9 +479,13 @@ export class LocalStorage implements Storage, MovableStorage {
   async readCheckpointSize(id: StreamId): Promise<number> {
     const place = this.#ranges.getCheckpoint(id);
     if (place === undefined) return 0;
-    const storedAs = place.storedAs ?? id;
-    const index = await this.#cache.getIndex(place.objectKey, storedAs);
-    return index?.findStream(storedAs)?.checkpoint?.sizeBytes ?? 0;
+    return (await this.#readIndexEntry(id, place)).entry?.checkpoint?.sizeBytes ?? 0;
+  }
+
+  /** Reads the index of the object that holds a checkpoint, and finds the partition in it. Both are undefined if the object is gone. */
+  async #readIndexEntry(id: StreamId, { objectKey, storedAs = id }: CheckpointPlace) {
+    const index = await this.#cache.getIndex(objectKey, storedAs);
+    return { index, entry: index?.findStream(storedAs) };
   }
 
   openRanges(id: StreamId): RangeReader {

@@ -20,6 +20,7 @@ import { cutCheckpoint } from "../forking.ts";
 import { PartitionLog } from "../partition-log.ts";
 import { findReplayStart } from "../replay-start.ts";
 import type { TopicRulesCache } from "../topic-rules.ts";
+import { walkRanges } from "./walk-ranges.ts";
 
 export interface LogSources {
   readonly storage: Storage;
@@ -222,13 +223,13 @@ export class LogLoader {
    */
   #findReadBytes(id: StreamId, fromOffset: number, endOffset: number): number {
     let bytes = 0;
-    for (let at = fromOffset, count = 0; at < endOffset; count++) {
-      const range = this.#options.ranges.findRange(id, at);
-      if (range === undefined || range.endOffset <= at || count === SIZED_RANGES) return REBUILD_READ_BYTES;
+    let count = 0;
+    for (const range of walkRanges(this.#options.ranges, id, fromOffset)) {
       bytes += range.sizeBytes;
-      at = range.endOffset;
+      if (range.endOffset >= endOffset) return Math.min(Math.max(bytes, 1), REBUILD_READ_BYTES);
+      if (++count === SIZED_RANGES) break;
     }
-    return Math.min(Math.max(bytes, 1), REBUILD_READ_BYTES);
+    return REBUILD_READ_BYTES;
   }
 
   /**

@@ -16,6 +16,7 @@ import type { CommittedRangesPort } from "../../storage/ports.ts";
 import type { MovableStorage } from "../../storage/storage.ts";
 import type { StreamId } from "../../storage/types.ts";
 import type { PartitionRegistry } from "../partition-registry.ts";
+import { walkRanges } from "./walk-ranges.ts";
 
 /**
  * A failover hands partitions over in groups. For each group it may always load this many stored bytes of producer state, divided equally
@@ -65,11 +66,9 @@ export async function tryQueueWithoutState(id: StreamId, tailCount: number, opti
 /** Returns the size of the uploaded batches from `fromOffset` on. It stops counting once they exceed `limitBytes`. */
 function sumRanges(ranges: CommittedRangesPort, id: StreamId, fromOffset: number, limitBytes: number): number {
   let bytes = 0;
-  for (let at = fromOffset; bytes <= limitBytes; ) {
-    const range = ranges.findRange(id, at);
-    if (range === undefined || range.endOffset <= at) break;
+  for (const range of walkRanges(ranges, id, fromOffset)) {
     bytes += range.sizeBytes;
-    at = range.endOffset;
+    if (bytes > limitBytes) break;
   }
   return bytes;
 }
