@@ -2,7 +2,7 @@
  * Adapts the advice in error messages for a user who is a member of a tenant. Such a user cannot follow advice like changing a broker
  * setting. The CLI and the console both use it.
  */
-import type { TenantReport } from "../protocol/tenants/tenant-call.ts";
+import type { TenantFields } from "../protocol/report-schemas.ts";
 import { KafkaTrouble } from "./client-troubles.ts";
 import { ANY_ACL, askFor, type WantedAccess } from "./plain-errors.ts";
 
@@ -30,7 +30,7 @@ export const dependsOnMembership = (code: string): boolean => code.endsWith("-au
  * without a tenant would get.
  */
 export function findMemberRemedy(
-  tenant: Pick<TenantReport, "name" | "admins">,
+  tenant: Pick<TenantFields, "name" | "admins">,
   { code, remedy }: { readonly code: string; readonly remedy: string | undefined },
   error: unknown,
 ): string | undefined {

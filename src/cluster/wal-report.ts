@@ -12,7 +12,8 @@ import type { ClusterImage } from "../metadata/image.ts";
 import { isInUse } from "../metadata/takeovers/remote-wals.ts";
 import type { StorePlace } from "../objectstore/kinds/store-kind.ts";
 import type { Vendor } from "../objectstore/kinds/vendors.ts";
-import type { Degradation, SideReport, Survival, TakeoverReport, WaitingWal, WalReport } from "../protocol/broker-report.ts";
+import type { Degradation, SideReport, Survival, WaitingWal, WalReport } from "../protocol/broker-report.ts";
+import type { Takeover } from "../protocol/report-schemas.ts";
 import type { WalWait } from "../protocol/waits/wal-wait.ts";
 import { CLUSTER_STORE, type SideListing } from "../storage/wal/sides/wal-side.ts";
 import type { BrokerReport } from "./cluster-admin.ts";
@@ -148,7 +149,7 @@ function describeFallback(configured: WalRemoteConfig | undefined, store: string
   return `its replica is in the cluster's bucket instead of ${wanted}`;
 }
 
-function findTakeover(image: ReportedImage, { nodeId, walId }: BrokerReport): TakeoverReport | null {
+function findTakeover(image: ReportedImage, { nodeId, walId }: BrokerReport): Takeover | null {
   const remoteWal = image.getRemoteWal(walId);
   if (isInUse(remoteWal) && remoteWal.attempt !== undefined) {
     return { phase: "evacuating", by: remoteWal.attempt.recoveringBroker?.nodeId ?? null, attempt: remoteWal.attempt.count };

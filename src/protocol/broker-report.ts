@@ -14,8 +14,6 @@ export type SideReport =
 /** The largest kind of failure that loses no acknowledged record. */
 export type Survival = "nothing" | "process" | "machine" | "zone" | "all-machines";
 
-export type TakeoverReport = Takeover;
-
 /**
  * The WAL of an unavailable broker, for which partitions are waiting. They have no leader, because their newest records exist only in this
  * WAL. `partitions` is the number of those partitions.
@@ -58,7 +56,7 @@ export interface WalReport {
    * move.
    */
   readonly obstacle?: string;
-  readonly takeover: TakeoverReport | null;
+  readonly takeover: Takeover | null;
   readonly waiting: readonly WaitingWal[];
 }
 
@@ -133,21 +131,13 @@ export interface EventRequest {
   readonly broker?: number | undefined;
 }
 
-/**
- * One event in the history of the cluster, such as a broker's start or failure. `metadata/maps/event-maps.ts` lists the kinds of events.
- */
-export type EventReport = ClusterEvent;
-
-/** The last failure of a broker. */
-export type FailureReport = BrokerFailure;
-
 export interface EventsReport {
   /** The matching events, the newest first. */
-  readonly events: readonly EventReport[];
+  readonly events: readonly ClusterEvent[];
   /** The number of matching events before the limit was applied. */
   readonly total: number;
   /** The last failure of each broker that has failed, ordered by node id. */
-  readonly failures: readonly FailureReport[];
+  readonly failures: readonly BrokerFailure[];
 }
 
 export const EVENTS_CALL = ownCall<EventRequest, EventsReport>(10_150, { ...json(), decode: decodeEventRequest }, json());

@@ -17,6 +17,7 @@ export const Int64 = z
 
 export const Time = z.number().describe("Milliseconds since 1970.");
 
+/** One event in the cluster's history, such as a broker's start or failure. `metadata/maps/event-maps.ts` lists the kinds of events. */
 export const ClusterEvent = z
   .object({
     id: z.string().describe("The event's id, which is the same at every broker."),
@@ -30,6 +31,7 @@ export const ClusterEvent = z
   .openapi("ClusterEvent");
 export type ClusterEvent = Readonly<z.infer<typeof ClusterEvent>>;
 
+/** The last failure of a broker. */
 export const BrokerFailure = z
   .object({
     broker: Count,
@@ -73,6 +75,7 @@ export const ClientError = z
   .openapi("ClientError", { description: "Errors with the same request, error and resource. Names that you may not describe are null." });
 export type ClientError = Readonly<z.infer<typeof ClientError>>;
 
+/** A topic that an application has written or read through a broker in the last hour. */
 export const ClientTopic = z
   .object({
     name: z.string(),

@@ -14,10 +14,10 @@ import {
   type ClientErrorFields,
   type ClientHintFields,
   type ClientsRequest,
-  type ClientTopicFields,
   type ClientTrendFields,
   MAX_NAME_CHARS,
 } from "../../protocol/clients/clients-report.ts";
+import type { ClientTopic } from "../../protocol/report-schemas.ts";
 import type { Explanation } from "./explanation.ts";
 import { Habits } from "./hints.ts";
 import { MetadataRequests } from "./metadata-requests.ts";
@@ -246,7 +246,7 @@ export class Application {
     this.#collectHints(nowMs);
     const spanMs = Math.max(1_000, nowMs - this.#previousPeriodMs);
     const toRate = ({ current, previous }: Amount): number => (1000 * (current + previous)) / spanMs;
-    const topics = new Map<string, ClientTopicFields>();
+    const topics = new Map<string, ClientTopic>();
     for (const [key, use] of this.#topics ?? []) {
       const name = nowMs - use.lastMs > REMEMBERED_MS ? undefined : findTopicName(key);
       if (name === undefined) continue;

@@ -14,12 +14,12 @@ import {
   toTenantPrefix,
 } from "../../metadata/maps/tenants.ts";
 import { ErrorCodes, errorInfo } from "../../protocol/error-codes.ts";
+import type { TenantFields } from "../../protocol/report-schemas.ts";
 import { CONFLICTS_CODE, describeConflicts, joinPlans } from "../../protocol/tenants/adoption.ts";
 import {
   TENANT_CALL,
   type TenantAnswer,
   type TenantCreation,
-  type TenantReport,
   type TenantRequest,
   type TenantSettings,
 } from "../../protocol/tenants/tenant-call.ts";
@@ -271,7 +271,7 @@ async function report(
   const slices = startReport({ clock });
   const topics = await groupInSlices(slices, image.topics(), ({ tenantName }) => tenantName);
   const users = await groupInSlices(slices, credentials.users(), (name) => findTenantOfName(image, name)?.name);
-  const toReport = ({ name, admins, groups = [], clients = [], isClosed, limits }: Tenant): TenantReport => ({
+  const toReport = ({ name, admins, groups = [], clients = [], isClosed, limits }: Tenant): TenantFields => ({
     name,
     admins,
     groups,

@@ -3,7 +3,7 @@
  * the brokers' clocks are wrong.
  */
 import { cutText } from "../../base/text/cut-text.ts";
-import type { EventReport } from "../../protocol/broker-report.ts";
+import type { ClusterEvent } from "../../protocol/report-schemas.ts";
 import type { BenchResult, Stall, Violation } from "../bench-result.ts";
 import { MAX_VIOLATIONS } from "../check/violations.ts";
 
@@ -20,7 +20,7 @@ const NEAR_MS = 3_000;
  * An event that the cluster has reported during the run, such as a failover. `atMs` is the time since the run's start, by the clock of the
  * broker that recorded it.
  */
-export type RunEvent = Pick<EventReport, "atMs" | "kind" | "severity" | "broker" | "message">;
+export type RunEvent = Pick<ClusterEvent, "atMs" | "kind" | "severity" | "broker" | "message">;
 
 const isLoss = ({ kind }: RunEvent): boolean => kind === "wal-abandoned";
 
@@ -62,7 +62,7 @@ export class RunEvents {
    * Adds the events from one response of the cluster, which lists the newest first. `isEarlier` is true if they were read before the load
    * began. They are then only remembered as seen, and do not count for the run.
    */
-  add(events: readonly EventReport[], isEarlier: boolean): void {
+  add(events: readonly ClusterEvent[], isEarlier: boolean): void {
     this.#hasEarlier ||= isEarlier;
     for (const { id, atMs, kind, severity, broker, message } of events.toReversed()) {
       const isNew = !this.#seen.delete(id);

@@ -1,5 +1,6 @@
 /** The columns of `weir cluster brokers` that show a broker's WAL replicas, and why the broker is cordoned. */
-import type { BrokerReportFields, SideReport, TakeoverReport, WaitingWal, WalReport } from "../../protocol/broker-report.ts";
+import type { BrokerReportFields, SideReport, WaitingWal, WalReport } from "../../protocol/broker-report.ts";
+import type { Takeover } from "../../protocol/report-schemas.ts";
 import { tryWordWait } from "../../protocol/waits/wal-wait-texts.ts";
 import type { Cell } from "../output.ts";
 
@@ -38,7 +39,7 @@ function renderSide(side: SideReport): string {
   return `#${side.number} on broker ${side.holder}${side.holderRack === null ? "" : ` (${side.holderRack})`}`;
 }
 
-function renderTakeover({ phase, by, attempt }: TakeoverReport): string {
+function renderTakeover({ phase, by, attempt }: Takeover): string {
   const who = by === null ? "a starting broker or a command" : `broker ${by}`;
   return phase === "suspected" ? `suspected by ${who}` : `being taken over by ${who}${attempt > 1 ? ` (attempt ${attempt})` : ""}`;
 }

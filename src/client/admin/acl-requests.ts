@@ -6,7 +6,8 @@ import { createAclsApi, newAclCreation, newCreateAclsRequest } from "../../proto
 import { deleteAclsApi, newDeleteAclsFilter, newDeleteAclsRequest } from "../../protocol/messages/delete-acls.ts";
 import { describeAclsApi, newDescribeAclsRequest } from "../../protocol/messages/describe-acls.ts";
 import { describeClusterApi } from "../../protocol/messages/describe-cluster.ts";
-import { TENANT_CALL, type TenantReport } from "../../protocol/tenants/tenant-call.ts";
+import type { TenantFields } from "../../protocol/report-schemas.ts";
+import { TENANT_CALL } from "../../protocol/tenants/tenant-call.ts";
 import { type Acl, type AclFilter, type AclPattern, PatternType, Permission } from "../../security/acl.ts";
 import { describe } from "../../security/acl-text.ts";
 import { AclResource, Operation } from "../../security/authorizer.ts";
@@ -90,7 +91,7 @@ async function findVisibleTenant(client: KafkaClient, tenant: string | undefined
   return tenant !== undefined && (await listVisibleTenants(client)).some(({ name }) => name === tenant) ? tenant : undefined;
 }
 
-async function listVisibleTenants(client: KafkaClient): Promise<readonly TenantReport[]> {
+async function listVisibleTenants(client: KafkaClient): Promise<readonly TenantFields[]> {
   const answer = await client.retrying(async () => {
     const connection = await client.any();
     return connection.serves(describeClusterApi)

@@ -1,8 +1,9 @@
 /** Derives a cluster's health, and the problems that need an operator, for the console's Overview and `weir cluster`. It does no IO. */
 
-import type { BrokerReportFields, FailureReport } from "../../protocol/broker-report.ts";
+import type { BrokerReportFields } from "../../protocol/broker-report.ts";
 import type { ConditionCause } from "../../protocol/causes/conditions.ts";
 import { readConditions } from "../../protocol/causes/old-wordings.ts";
+import type { BrokerFailure } from "../../protocol/report-schemas.ts";
 import type { VitalFields } from "../../protocol/stats-report.ts";
 import type { Attention, NamedApplication } from "./result-schemas.ts";
 import { judgeClientState } from "./state-attention.ts";
@@ -56,7 +57,7 @@ export interface ClusterFacts {
     | {
         readonly oldFormat?: VitalFields["oldFormat"];
         readonly brokers: readonly BrokerReportFields[];
-        readonly failures?: readonly FailureReport[];
+        readonly failures?: readonly BrokerFailure[];
         readonly vitals: ReadonlyMap<
           number,
           Pick<
@@ -158,7 +159,7 @@ function judgeBrokers(
  * Reports the broker failures of the last day, the newest first. A failure is a warning if its broker is neither back nor replaced, and
  * otherwise a note.
  */
-export function judgeFailures(failures: readonly FailureReport[], brokers: readonly BrokerReportFields[]): Attention[] {
+export function judgeFailures(failures: readonly BrokerFailure[], brokers: readonly BrokerReportFields[]): Attention[] {
   const recent = failures.filter(({ isRecent }) => isRecent).sort((left, right) => right.atMs - left.atMs);
   const listed = recent.map(({ broker, status, message, atMs }): Attention => {
     const facts = { message, broker, atMs };

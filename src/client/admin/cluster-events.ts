@@ -1,14 +1,9 @@
 /** What has happened in a cluster: its events, and the failures of its brokers. */
 
 import { nonRetryable } from "../../base/trouble.ts";
-import {
-  type BrokerReportFields,
-  EVENTS_CALL,
-  type EventRequest,
-  type EventsReport,
-  type FailureReport,
-} from "../../protocol/broker-report.ts";
+import { type BrokerReportFields, EVENTS_CALL, type EventRequest, type EventsReport } from "../../protocol/broker-report.ts";
 import { newUnregisterBrokerRequest, unregisterBrokerApi } from "../../protocol/messages/unregister-broker.ts";
+import type { BrokerFailure } from "../../protocol/report-schemas.ts";
 import { expectSuccess } from "../client-troubles.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 import { askBroker } from "../own-calls.ts";
@@ -16,7 +11,7 @@ import { describeBrokers } from "./brokers.ts";
 
 export interface ListedBroker extends BrokerReportFields {
   /** The broker's latest failure. Null if it has not failed within a day, or if the server keeps no events. */
-  readonly failure: FailureReport | null;
+  readonly failure: BrokerFailure | null;
 }
 
 /**
@@ -27,7 +22,7 @@ export async function readClusterEvents(client: KafkaClient, question: EventRequ
   return askBroker(await client.any(), EVENTS_CALL, question, "the events cannot be read");
 }
 
-export function addFailures(brokers: readonly BrokerReportFields[], failures: readonly FailureReport[]): ListedBroker[] {
+export function addFailures(brokers: readonly BrokerReportFields[], failures: readonly BrokerFailure[]): ListedBroker[] {
   const byId = new Map(failures.map((failure) => [failure.broker, failure]));
   return brokers.map((broker) => ({ ...broker, failure: byId.get(broker.id) ?? null }));
 }
@@ -37,7 +32,7 @@ export function addFailures(brokers: readonly BrokerReportFields[], failures: re
  * with a remote WAL replica disappears from that list after its failover. The result is kept apart from `brokers`, because scripts wait for
  * a failed broker to leave that list.
  */
-export function listRemoved(brokers: readonly BrokerReportFields[], failures: readonly FailureReport[]): ListedBroker[] {
+export function listRemoved(brokers: readonly BrokerReportFields[], failures: readonly BrokerFailure[]): ListedBroker[] {
   const ids = new Set(brokers.map(({ id }) => id));
   const empty = { state: "left", wal: "", walId: "", sinceMs: null, partitions: 0, marks: [] };
   return failures
@@ -46,7 +41,7 @@ export function listRemoved(brokers: readonly BrokerReportFields[], failures: re
 }
 
 /** Returns whether the failure is recent, and its broker has neither come back nor been replaced. */
-export function isMissed(failure: FailureReport | null): boolean {
+export function isMissed(failure: BrokerFailure | null): boolean {
   return failure?.status === "lost" && failure.isRecent;
 }
 

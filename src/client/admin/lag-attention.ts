@@ -6,6 +6,7 @@
 import { showElapsed } from "../../base/text/elapsed.ts";
 import { dropExplained, GROUP_CODES, gradeTransaction } from "../../protocol/lag/finding-grades.ts";
 import type { HistoryFindingFields } from "../../protocol/lag/history-findings.ts";
+import type { FindingsRequest } from "../../protocol/lag/lag-report.ts";
 import {
   countHeldBack,
   type FindingKind,
@@ -22,7 +23,6 @@ import { tryInTime } from "./ask-brokers.ts";
 import type { Attention } from "./attention.ts";
 import { describeGroupFinding } from "./findings/describe-group-findings.ts";
 import { describeHistoryFinding } from "./findings/describe-history-findings.ts";
-import type { FindingFilter } from "./findings/finding.ts";
 import { countOf, quote } from "./findings/finding-words.ts";
 import type { UnnamedFinding } from "./findings/name-applications.ts";
 import { shortenFindings } from "./findings/shorten-findings.ts";
@@ -39,7 +39,7 @@ const CODES: Readonly<Record<FindingKind, string>> = {
 export async function readLagAttention(
   kafka: KafkaClient,
   brokers: readonly number[],
-  filter: FindingFilter = {},
+  filter: FindingsRequest = {},
   shown?: number,
 ): Promise<UnnamedFinding[]> {
   const ask = async (nodeId: number) => askBroker(await kafka.broker(nodeId), LAG_FINDINGS_CALL, filter);
@@ -57,7 +57,7 @@ export async function readLagAttention(
 }
 
 /** Turns the brokers' reports into findings. The filter is applied again here, because brokers of earlier releases ignore it. */
-export function judgeLag(reports: readonly LagFindings[], { group, topic }: FindingFilter = {}, shown?: number): UnnamedFinding[] {
+export function judgeLag(reports: readonly LagFindings[], { group, topic }: FindingsRequest = {}, shown?: number): UnnamedFinding[] {
   // A transaction is reported by the leader of each of its partitions. `groupTransactions` merges those reports below.
   const open = reports
     .flatMap(({ transactions }) => transactions)

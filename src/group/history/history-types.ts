@@ -3,7 +3,8 @@
  * clock.
  */
 import { cutText } from "../../base/text/cut-text.ts";
-import type { GroupMemberFields, RebalanceCause } from "../../protocol/lag/group-history.ts";
+import type { RebalanceCause } from "../../protocol/lag/group-history.ts";
+import type { EventMember } from "../../protocol/report-schemas.ts";
 import type { ClientIdentity } from "../group-types.ts";
 
 /** The longest text that the history keeps. The Java client truncates its reasons to this length too. */
@@ -57,12 +58,12 @@ export interface Trigger {
    * timeout, and the same process then joins again.
    */
   cause: RebalanceCause;
-  readonly member: GroupMemberFields | null;
+  readonly member: EventMember | null;
   readonly reason: string | null;
 }
 
 export interface MemberTrigger extends Trigger {
-  readonly member: GroupMemberFields;
+  readonly member: EventMember;
 }
 
 export interface Departure extends MemberTrigger {
@@ -83,6 +84,6 @@ export function sendsHeartbeats(
   return session !== undefined && nowMs - (session.dueMs - sessionTimeoutMs) <= ALIVE_MS;
 }
 
-export function toMemberFields({ memberId, clientId, clientHost }: AwaitedMember["member"]): GroupMemberFields {
+export function toMemberFields({ memberId, clientId, clientHost }: AwaitedMember["member"]): EventMember {
   return { memberId: cutText(memberId, MAX_TEXT_CHARS), clientId: cutText(clientId, MAX_TEXT_CHARS), host: clientHost.replace(/^\//, "") };
 }

@@ -2,8 +2,9 @@
  * Records two kinds of events in a group's history: its committed offsets have expired, or it has started at the end of a topic and so
  * skipped records.
  */
-import type { GroupEventFields, GroupMemberFields, RetentionFields } from "../../protocol/lag/group-history.ts";
+import type { GroupEventFields, RetentionFields } from "../../protocol/lag/group-history.ts";
 import type { HistoryFindingFields } from "../../protocol/lag/history-findings.ts";
+import type { EventMember } from "../../protocol/report-schemas.ts";
 
 /** The most offset events that are kept for one group. */
 const MAX_EVENTS = 4;
@@ -25,7 +26,7 @@ export class OffsetLog {
   #expiredMs = 0;
   #retention: RetentionFields = { retentionMs: 0 };
   #return:
-    | { readonly atMs: number; readonly expiredMs: number; readonly topics: string[]; readonly member: GroupMemberFields | null }
+    | { readonly atMs: number; readonly expiredMs: number; readonly topics: string[]; readonly member: EventMember | null }
     | undefined;
 
   constructor(partition: number | undefined) {
@@ -57,13 +58,13 @@ export class OffsetLog {
     this.#lost.delete(topic);
   }
 
-  noteSubscriptions(isSubscribedTo: (topic: string) => boolean, member: GroupMemberFields | null, nowMs: number): void {
+  noteSubscriptions(isSubscribedTo: (topic: string) => boolean, member: EventMember | null, nowMs: number): void {
     const topics = [...this.#lost.keys()].filter(isSubscribedTo);
     if (topics.length > 0) this.#noteReturn(topics, member, nowMs);
     for (const topic of topics) this.#lost.delete(topic);
   }
 
-  #noteReturn(topics: string[], member: GroupMemberFields | null, nowMs: number): void {
+  #noteReturn(topics: string[], member: EventMember | null, nowMs: number): void {
     const known = this.#return?.expiredMs === this.#expiredMs ? this.#return : undefined;
     this.#return = {
       atMs: nowMs,

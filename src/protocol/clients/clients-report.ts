@@ -15,9 +15,6 @@ export interface ClientRates {
   readonly requests: number;
 }
 
-/** A topic that the application has written or read through this broker in the last hour. */
-export type ClientTopicFields = ClientTopic;
-
 /** An application's errors that have the same API, error code and resource. Names include the prefix of a tenant. */
 export interface ClientErrorFields extends Omit<ClientError, "isProblem"> {
   /**
@@ -76,7 +73,7 @@ export interface ApplicationFields {
    * says why.
    */
   readonly throttledShare: number;
-  readonly topics: readonly ClientTopicFields[];
+  readonly topics: readonly ClientTopic[];
   /** The application's errors, the latest first. */
   readonly errors: readonly ClientErrorFields[];
   readonly hints: readonly ClientHintFields[];

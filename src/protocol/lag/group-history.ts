@@ -6,8 +6,6 @@
 import { checked, json, ownCall } from "../own-tags.ts";
 import type { EventMember, Rewind } from "../report-schemas.ts";
 
-export type GroupMemberFields = EventMember;
-
 export type RebalanceCause =
   | "joined"
   /** A member of the group has asked for a rebalance. */
@@ -40,13 +38,13 @@ export type GroupEventFields = { /** Wall time. */ readonly atMs: number } & (
       readonly durationMs: number | null;
       readonly cause: RebalanceCause;
       /** The member that caused the rebalance. */
-      readonly member: GroupMemberFields | null;
+      readonly member: EventMember | null;
       /** The reason that the client gave in JoinGroup or LeaveGroup (KIP-800). */
       readonly reason: string | null;
       /** The number of members after the rebalance, or now if it has not ended. */
       readonly memberCount: number;
       /** A few other members that were removed during the rebalance because they timed out. */
-      readonly removed?: readonly { readonly cause: RebalanceCause; readonly member: GroupMemberFields; readonly reason: string | null }[];
+      readonly removed?: readonly { readonly cause: RebalanceCause; readonly member: EventMember; readonly reason: string | null }[];
     }
   /** `topics` lists a few of the topics whose offsets have expired. */
   | ({ readonly kind: "offsets-expired"; readonly topics: readonly string[]; readonly partitions: number } & RetentionFields)

@@ -2,7 +2,9 @@
  * The problems that a group coordinator finds in the rebalance history of its consumer groups. The member ids, client ids and reasons in
  * them are chosen by clients, so they are untrusted text.
  */
-import type { GroupMemberFields, RebalanceCause, RetentionFields } from "./group-history.ts";
+
+import type { EventMember } from "../report-schemas.ts";
+import type { RebalanceCause, RetentionFields } from "./group-history.ts";
 
 export type RebalancePattern =
   /** Members are alive, but exceed `max.poll.interval.ms` or their rebalance timeout. */
@@ -21,7 +23,7 @@ export type HistoryFindingFields = { readonly group: string } & (
       readonly kind: "rebalances";
       readonly pattern: RebalancePattern;
       /** `member`, `cause` and `reason` describe the most recent occurrence. */
-      readonly member: GroupMemberFields;
+      readonly member: EventMember;
       readonly cause: RebalanceCause;
       readonly reason: string | null;
       readonly count: number;
@@ -37,13 +39,13 @@ export type HistoryFindingFields = { readonly group: string } & (
       readonly harm?: "removed-alive" | "others-waited";
     }
   /** A rebalance has been waiting for `member` for `forMs`. */
-  | { readonly kind: "waiting"; readonly member: GroupMemberFields; readonly forMs: number }
+  | { readonly kind: "waiting"; readonly member: EventMember; readonly forMs: number }
   /**
    * The group has become active again after its offsets expired. `member` is null if a client has only committed offsets, without joining.
    */
   | {
       readonly kind: "offsets-expired";
-      readonly member: GroupMemberFields | null;
+      readonly member: EventMember | null;
       /** A few of the topics whose offsets have expired. */
       readonly topics: readonly string[];
       readonly retention: RetentionFields;

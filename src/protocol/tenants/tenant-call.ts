@@ -3,8 +3,6 @@ import { checked, json, ownCall } from "../own-tags.ts";
 import type { TenantFields } from "../report-schemas.ts";
 import type { AdoptionPlan } from "./adoption.ts";
 
-export type TenantReport = TenantFields;
-
 /** The changes to a tenant. An absent field leaves its setting unchanged. */
 export interface TenantSettings {
   readonly addAdmins?: readonly string[];
@@ -13,7 +11,7 @@ export interface TenantSettings {
   readonly removeGroups?: readonly string[];
   readonly addClients?: readonly string[];
   readonly removeClients?: readonly string[];
-  readonly limits?: Partial<TenantReport["limits"]>;
+  readonly limits?: Partial<TenantFields["limits"]>;
   readonly isClosed?: boolean;
 }
 
@@ -40,7 +38,7 @@ export type TenantAnswer =
    * The response to "list" or to a change. An operator's list has all tenants. Any other client sees only the tenants that it belongs to or
    * administers. A change returns the changed tenant. `member` is the name of the client's own tenant.
    */
-  | { readonly kind: "tenants"; readonly tenants: readonly TenantReport[]; readonly member?: string | undefined }
+  | { readonly kind: "tenants"; readonly tenants: readonly TenantFields[]; readonly member?: string | undefined }
   /** The response to a dry run of "create". */
   | { readonly kind: "plan"; readonly plan: AdoptionPlan }
   /** The request was rejected, and nothing was changed. `reason` is a stable code in kebab-case. */

@@ -1,6 +1,7 @@
 /** What a broker reports about an application, with only the fields that a test names. */
 import type { Finding } from "../../../src/client/admin/findings/finding.ts";
-import type { ApplicationFields, ClientErrorFields, ClientTopicFields } from "../../../src/protocol/clients/clients-report.ts";
+import type { ApplicationFields, ClientErrorFields } from "../../../src/protocol/clients/clients-report.ts";
+import type { ClientTopic } from "../../../src/protocol/report-schemas.ts";
 
 export function makeApplication(fields: Partial<ApplicationFields> = {}): ApplicationFields {
   return {
@@ -39,7 +40,7 @@ export function makeClientError(fields: Partial<ClientErrorFields> = {}): Client
   };
 }
 
-export function makeClientTopic(name: string, fields: Partial<ClientTopicFields> = {}): ClientTopicFields {
+export function makeClientTopic(name: string, fields: Partial<ClientTopic> = {}): ClientTopic {
   return { name, producedBytes: 100, fetchedBytes: null, lastMs: 0, ...fields };
 }
 

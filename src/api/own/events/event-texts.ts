@@ -2,9 +2,9 @@
 import { showElapsed } from "../../../base/text/elapsed.ts";
 import type { Mark } from "../../../metadata/balance/marks.ts";
 import type { EventFacts, Failure, TakeoverFacts } from "../../../metadata/maps/event-maps.ts";
-import type { EventReport } from "../../../protocol/broker-report.ts";
+import type { ClusterEvent } from "../../../protocol/report-schemas.ts";
 
-type Wording = readonly [severity: EventReport["severity"], message: string];
+type Wording = readonly [severity: ClusterEvent["severity"], message: string];
 
 /**
  * The event messages for each reason for which a broker is cordoned. Both follow the words "Broker N". The first is for when the broker is

@@ -4,12 +4,13 @@
  */
 import type { ImageView } from "../../../metadata/cluster-metadata.ts";
 import { checkFailure, EVENT_AGE_MAX_MS, EVENTS, listEventKeys, listFailures, RECENT_MS } from "../../../metadata/maps/event-maps.ts";
-import type { EventReport, EventRequest, EventsReport, FailureReport } from "../../../protocol/broker-report.ts";
+import type { EventRequest, EventsReport } from "../../../protocol/broker-report.ts";
+import type { BrokerFailure, ClusterEvent } from "../../../protocol/report-schemas.ts";
 import { wordEvent, wordFailure } from "./event-texts.ts";
 
 /** Lists the stored events with their messages. The list is cached, because an open console polls every two seconds. */
 const listEvents = EVENTS.derive((source) =>
-  listEventKeys(source).flatMap((key): EventReport[] => {
+  listEventKeys(source).flatMap((key): ClusterEvent[] => {
     const event = EVENTS.get(source, key);
     if (event === undefined) return [];
     const { atMs, kind, ...details } = event;
@@ -27,7 +28,7 @@ export function reportEvents(image: ImageView, nowMs: number, { limit, broker }:
   return { events: events.slice(0, limit), total: events.length, failures: reportFailures(image, nowMs) };
 }
 
-function reportFailures(image: ImageView, nowMs: number): FailureReport[] {
+function reportFailures(image: ImageView, nowMs: number): BrokerFailure[] {
   const brokers = new Map(image.brokers().map((broker) => [broker.nodeId, broker]));
   return listFailures(image).flatMap(([nodeId, stored]) => {
     const failure = checkFailure(stored, brokers.get(nodeId));

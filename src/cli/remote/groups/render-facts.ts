@@ -5,7 +5,7 @@
 import { showElapsed } from "../../../base/text/elapsed.ts";
 import { listSome } from "../../../base/text/list-some.ts";
 import type { GroupFacts } from "../../../client/admin/groups/group-facts.ts";
-import type { Subscription } from "../../../client/admin/groups/subscriptions.ts";
+import type { GroupSubscription } from "../../../client/admin/result-schemas.ts";
 import { counted, joinParts, renderLines, renderTable } from "../../output.ts";
 import { NAME_CHARACTERS, nameApplication, SENTENCE_CHARACTERS, showText } from "../client-text.ts";
 import { renderErrors } from "../clients/render-applications.ts";
@@ -38,7 +38,7 @@ export function renderFacts(facts: GroupFacts, nowMs: number): string {
   return joinParts([errorCount ? `Errors in the last hour: ${errorCount}\n${listed.join("")}${more}` : "", renderLines(lines)]);
 }
 
-export function renderSubscriptions(subscriptions: readonly Subscription[]): string {
+export function renderSubscriptions(subscriptions: readonly GroupSubscription[]): string {
   const cells = subscriptions.map((each) => [showName(each.topic), each.subscribers, each.partitions, each.assigned, each.misassigned]);
   return renderTable(["topic", "subscribers", "partitions", "assigned to subscribers", "assigned to others"], cells);
 }

@@ -4,13 +4,13 @@ import {
   type AbortFields,
   type ApplicationFields,
   type ClientErrorFields,
-  type ClientTopicFields,
   type ClientTrendFields,
   isProblem,
   TOOL_CLIENT_IDS,
   TREND_NAMES,
   toApplicationId,
 } from "../../../protocol/clients/clients-report.ts";
+import type { ClientTopic } from "../../../protocol/report-schemas.ts";
 
 export interface ApplicationError extends ClientErrorFields {
   readonly isProblem: boolean;
@@ -138,7 +138,7 @@ function addSteps(parts: readonly ClientTrendFields[]): ClientTrendFields {
   return Object.fromEntries(TREND_NAMES.map((name) => [name, add(name)])) as Record<keyof ClientTrendFields, number[]>;
 }
 
-function addTopics(same: readonly ClientTopicFields[]): ClientTopicFields {
+function addTopics(same: readonly ClientTopic[]): ClientTopic {
   const add = (rate: "producedBytes" | "fetchedBytes"): number | null =>
     same.every((topic) => topic[rate] === null) ? null : sum(same, (topic) => topic[rate] ?? 0);
   const lastMs = Math.max(...same.map((topic) => topic.lastMs));

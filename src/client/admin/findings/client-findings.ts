@@ -13,11 +13,12 @@ import {
   WRITE_PERIODS,
 } from "../../../protocol/clients/client-findings-report.ts";
 import { toApplicationId } from "../../../protocol/clients/clients-report.ts";
+import type { FindingsRequest } from "../../../protocol/lag/lag-report.ts";
 import type { KafkaClient } from "../../kafka-client.ts";
 import { askBroker } from "../../own-calls.ts";
 import { tryInTime } from "../ask-brokers.ts";
 import { describeMetadataOnly, describeOldTimestamps, describeUneven, isKeyless, type UnevenTopic } from "./describe-client-findings.ts";
-import type { Finding, FindingFilter } from "./finding.ts";
+import type { Finding } from "./finding.ts";
 
 /**
  * If a topic's records have no keys, up to this many bytes that go to a single partition are not reported as an uneven load. Java's sticky
@@ -33,7 +34,7 @@ export type AskBrokers = (request: ClientFindingsRequest) => Promise<Answers>;
  * Returns the problems (findings) that concern producers and connections. Returns none if `filter` selects a consumer group. `brokers` must
  * be the node ids of all running brokers.
  */
-export async function readClientFindings(kafka: KafkaClient, filter: FindingFilter, brokers: readonly number[]): Promise<Finding[]> {
+export async function readClientFindings(kafka: KafkaClient, filter: FindingsRequest, brokers: readonly number[]): Promise<Finding[]> {
   if (filter.group !== undefined) return [];
   const ask = async (nodeId: number, request: ClientFindingsRequest) =>
     askBroker(await kafka.broker(nodeId), CLIENT_FINDINGS_CALL, request);

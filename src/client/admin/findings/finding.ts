@@ -2,7 +2,6 @@
  * Defines a finding. A finding is a problem that brokers have diagnosed in a client application that itself gets no error. An example is a
  * consumer group whose offsets do not advance.
  */
-import type { FindingsRequest } from "../../../protocol/lag/lag-report.ts";
 import type { Attention, NamedApplication } from "../attention.ts";
 
 export type { NamedApplication };
@@ -14,5 +13,3 @@ export type { NamedApplication };
 export interface Finding extends Attention {
   readonly applications: readonly NamedApplication[];
 }
-
-export type FindingFilter = FindingsRequest;

@@ -1,7 +1,8 @@
 /** Reads findings for a command or a console page that must still work if they cannot be read. */
 import { keepTrouble } from "../../../base/trouble.ts";
+import type { FindingsRequest } from "../../../protocol/lag/lag-report.ts";
 import type { KafkaClient } from "../../kafka-client.ts";
-import type { Finding, FindingFilter } from "./finding.ts";
+import type { Finding } from "./finding.ts";
 import { readFindings } from "./read-findings.ts";
 
 export interface KnownFindings {
@@ -14,7 +15,7 @@ export interface KnownFindings {
 const isPartial = ({ code }: Finding): boolean => code === "findings-partial";
 
 /** Reads the findings, and reports failures in `unchecked`. It rejects only for a bug. */
-export async function readKnownFindings(kafka: KafkaClient, filter: FindingFilter = {}): Promise<KnownFindings> {
+export async function readKnownFindings(kafka: KafkaClient, filter: FindingsRequest = {}): Promise<KnownFindings> {
   try {
     const all = await readFindings(kafka, filter);
     return {

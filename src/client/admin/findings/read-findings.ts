@@ -1,8 +1,10 @@
 /** Asks the brokers for the problems (findings) that they have detected in groups, transactions, topics and client applications. */
+
+import type { FindingsRequest } from "../../../protocol/lag/lag-report.ts";
 import type { KafkaClient } from "../../kafka-client.ts";
 import { readLagAttention } from "../lag-attention.ts";
 import { readClientFindings } from "./client-findings.ts";
-import type { Finding, FindingFilter } from "./finding.ts";
+import type { Finding } from "./finding.ts";
 import { nameApplications } from "./name-applications.ts";
 import { shortenFindings } from "./shorten-findings.ts";
 
@@ -12,7 +14,7 @@ import { shortenFindings } from "./shorten-findings.ts";
  */
 export async function readFindings(
   kafka: KafkaClient,
-  filter: FindingFilter = {},
+  filter: FindingsRequest = {},
   brokers?: readonly number[],
   shown = Number.POSITIVE_INFINITY,
 ): Promise<Finding[]> {

@@ -10,10 +10,11 @@ import type { Application, ApplicationError } from "../clients/add-applications.
 import { dropSteps, listStepTimes, type Trends, toSeries } from "../clients/application-trend.ts";
 import { toNamed } from "../findings/find-applications.ts";
 import type { NamedApplication } from "../findings/finding.ts";
+import type { GroupSubscription } from "../result-schemas.ts";
 import { readGroupErrors } from "./group-errors.ts";
 import { describeRewind } from "./group-history.ts";
 import type { GroupView } from "./group-view.ts";
-import { listMemberTopics, readSubscriptions, type Subscription } from "./subscriptions.ts";
+import { listMemberTopics, readSubscriptions } from "./subscriptions.ts";
 
 const LISTED_ERRORS = 10;
 /** The maximum number of a group's applications for which connection trends are requested. More would not fit into a broker's response. */
@@ -34,7 +35,7 @@ export interface GroupFacts {
   readonly errors: { readonly application: NamedApplication; readonly error: Omit<ApplicationError, "steps"> }[];
   /** The number of open connections of the group's applications, including those that they use for other work. */
   readonly connections: number | null;
-  readonly subscriptions: Subscription[] | null;
+  readonly subscriptions: GroupSubscription[] | null;
   /** The group's topics that were created automatically, because one of its applications asked for them. */
   readonly createdTopics: string[];
   readonly rewinds: Recent<RewindFields & { readonly message: string }> | null;

@@ -6,8 +6,6 @@ import type { KafkaClient } from "../../kafka-client.ts";
 import type { GroupSubscription } from "../result-schemas.ts";
 import type { GroupView, MemberView } from "./group-view.ts";
 
-export type Subscription = GroupSubscription;
-
 const ABSENT: readonly number[] = [ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, ErrorCodes.INVALID_TOPIC_EXCEPTION];
 
 /**
@@ -30,7 +28,7 @@ export function listMemberTopics({ members, inputTopics = [] }: GroupView): Set<
  * Returns, for each topic of a group, how many members subscribe to it and how many of its partitions are assigned. Topics with a problem
  * come first. Returns null if the members' subscriptions are unknown, as in a classic group that is rebalancing.
  */
-export async function readSubscriptions(client: KafkaClient, group: GroupView): Promise<Subscription[] | null> {
+export async function readSubscriptions(client: KafkaClient, group: GroupView): Promise<GroupSubscription[] | null> {
   if (group.members.some(({ subscribed }) => subscribed === null)) return null;
   const names = [...listMemberTopics(group)];
   const topics = names.length === 0 ? [] : ((await client.metadata(names).catch(ignoreTrouble))?.topics ?? []);
@@ -41,7 +39,7 @@ export async function readSubscriptions(client: KafkaClient, group: GroupView): 
 export function compareSubscriptions(
   { state, members }: Pick<GroupView, "state" | "members">,
   partitionCounts: ReadonlyMap<string, number>,
-): Subscription[] {
+): GroupSubscription[] {
   const topics = new Map<string, { readonly clients: string[]; readonly read: Set<number>; readonly unread: Set<number> }>();
   const getTopic = (topic: string) => topics.getOrInsertComputed(topic, () => ({ clients: [], read: new Set(), unread: new Set() }));
   for (const member of members) {
@@ -49,7 +47,7 @@ export function compareSubscriptions(
     for (const topic of subscribed) getTopic(topic).clients.push(member.client);
     for (const { topic, partition } of member.assigned) getTopic(topic)[subscribed.has(topic) ? "read" : "unread"].add(partition);
   }
-  return Array.from(topics, ([topic, { clients, read, unread }]): Subscription => {
+  return Array.from(topics, ([topic, { clients, read, unread }]): GroupSubscription => {
     const counts = { partitions: partitionCounts.get(topic) ?? null, assigned: read.size, misassigned: unread.difference(read).size };
     const facts = { topic, subscribers: clients.length, client: clients[0] ?? null, ...counts };
     return { ...facts, problem: state === "Stable" ? findProblem(facts, members.length) : null };
@@ -57,7 +55,7 @@ export function compareSubscriptions(
 }
 
 function findProblem(
-  { topic, subscribers, client, partitions, assigned, misassigned }: Omit<Subscription, "problem">,
+  { topic, subscribers, client, partitions, assigned, misassigned }: Omit<GroupSubscription, "problem">,
   members: number,
 ): string | null {
   if (subscribers === 0 || partitions === null || (partitions > 0 && assigned >= partitions)) return null;

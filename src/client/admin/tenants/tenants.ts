@@ -1,7 +1,8 @@
 /** Lists and changes tenants. */
 import { keepTrouble, mistake, Trouble } from "../../../base/trouble.ts";
+import type { TenantFields } from "../../../protocol/report-schemas.ts";
 import { type AdoptionPlan, CONFLICTS_CODE, describeConflicts, joinPlans } from "../../../protocol/tenants/adoption.ts";
-import { TENANT_CALL, type TenantCreation, type TenantReport, type TenantRequest } from "../../../protocol/tenants/tenant-call.ts";
+import { TENANT_CALL, type TenantCreation, type TenantRequest } from "../../../protocol/tenants/tenant-call.ts";
 import type { KafkaClient } from "../../kafka-client.ts";
 import { askBroker } from "../../own-calls.ts";
 import { readListings } from "../groups/group-listing.ts";
@@ -18,7 +19,7 @@ export async function askTenants(
   client: KafkaClient,
   question: TenantRequest,
   onAdopted?: (plan: AdoptionPlan) => void,
-): Promise<readonly TenantReport[]> {
+): Promise<readonly TenantFields[]> {
   if (question.verb === "create" && question.adopts) return adopt(client, question, onAdopted);
   if (question.verb === "create") await refuseUsedGroups(client, question.name);
   return send(client, question).then(toTenants);
@@ -59,7 +60,7 @@ async function adopt(client: KafkaClient, creation: TenantCreation, onAdopted?: 
 }
 
 /** Fills in the fields `groups`, `clients` and `limits.connections`, which brokers of release 0.2.0 do not send. */
-function toTenants(answer: Awaited<ReturnType<typeof send>>): readonly TenantReport[] {
+function toTenants(answer: Awaited<ReturnType<typeof send>>): readonly TenantFields[] {
   return (answer.kind === "tenants" ? answer.tenants : []).map(({ groups = [], clients = [], ...tenant }) => ({
     ...tenant,
     limits: { ...tenant.limits, connections: tenant.limits.connections ?? null },
@@ -69,7 +70,7 @@ function toTenants(answer: Awaited<ReturnType<typeof send>>): readonly TenantRep
 }
 
 /** Returns the tenant that the client's user is a member of, or undefined if there is none. */
-export async function findOwnTenant(client: KafkaClient): Promise<TenantReport | undefined> {
+export async function findOwnTenant(client: KafkaClient): Promise<TenantFields | undefined> {
   const answer = await send(client, { verb: "list" });
   return answer.kind === "tenants" ? answer.tenants.find(({ name }) => name === answer.member) : undefined;
 }

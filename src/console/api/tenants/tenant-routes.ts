@@ -5,8 +5,9 @@ import { Trouble } from "../../../base/trouble.ts";
 import { tryInTime } from "../../../client/admin/ask-brokers.ts";
 import { readTenantCosts } from "../../../client/admin/tenants/tenant-costs.ts";
 import { askTenants, planTenant } from "../../../client/admin/tenants/tenants.ts";
+import type { TenantFields } from "../../../protocol/report-schemas.ts";
 import { CONFLICTS_CODE } from "../../../protocol/tenants/adoption.ts";
-import type { TenantCreation, TenantReport, TenantRequest, TenantSettings } from "../../../protocol/tenants/tenant-call.ts";
+import type { TenantCreation, TenantRequest, TenantSettings } from "../../../protocol/tenants/tenant-call.ts";
 import { Operation } from "../../../security/authorizer.ts";
 import { type ApiRouter, answers, body, PageQuery, PROBLEMS } from "../api-router.ts";
 import { matches, takePage } from "../paging.ts";
@@ -141,7 +142,7 @@ const STATUSES: Statuses = [
  * Sends a tenant request to the broker, and turns its errors into HTTP errors. The request is not retried, because a creation may have
  * taken effect although its response was lost.
  */
-function ask({ kafka }: Scope, question: TenantRequest): Promise<readonly TenantReport[]> {
+function ask({ kafka }: Scope, question: TenantRequest): Promise<readonly TenantFields[]> {
   return askTenants(kafka, question).catch(throwProblem);
 }
 

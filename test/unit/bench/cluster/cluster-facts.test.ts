@@ -2,10 +2,11 @@ import { expect, test } from "bun:test";
 import { type ClusterFacts, ClusterWatch } from "../../../../src/bench/cluster/cluster-facts.ts";
 import { connectionTrouble } from "../../../../src/client/client-troubles.ts";
 import { KafkaClient, type KafkaClientOptions } from "../../../../src/client/kafka-client.ts";
-import { BROKERS_CALL, EVENTS_CALL, type EventReport } from "../../../../src/protocol/broker-report.ts";
+import { BROKERS_CALL, EVENTS_CALL } from "../../../../src/protocol/broker-report.ts";
 import { COSTS_CALL } from "../../../../src/protocol/cost-report.ts";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
 import { type DescribeClusterRequest, describeClusterApi } from "../../../../src/protocol/messages/describe-cluster.ts";
+import type { ClusterEvent } from "../../../../src/protocol/report-schemas.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
 const NEVER = new Promise<never>(() => {});
@@ -17,7 +18,7 @@ class Scene {
   mode: "weir" | "kafka" | "denied" | "down" | "silent" = "weir";
   frozenId: number | undefined;
   version = "0.3.0";
-  events: EventReport[] = [];
+  events: ClusterEvent[] = [];
   callCount = 0;
 
   constructor() {

@@ -1,9 +1,9 @@
 import { expect, test } from "bun:test";
 import { addReportedLosses, groupByStall, MAX_EVENTS, RunEvents } from "../../../../src/bench/cluster/run-events.ts";
-import type { EventReport } from "../../../../src/protocol/broker-report.ts";
+import type { ClusterEvent } from "../../../../src/protocol/report-schemas.ts";
 import { makeEvent, makeResult, STALL } from "../../support/bench-results.ts";
 
-function event(id: string, atMs: number, severity: EventReport["severity"] = "info"): EventReport {
+function event(id: string, atMs: number, severity: ClusterEvent["severity"] = "info"): ClusterEvent {
   return { id, atMs, kind: "started", severity, broker: 1, message: id, details: {} };
 }
 

@@ -1,7 +1,8 @@
 import { expect, test } from "bun:test";
 import { judgeCluster } from "../../../../src/client/admin/attention.ts";
 import { NEWEST_FORMAT } from "../../../../src/metadata/cluster-format.ts";
-import type { BrokerReportFields, FailureReport } from "../../../../src/protocol/broker-report.ts";
+import type { BrokerReportFields } from "../../../../src/protocol/broker-report.ts";
+import type { BrokerFailure } from "../../../../src/protocol/report-schemas.ts";
 
 function judge(broker: Partial<BrokerReportFields>, vitals = {}, { formatLevel = NEWEST_FORMAT, offlinePartitions = 0 } = {}): string {
   const brokers = [{ id: 1, rack: null, state: "serving", wal: "", walId: "", sinceMs: 0, ...broker }];
@@ -50,8 +51,8 @@ test("a degraded mirror of which its broker warns is listed once", () => {
 
 test("a stuck application does not get the headline of a lost broker", () => {
   const finding = (code: string) => ({ severity: "warning", code, message: "", remedy: null, broker: null }) as const;
-  const lost = { broker: 3, status: "lost", message: "", atMs: 0, isRecent: true } as FailureReport;
-  const headline = (codes: string[], failures: FailureReport[] = []) =>
+  const lost = { broker: 3, status: "lost", message: "", atMs: 0, isRecent: true } as BrokerFailure;
+  const headline = (codes: string[], failures: BrokerFailure[] = []) =>
     judgeCluster({ offlinePartitions: 0, missing: [], findings: codes.map(finding), cluster: { brokers: [], failures, vitals: new Map() } })
       .health.headline;
   expect(headline([])).toBe("The cluster is healthy");

@@ -21,7 +21,8 @@ import {
   newMetadataResponsePartition,
   newMetadataResponseTopic,
 } from "../../../../src/protocol/messages/metadata.ts";
-import { TENANT_CALL, type TenantReport } from "../../../../src/protocol/tenants/tenant-call.ts";
+import type { TenantFields } from "../../../../src/protocol/report-schemas.ts";
+import { TENANT_CALL } from "../../../../src/protocol/tenants/tenant-call.ts";
 import { type Acl, PatternType, Permission } from "../../../../src/security/acl.ts";
 import { ACLS, readAcls } from "../../../../src/security/acl-store.ts";
 import { AclResource, Operation } from "../../../../src/security/authorizer.ts";
@@ -155,7 +156,7 @@ test("the plan refuses to open a protected source, and warns of a lock-out and o
 });
 
 function serveTenants(source: FakeBroker, ...names: string[]): void {
-  const tenants = names.map((name) => ({ name }) as TenantReport);
+  const tenants = names.map((name) => ({ name }) as TenantFields);
   const unknownTaggedFields = TENANT_CALL.answer.write({ kind: "tenants", tenants });
   source.serve(describeClusterApi, 1, () => newDescribeClusterResponse({ unknownTaggedFields }));
 }
