@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 /** Links beside other features: topics of this cluster, dead letters, deleted records and undeletion. */
 import { expect, test } from "bun:test";
 import { changeConfigs } from "../../../src/client/admin/configs.ts";

@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 /** Whole brokers whose volumes have different sizes, as during a resize. */
 import { expect, test } from "bun:test";
 import { WAL_BLOCK_BYTES } from "../../../src/storage/wal/wal-device.ts";

@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 /** A broker that was taken over, still runs, and keeps its clients. */
 
 import { describe, expect, test } from "bun:test";

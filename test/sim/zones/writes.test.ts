@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 /** Produce through a relay. Broker 1 owns partition 0, and broker 2 is its relay in zone b. */
 import { expect, test } from "bun:test";
 import { initProducerId } from "../../support/raw-client.ts";

@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 /** What `test/long/security/delegation-tokens.test.ts` does not compare with Kafka: bounds, other brokers, and users who are gone. */
 import { expect, test } from "bun:test";
 import { Trouble } from "../../../src/base/trouble.ts";

@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 import { expect, test } from "bun:test";
 import { findAll, Member, startWorld } from "./consumer-world.ts";
 import { type LagWorld, MINUTE_MS } from "./lag-world.ts";

@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 import { expect, test } from "bun:test";
 import { judgeLag, readLagAttention } from "../../../../src/client/admin/lag-attention.ts";
 import type { KafkaClient } from "../../../../src/client/kafka-client.ts";

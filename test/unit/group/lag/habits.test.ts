@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 /** A group's offsets stand still. Only its own timeout and its habits make that a warning. */
 import { expect, test } from "bun:test";
 import { findAll, Member, startWorld } from "./consumer-world.ts";
