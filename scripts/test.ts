@@ -2,7 +2,7 @@
  * npm test: runs suites, with progress, then what failed, ending with exactly one line "N passed, N failed, N skipped". Todo tests and Rust's ignored
  * ones count as skipped.
  *
- *   npm test [-- [SUITE|PATH]... [-t PATTERN] [--no-skips] [--since COMMIT] [--shard N/COUNT] [--record-timings]]
+ *   npm test [-- [SUITE|PATH]... [-t PATTERN] [--no-skips] [--since COMMIT] [--except FILE]... [--shard N/COUNT] [--record-timings]]
  *
  * The default suites are fast and smoke. CI adds rest, which stands for all others except nightly. A PATH is handed to `bun test`.
  * test/README.md describes the suites.
@@ -10,6 +10,7 @@
  *   -t PATTERN         only the tests whose title matches. The others count as skipped
  *   --no-skips         a skipped test fails, unless test/allowed-skips.ts lists it
  *   --since COMMIT     of the suite nightly, only the files that watch something which has changed since then
+ *   --except FILE      of the files that start processes, not this one. The path begins with test/
  *   --shard N/COUNT    of the files that start processes, only one of COUNT parts, which take about the same time
  *   --record-timings   updates test/timings.json, by which the slowest files begin first
  */
@@ -187,16 +188,20 @@ function chooseWaiting(): readonly Suite[] {
   const options = ["--timings=test/timings.json"];
   if (flags["record-timings"]) options.push("--update-timings");
   if (flags.shard !== undefined) options.push(`--shard=${flags.shard}`);
-  if (positionals.includes("rest") && !isChosen("smoke")) options.push(...SMOKE_TESTS.map((path) => `--path-ignore-patterns=${path}`));
+  const ignored = [...flags.except, ...(positionals.includes("rest") && !isChosen("smoke") ? SMOKE_TESTS : [])];
+  options.push(...ignored.map((path) => `--path-ignore-patterns=${path}`));
   return [{ name: names.join("-") || "paths", lanes: WAITING_LANES, listArguments: () => [...options, ...paths] }];
 }
 
 await runMain(async () => {
   if (flags.since !== undefined && !isChosen("nightly")) throw new ScriptFailure("--since needs the suite nightly");
+  const unknown = flags.except.find((path) => !path.startsWith("test/") || !path.endsWith(".test.ts") || !existsSync(path));
+  if (unknown !== undefined) throw new ScriptFailure(`--except needs a test file whose path begins with test/, and ${unknown} is none`);
   mkdirSync("build/test", { recursive: true });
   const computing = Object.entries(COMPUTING_SUITES).flatMap(([name, suites]) => (isChosen(name) ? suites : []));
   const waiting = chooseWaiting();
   if (flags.shard !== undefined && computing.length > 0) throw new ScriptFailure("--shard divides only the suites that start processes");
+  if (flags.except.length > 0 && computing.length > 0) throw new ScriptFailure("--except applies only to the suites that start processes");
   // With --shard, bun test would keep only that part's times.
   if (flags.shard !== undefined && flags["record-timings"]) throw new ScriptFailure("--record-timings does not work with --shard");
   if (WAITING_SUITES.some((name) => name !== "smoke" && isChosen(name))) await buildS3Servers();

@@ -12,6 +12,7 @@ export function parseTestArguments(args: readonly string[]) {
     options: {
       "no-skips": { type: "boolean" },
       since: { type: "string" },
+      except: { type: "string", multiple: true, default: [] },
       shard: { type: "string" },
       "record-timings": { type: "boolean" },
       "test-name-pattern": { type: "string", short: "t" },

@@ -7,7 +7,6 @@ import { checkRelease } from "./check.ts";
 
 testIf(hasWeir, weirMissing)(
   "the last release's tests of commands, routes and metrics pass, apart from those that expect a wrong result",
-  // Three other files run beside this one.
-  async () => expect(await checkRelease({ paths: [], lanes: 2 })).toEqual([]),
+  async () => expect(await checkRelease({ paths: [], lanes: 4 })).toEqual([]),
   3_600_000,
 );
