@@ -18,5 +18,6 @@ testIf(hasWeir && canOwnMachines, hasWeir ? "root and unshare are needed" : weir
     });
     expect(findings, lines.join("\n")).toEqual([]);
   },
-  300_000,
+  // The four minutes do not include the start of the cluster, or the last check of all records.
+  600_000,
 );
