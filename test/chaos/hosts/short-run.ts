@@ -7,7 +7,8 @@ import { runScenario } from "./run.ts";
 import { scenarios } from "./scenarios.ts";
 import type { RunOptions } from "./stage.ts";
 
-const TIMEOUT_MS = 280_000;
+/** It only ends a hang. Beside three other files on two cores, a run with nine brokers takes five minutes. */
+const TIMEOUT_MS = 900_000;
 
 const whyNot = whyNoHosts() ?? (hasLoadClients ? undefined : noLoadClients);
 

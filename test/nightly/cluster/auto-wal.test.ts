@@ -8,7 +8,7 @@ import { buildOverloadClients } from "../../chaos/overload/stage.ts";
 import { testIf } from "../../support/tools.ts";
 
 const whyNot = whyNoHosts() ?? (hasLoadClients ? undefined : noLoadClients);
-const hostsTest = testIf(whyNot === undefined, whyNot ?? "");
+const hostsTest = (name: string, body: () => Promise<void>) => testIf(whyNot === undefined, whyNot ?? "")(name, body, 900_000);
 
 async function run(name: string): Promise<readonly string[]> {
   await buildOverloadClients();
