@@ -16,6 +16,7 @@
  */
 import { spawn } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
+import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { ALLOWED_SKIPS } from "../test/allowed-skips.ts";
 import { S3_SERVERS } from "../test/support/s3-servers.ts";
@@ -62,6 +63,8 @@ function divide(speed: "fast" | "slow"): readonly Suite[] {
 /** Their tests often wait for processes and timers. Their files share the lanes, and the slowest begin first. */
 const WAITING_SUITES = ["smoke", "chaos", "conformance", "long", "nightly"];
 const WAITING_LANES = 4;
+/** Many nightly files run a whole cluster under load. Four of them on two cores starve the brokers, so that a failover takes a minute. */
+const NIGHTLY_LANES = Math.min(WAITING_LANES, availableParallelism() + 1);
 const DEFAULT_SUITES = ["fast", "smoke"];
 const REST_SUITES = ["native", "slow", "chaos", "conformance", "long"];
 /** These files of conformance/ show that the executable serves real clients. They need no S3 server. */
@@ -190,7 +193,8 @@ function chooseWaiting(): readonly Suite[] {
   if (flags.shard !== undefined) options.push(`--shard=${flags.shard}`);
   const ignored = [...flags.except, ...(positionals.includes("rest") && !isChosen("smoke") ? SMOKE_TESTS : [])];
   options.push(...ignored.map((path) => `--path-ignore-patterns=${path}`));
-  return [{ name: names.join("-") || "paths", lanes: WAITING_LANES, listArguments: () => [...options, ...paths] }];
+  const lanes = paths.every((path) => /^(?:\.\/)?test\/nightly\b/.test(path)) ? NIGHTLY_LANES : WAITING_LANES;
+  return [{ name: names.join("-") || "paths", lanes, listArguments: () => [...options, ...paths] }];
 }
 
 await runMain(async () => {
