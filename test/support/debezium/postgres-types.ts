@@ -32,7 +32,7 @@ export const POSTGRES_TYPES: readonly PostgresType[] = [
   ["numeric(50, 10)", "string", TEXT, [`${"9".repeat(40)}.5`, "-0.0000000001"]],
   // Debezium leaves out the zeros at the end.
   ["numeric", "string", TRIMMED, ["1.500", "-123456789012345678901234567890123456789012.5", "0.000000001"]],
-  ["money", "string", "$::numeric::text", ["1234.56", "-0.01", "92233720368547758.07"]],
+  ["money", "decimal(38, 2)", "$::numeric::text", ["1234.56", "-0.01", "92233720368547758.07"]],
   ["price", "decimal(7, 2)", TEXT, ["19.90"]],
   ["text", "string", TEXT, ["", 'a "b"\n\\ \u{1f30a}', "null"]],
   ["varchar(5)", "string", TEXT, ["gr\u00fc\u00dfe"]],
