@@ -27,6 +27,7 @@ export class ReleaseTree implements Disposable {
       tree.#linkPrograms();
       tree.#describeExecutable(version);
       tree.#awaitAssertion();
+      tree.#separateBackup();
       return tree;
     } catch (error) {
       tree[Symbol.dispose]();
@@ -61,6 +62,17 @@ export class ReleaseTree implements Disposable {
   /** Up to release 0.4.0, one test relies on a runtime in which `resolves` blocks. Without `await`, it kills its broker too early. */
   #awaitAssertion(): void {
     this.#edit("test/conformance/product/executable.test.ts", (text) => text.replace(/^ +(?=expect\(.*\)\.resolves)/m, "$&await "));
+  }
+
+  /**
+   * The stand-in for S3 has one bucket under all names. So release 0.4.0's test of production.md keeps its backup in the cluster's bucket,
+   * which the checklist rightly reports. The backup gets a server of its own.
+   */
+  #separateBackup(): void {
+    const server = '(name === "BACKUP-BUCKET" ? [...this.#hosts.fastBuckets.values()][0] : bucket)';
+    this.#edit("test/long/cluster/production-page.test.ts", (text) =>
+      text.replace("fastBuckets: false", "fastBuckets: true").replace(/(?<=&endpoint=\$\{)bucket(?=\.endpoint)/, server),
+    );
   }
 
   #edit(path: string, change: (text: string) => string): void {
