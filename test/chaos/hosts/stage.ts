@@ -123,8 +123,8 @@ export class Stage {
   }
 
   /** The figures of every fault after which partitions come back. */
-  async measureRecovery(began: number): Promise<Figures> {
-    const probed = await this.probe(began);
+  async measureRecovery(began: number, limitMs = PROBE_LIMIT_MS): Promise<Figures> {
+    const probed = await this.probe(began, limitMs);
     return { [NEW_CLIENT]: probed, "longest pause of the load's producers, ms": (await this.waitAccepting()).pauseMs };
   }
 

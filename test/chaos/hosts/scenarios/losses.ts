@@ -5,6 +5,12 @@ import type { Host } from "../host.ts";
 import { remoteWalKinds, walKinds } from "../hosts.ts";
 import { type Figures, type Scenario, type Stage, sleepUntil } from "../stage.ts";
 
+/**
+ * The new broker starts, waits 10 s for the lost ones, and fails all of them over. Its failure detector stops while its event loop is late,
+ * so on a busy machine that takes a minute.
+ */
+const ALL_LOST_LIMIT_MS = 120_000;
+
 export const pickVictim = (stage: Stage, round: number) => stage.pick(round % 3 === 1);
 
 /** In even rounds the replacements start at once. Otherwise they start when the others have taken over. `bucket` is lost too, and returns empty. */
@@ -58,7 +64,7 @@ async function loseAll(stage: Stage): Promise<Figures> {
   const { present } = stage.hosts;
   await Promise.all(present.map((host) => host.lose()));
   const first = await stage.hosts.add();
-  const figures = await stage.measureRecovery(await stage.inject(async () => first.launch()));
+  const figures = await stage.measureRecovery(await stage.inject(async () => first.launch()), ALL_LOST_LIMIT_MS);
   await stage.hosts.start(present.length - 1);
   return figures;
 }
