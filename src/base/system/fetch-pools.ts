@@ -2,7 +2,7 @@
  * Keeps a separate pool of idle `fetch` connections for each server. When a server stops responding, all its idle connections are closed.
  *
  * If a NAT gateway or a server loses its connection state, all idle connections are dead. Without this, each retry would take the next dead
- * one. If the server is only slow, little is lost, because requests in flight are not interrupted.
+ * one. If the server is only slow, little is lost. Requests in flight are not interrupted, and only their connections are not reused.
  */
 import type { Clock } from "../clock.ts";
 import { SystemClock } from "./system-clock.ts";
@@ -16,7 +16,7 @@ const SUSPECT_AFTER_MS = 500;
 const MAX_POOLS = 256;
 
 interface Pool {
-  readonly session: Bun.FetchSession;
+  session: Bun.FetchSession;
   waiting: number;
   /**
    * The time since which requests have been waiting without any response from this server. It is meaningful only while `waiting` is above
@@ -58,6 +58,8 @@ export class FetchPools {
     if (nowMs - pool.silentSinceMs < SUSPECT_AFTER_MS) return;
     pool.silentSinceMs = nowMs;
     pool.session.close();
+    // Bun's HTTP thread closes the connections later, and may first give one of them to the next request of the same session.
+    pool.session = new Bun.FetchSession();
   }
 
   #getPool(origin: string): Pool {

@@ -64,6 +64,16 @@ test.each([
   await abort();
 });
 
+test("a hedge does not use the session whose connections Bun may still be closing", async () => {
+  const sessions: unknown[] = [];
+  const send = () => pools.use("http://silent", (session) => new Promise(() => sessions.push(session)));
+  void send();
+  void send();
+  nowMs += 500;
+  void send();
+  expect(sessions.map((session) => session === sessions[0])).toEqual([true, true, false]);
+});
+
 test("a retry after a timeout gets a new connection", async () => {
   await fill();
   const abort = await hold();
