@@ -5,7 +5,7 @@
  * `base/transport.ts` is the network.
  */
 
-import { BufferPool } from "../base/buffer-pool.ts";
+import { BufferPool, freeNow } from "../base/buffer-pool.ts";
 import type { Clock } from "../base/clock.ts";
 import { formatHostAndPort } from "../base/ip-address.ts";
 import type { Random } from "../base/random.ts";
@@ -96,6 +96,8 @@ const MAX_ANSWER_BYTES = 256 * 1024 * 1024;
  */
 const API_VERSIONS_TRIES = [4, 3, 0];
 const [TLS_ALERT, TLS_MAJOR_VERSION] = [21, 3];
+/** The size from which a request's memory is freed as soon as it is sent. The next request then reuses it, and causes no page faults. */
+const FREED_FROM_BYTES = 16 * 1024;
 const NO_BYTES = new Uint8Array(0);
 
 export const formatPlace = ({ host, port }: Place): string => formatHostAndPort(host, port);
@@ -128,7 +130,9 @@ export class ClientConnection {
   versions!: ApiVersionsResponse;
   readonly #options: ConnectionOptions;
   readonly #waiting: Waiting[] = [];
+  /** The requests that the socket has not accepted completely. It has accepted `#sentBytes` of the first one. */
   readonly #unsent: Uint8Array[] = [];
+  #sentBytes = 0;
   readonly #flushed: { readonly resolve: () => void; readonly reject: (error: Trouble) => void }[] = [];
   readonly #framePool: BufferPool;
   #socket: TransportConnection | undefined;
@@ -417,12 +421,11 @@ export class ClientConnection {
 
   #flush(): void {
     for (let first = this.#unsent[0]; first !== undefined && !this.#isClosed; first = this.#unsent[0]) {
-      const written = this.#socket?.write(first) ?? 0;
-      if (written < first.length) {
-        this.#unsent[0] = first.subarray(written);
-        return;
-      }
+      this.#sentBytes += this.#socket?.write(this.#sentBytes === 0 ? first : first.subarray(this.#sentBytes)) ?? 0;
+      if (this.#sentBytes < first.length) return;
+      this.#sentBytes = 0;
       this.#unsent.shift();
+      if (first.length >= FREED_FROM_BYTES) freeNow(first);
     }
     for (const { resolve } of this.#flushed.splice(0)) resolve();
   }

@@ -9,11 +9,10 @@ const ROTATION = 24;
 /** Returns the hash as a signed 32-bit integer, as Java's client does. */
 export function murmur2(bytes: Uint8Array): number {
   const { length } = bytes;
-  const view = new DataView(bytes.buffer, bytes.byteOffset, length);
   let hash = SEED ^ length;
   const whole = length & ~3;
   for (let at = 0; at < whole; at += 4) {
-    let word = Math.imul(view.getInt32(at, true), MULTIPLIER);
+    let word = Math.imul(bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24), MULTIPLIER);
     word = Math.imul(word ^ (word >>> ROTATION), MULTIPLIER);
     hash = Math.imul(hash, MULTIPLIER) ^ word;
   }

@@ -5,6 +5,7 @@
  * Invariant: a Uint8Array that is kept as a piece must not change until the response is sent.
  */
 
+import { allocateUnfilled } from "../base/buffer-pool.ts";
 import type { ByteSource } from "../base/byte-source.ts";
 import { writeUuidBytes } from "../base/uuid-bytes.ts";
 import { EncodeError } from "./codec-error.ts";
@@ -177,7 +178,7 @@ export class Writer {
   toBytes(): Uint8Array {
     const { pieces, sizeBytes } = this.finish();
     if (pieces.length === 1 && pieces[0] instanceof Uint8Array) return pieces[0];
-    const bytes = new Uint8Array(sizeBytes);
+    const bytes = allocateUnfilled(sizeBytes);
     let at = 0;
     for (const piece of pieces) {
       if (piece instanceof Uint8Array) bytes.set(piece, at);

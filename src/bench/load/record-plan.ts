@@ -5,9 +5,6 @@
 import { partitionOfKey } from "../../client/partitioner.ts";
 import type { BenchLoad } from "../bench-options.ts";
 
-/** The number of keys that are cached, so that each of them is built only once. */
-const KEPT_KEYS = 10_000;
-
 export interface PlannedKey {
   readonly bytes: Uint8Array;
   readonly partition: number;
@@ -16,7 +13,6 @@ export interface PlannedKey {
 export class RecordPlan {
   readonly #load: BenchLoad;
   readonly #producer: number;
-  readonly #keys: PlannedKey[] = [];
   #takenCount = 0;
   #partition: number;
   #endMs: number;
@@ -50,11 +46,9 @@ export class RecordPlan {
     const { keys, partitions } = this.#load;
     const number = keys === 0 ? undefined : this.#getNumber() % keys;
     this.#takenCount++;
-    if (number === undefined || this.#keys[number] !== undefined) return this.#keys[number ?? 0];
-    const bytes = Buffer.from(`key-${number}`);
-    const key = { bytes, partition: partitionOfKey(bytes, partitions) };
-    if (number < KEPT_KEYS) this.#keys[number] = key;
-    return key;
+    if (number === undefined) return undefined;
+    const bytes = encodeAscii(`key-${number}`);
+    return { bytes, partition: partitionOfKey(bytes, partitions) };
   }
 
   nextPartition(): void {
@@ -75,4 +69,11 @@ export class RecordPlan {
   #getNumber(): number {
     return this.#takenCount * this.#load.producers + this.#producer;
   }
+}
+
+/** For a short text, this loop takes a fraction of the time of `Buffer.from`. */
+function encodeAscii(text: string): Uint8Array {
+  const bytes = new Uint8Array(text.length);
+  for (let at = 0; at < bytes.length; at++) bytes[at] = text.charCodeAt(at);
+  return bytes;
 }
