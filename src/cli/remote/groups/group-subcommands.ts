@@ -149,7 +149,7 @@ Examples:
   weir transaction abort --topic orders --partition 0 --offset 1200
 
 An abort discards the records of the transaction in all its partitions, and fences its producer. It needs WRITE on the transactional id.
-A hanging transaction, which no coordinator knows, is aborted only in the named partition. That needs ALTER on the cluster.`;
+A hanging transaction, which no coordinator knows, is aborted only in the named partition. That needs READ on the topic and ALTER on the cluster.`;
 
 function parseOffset(text: string): number {
   if (/^\d+$/.test(text) && Number.isSafeInteger(Number(text))) return Number(text);
