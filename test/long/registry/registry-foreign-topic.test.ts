@@ -127,7 +127,8 @@ const CHANGES: readonly (readonly [request: string, body?: object])[] = [
 ];
 
 withWeir("the topic of another registry is served and followed, and stays unchanged until it is adopted", async () => {
-  await using cluster = await LocalBrokers.start([1, 2], { "auto.leader.rebalance.enable": "false" });
+  const unbalanced = { "auto.leader.rebalance.enable": "false" };
+  await using cluster = await LocalBrokers.start([1, 2], unbalanced);
   const registries = () => [1, 2].map((id) => registryOf(cluster.get(id)));
   const readBytes = async () => readSchemasBytes(cluster.get(await readOwner(cluster.get(1))));
   // A read must not create the topic, or the other registry would find it taken.
@@ -147,7 +148,7 @@ withWeir("the topic of another registry is served and followed, and stays unchan
     expect({ request, ...answer.body }).toMatchObject({ request, error_code: 42205 });
   }
   await cluster.get(2).kill();
-  await cluster.add(2);
+  await cluster.add(2, unbalanced);
   for (const registry of registries()) await expectServed(registry);
   expect(await readBytes()).toEqual(bytes);
   expect(await other.readSettings()).toEqual(settings);
