@@ -1,5 +1,5 @@
 /**
- * The soaks of CI, one after another. The first line names their first seed, and the command that repeats them.
+ * The soaks of CI. The first line names their first seed, and the command that repeats them.
  *
  *   bun scripts/short-soaks.ts [--times 1] [--from SEED|random]
  *
@@ -8,8 +8,11 @@
 import { rmSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { drawFirstSeed, readFirstSeed } from "../test/sim/fresh-seeds.ts";
-import { SOAK_KINDS } from "../test/sim/soak-kinds.ts";
-import { localBinary, run, runMain, ScriptFailure } from "./lib/process.ts";
+import { SOAK_KINDS, type SoakKind } from "../test/sim/soak-kinds.ts";
+import { localBinary, repositoryRoot, runMain, ScriptFailure } from "./lib/process.ts";
+
+/** The kinds of soak that run at once. Each has only one worker, because every worker spends seconds on compiling the same code. */
+const LANES = 2;
 
 const { values } = parseArgs({ options: { times: { type: "string", default: "1" }, from: { type: "string" } } });
 
@@ -20,18 +23,27 @@ function chooseFirstSeed(): number {
   return Number(values.from);
 }
 
-await runMain(() => {
+/** Returns whether the soak has passed. Its output is printed when it has ended. */
+async function runKind(name: string, { seeds, minutes }: NonNullable<SoakKind["short"]>, firstSeed: number): Promise<boolean> {
+  const state = `build/sim/short-${name}.jsonl`;
+  rmSync(state, { force: true });
+  console.log(`--- ${name} begins`);
+  const options = ["--from", firstSeed, "--seeds", seeds * Number(values.times), "--minutes", minutes, "--state", state];
+  const soak = Bun.$`${localBinary("bun")} scripts/soak.ts ${name} --short ${options} 2>&1`;
+  const { stdout, exitCode } = await soak.cwd(repositoryRoot).quiet().nothrow();
+  console.log(`--- ${name}\n${stdout.toString().trimEnd()}`);
+  return exitCode === 0;
+}
+
+await runMain(async () => {
   const firstSeed = chooseFirstSeed();
   console.log(`soaks: from seed ${firstSeed}. To repeat them: bun scripts/short-soaks.ts --times ${values.times} --from ${firstSeed}`);
-  const failed = Object.entries(SOAK_KINDS).filter(([name, { short }]) => {
-    if (short === undefined) return false;
-    const state = `build/sim/short-${name}.jsonl`;
-    rmSync(state, { force: true });
-    console.log(`--- ${name}`);
-    const seeds = ["--from", `${firstSeed}`, "--seeds", `${short.seeds * Number(values.times)}`];
-    const args = ["scripts/soak.ts", name, "--short", ...seeds, "--minutes", `${short.minutes}`, "--workers", "2", "--state", state];
-    return run(localBinary("bun"), args, { purpose: "a soak" }) !== 0;
-  });
-  console.log(failed.length === 0 ? "soaks: ok" : `soaks: failed: ${failed.map(([name]) => name).join(", ")}`);
+  const waiting = Object.entries(SOAK_KINDS).values();
+  const failed: string[] = [];
+  const runLane = async (): Promise<void> => {
+    for (const [name, { short }] of waiting) if (short !== undefined && !(await runKind(name, short, firstSeed))) failed.push(name);
+  };
+  await Promise.all(Array.from({ length: LANES }, runLane));
+  console.log(failed.length === 0 ? "soaks: ok" : `soaks: failed: ${failed.join(", ")}`);
   return failed.length === 0 ? 0 : 1;
 });
