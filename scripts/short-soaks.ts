@@ -7,6 +7,7 @@
  */
 import { rmSync } from "node:fs";
 import { parseArgs } from "node:util";
+import { forEachAtOnce } from "../src/base/collections/lists.ts";
 import { drawFirstSeed, readFirstSeed } from "../test/sim/fresh-seeds.ts";
 import { SOAK_KINDS, type SoakKind } from "../test/sim/soak-kinds.ts";
 import { localBinary, repositoryRoot, runMain, ScriptFailure } from "./lib/process.ts";
@@ -38,12 +39,10 @@ async function runKind(name: string, { seeds, minutes }: NonNullable<SoakKind["s
 await runMain(async () => {
   const firstSeed = chooseFirstSeed();
   console.log(`soaks: from seed ${firstSeed}. To repeat them: bun scripts/short-soaks.ts --times ${values.times} --from ${firstSeed}`);
-  const waiting = Object.entries(SOAK_KINDS).values();
   const failed: string[] = [];
-  const runLane = async (): Promise<void> => {
-    for (const [name, { short }] of waiting) if (short !== undefined && !(await runKind(name, short, firstSeed))) failed.push(name);
-  };
-  await Promise.all(Array.from({ length: LANES }, runLane));
+  await forEachAtOnce(Object.entries(SOAK_KINDS), LANES, async ([name, { short }]) => {
+    if (short !== undefined && !(await runKind(name, short, firstSeed))) failed.push(name);
+  });
   console.log(failed.length === 0 ? "soaks: ok" : `soaks: failed: ${failed.join(", ")}`);
   return failed.length === 0 ? 0 : 1;
 });
