@@ -25,6 +25,7 @@ import { getZoneBucketPrices } from "../config/zones/zone-bucket-prices.ts";
 import { startHttpServer } from "../console/http-server.ts";
 import { Bandwidth } from "../flow/network/bandwidth.ts";
 import type { ConfinedProcess, ProcessListener, StreamingProcess } from "../machine/confined-process.ts";
+import { whenDeleted } from "../machine/deleted-file.ts";
 import { describeMachine } from "../machine/describe-machine.ts";
 import { EvacuatorProcesses } from "../machine/evacuator-process.ts";
 import { findMemoryStorage } from "../machine/memory-storage.ts";
@@ -81,12 +82,18 @@ export interface WorldInheritance {
   readonly s3Access: S3Access;
 }
 
+interface SystemWorldOptions extends Pick<World, "recentLog"> {
+  readonly servesClients?: boolean;
+  /** Called if the file of this broker's WAL is deleted or replaced at any time after it was opened. */
+  readonly onWalDeleted?: (path: string) => void;
+}
+
 export function makeSystemWorld(
   config: Config,
   logger: Logger,
   onBug: (error: unknown) => void,
   inheritance: WorldInheritance = { restoreCommand: "weir restore", s3Access: {} },
-  { servesClients = false, recentLog }: { readonly servesClients?: boolean } & Pick<World, "recentLog"> = {},
+  { servesClients = false, recentLog, onWalDeleted }: SystemWorldOptions = {},
 ): World {
   const { restoreCommand, s3Access } = inheritance;
   const clock = new CheckedClock(new SystemClock());
@@ -122,6 +129,9 @@ export function makeSystemWorld(
     const zone = config.zoneBuckets.find(({ store }) => findSideStore(store, config.objectStore).name === name)?.zone;
     return zone === undefined ? storeUsage : storeUsage.ofZoneBucket(zone, getZoneBucketPrices(config));
   };
+  const watchWalFile = (path: string): void => {
+    if (onWalDeleted !== undefined) void whenDeleted(path, clock).then(() => onWalDeleted(path));
+  };
   let schemaDecoder: SchemaDecoder | undefined;
   return {
     version: VERSION,
@@ -151,7 +161,7 @@ export function makeSystemWorld(
     s3Access,
     credentialWatch,
     hasWal: () => getWalKind(config.wal).exists(existsSync),
-    openWalDevice: (existing, options) => openWalDevice(config, existing, options?.isReadOnly ?? false),
+    openWalDevice: (existing, options) => openWalDevice(config, existing, options?.isReadOnly ?? false, watchWalFile),
     recentLog,
     describeMachine,
     describeProcess: ({ wal }) => describeThisProcess(wal),
@@ -205,7 +215,12 @@ function loadSchemaDecoder(config: Config, parts: Pick<World, "clock" | "logger"
  * Opens the device of this broker's configured WAL. If `existing` is given, it opens that WAL of another broker instead, and never creates
  * it. This implements `World.openWalDevice`.
  */
-function openWalDevice(config: Config, existing: WalConfig | undefined, isReadOnly: boolean): Promise<WalDevice> {
+function openWalDevice(
+  config: Config,
+  existing: WalConfig | undefined,
+  isReadOnly: boolean,
+  watchWalFile: (path: string) => void,
+): Promise<WalDevice> {
   return getWalKind(existing ?? config.wal).open<Promise<WalDevice>>({
     openMemory: async () =>
       config.walRemote === undefined
@@ -221,6 +236,7 @@ function openWalDevice(config: Config, existing: WalConfig | undefined, isReadOn
       const isNew = !existsSync(path);
       const size = existing !== undefined || createSizeBytes === undefined ? {} : { createSizeBytes };
       const device = openNativeWalDevice(addon, { ...options, ...size, readOnly: existing !== undefined && isReadOnly });
+      if (existing === undefined && kind === "file") watchWalFile(path);
       try {
         const willFormat = existing === undefined && kind === "file" && !isNew;
         await admitDevice(device, `wal=${kind}:${path}`, willFormat, addon.crc32c);

@@ -20,11 +20,9 @@ import type { Config } from "../config/config.ts";
 import type { ConfigWarning } from "../config/config-warnings.ts";
 import type { LoadedConfig } from "../config/load-config.ts";
 import type { BrokerShare } from "../config/several-brokers.ts";
-import { getWalKind } from "../config/wal-kinds.ts";
 import { startBrokerProcess } from "../machine/broker-process.ts";
 import { ChosenIds, renderIdLine } from "../machine/chosen-ids.ts";
 import { resumeCompiling } from "../machine/compiler.ts";
-import { whenDeleted } from "../machine/deleted-file.ts";
 import { prepareToRunAgain, releaseSignals } from "../machine/run-again.ts";
 import { type BrokerProcess, Supervisor } from "../machine/supervisor.ts";
 import { BrokerStates } from "../machine/systemd/broker-states.ts";
@@ -144,7 +142,12 @@ async function runBrokers(options: StartOptions, status: StartStatus): Promise<n
   const isAfterNotice = options.isAfterNotice === true;
   if (isAfterNotice) releaseSignals();
   const { firstUsers } = inheritance;
-  const world = makeSystemWorld(config, logger, endWithBug, inheritance, { servesClients: true, recentLog });
+  const walDeleted = Promise.withResolvers<string>();
+  const world = makeSystemWorld(config, logger, endWithBug, inheritance, {
+    servesClients: true,
+    recentLog,
+    onWalDeleted: walDeleted.resolve,
+  });
   const start = { startedMs: PROCESS_STARTED_MS, firstUsers, machineWals, isAfterNotice };
   const life = await beginLife(config, world, { ...start, onNodeId, onDeviceJudged });
   resumeCompiling();
@@ -158,14 +161,11 @@ async function runBrokers(options: StartOptions, status: StartStatus): Promise<n
   status.followBroker(life, false);
   health.followBroker(life.broker, config.get("cluster.brokers") === "many");
   let isWalDeleted = false;
-  const { filePath } = getWalKind(config.wal);
-  if (filePath !== undefined) {
-    void whenDeleted(filePath, world.clock).then(() => {
-      isWalDeleted = true;
-      logger.error("wal.deleted", "the WAL's file was deleted or replaced, so a crash would lose its records", { path: filePath });
-      stop("its WAL was deleted");
-    });
-  }
+  void walDeleted.promise.then((path) => {
+    isWalDeleted = true;
+    logger.error("wal.deleted", "the WAL's file was deleted or replaced, so a crash would lose its records", { path });
+    stop("its WAL was deleted");
+  });
   const end = await life.whenEnded;
   health.get = () => ({ problems: ["the broker has stopped"] });
   if (end.kind === "fenced") writeLine(2, renderTrouble(end.trouble), "error");
