@@ -110,3 +110,11 @@ export function freeNow(bytes: Uint8Array): void {
   const { buffer } = bytes;
   if (buffer instanceof ArrayBuffer && buffer.byteLength === bytes.byteLength) buffer.transfer(0);
 }
+
+/** Below this size, the garbage collector is cheaper than `freeNow`, because it frees many arrays together. */
+const FREED_FROM_BYTES = 16 * 1024;
+
+/** Calls `freeNow` for a large array. The next allocation then reuses its memory, and causes no page faults. */
+export function freeIfLarge(bytes: Uint8Array): void {
+  if (bytes.length >= FREED_FROM_BYTES) freeNow(bytes);
+}

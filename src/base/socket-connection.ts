@@ -1,17 +1,11 @@
 /** `TransportConnection` on a socket of the runtime, with or without TLS. */
 
 import type { Socket } from "bun";
-import { freeNow } from "./buffer-pool.ts";
+import { freeIfLarge } from "./buffer-pool.ts";
 import { formatRemote } from "./ip-address.ts";
 import { readTcpCounts, readTcpMovement } from "./system/tcp-counts.ts";
 import { resetWhenDelivered } from "./system/tcp-reset.ts";
 import type { TcpCounts, TcpMovement, TransportConnection } from "./transport.ts";
-
-/**
- * The minimum size of a received chunk whose memory `recycle` frees at once. Smaller chunks are left to the garbage collector, which frees
- * many together.
- */
-const RECYCLED_FROM_BYTES = 16 * 1024;
 
 /** The socket methods that inbound and outbound connections have in common. */
 type AnySocket = Pick<Socket, "write" | "pause" | "resume" | "shutdown" | "end" | "terminate" | "remoteAddress" | "remotePort">;
@@ -41,7 +35,7 @@ export class SocketConnection implements TransportConnection {
   }
 
   recycle(chunk: Uint8Array): void {
-    if (chunk.length >= RECYCLED_FROM_BYTES) freeNow(chunk);
+    freeIfLarge(chunk);
   }
 
   /**

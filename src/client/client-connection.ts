@@ -5,7 +5,7 @@
  * `base/transport.ts` is the network.
  */
 
-import { BufferPool, freeNow } from "../base/buffer-pool.ts";
+import { BufferPool, freeIfLarge } from "../base/buffer-pool.ts";
 import type { Clock } from "../base/clock.ts";
 import { formatHostAndPort } from "../base/ip-address.ts";
 import type { Random } from "../base/random.ts";
@@ -96,8 +96,6 @@ const MAX_ANSWER_BYTES = 256 * 1024 * 1024;
  */
 const API_VERSIONS_TRIES = [4, 3, 0];
 const [TLS_ALERT, TLS_MAJOR_VERSION] = [21, 3];
-/** The size from which a request's memory is freed as soon as it is sent. The next request then reuses it, and causes no page faults. */
-const FREED_FROM_BYTES = 16 * 1024;
 const NO_BYTES = new Uint8Array(0);
 
 export const formatPlace = ({ host, port }: Place): string => formatHostAndPort(host, port);
@@ -425,7 +423,7 @@ export class ClientConnection {
       if (this.#sentBytes < first.length) return;
       this.#sentBytes = 0;
       this.#unsent.shift();
-      if (first.length >= FREED_FROM_BYTES) freeNow(first);
+      freeIfLarge(first);
     }
     for (const { resolve } of this.#flushed.splice(0)) resolve();
   }
