@@ -94,7 +94,7 @@ export class ChangelogReader {
     const newest = new Map<number, SentRecord>();
     const given = new Set<SentRecord>();
     const { keptSinceMs } = log.of;
-    const isKeptKnown = log.of.isKeptKnown();
+    let isKeptKnown = log.of.isKeptKnown();
     const onTry = (): void => stopWhenGone(log);
     let from = first;
     const startMs = scheduler.nowMs;
@@ -116,6 +116,8 @@ export class ChangelogReader {
       const { answer, isCurrent, sentMs } = await this.channel.ask(log, "poll", fetchApi, FETCH_VERSION, request, codesOf, onTry);
       // One request may take longer than tombstones are kept.
       if (scheduler.nowMs - startMs > this.patienceMs) return undefined;
+      // A replaced broker may still serve records that its successor has compacted away.
+      isKeptKnown &&= isCurrent;
       const part = answer.responses[0]?.partitions[0];
       if (part?.errorCode === OFFSET_OUT_OF_RANGE) {
         // Whoever answers may have been replaced: asked again.
