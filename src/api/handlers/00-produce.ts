@@ -275,7 +275,8 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
     }
     const rules = topicRules.get(topic);
     const linked = this.#linked?.wasLinked(topic, answer.index, found) === true ? this.#linked : undefined;
-    const batchRules = linked === undefined ? rules : linked.chooseRules(topic, records as Uint8Array, rules, answer);
+    const batchRules =
+      linked === undefined ? rules : linked.chooseRules(topic, records as Uint8Array, rules, answer, produce.context.connection);
     if (batchRules === undefined) return;
     const valid = validateFramedBatch(records as Uint8Array, batchRules, context);
     const checked =

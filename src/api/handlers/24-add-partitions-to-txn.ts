@@ -6,7 +6,8 @@
  * change is durable.
  *
  * The request waits while the producer's previous transaction is ending. If the coordinator has moved, a client's request is forwarded to
- * it. A topic that a link copies from another cluster accepts no transactions (POLICY_VIOLATION).
+ * it. A topic that a link copies from another cluster accepts no transactions (POLICY_VIOLATION). If this broker cannot
+ * verify that the topic is still a copy, the error is COORDINATOR_LOAD_IN_PROGRESS.
  */
 
 import type { TopicPartition } from "../../coordinator/topic-partition.ts";
@@ -26,9 +27,10 @@ import type { ApiError } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
+import { readBeforeRefusal } from "../topics/copy-check.ts";
 import { addForClient, codeForVersion, toProducerId } from "../transaction-answers.ts";
 
-type Services = Pick<ApiServices, "authorizer" | "gate" | "metadata" | "transactions">;
+type Services = Pick<ApiServices, "authorizer" | "clock" | "gate" | "metadata" | "transactions">;
 
 const FIRST_OF_BROKERS = 4;
 const KNOWS_FENCED_FROM = 2;
@@ -83,7 +85,12 @@ export class AddPartitionsToTxnHandler extends BaseHandler<Services, AddPartitio
     const { transaction } = PERMISSIONS[24];
     if (apiVersion < FIRST_OF_BROKERS && !isAllowed(this.services, context, transaction, addition.transactionalId))
       return answer(partitions, () => transaction.refusal);
-    const codes = partitions.map((partition) => this.#findError(partition, context));
+    const findErrors = (): number[] => partitions.map((partition) => this.#findError(partition, context));
+    let codes = findErrors();
+    if (codes.includes(ErrorCodes.POLICY_VIOLATION)) {
+      if ((await readBeforeRefusal(this.services)) === false) return answer(partitions, () => ErrorCodes.COORDINATOR_LOAD_IN_PROGRESS);
+      codes = findErrors();
+    }
     if (codes.some((code) => code !== ErrorCodes.NONE))
       return answer(partitions, (index) => codes[index] || ErrorCodes.OPERATION_NOT_ATTEMPTED);
     const request: AddPartitionsRequest = {

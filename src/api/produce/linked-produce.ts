@@ -4,6 +4,7 @@
  *
  * - Waiting: while a topic is being promoted to a writable topic, or its partition is moving to another broker, the whole request waits
  *   before it is validated. Later requests of the same connection wait behind it, so the batches stay in order.
+ * - Rejection: POLICY_VIOLATION is returned only after catching up with the metadata log (`topics/copy-check.ts`).
  * - Error codes: NOT_ENOUGH_REPLICAS if the batch was not written, and REQUEST_TIMED_OUT if it may have been. All clients retry both at
  *   this broker. The source's own error code is returned only if it is about the batch.
  * - Order: after a batch has failed with one of these codes, the client's connection may write nothing more to that partition, and is
@@ -33,6 +34,7 @@ import { clampDeadline } from "../answers.ts";
 import type { ConnectionView, RequestContext } from "../handler.ts";
 import { findProducedTopic } from "../served-log.ts";
 import type { ApiServices } from "../services.ts";
+import { readBeforeRefusal } from "../topics/copy-check.ts";
 import type { RecordCounts } from "../topics/record-counts.ts";
 import type { FirstBatchGuard } from "./first-batch-guard.ts";
 import type { PendingAppend, Produce } from "./produce-answers.ts";
@@ -55,6 +57,11 @@ const POLL_MS = 20;
  */
 const FAILURE_REMEMBERED_MS = 30_000;
 /**
+ * A connection that keeps writing to a copy waits for the metadata log at most once in this time. A wait takes about 250 ms, so its batches
+ * for other topics are hardly delayed.
+ */
+const CHECK_VALID_MS = 5_000;
+/**
  * The timeout for forwarding a Produce request with acks=0 to a link's source cluster. The client waits for no response, so the request's
  * own timeout is meaningless.
  */
@@ -76,6 +83,10 @@ interface Queue {
   hasWritten: boolean;
   /** Whether a forwarded batch has failed with a retriable error. */
   isBroken: boolean;
+  /** The monotonic time at which the last read of the metadata log before a rejection ended. */
+  checkedMs: number;
+  /** Whether that read has failed or still runs. The topic may then be writable already. */
+  isUnchecked: boolean;
 }
 
 export class LinkedProduce {
@@ -140,7 +151,9 @@ export class LinkedProduce {
     const earlier = queue !== undefined && queue.unanswered > 0 ? queue.last : undefined;
     if (entry === undefined) return earlier;
     if (entry.state === "promoting" || this.#forwarder.isMoving(id)) return this.#forwarder.awaitChange();
-    if (entry.state === "stopped" || LINKS.get(metadata.image, entry.link)?.forwards !== true) return undefined;
+    const producer = records instanceof Uint8Array && records.length >= BATCH_HEADER_BYTES ? readBatchProducer(records) : undefined;
+    if (entry.state === "stopped" || LINKS.get(metadata.image, entry.link)?.forwards !== true || producer?.isTransactional)
+      return this.#checkBeforeRefusal(this.#getQueue(context.connection, id));
     // The partition's log is not open yet. The cluster link opens the logs that it copies into, so this request only polls until that has
     // happened.
     if (log === undefined) return clock.sleep(POLL_MS);
@@ -150,13 +163,24 @@ export class LinkedProduce {
     }
     this.#behindSinceMs.delete(log);
     if (this.#forwarder.isFull) return clock.sleep(POLL_MS);
-    if (earlier === undefined || !(records instanceof Uint8Array) || records.length < BATCH_HEADER_BYTES) return undefined;
+    if (earlier === undefined || producer === undefined) return undefined;
     // Do not forward a new producer's second batch until its first has an outcome. Otherwise the two could be reordered. A newly elected
     // leader at the source cluster may reject the first batch. It would then accept the second, because an unknown producer may start at
     // any sequence number.
-    const { producerId } = readBatchProducer(records);
+    const { producerId } = producer;
     const isPipelined = producerId < 0 ? queue?.hasWritten : log.knowsProducer(findSubstituteId(metadata.image, producerId) ?? producerId);
     return isPipelined ? undefined : earlier;
+  }
+
+  #checkBeforeRefusal(queue: Queue): Promise<unknown> | undefined {
+    const { clock } = this.#services;
+    if (clock.monotonicMs() - queue.checkedMs < CHECK_VALID_MS) return undefined;
+    const reading = readBeforeRefusal(this.#services);
+    queue.isUnchecked = reading !== undefined;
+    return reading?.then((isRead) => {
+      queue.checkedMs = clock.monotonicMs();
+      queue.isUnchecked = !isRead;
+    });
   }
 
   // --- checks ---
@@ -166,11 +190,22 @@ export class LinkedProduce {
    * returns undefined. A batch that will be forwarded is neither recompressed nor given an append time here, because the source cluster
    * does that.
    */
-  chooseRules(topic: TopicView, records: Uint8Array, rules: BatchRules, answer: PartitionProduceResponse): BatchRules | undefined {
+  chooseRules(
+    topic: TopicView,
+    records: Uint8Array,
+    rules: BatchRules,
+    answer: PartitionProduceResponse,
+    connection: ConnectionView,
+  ): BatchRules | undefined {
     const { image } = this.#services.metadata;
     const { producerId, isTransactional } = readBatchProducer(records);
     const refusal = findLinkRefusal(this.#services, topic, isTransactional);
-    if (refusal !== undefined) return refuse(answer, ErrorCodes.POLICY_VIOLATION, refusal);
+    if (refusal !== undefined) {
+      const queue = this.#getQueue(connection, { topicId: topic.topicId, partition: answer.index });
+      if (!queue.isUnchecked) return refuse(answer, ErrorCodes.POLICY_VIOLATION, refusal);
+      queue.failedMs = this.#services.clock.monotonicMs();
+      return refuse(answer, ErrorCodes.NOT_ENOUGH_REPLICAS, describeFailure(this.#services, topic, "the metadata log cannot be read"));
+    }
     if (isTransactional && findSubstituteId(image, producerId) !== undefined) {
       answer.logStartOffset = NO_RETRY_LOG_START;
       const message = `The producer id is older than the link of ${topic.name}. Abort the transaction, and the producer gets a new id.`;
@@ -329,6 +364,8 @@ const newQueue = (): Queue => ({
   failedMs: Number.NEGATIVE_INFINITY,
   hasWritten: false,
   isBroken: false,
+  checkedMs: Number.NEGATIVE_INFINITY,
+  isUnchecked: false,
 });
 
 const isLinked = ({ batch }: PendingAppend): boolean => batch.linked !== undefined;
