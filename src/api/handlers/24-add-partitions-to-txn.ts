@@ -6,8 +6,8 @@
  * change is durable.
  *
  * The request waits while the producer's previous transaction is ending. If the coordinator has moved, a client's request is forwarded to
- * it. A topic that a link copies from another cluster accepts no transactions (POLICY_VIOLATION). If this broker cannot
- * verify that the topic is still a copy, the error is COORDINATOR_LOAD_IN_PROGRESS.
+ * it. A topic that a link copies from another cluster accepts no transactions (POLICY_VIOLATION). If this broker cannot verify that the
+ * topic is still a copy, the error is COORDINATOR_LOAD_IN_PROGRESS.
  */
 
 import type { TopicPartition } from "../../coordinator/topic-partition.ts";

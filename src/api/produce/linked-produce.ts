@@ -34,7 +34,7 @@ import { clampDeadline } from "../answers.ts";
 import type { ConnectionView, RequestContext } from "../handler.ts";
 import { findProducedTopic } from "../served-log.ts";
 import type { ApiServices } from "../services.ts";
-import { readBeforeRefusal } from "../topics/copy-check.ts";
+import { CopyChecks } from "../topics/copy-check.ts";
 import type { RecordCounts } from "../topics/record-counts.ts";
 import type { FirstBatchGuard } from "./first-batch-guard.ts";
 import type { PendingAppend, Produce } from "./produce-answers.ts";
@@ -57,11 +57,6 @@ const POLL_MS = 20;
  */
 const FAILURE_REMEMBERED_MS = 30_000;
 /**
- * A connection that keeps writing to a copy waits for the metadata log at most once in this time. A wait takes about 250 ms, so its batches
- * for other topics are hardly delayed.
- */
-const CHECK_VALID_MS = 5_000;
-/**
  * The timeout for forwarding a Produce request with acks=0 to a link's source cluster. The client waits for no response, so the request's
  * own timeout is meaningless.
  */
@@ -83,10 +78,6 @@ interface Queue {
   hasWritten: boolean;
   /** Whether a forwarded batch has failed with a retriable error. */
   isBroken: boolean;
-  /** The monotonic time at which the last read of the metadata log before a rejection ended. */
-  checkedMs: number;
-  /** Whether that read has failed or still runs. The topic may then be writable already. */
-  isUnchecked: boolean;
 }
 
 export class LinkedProduce {
@@ -94,6 +85,7 @@ export class LinkedProduce {
   readonly #forwarder: Forwarder;
   readonly #order: FirstBatchGuard;
   readonly #counts: RecordCounts;
+  readonly #checks: CopyChecks;
   readonly #queues = new WeakMap<ConnectionView, Map<StreamKey, Queue>>();
   readonly #behindSinceMs = new WeakMap<PartitionLog, number>();
 
@@ -102,6 +94,7 @@ export class LinkedProduce {
     this.#forwarder = forwarder;
     this.#order = order;
     this.#counts = counts;
+    this.#checks = new CopyChecks(services);
   }
 
   /**
@@ -153,7 +146,7 @@ export class LinkedProduce {
     if (entry.state === "promoting" || this.#forwarder.isMoving(id)) return this.#forwarder.awaitChange();
     const producer = records instanceof Uint8Array && records.length >= BATCH_HEADER_BYTES ? readBatchProducer(records) : undefined;
     if (entry.state === "stopped" || LINKS.get(metadata.image, entry.link)?.forwards !== true || producer?.isTransactional)
-      return this.#checkBeforeRefusal(this.#getQueue(context.connection, id));
+      return this.#checks.findWait(context.connection);
     // The partition's log is not open yet. The cluster link opens the logs that it copies into, so this request only polls until that has
     // happened.
     if (log === undefined) return clock.sleep(POLL_MS);
@@ -170,17 +163,6 @@ export class LinkedProduce {
     const { producerId } = producer;
     const isPipelined = producerId < 0 ? queue?.hasWritten : log.knowsProducer(findSubstituteId(metadata.image, producerId) ?? producerId);
     return isPipelined ? undefined : earlier;
-  }
-
-  #checkBeforeRefusal(queue: Queue): Promise<unknown> | undefined {
-    const { clock } = this.#services;
-    if (clock.monotonicMs() - queue.checkedMs < CHECK_VALID_MS) return undefined;
-    const reading = readBeforeRefusal(this.#services);
-    queue.isUnchecked = reading !== undefined;
-    return reading?.then((isRead) => {
-      queue.checkedMs = clock.monotonicMs();
-      queue.isUnchecked = !isRead;
-    });
   }
 
   // --- checks ---
@@ -201,9 +183,8 @@ export class LinkedProduce {
     const { producerId, isTransactional } = readBatchProducer(records);
     const refusal = findLinkRefusal(this.#services, topic, isTransactional);
     if (refusal !== undefined) {
-      const queue = this.#getQueue(connection, { topicId: topic.topicId, partition: answer.index });
-      if (!queue.isUnchecked) return refuse(answer, ErrorCodes.POLICY_VIOLATION, refusal);
-      queue.failedMs = this.#services.clock.monotonicMs();
+      if (!this.#checks.isInDoubt(connection)) return refuse(answer, ErrorCodes.POLICY_VIOLATION, refusal);
+      this.#getQueue(connection, { topicId: topic.topicId, partition: answer.index }).failedMs = this.#services.clock.monotonicMs();
       return refuse(answer, ErrorCodes.NOT_ENOUGH_REPLICAS, describeFailure(this.#services, topic, "the metadata log cannot be read"));
     }
     if (isTransactional && findSubstituteId(image, producerId) !== undefined) {
@@ -364,8 +345,6 @@ const newQueue = (): Queue => ({
   failedMs: Number.NEGATIVE_INFINITY,
   hasWritten: false,
   isBroken: false,
-  checkedMs: Number.NEGATIVE_INFINITY,
-  isUnchecked: false,
 });
 
 const isLinked = ({ batch }: PendingAppend): boolean => batch.linked !== undefined;

@@ -17,9 +17,9 @@ const toOutcome = (attempt: Promise<unknown>): Promise<string> =>
   );
 
 /** The leader of the copy is not the controller. */
-function start(): { west: Region; controller: number; other: number } {
+function start(partitionCount = 1): { west: Region; controller: number; other: number } {
   const { east, west } = new TwoRegions({ westBrokers: 2 });
-  east.createTopic(1, "t", 1);
+  east.createTopic(1, "t", partitionCount);
   east.produce("t", "first");
   west.linkFrom(east);
   west.awaitState(east, "t", "following");
@@ -82,16 +82,17 @@ test("a leader that cannot read the failover gives Produce a retriable error, an
   expect(west.fetch("t")[0]).toEqual(["first", "second"]);
 });
 
-test("a connection that keeps writing to a copy waits for the metadata log only once", () => {
-  const { west } = start();
+test("a connection that keeps writing to the partitions of a copy waits for the metadata log only once", () => {
+  const { west } = start(20);
   const [outcomes, elapsedMs] = west.withClient(async (client) => {
     const producer = await client.retrying(() => openProducer(client, null));
     const outcomes = new Set<string>();
     const startMs = west.scheduler.nowMs;
-    for (let count = 0; count < 20; count++) outcomes.add(await toOutcome(sendRecord(client, producer, PLACE, "wrong")));
+    for (let partition = 0; partition < 20; partition++)
+      outcomes.add(await toOutcome(sendRecord(client, producer, { topic: "t", partition }, "wrong")));
     return [[...outcomes], west.scheduler.nowMs - startMs];
   });
   expect(outcomes).toEqual([refusal(ErrorCodes.POLICY_VIOLATION)]);
-  // This is simulated time. Twenty waits would take 5 s.
+  // This is simulated time. Each of the two brokers waits once, and twenty waits would take 5 s.
   expect(elapsedMs).toBeLessThan(1_000);
 });
