@@ -31,7 +31,7 @@ async function measureCount(count: number, shorten: Shorten): Promise<string[]> 
   const weir = await WeirProcess.start({ folder, settings, kafkaPort: ports, httpPort: ports + count });
   parts.defer(async () => void (await weir.stop()));
   await waitUntil("all brokers are ready", async () => (await fetch(`http://127.0.0.1:${weir.httpPort}/readyz?machine`)).ok);
-  // The code is compiled before the limit applies.
+  // The hottest code is compiled before the limit applies. With several brokers, compiling the rest takes about 40 s.
   await mustPassBench(weir.bootstrap, [...LOAD, "--duration", `${shorten(8)}s`]);
   const pids = count === 1 ? [weir.pid] : readChildren(weir.pid);
   for (const pid of pids) {
