@@ -13,14 +13,4 @@ export interface Excuse {
   readonly failure: RegExp;
 }
 
-export const EXCUSED: { readonly release: string; readonly tests: readonly Excuse[] } = {
-  release: "0.4.0",
-  tests: [
-    {
-      file: "test/conformance/product/console/lag.test.ts",
-      title: "the oldest unread record is found in the bucket, and a hanging transaction is named and aborted",
-      wrongResult: "It expects a warning for deleted records of a group without members. Such a group may simply have ended.",
-      failure: /The brokers are healthy, but an application needs attention/,
-    },
-  ],
-};
+export const EXCUSED: { readonly release: string; readonly tests: readonly Excuse[] } = { release: "0.5.0", tests: [] };
