@@ -1,8 +1,8 @@
 /**
  * Small rules that neither the formatter nor the linter knows: how long a file may be, that it begins with a header comment, that each
  * module has a README, that no path of somebody's machine is written down, that the console's pages work under a path prefix, that no
- * title of a test has the number of a list's item, that the rules of a topic's name have no second copy, and that a handler names the
- * services that it needs.
+ * title of a test has the number of a list's item, that the rules of a topic's name have no second copy, that a handler names the
+ * services that it needs, and that no signal is made by `AbortSignal.any`.
  */
 import { runMain } from "./lib/process.ts";
 import { blankComments, type Finding, lineOf, readSourceFiles, report, type SourceFile } from "./lib/source-files.ts";
@@ -73,6 +73,16 @@ function checkServices({ path, text }: SourceFile): Finding[] {
   }));
 }
 
+function checkSignals({ path, text }: SourceFile): Finding[] {
+  if (!/^src\/.+\.tsx?$/.test(path) || !text.includes("AbortSignal")) return [];
+  const code = blankComments(text);
+  return [...code.matchAll(/\bAbortSignal\s*\.any\b/g)].map((match) => ({
+    path,
+    line: lineOf(code, match.index),
+    message: "Bun can keep a signal of AbortSignal.any and its listeners for ever; use LinkedController of src/base/waits/",
+  }));
+}
+
 function countCodeLines(text: string): number {
   return text.split("\n").filter((line) => !/^\s*(?:$|\/\/|\/\*|\*(?:$|[ /]))/.test(line)).length;
 }
@@ -100,7 +110,7 @@ export function checkTidy(files: readonly SourceFile[]): Finding[] {
     if (isGenerated(file.path)) continue;
     if (isCode(file.path)) findings.push(...checkCode(file));
     if (/\.test\.tsx?$/.test(file.path)) findings.push(...checkTitles(file));
-    findings.push(...checkTopicNames(file), ...checkServices(file));
+    findings.push(...checkTopicNames(file), ...checkServices(file), ...checkSignals(file));
     file.text.split("\n").forEach((text, index) => {
       if (machinePath.test(text)) findings.push({ path: file.path, line: index + 1, message: "names a path of one machine" });
       if (isPage(file.path) && unprefixedPath.test(text)) {

@@ -3,6 +3,8 @@
  * follows far behind the producers, so that records are read again before retention deletes them. After the load, another reader reads the
  * whole topic, and checks that each record is at its acknowledged offset.
  */
+
+import { LinkedController } from "../base/waits/linked-controller.ts";
 import type { SecondReading } from "./bench-result.ts";
 import { GroupCheck, type GroupCheckOptions } from "./check/group-check.ts";
 import { TopicReader, type TopicReaderOptions } from "./load/topic-reader.ts";
@@ -13,14 +15,15 @@ type Options = TopicReaderOptions & GroupCheckOptions;
 
 export class Rereading {
   readonly #options: Options;
-  readonly #following = new AbortController();
+  readonly #following: AbortController;
   readonly #farBehind: TopicReader;
   #second: TopicReader | undefined;
   #foundCount = 0;
   #startMs = 0;
 
   constructor(options: Options) {
-    const signal = AbortSignal.any([options.signal, this.#following.signal]);
+    this.#following = new LinkedController(options.signal);
+    const { signal } = this.#following;
     this.#options = options;
     this.#farBehind = new TopicReader(
       { ...options, signal, isDue: (partition, offset) => this.#isDue(partition, offset) },

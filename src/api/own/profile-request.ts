@@ -5,6 +5,7 @@
  * Only one profile is taken at a time. The profiler stops early if the client disconnects, or if the broker begins to drain.
  */
 
+import { LinkedController } from "../../base/waits/linked-controller.ts";
 import { noteWork } from "../../base/work/loop-work.ts";
 import type { Profiler } from "../../base/work/profiler.ts";
 import { ErrorCodes, errorInfo } from "../../protocol/error-codes.ts";
@@ -59,11 +60,11 @@ async function takeProfile(
 ): Promise<ProfileResponse | ApiError> {
   const intervalMicros = Math.max(MIN_INTERVAL_MICROS, (seconds * 1_000_000) / MAX_SAMPLES);
   profiler.start(intervalMicros);
-  const cutShort = AbortSignal.any([connection.closed, draining]);
-  await clock.sleep(seconds * 1_000, cutShort).catch(() => {});
+  using cutShort = new LinkedController(connection.closed, draining);
+  await clock.sleep(seconds * 1_000, cutShort.signal).catch(() => {});
   noteWork("collecting a CPU profile");
   const profile = profiler.stop();
-  if (cutShort.aborted) return { code: ErrorCodes.BROKER_NOT_AVAILABLE, message: "The broker is stopping." };
+  if (cutShort.signal.aborted) return { code: ErrorCodes.BROKER_NOT_AVAILABLE, message: "The broker is stopping." };
   if (profile.length <= MAX_PROFILE_BYTES) return { intervalMicros, profile };
   return { code: ErrorCodes.MESSAGE_TOO_LARGE, message: "The profile is larger than 16 MiB. Take one of fewer seconds." };
 }

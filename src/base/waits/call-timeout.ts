@@ -1,12 +1,11 @@
 /** Combines the caller's signal and a deadline on the boot-time clock into one AbortSignal, which aborts at whichever comes first. */
 import type { Clock, TimerHandle } from "../clock.ts";
+import { LinkedController } from "./linked-controller.ts";
 import { type Progress, whenSilent } from "./progress.ts";
 
 export class CallTimeout {
-  readonly #controller = new AbortController();
+  readonly #controller: LinkedController;
   readonly #timer: Pick<TimerHandle, "cancel">;
-  readonly #outer: AbortSignal | undefined;
-  readonly #onOuterAbort = (): void => this.#controller.abort(this.#outer?.reason);
   #expired = false;
 
   /**
@@ -20,14 +19,12 @@ export class CallTimeout {
     makeReason: () => Error = () => timeoutError(deadlineMs),
     progress?: Pick<Progress, "silentMs">,
   ) {
-    this.#outer = outer;
+    this.#controller = new LinkedController(outer);
     this.#timer = whenSilent(clock, progress, deadlineMs, () => {
       if (this.#controller.signal.aborted) return;
       this.#expired = true;
       this.#controller.abort(makeReason());
     });
-    if (outer?.aborted === true) this.#onOuterAbort();
-    else outer?.addEventListener("abort", this.#onOuterAbort, { once: true });
   }
 
   get signal(): AbortSignal {
@@ -46,7 +43,7 @@ export class CallTimeout {
 
   dispose(): void {
     this.#timer.cancel();
-    this.#outer?.removeEventListener("abort", this.#onOuterAbort);
+    this.#controller.unlink();
   }
 }
 

@@ -1,6 +1,7 @@
 /** Middleware before every route of the HTTP API. It authenticates the user, and limits requests, bodies and event streams. */
 import type { MiddlewareHandler } from "hono";
 import { hostOf } from "../../base/ip-address.ts";
+import { LinkedController } from "../../base/waits/linked-controller.ts";
 import { API_PATH } from "../api/api.ts";
 import type { ApiEnv } from "../api/api-router.ts";
 import type { ConsoleServices } from "../console-services.ts";
@@ -43,14 +44,14 @@ export function admit(services: ConsoleServices, logins: Logins, closed: AbortSi
 
     const who = login.by === "nothing" ? hostOf(login.remoteAddress) : login.principal;
     const taken = [(isSession ? sessionRequests : requests).take(who)];
-    const ended = new AbortController();
+    const ended = new LinkedController(request.signal);
     try {
       const maxBytes = isSession ? LOGIN_BODY_BYTES : RECORDS_PATH.test(path) ? recordsBytes : BODY_BYTES;
       const charge = (bytes: number): void => void (isSession || taken.push(bodies.take(who, bytes)));
       const body = await readBody(request, { clock, maxBytes, charge });
       await waitBeforeStep(clock, body?.length ?? 0);
       const { url, method, headers } = request;
-      context.req.raw = new Request(url, { method, headers, body, signal: AbortSignal.any([request.signal, ended.signal]) });
+      context.req.raw = new Request(url, { method, headers, body, signal: ended.signal });
       await next();
     } finally {
       for (const giveBack of taken) giveBack();
@@ -64,7 +65,7 @@ export function admit(services: ConsoleServices, logins: Logins, closed: AbortSi
       ended.abort();
     };
     // Nobody reads the body of the response to a HEAD request, so its event stream is ended at once.
-    const signal = request.method === "HEAD" ? AbortSignal.abort() : AbortSignal.any([request.signal, closed]);
+    const signal = request.method === "HEAD" ? AbortSignal.abort() : new LinkedController(ended.signal, closed).signal;
     try {
       giveBack = streams.take(who);
     } catch (error) {

@@ -4,19 +4,21 @@
  */
 import type { Clock } from "../../base/clock.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
+import { LinkedController } from "../../base/waits/linked-controller.ts";
 import { answerRefusal, type Refuse, STOPPING } from "./refusal.ts";
 
 export class StopGate {
   /** Aborts when no more requests are accepted. */
   readonly closed: AbortSignal;
   readonly #clock: Clock;
-  readonly #closing = new AbortController();
+  readonly #closing: AbortController;
   readonly #changes = new Set<Promise<unknown>>();
   #finished: Promise<void> | undefined;
 
   constructor(clock: Clock, serverClosed: AbortSignal) {
     this.#clock = clock;
-    this.closed = AbortSignal.any([serverClosed, this.#closing.signal]);
+    this.#closing = new LinkedController(serverClosed);
+    this.closed = this.#closing.signal;
   }
 
   async pass(request: Request, answer: () => Promise<Response>, answerAs: Refuse = answerRefusal): Promise<Response> {

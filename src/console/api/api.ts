@@ -1,5 +1,6 @@
 /** The HTTP API under /api/v1. Its OpenAPI document is generated from its routes. */
 import type { MiddlewareHandler } from "hono";
+import { LinkedController } from "../../base/waits/linked-controller.ts";
 import { readConsoleUrl } from "../../config/security/console-url.ts";
 import type { Logins } from "../access/logins.ts";
 import type { ConsoleServices } from "../console-services.ts";
@@ -95,14 +96,10 @@ function openUserClient(services: ConsoleServices): MiddlewareHandler<ApiEnv> {
   const userClients = new UserClients({ ...services, nodeId: services.config.nodeId });
   return async (context, next) => {
     const openKafka = (signal: AbortSignal) => userClients.openClient(context.var.user, signal);
-    const returned = new AbortController();
+    using returned = new LinkedController(context.req.raw.signal);
     context.set("services", services);
     context.set("openKafka", openKafka);
-    context.set("kafka", openKafka(AbortSignal.any([returned.signal, context.req.raw.signal])));
-    try {
-      await next();
-    } finally {
-      returned.abort();
-    }
+    context.set("kafka", openKafka(returned.signal));
+    await next();
   };
 }

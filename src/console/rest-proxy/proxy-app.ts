@@ -6,6 +6,7 @@
  */
 import { type Context, Hono } from "hono";
 import { hostOf } from "../../base/ip-address.ts";
+import { LinkedController } from "../../base/waits/linked-controller.ts";
 import { ForeignPages } from "../access/foreign-pages.ts";
 import { type LoginParts, Logins } from "../access/logins.ts";
 import { answerRefusal, protect, toProxyType } from "../access/refusal.ts";
@@ -82,7 +83,7 @@ export function makeProxyApp(services: ConsoleServices, parts: LoginParts, stopG
       limits,
       user,
       mode,
-      kafka: userClients.openClient(user, AbortSignal.any([ended.signal, request.signal])),
+      kafka: userClients.openClient(user, new LinkedController(ended.signal, request.signal).signal),
       charge,
       async readBody() {
         const body = (await readBody(request, { clock, maxBytes, charge })) ?? new Uint8Array();
@@ -98,7 +99,7 @@ export function makeProxyApp(services: ConsoleServices, parts: LoginParts, stopG
         isStream = true;
         request.signal.addEventListener("abort", onEnd, { signal: ended.signal });
         if (request.signal.aborted) onEnd();
-        return { maxRecordBytes: maxBytes, signal: AbortSignal.any([stopGate.closed, ended.signal]), release, onEnd };
+        return { maxRecordBytes: maxBytes, signal: new LinkedController(stopGate.closed, ended.signal).signal, release, onEnd };
       },
     };
     try {

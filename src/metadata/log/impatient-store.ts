@@ -7,6 +7,7 @@
  */
 import { longestPauseMs } from "../../base/backoff.ts";
 import type { Clock, TimerHandle } from "../../base/clock.ts";
+import { LinkedController } from "../../base/waits/linked-controller.ts";
 import { Progress, whenSilent } from "../../base/waits/progress.ts";
 import type { ObjectInfo, ObjectStore, PutResult, StoreCallOptions } from "../../objectstore/object-store.ts";
 
@@ -46,16 +47,15 @@ export class ImpatientStore {
    */
   async #repeat<Value>(call: (options: StoreCallOptions) => Promise<Value>, options: StoreCallOptions = {}, extraMs = 0): Promise<Value> {
     const progress = new Progress(this.#clock, { getSendingMs: () => extraMs, getPauseMs: () => 0 });
-    const send = (abort: AbortController): Promise<Value> =>
-      call({ ...options, progress, signal: options.signal === undefined ? abort.signal : AbortSignal.any([options.signal, abort.signal]) });
+    const send = ({ signal }: AbortController): Promise<Value> => call({ ...options, progress, signal });
     const { promise, resolve, reject } = Promise.withResolvers<Value>();
-    const first = new AbortController();
+    const first = new LinkedController(options.signal);
     let repetition: AbortController | undefined;
     let timer: Pick<TimerHandle, "cancel"> | undefined;
     const schedule = (count: number): void => {
       timer = whenSilent(this.#clock, progress, longestPauseMs(REPEAT, count) + (count > 1 ? extraMs : 0), () => {
         repetition?.abort();
-        repetition = new AbortController();
+        repetition = new LinkedController(options.signal);
         send(repetition).then(resolve, () => {});
         schedule(count + 1);
       });
@@ -66,7 +66,8 @@ export class ImpatientStore {
       return await promise;
     } finally {
       timer?.cancel();
-      if (repetition !== undefined) for (const open of [first, repetition]) open.abort();
+      if (repetition === undefined) first.unlink();
+      else for (const open of [first, repetition]) open.abort();
     }
   }
 }

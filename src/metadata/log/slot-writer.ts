@@ -16,6 +16,7 @@ import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import type { Random } from "../../base/random.ts";
 import { Trouble } from "../../base/trouble.ts";
+import { LinkedController } from "../../base/waits/linked-controller.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import type { Floor } from "./floor.ts";
 import type { ImpatientStore } from "./impatient-store.ts";
@@ -96,8 +97,8 @@ export class SlotWriter {
    */
   async #create(key: string, bytes: Uint8Array, outer: AbortSignal): Promise<boolean> {
     const { store, clock } = this.#deps;
-    const decided = new AbortController();
-    const signal = AbortSignal.any([outer, decided.signal]);
+    const decided = new LinkedController(outer);
+    const { signal } = decided;
     const options = { signal, deadlineMs: ATTEMPT_DEADLINE_MS, isAwaited: true };
     const { promise, resolve, reject } = Promise.withResolvers<boolean>();
     let isOverdue = false;
@@ -114,6 +115,7 @@ export class SlotWriter {
     } finally {
       timer.cancel();
       if (isOverdue) decided.abort();
+      else decided.unlink();
     }
   }
 

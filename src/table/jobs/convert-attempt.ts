@@ -5,6 +5,7 @@
 
 import { TimeSlices } from "../../base/time-slices.ts";
 import { Trouble } from "../../base/trouble.ts";
+import { LinkedController } from "../../base/waits/linked-controller.ts";
 import { readSchemaChoice } from "../../config/tables/topic-table.ts";
 import { RECORD_PARTS } from "../../config/topics/record-parts.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
@@ -90,8 +91,8 @@ export class ConvertAttempt {
    */
   async run(): Promise<JobResult> {
     const { workers, signal } = this.#context;
-    const reading = new AbortController();
-    const chunks = this.#readChunks(AbortSignal.any([signal, reading.signal]));
+    const reading = new LinkedController(signal);
+    const chunks = this.#readChunks(reading.signal);
     try {
       const first = await this.#skipEmpty(chunks);
       if (first !== undefined) this.#reviewKeys();

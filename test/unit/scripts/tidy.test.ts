@@ -111,3 +111,10 @@ test("only a table of handlers may take all of ApiServices", () => {
   expect(check('type Services = Pick<ApiServices, "clock">;\nlet logger: ApiServices["logger"];')).toEqual([]);
   expect(check("function create(services: ApiServices) {}", "src/api/served-apis.ts")).toEqual([]);
 });
+
+test("AbortSignal.any is found in the source, but not in a comment or a test", () => {
+  const check = (code: string, path = "src/base/a.ts") => messages([readme, { path, text: `/** Header. */\n${code}\n` }]);
+  expect(check("const signal = AbortSignal.any([a, b]);")).toEqual([expect.stringContaining("use LinkedController")]);
+  expect(check("// It replaces AbortSignal.any.\nconst signal = AbortSignal.abort();")).toEqual([]);
+  expect(check("const signal = AbortSignal.any([a, b]);", "test/a.ts")).toEqual([]);
+});

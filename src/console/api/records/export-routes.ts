@@ -9,6 +9,7 @@
 import { createRoute, type z } from "@hono/zod-openapi";
 import type { Context } from "hono";
 import { TimeSlices } from "../../../base/time-slices.ts";
+import { LinkedController } from "../../../base/waits/linked-controller.ts";
 import { earlierOf } from "../../../client/admin/groups/partition-bounds.ts";
 import { type ConsumedRecord, LATEST, readOffsets } from "../../../client/consumer.ts";
 import { CSV_HEAD, writeCsvRow, writeFailureRow } from "../../../client/records/record-csv.ts";
@@ -53,7 +54,7 @@ type Selection = z.infer<typeof ExportQuery>;
  * A function that validates the search filter and the schema registry subjects of a query. It returns the context for reading the topic:
  * the Kafka client, the compiled filter and the decoder.
  */
-type BeginReading = (context: Context<ApiEnv>, topic: string, ended: AbortController, query: ReadQuery) => Promise<Reading>;
+type BeginReading = (context: Context<ApiEnv>, topic: string, ended: LinkedController, query: ReadQuery) => Promise<Reading>;
 
 export function addExportRoutes(api: ApiRouter, beginReading: BeginReading): void {
   const exports = new UserLimiter("running exports", { each: 4, all: 16 });
@@ -65,7 +66,7 @@ export function addExportRoutes(api: ApiRouter, beginReading: BeginReading): voi
     const { topic } = context.req.valid("param");
     const { user } = context.var;
     const query: ReadQuery = { ...ReadQuery.parse({ limit: PAGE_RECORDS }), ...selection };
-    const ended = new AbortController();
+    const ended = new LinkedController();
     ended.signal.addEventListener("abort", exports.take(user.principal), { once: true });
     try {
       const reading = await beginReading(context, topic, ended, query);

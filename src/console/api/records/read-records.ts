@@ -9,6 +9,7 @@
 import { stepBack } from "../../../base/collections/offset-gaps.ts";
 import { TimeSlices } from "../../../base/time-slices.ts";
 import { Trouble } from "../../../base/trouble.ts";
+import { LinkedController } from "../../../base/waits/linked-controller.ts";
 import { earlierOf, laterOf } from "../../../client/admin/groups/partition-bounds.ts";
 import { readGaps, type TopicGaps } from "../../../client/admin/topics/read-gaps.ts";
 import { freeAnswer } from "../../../client/client-connection.ts";
@@ -298,10 +299,10 @@ class RecordRead {
    */
   async #waitForRecords(scans: readonly PartitionScan[], waitMs: number): Promise<void> {
     const { services, kafka, openKafka, signal } = this.#reading;
-    const answered = new AbortController();
+    const answered = new LinkedController(signal);
     const isAlone = byLeader(this.#start.topic).size === 1 && this.#replicas.size === 0;
     const beganMs = services.clock.monotonicMs();
-    const fetches = this.#fetch(isAlone ? kafka : openKafka(AbortSignal.any([answered.signal, signal])), scans, waitMs);
+    const fetches = this.#fetch(isAlone ? kafka : openKafka(answered.signal), scans, waitMs);
     const first = await Promise.race(fetches).finally(() => answered.abort());
     this.#endMs += services.clock.monotonicMs() - beganMs;
     this.#check(first);

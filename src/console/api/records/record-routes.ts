@@ -2,6 +2,7 @@
 
 import { createRoute, z } from "@hono/zod-openapi";
 import type { Context } from "hono";
+import { LinkedController } from "../../../base/waits/linked-controller.ts";
 import type { ConsumedRecord } from "../../../client/consumer.ts";
 import { RECORD_PARTS } from "../../../config/topics/record-parts.ts";
 import type { ConsoleServices } from "../../console-services.ts";
@@ -68,13 +69,12 @@ export function addRecordRoutes(api: ApiRouter, services: ConsoleServices): void
   const limits = new RecordLimits(services.clock, services.config.requestMemoryBytes);
   addProduceRoutes(api, services, limits);
 
-  const beginReading = async (context: Context<ApiEnv>, topic: string, ended: AbortController, query: ReadQuery): Promise<Reading> => {
+  const beginReading = async (context: Context<ApiEnv>, topic: string, ended: LinkedController, query: ReadQuery): Promise<Reading> => {
     const filter = makeFilter(query);
     const decoding = await RecordDecoding.open(context.var, topic, query);
     const { signal } = ended;
     const { openKafka } = context.var;
-    if (context.req.raw.signal.aborted) ended.abort();
-    context.req.raw.signal.addEventListener("abort", () => ended.abort(), { once: true });
+    ended.link(context.req.raw.signal);
     return { services, limits, kafka: openKafka(signal), openKafka, signal, topic, filter, decoding };
   };
 
@@ -83,7 +83,7 @@ export function addRecordRoutes(api: ApiRouter, services: ConsoleServices): void
   const readOne = async (context: Context<ApiEnv>, path: z.infer<typeof RecordPath>, isolation: string): Promise<ConsumedRecord> => {
     const { topic, partition, offset } = path;
     const query = ReadQuery.parse({ partitions: `${Math.min(partition, 1e9 - 1)}`, offset, limit: 1, isolation });
-    const ended = new AbortController();
+    const ended = new LinkedController();
     const reading = await beginReading(context, topic, ended, query);
     const { records, scanned, remaining } = await readRecords(reading, query).finally(() => ended.abort());
     if (records[0]?.offset === BigInt(offset)) return records[0];
@@ -96,7 +96,7 @@ export function addRecordRoutes(api: ApiRouter, services: ConsoleServices): void
     const query = { ...given, cursor: context.req.valid("header")["last-event-id"] || given.cursor };
     const isStream = context.req.header("accept")?.includes(EVENTS_TYPE) === true;
     expectOneStart(query, isStream);
-    const ended = new AbortController();
+    const ended = new LinkedController();
     const reading = await beginReading(context, context.req.valid("param").topic, ended, query);
     try {
       if (isStream) return await streamRecords(reading, query, context.var.user, () => ended.abort());

@@ -3,6 +3,7 @@
  * receives an event that says how many it has missed. `access/admission.ts` adds the heartbeats, and limits the number of streams.
  */
 import type { Clock } from "../../../base/clock.ts";
+import { LinkedController } from "../../../base/waits/linked-controller.ts";
 
 export const ROUND_MS = 2_000;
 /**
@@ -42,8 +43,8 @@ export const encodeEvents = (events: readonly ServerEvent[]): string =>
 
 export function openEventStream(options: EventStreamOptions): ReadableStream<Uint8Array> {
   const { clock, begin, findEnd, rounds } = options;
-  const ending = new AbortController();
-  const ended = AbortSignal.any([ending.signal, options.signal]);
+  const ending = new LinkedController(options.signal);
+  const ended = ending.signal;
   const queue: string[] = [];
   let isStarted = false;
   let wake = (): void => {};

@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import { withDeadline } from "../../../../src/base/waits/deadline.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
+import { TrackedObjects } from "../../support/tracked-objects.ts";
 
 const never = new Promise<string>(() => {});
 
@@ -36,4 +37,31 @@ test("a failure after the deadline is not an unhandled rejection", async () => {
   // The runner fails a test during which a rejection stays unhandled for a turn of the event loop.
   await new Promise((resolve) => setImmediate(resolve));
   expect(await result).toBeUndefined();
+});
+
+test("work that hangs does not keep the callers that have given up on it, and still answers those that wait", async () => {
+  const clock = new ManualClock();
+  const work = Promise.withResolvers<string>();
+  const requests = new TrackedObjects();
+  for (let count = 0; count < 200; count++) {
+    const request = { count };
+    requests.add(request);
+    void withDeadline(clock, 100, work.promise, () => request);
+    await clock.advance(100);
+  }
+  expect(await requests.shareHeld()).toBeLessThan(0.1);
+  const waiting = withDeadline(clock, 100, work.promise);
+  work.resolve("done");
+  expect([await waiting, await withDeadline(clock, 100, work.promise)]).toEqual(["done", "done"]);
+  expect(clock.timerCount).toBe(0);
+});
+
+test("the failure of work that has missed one deadline reaches a later caller", async () => {
+  const clock = new ManualClock();
+  const work = Promise.withResolvers<string>();
+  void withDeadline(clock, 100, work.promise);
+  await clock.advance(100);
+  const waiting = withDeadline(clock, 100, work.promise);
+  work.reject(new Error("failed"));
+  await expect(waiting).rejects.toThrow("failed");
 });
