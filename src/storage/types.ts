@@ -4,6 +4,7 @@
  * their range is checked where they come from clients.
  */
 import type { ByteSource } from "../base/byte-source.ts";
+import type { PiecedBytes } from "../base/pieced-bytes.ts";
 
 /** Identifies a partition. In memory, a topic id is always Kafka's UUID as 22 characters of base64url. */
 export interface StreamId {
@@ -179,6 +180,9 @@ export interface Stream {
   trimTo(logStartOffset: number): void;
 }
 
+/** A checkpoint's content. It is fixed when the checkpoint is taken, but may be encoded only when its segment object is written. */
+export type CheckpointBytes = Uint8Array | PiecedBytes;
+
 /**
  * Supplies the state that a partition's leader saves with its uploaded records, namely the producer state and the history of leader epochs.
  * Storage asks for it synchronously when an upload begins, so it is exactly the state after the last appended batch.
@@ -188,7 +192,7 @@ export interface CheckpointSource {
    * Returns a new checkpoint of the partition's producer state if enough has changed since the last one, and otherwise undefined. `force`
    * asks for one even after a small change. It is set when the partition is closed or the broker is drained.
    */
-  takeCheckpoint(force: boolean): Uint8Array | undefined;
+  takeCheckpoint(force: boolean): CheckpointBytes | undefined;
 }
 
 /** Converts a WAL position from the plain numbers that the metadata log stores to the type `WalPosition`. */

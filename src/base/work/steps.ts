@@ -2,6 +2,7 @@
  * Runs work that is usually short but sometimes long. The work is written once, as a generator. Short work ends synchronously, without a
  * promise. Long work continues in time slices (`TimeSlices`).
  */
+import { assert } from "../assert.ts";
 import type { Clock } from "../clock.ts";
 import { TimeSlices } from "../time-slices.ts";
 
@@ -83,6 +84,15 @@ async function runRest<Result>(
   }
   if (openStepCount === 0) onTime?.(clock.monotonicMs() - sinceMs);
   return step.value;
+}
+
+/** Runs the generator to its end without a pause. It is for work that waits for no promise, in a process that serves no clients. */
+export function finishSteps<Result>(steps: Steps<Result>): Result {
+  for (;;) {
+    const step = steps.next();
+    if (step.done === true) return step.value;
+    assert(step.value === undefined, "the work waits for no promise");
+  }
 }
 
 /** Calls `use` with the value: synchronously for a plain value, and after it resolves for a promise. */

@@ -14,6 +14,8 @@ import { BufferPool } from "../../base/buffer-pool.ts";
 import type { Clock } from "../../base/clock.ts";
 import { LruCache } from "../../base/collections/lru-cache.ts";
 import type { BlockJobs } from "../../base/jobs.ts";
+import { checksumInSteps } from "../../base/pieced-bytes.ts";
+import { runSteps } from "../../base/work/steps.ts";
 import { openBlock } from "../segment/open-block.ts";
 import { type IndexSource, readTail, SHORT_TAIL_BYTES } from "../segment/read-index.ts";
 import { SEGMENT_TAIL_BYTES, segmentDamaged } from "../segment/segment-format.ts";
@@ -355,8 +357,10 @@ export class SegmentCache {
     const read = isSmall ? await this.#getCheckpoints(index.objectKey, range) : await this.#options.store.get(index.objectKey, range);
     if (read === undefined) return undefined;
     const at = checkpoint.position - range.start;
-    const bytes = read.slice(at, at + checkpoint.sizeBytes);
-    if (bytes.length !== checkpoint.sizeBytes || this.#options.crc32c(bytes, 0, bytes.length) !== checkpoint.crc) {
+    const bytes = isSmall ? read.slice(at, at + checkpoint.sizeBytes) : read;
+    const { clock, crc32c } = this.#options;
+    const crc = await runSteps(clock, "reading a checkpoint", checksumInSteps(crc32c, bytes, 0, bytes.length));
+    if (bytes.length !== checkpoint.sizeBytes || crc !== checkpoint.crc) {
       this.#checkpoints.delete(index.objectKey);
       throw segmentDamaged(index.objectKey, `checkpoint of ${streamKey(entry.stream)}`, "wrong CRC32C");
     }

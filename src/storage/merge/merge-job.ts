@@ -3,6 +3,7 @@ import { assert } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { JobKind, JobSteps } from "../../base/jobs.ts";
 import { TimeSlices } from "../../base/time-slices.ts";
+import { runSteps } from "../../base/work/steps.ts";
 import { moveBlock, type RepackedBlock } from "../segment/repack-block.ts";
 import { type FinishedBlock, SegmentWriter, type StreamSection } from "../segment/segment-writer.ts";
 import type { StreamId } from "../types.ts";
@@ -73,7 +74,7 @@ export class MergeJob implements JobSteps {
         if (slices.isOver) await slices.next();
       }
     }
-    return writer.finish();
+    return runSteps(clock, "merging", writer.finishInSteps());
   }
 
   close(): void {

@@ -5,8 +5,10 @@
 
 import { AssertionFailure, assert } from "../../base/assert.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
+import { checksumInSteps, copyInSteps, PIECE_BYTES } from "../../base/pieced-bytes.ts";
 import { BASE64URL_DIGITS } from "../../base/uuid-bytes.ts";
-import { type StreamId, streamKey } from "../types.ts";
+import { finishSteps, type Steps } from "../../base/work/steps.ts";
+import { type CheckpointBytes, type StreamId, streamKey } from "../types.ts";
 import { setInt64, setUint64 } from "./integers.ts";
 import * as format from "./segment-format.ts";
 
@@ -26,7 +28,7 @@ export interface FinishedBlock {
 export interface StreamSection {
   readonly stream: StreamId;
   readonly blocks: readonly FinishedBlock[];
-  readonly checkpoint: { readonly bytes: Uint8Array; readonly endOffset: number } | undefined;
+  readonly checkpoint: { readonly bytes: CheckpointBytes; readonly endOffset: number } | undefined;
 }
 
 /**
@@ -143,6 +145,11 @@ export class SegmentWriter {
    * constructor.
    */
   finish(): Uint8Array {
+    return finishSteps(this.finishInSteps());
+  }
+
+  /** Like `finish`, but large checkpoints do not block the event loop. */
+  *finishInSteps(): Steps<Uint8Array> {
     const blockCount = this.#streams.reduce((sum, stream) => sum + stream.blocks.length, 0);
     const indexLength = indexBytes(this.#streams.length, blockCount);
     assert(indexLength <= format.INDEX_MAX_BYTES, "the index fits the tail read");
@@ -153,7 +160,7 @@ export class SegmentWriter {
     assert(sizeBytes <= this.#object.length, "the object fits its memory");
     this.#object.fill(0, indexPosition, sizeBytes);
     writeBlockEntries(this.#view, this.#streams, indexPosition);
-    writeStreams(this.#object, this.#view, this.#streams, blockCount, { indexPosition, checkpointPosition }, this.#crc32c);
+    yield* writeStreams(this.#object, this.#view, this.#streams, blockCount, { indexPosition, checkpointPosition }, this.#crc32c);
     const object = this.#object.subarray(0, sizeBytes);
     writeFooter(object, this.#view, indexPosition, indexLength, this.#crc32c);
     return object;
@@ -187,20 +194,21 @@ function writeBlockEntries(view: DataView, streams: readonly WrittenStream[], in
 }
 
 /** Writes the producer state checkpoints of a segment object, the header of its index, and the index entry of each partition. */
-function writeStreams(
+function* writeStreams(
   object: Uint8Array,
   view: DataView,
   streams: readonly WrittenStream[],
   blockCount: number,
   places: { readonly indexPosition: number; readonly checkpointPosition: number },
   crc32c: Crc32c,
-): void {
+): Steps<void> {
   object.set(format.INDEX_MAGIC, places.indexPosition);
   view.setUint16(places.indexPosition + 4, format.SEGMENT_VERSION);
   view.setUint32(places.indexPosition + 8, streams.length);
   view.setUint32(places.indexPosition + 12, blockCount);
   let entry = places.indexPosition + format.INDEX_HEADER_BYTES;
   let position = places.checkpointPosition;
+  let pausedAt = position;
   let firstBlock = 0;
   for (const { stream, checkpoint, topicId, blocks } of streams) {
     object.set(topicId, entry);
@@ -208,13 +216,17 @@ function writeStreams(
     view.setUint32(entry + 20, firstBlock);
     view.setUint32(entry + 24, blocks.length);
     if (checkpoint !== undefined) {
-      object.set(checkpoint.bytes, position);
+      yield* copyInSteps(checkpoint.bytes, object, position);
       view.setUint32(entry + 28, 1);
       setUint64(view, entry + 32, position);
       view.setUint32(entry + 40, checkpoint.bytes.length);
-      view.setUint32(entry + 44, crc32c(object, position, position + checkpoint.bytes.length));
+      view.setUint32(entry + 44, yield* checksumInSteps(crc32c, object, position, position + checkpoint.bytes.length));
       setUint64(view, entry + 48, checkpoint.endOffset);
       position += checkpoint.bytes.length;
+      if (position - pausedAt >= PIECE_BYTES) {
+        pausedAt = position;
+        yield;
+      }
     }
     firstBlock += blocks.length;
     entry += format.STREAM_ENTRY_BYTES;

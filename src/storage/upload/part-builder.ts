@@ -14,6 +14,7 @@ import type { Crc32c } from "../../base/crc32c.ts";
 import { type BlockJobs, SPAN_FIELDS } from "../../base/jobs.ts";
 import { LastingCondition } from "../../base/waits/lasting-condition.ts";
 import { noteWork } from "../../base/work/loop-work.ts";
+import { runSteps } from "../../base/work/steps.ts";
 import { LARGE_BATCH_BYTES } from "../../config/limits.ts";
 import type { Counter, Logger, Metrics } from "../../telemetry/telemetry.ts";
 import type { CompressionBudget } from "../segment/compression-budget.ts";
@@ -191,7 +192,8 @@ export class PartBuilder {
       }
       await this.#moveTogether(object, writer, group);
     }
-    return { bytes: writer.finish(), hasYielded, reuse: () => this.#buffers.give(object) };
+    const bytes = await runSteps(this.#options.clock, "an upload", writer.finishInSteps());
+    return { bytes, hasYielded, reuse: () => this.#buffers.give(object) };
   }
 
   /**

@@ -6,6 +6,7 @@ import { assert } from "../../base/assert.ts";
 import { BLOCK_TARGET_BYTES, INDEX_MAX_BYTES } from "../segment/segment-format.ts";
 import { compareStreams, indexBytes } from "../segment/segment-writer.ts";
 import type { StreamLog } from "../stream/stream-log.ts";
+import type { CheckpointBytes } from "../types.ts";
 
 /**
  * The batches of one partition that go into an upload. There is at least one. They have the sequence numbers [firstSequence, endSequence)
@@ -22,7 +23,7 @@ export interface CutRun {
    * The partition's producer state exactly at `endOffset`, if a checkpoint is due. It was taken synchronously with the choice of the
    * batches.
    */
-  readonly checkpoint: Uint8Array | undefined;
+  readonly checkpoint: CheckpointBytes | undefined;
 }
 
 export interface PlannedBlock {
@@ -44,7 +45,7 @@ export interface PartRun {
   readonly maxTimestampMs: number;
   readonly sizeBytes: number;
   readonly blocks: readonly PlannedBlock[];
-  readonly checkpoint: Uint8Array | undefined;
+  readonly checkpoint: CheckpointBytes | undefined;
 }
 
 export interface PlannedPart {
