@@ -14,6 +14,7 @@ import type { StatedVolumeLimits } from "../flow/volume/volume-budget.ts";
 import { getCutMsPerRange } from "../metadata/crowding.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
 import { isBatchCompressed } from "../partition/batch/batch-layout.ts";
+import { countHeadBytes } from "../partition/batch/stored-batches.ts";
 import { HandOver } from "../partition/hand-over.ts";
 import { Ownership } from "../partition/ownership.ts";
 import { PartitionRegistry } from "../partition/partition-registry.ts";
@@ -27,6 +28,16 @@ import type { OpenedWal, Wal } from "../storage/wal/wal.ts";
 import { WAL_BLOCK_BYTES, type WalDevice } from "../storage/wal/wal-device.ts";
 import type { WalHeader } from "../storage/wal/wal-format.ts";
 import type { World } from "./world.ts";
+
+/**
+ * The WAL holds at most one batch for each 256 bytes of the broker's memory. Their index then takes a fifth of that memory, and a recovery
+ * almost half. With 1 GiB that is 4 million batches, so the default WAL fills with batches of 1 kB just when the index does.
+ */
+const MEMORY_FOR_EACH_WAL_BATCH = 256;
+/** The share of the broker's memory for the index of uploaded batches that are still in the WAL. */
+const RETAINED_INDEX_SHARE = 1 / 32;
+/** The cache for lagging consumers' reads of the WAL has this share of `catch.up.memory.bytes`, up to a limit. */
+const READ_CACHE = { share: 1 / 4, maxBytes: 64 * 1024 * 1024 };
 
 /** Formats a hash of the cluster metadata as the WAL's header stores it, in hexadecimal. */
 export const hashText = (hash: bigint): string => hash.toString(16);
@@ -84,6 +95,9 @@ export async function openOwnWal(step: OpenWalStep): Promise<OpenedWal> {
     metadataSlot: image.slot,
     metadataSlotHash: hashText(image.hash),
     largestCommitBytes: config.sizeLimits.largestCommitBytes,
+    countHeadBytes,
+    maxEntries: config.memoryBytes / MEMORY_FOR_EACH_WAL_BATCH,
+    readCacheBytes: Math.min(config.catchUpMemoryBytes * READ_CACHE.share, READ_CACHE.maxBytes),
     volume,
     side,
     isRingOnly: side !== undefined && getWalKind(config.wal).path === undefined,
@@ -142,6 +156,7 @@ export function ownPartitions(step: OwnPartitionsStep): OwnedPartitions {
     isBatchCompressed,
     blockCacheBytes: config.blockCacheBytes,
     catchUpMemoryBytes: config.catchUpMemoryBytes,
+    retainedIndexBytes: config.memoryBytes * RETAINED_INDEX_SHARE,
     uploadSizeBytes: config.uploadSizeBytes,
     keepsTailShort: hasClients && config.get("cluster.brokers") === "many" && !config.isSet("upload.size.bytes"),
     cutRoom: hasClients ? findCutRoom(config, wal, metadata) : undefined,

@@ -340,7 +340,7 @@ export const WEIR_SETTINGS = [
     "catch.up.memory.bytes",
     "size",
     null,
-    "Memory for consumers that read older records than the ring holds. Reads above 4 MiB, such as one large batch, can use up to three quarters as much in addition. Default: a sixteenth of the memory limit, 16 MiB to 1 GiB.",
+    "Memory for consumers that read older records than the ring holds. Reads above 4 MiB, such as one large batch, can use up to three quarters as much in addition. A cache for reads of the WAL's device takes a further quarter, at most 64 MiB. Default: a sixteenth of the memory limit, 16 MiB to 1 GiB.",
     { min: 4 * MEBIBYTE },
   ),
   ours(

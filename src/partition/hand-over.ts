@@ -18,9 +18,8 @@
  */
 
 import { assert } from "../base/assert.ts";
-import type { Clock } from "../base/clock.ts";
+import type { Clock, TimerHandle } from "../base/clock.ts";
 import { Trouble } from "../base/trouble.ts";
-import { CallTimeout } from "../base/waits/call-timeout.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
 import type { MoveCause } from "../controller/changes.ts";
 import type { StreamId } from "../storage/types.ts";
@@ -85,7 +84,7 @@ const FAIR_REST_BYTES = 8 * 1024 * 1024;
  * uploads catch up.
  */
 const MAX_ROUNDS = 12;
-/** The time limit for one round of uploads while producers still append. */
+/** An upload that nobody waits for in a freeze fails when it has made no progress for this long. A backlog may take much longer in all. */
 const UPLOAD_LIMIT_MS = 60_000;
 /**
  * The time limit for the last upload of a leadership transfer, during which appends are blocked. If the object store is slower, the
@@ -97,8 +96,8 @@ const NOTES_MAX = 20;
 interface Batch {
   readonly frozen: readonly FrozenPartition[];
   readonly destination: Destination;
-  /** The time limit for uploading the partitions' last records while their appends are blocked. */
-  readonly limitMs: number;
+  /** The time limit for uploading the partitions' last records while their appends are blocked. It is undefined if nobody appends. */
+  readonly limitMs: number | undefined;
   /** For each partition, whether the controller has accepted its new leader. It is undefined until the change of leaders is sent. */
   answer: Promise<readonly boolean[]> | undefined;
   /**
@@ -169,10 +168,10 @@ export class HandOver {
    */
   async handOverIdle(partitions: readonly StreamId[]): Promise<HandOverResult> {
     await this.#openRecovered(partitions, { mayOmitState: true });
-    return this.#move(partitions, {}, UPLOAD_LIMIT_MS);
+    return this.#move(partitions, {}, undefined);
   }
 
-  async #move(partitions: readonly StreamId[], destination: Destination, limitMs: number): Promise<HandOverResult> {
+  async #move(partitions: readonly StreamId[], destination: Destination, limitMs: number | undefined): Promise<HandOverResult> {
     const { partitions: registry, storage, clock } = this.#options;
     const unopened = partitions.filter((id) => storage.isRecovering(id));
     const ready = partitions.filter((id) => !storage.isRecovering(id));
@@ -198,9 +197,10 @@ export class HandOver {
   async #openRecovered(partitions: readonly StreamId[], { mayOmitState = false } = {}): Promise<void> {
     const { partitions: registry, storage, logger } = this.#options;
     const withTails = partitions.filter((id) => storage.isRecovering(id));
+    const wave = { count: withTails.length, bytes: storage.getWaitingBytes(withTails) };
     const open = async (id: StreamId): Promise<void> => {
       try {
-        if (mayOmitState && (await tryQueueWithoutState(id, withTails.length, this.#options))) return;
+        if (mayOmitState && (await tryQueueWithoutState(id, wave, this.#options))) return;
         await registry.open(id.topicId, id.partition);
       } catch (error) {
         if (!(error instanceof Trouble)) throw error;
@@ -216,7 +216,7 @@ export class HandOver {
     let leftBytes = storage.getWaitingBytes(open);
     for (let round = 0; round < MAX_ROUNDS && leftBytes > SMALL_REST_BYTES; round++) {
       const beforeBytes = leftBytes;
-      await this.#withLimit((signal) => storage.flushToObjects(signal), UPLOAD_LIMIT_MS);
+      await this.#withLimit((signal) => storage.flushToObjects(signal));
       leftBytes = storage.getWaitingBytes(open);
       if (leftBytes <= FAIR_REST_BYTES && leftBytes > beforeBytes / 2) return;
     }
@@ -283,12 +283,20 @@ export class HandOver {
     return batch.answer;
   }
 
-  async #withLimit(work: (signal: AbortSignal) => Promise<void>, limitMs: number): Promise<void> {
-    const timeout = new CallTimeout(this.#options.clock, limitMs, undefined, () => tooSlow(limitMs));
+  /** Runs an upload. Without `limitMs`, it may go on for as long as uploads make progress. */
+  async #withLimit(work: (signal: AbortSignal) => Promise<void>, limitMs?: number): Promise<void> {
+    const { clock, storage } = this.#options;
+    const [controller, waitMs] = [new AbortController(), limitMs ?? UPLOAD_LIMIT_MS];
+    const watch = (seenBytes: number): TimerHandle =>
+      clock.schedule(waitMs, () => {
+        if (limitMs === undefined && storage.uploadedBytes > seenBytes) timer = watch(storage.uploadedBytes);
+        else controller.abort(tooSlow(waitMs));
+      });
+    let timer = watch(storage.uploadedBytes);
     try {
-      await work(timeout.signal);
+      await work(controller.signal);
     } finally {
-      timeout.dispose();
+      timer.cancel();
     }
   }
 }

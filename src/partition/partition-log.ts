@@ -580,6 +580,10 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     this.stream.announceRead(fromOffset, limits);
   }
 
+  findWalWindow(offset: number): number | undefined {
+    return this.stream.findWalWindow(offset);
+  }
+
   getReadiness(fromOffset: number): Readiness {
     return this.stream.getReadiness(fromOffset);
   }

@@ -259,7 +259,7 @@ async function handOverAll({ storage, ownership, handOver, metadata }: ActingBro
   };
   const others = goesSingly ? ids.filter((id) => !storage.isRecovering(id)) : ids;
   const movedCount =
-    (await handOverInWaves(others, { handOver, storage })) + (await handOverSingly(doubtful, { handOver, random, onFailed }));
+    (await handOverInWaves(others, { handOver, storage })) + (await handOverSingly(doubtful, { handOver, storage, random, onFailed }));
   assert(movedCount <= ids.length, `${movedCount} of ${ids.length} partitions were handed over`);
   return movedCount;
 }

@@ -35,22 +35,24 @@ import { CatchUpReader } from "./stream/catch-up-reader.ts";
 import { DamageHold } from "./stream/damage-hold.ts";
 import { LocalStream } from "./stream/local-stream.ts";
 import { ObjectReader } from "./stream/object-reader.ts";
-import { findOwnEntries, RecoveredTails, streamNotSettled } from "./stream/recovered-tails.ts";
+import { findOwnRuns, RecoveredTails, streamNotSettled } from "./stream/recovered-tails.ts";
 import { ReleaseTracker } from "./stream/release-tracker.ts";
 import { RetainedTails } from "./stream/retained-tails.ts";
-import type { StreamLog } from "./stream/stream-log.ts";
+import { NO_HEADS, type StreamLog } from "./stream/stream-log.ts";
 import { type Lsn, type Reservation, type Stream, type StreamId, type StreamKey, streamKey, type WalPosition } from "./types.ts";
 import type { CutRoom } from "./upload/cut-delay.ts";
 import type { MakeObjectKey } from "./upload/object-keys.ts";
 import { ObjectWriter, type WrittenListener } from "./upload/object-writer.ts";
+import { OpeningWait } from "./upload/opening-wait.ts";
 import { PartBuilder } from "./upload/part-builder.ts";
 import { Uploader } from "./upload/uploader.ts";
-import type { DamageReport, RecoveredEntry, Wal } from "./wal/wal.ts";
+import type { RecoveredRun } from "./wal/recovered-runs.ts";
+import type { DamageReport, Wal } from "./wal/wal.ts";
 
 export interface LocalStorageOptions {
   readonly wal: Wal;
-  /** The entries that `openWal` has recovered from the WAL, in the order in which they were written. */
-  readonly recovered: readonly RecoveredEntry[];
+  /** The entries that `openWal` has recovered from the WAL. */
+  readonly recovered: readonly RecoveredRun[];
   /** The unreadable parts of the WAL that `openWal` has found. It is undefined if the WAL is undamaged. */
   readonly damage?: DamageReport | undefined;
   /** Lists all partitions that this broker led when the WAL was opened. It is called only if the WAL is damaged. */
@@ -107,14 +109,15 @@ export interface LocalStorageOptions {
   /** The most uploads of segment objects that may run at once. The default is 4. */
   readonly maxParallelUploads?: number;
   /**
-   * The most uploaded batches whose location in the WAL is remembered, so that consumers can still read them from memory or from the
-   * device. Each takes 52 bytes. The default is 1,000,000.
+   * The memory for remembering where uploaded batches lie in the WAL, so that consumers can still read them from the ring or the device.
+   * The default is the largest value, MAX_RETAINED_INDEX_BYTES.
    */
-  readonly maxRetainedBatches?: number;
+  readonly retainedIndexBytes?: number;
 }
 
 const BLANK_POSITION: WalPosition = { lsn: 0 as Lsn, predecessorChecksum: 0, walEpoch: 0 };
 const CHECKPOINT_ATTEMPTS = 4;
+const MAX_RETAINED_INDEX_BYTES = 64 * 1024 * 1024;
 
 export class LocalStorage implements Storage, MovableStorage {
   readonly hold = new AppendHold();
@@ -129,6 +132,7 @@ export class LocalStorage implements Storage, MovableStorage {
   readonly #damageHold: DamageHold;
   readonly #recovered: RecoveredTails;
   readonly #retained: RetainedTails;
+  readonly #openingWait: OpeningWait;
   readonly #reads: CountedReads;
   readonly #cache: SegmentCache;
   readonly #objects: ObjectReader;
@@ -163,7 +167,8 @@ export class LocalStorage implements Storage, MovableStorage {
     const { damage: _damage, recovered: _recovered, listStreams: _listStreams, ...lasting } = options;
     this.#lasting = lasting;
     [this.#damageHold, this.#recovered] = holdRecovered(options);
-    this.#retained = new RetainedTails(wal, options.maxRetainedBatches ?? 1_000_000);
+    this.#retained = new RetainedTails(wal, Math.min(options.retainedIndexBytes ?? Number.POSITIVE_INFINITY, MAX_RETAINED_INDEX_BYTES));
+    this.#openingWait = new OpeningWait(options.clock, this.#recovered, options.uploadSizeBytes);
     this.#sliceBudget = new MemoryBudget(Math.max(Math.floor(options.catchUpMemoryBytes / 2), 1));
     this.#largeSliceBudget = new MemoryBudget(this.#sliceBudget.capacityBytes);
     this.#loadBudget = new MemoryBudget(Math.max(Math.floor(options.catchUpMemoryBytes / 4), 1));
@@ -225,6 +230,7 @@ export class LocalStorage implements Storage, MovableStorage {
       maxParallelUploads,
       committedPosition: options.committedPosition ?? BLANK_POSITION,
       canAdvance: () => this.#recovered.isEmpty,
+      openingWait: this.#openingWait,
       onCommitted: this.#onCommitted,
       onFailed: (error) => {
         this.#uploadFailure = messageOf(error);
@@ -331,11 +337,13 @@ export class LocalStorage implements Storage, MovableStorage {
       releases: this.#releases,
       reader: this.#reader,
       noteAppend: (written, bytes) => this.#uploader.noteAppend(written, bytes),
+      dropRecoveredHeads: this.#dropRecoveredHeads,
     });
     this.#open.set(key, stream);
     if (log.dirtyBytes > 0 && !log.isDirty) {
       const bytes = log.dirtyBytes;
       log.dirtyBytes = 0;
+      this.#openingWait.noteOpened(log);
       this.#uploader.noteAppend(log, bytes);
     }
     return stream;
@@ -390,6 +398,11 @@ export class LocalStorage implements Storage, MovableStorage {
 
   isRecovering(id: StreamId): boolean {
     return this.#recovered.isWaiting(id);
+  }
+
+  isRecoveredFromDevice(id: StreamId): boolean {
+    const first = this.#recovered.findFirstWaiting(id);
+    return first !== undefined && !this.#wal.isInRing(first);
   }
 
   /** Returns whether all records of these partitions are uploaded and recorded in the metadata log, so that none exists only in the WAL. */
@@ -449,7 +462,13 @@ export class LocalStorage implements Storage, MovableStorage {
     if (log.isCommitted && !this.#open.has(log.key) && this.#logs.get(log.key) === log) this.#forget(log);
   };
 
+  readonly #dropRecoveredHeads = (log: StreamLog): void => {
+    log.recoveredHeads = NO_HEADS;
+    this.#openingWait.noteReplayed(log);
+  };
+
   #forget(log: StreamLog): void {
+    this.#dropRecoveredHeads(log);
     this.#logs.delete(log.key);
     this.#retained.forget(log);
   }
@@ -560,7 +579,7 @@ export class LocalStorage implements Storage, MovableStorage {
 }
 
 function holdRecovered({ damage, recovered, listStreams, ranges, wal }: LocalStorageOptions): [DamageHold, RecoveredTails] {
-  const own = findOwnEntries(recovered, ranges, wal.walId);
+  const own = findOwnRuns(recovered, ranges, wal.walId);
   const damageHold = new DamageHold(damage, own, damage === undefined ? [] : listStreams());
   return [damageHold, new RecoveredTails(own, ranges, damageHold)];
 }

@@ -120,6 +120,10 @@ export interface MovableStorage extends Pick<Storage, "flushToObjects" | "openSt
    * records that are not uploaded, or found that records may be lost.
    */
   isRecovering(id: StreamId): boolean;
+  /** Returns whether some of the recovered records that this partition has to upload did not fit into the ring. */
+  isRecoveredFromDevice(id: StreamId): boolean;
+  /** The total size of the objects that were uploaded and recorded in the metadata log. It shows that uploads make progress. */
+  readonly uploadedBytes: number;
   /**
    * Returns the size of these partitions' records that are not yet uploaded and recorded in the metadata log. It is 0 if no record exists
    * only in the WAL.

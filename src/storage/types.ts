@@ -39,6 +39,27 @@ export interface WalPosition {
   readonly walEpoch: number;
 }
 
+/** Where the payload of a WAL entry is stored, on the device and in the memory ring. */
+export interface WalLocation {
+  /**
+   * The block number in the WAL (LSN) at which the write that contains this entry begins. One write, called a commit, holds a group of
+   * entries.
+   */
+  readonly lsn: Lsn;
+  /**
+   * The position, in blocks, of the write (commit) that holds this WAL entry in the WAL's in-memory ring buffer. Positions keep rising when
+   * the buffer wraps. -1 means that the entry is only on disk.
+   */
+  readonly ringBlock: number;
+  /**
+   * The byte offset of the record batch from the start of the WAL write that contains it. The batch's WAL entry header lies directly before
+   * it.
+   */
+  readonly offset: number;
+  /** The length of the payload in bytes. */
+  readonly length: number;
+}
+
 export interface AppendInput {
   /** The batch's first offset. The batch covers all offsets from this one up to and including `lastOffset`. */
   readonly baseOffset: number;
@@ -123,6 +144,12 @@ export interface Stream {
    * The first offset that can still be read from the WAL's memory buffer or its device. It corresponds to Kafka's local log start offset.
    */
   readonly localStartOffset: number;
+  /**
+   * The heads of the batches that were recovered from the WAL (`wal/recovered-runs.ts`). They include all batches from `localStartOffset`
+   * on. The list is empty after `dropRecoveredHeads`, which must be called before the first append.
+   */
+  readonly recoveredHeads: readonly Uint8Array[];
+  dropRecoveredHeads(): void;
 
   /**
    * Appends a batch by copying it synchronously into the WAL's memory buffer. `reservation` must cover the batch, and its `baseOffset` must
@@ -151,6 +178,11 @@ export interface Stream {
    * read at this offset.
    */
   getReadiness(fromOffset: number): Readiness;
+  /**
+   * Returns the number of the window of the WAL in which the batch at `offset` lies, if that batch must be read from the WAL's device.
+   * Reads of different partitions are cheapest if they take one window after the other (`wal/chunk-cache.ts`).
+   */
+  findWalWindow(offset: number): number | undefined;
   /**
    * Reads batches for monitoring, without disturbing the caches and the read-ahead of consumers. The result may exceed `limits.maxBytes`.
    * All records below `limits.endOffset` must be durable.

@@ -27,7 +27,7 @@ const STARVING_MS = 500;
 
 /** The fields of a `TargetRead` that ordering and prefetching need. */
 interface ColdRead {
-  readonly log: Pick<PartitionLog, "getReadiness" | "announceRead"> | undefined;
+  readonly log: Pick<PartitionLog, "getReadiness" | "announceRead" | "findWalWindow"> | undefined;
   readonly target: { readonly maxBytes: number };
   readonly fromOffset: number;
   readonly seenEnd: number;
@@ -42,6 +42,19 @@ export interface ColdFetch<Read> {
   hasEnough(): boolean;
   /** Reads as many partitions as fit into the response, and removes them from `reads`. */
   read(reads: Read[]): Promise<void>;
+}
+
+/**
+ * Reorders the partitions that must be read from the WAL's device, so that those in the oldest window of the WAL come first. They then
+ * advance together, and share the device's reads (`storage/wal/chunk-cache.ts`). All other partitions keep their places. So does the first
+ * one, because clients rely on its being served (KIP-74).
+ */
+export function orderByWalWindow<Read extends ColdRead>(cold: Read[]): void {
+  const onDevice = cold.flatMap((read, at) => {
+    const window = at === 0 ? undefined : read.log?.findWalWindow(read.fromOffset);
+    return window === undefined ? [] : { read, at, window };
+  });
+  for (const [rank, { read }] of onDevice.toSorted((left, right) => left.window - right.window).entries()) cold[onDevice[rank]!.at] = read;
 }
 
 const rotationsByConnection = new WeakMap<ConnectionView, ColdRotation>();

@@ -26,7 +26,7 @@ import type { RequestContext } from "../handler.ts";
 import { isAllowed, mayUseRecords, PERMISSIONS } from "../permissions.ts";
 import { codeForEpoch, codeOfUnavailable, findServedLog } from "../served-log.ts";
 import type { ApiServices } from "../services.ts";
-import { beginInRotation, findColdRotation } from "./cold-rotation.ts";
+import { beginInRotation, findColdRotation, orderByWalWindow } from "./cold-rotation.ts";
 import { type NamedRanges, nameRanges } from "./fetch-ranges.ts";
 
 type Services = Pick<ApiServices, "authorizer" | "clock" | "config" | "logger" | "metadata" | "partitions" | "ranges">;
@@ -513,6 +513,7 @@ function readCold(
   const maxBytes = Math.min(asked.maxBytes, read.bytes + coldBytes);
   const options = { ...asked, maxBytes };
   const { namesRanges, context, minBytes = 1 } = options;
+  orderByWalWindow(cold);
   const rotation = namesRanges === undefined && cold.length > 1 ? findColdRotation(context.connection, services.clock) : undefined;
   if (rotation === undefined) return readGroups(services, read, cold, first, options);
   return rotation.read({

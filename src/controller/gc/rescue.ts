@@ -15,13 +15,14 @@ import type { ClusterImage } from "../../metadata/image.ts";
 import { listWholeFolder, type ObjectStore } from "../../objectstore/object-store.ts";
 import { streamKey } from "../../storage/types.ts";
 import { PayloadReader } from "../../storage/wal/payload-reader.ts";
+import type { RecoveredRun } from "../../storage/wal/recovered-runs.ts";
 import { parseSideKey, sidePrefix, walPrefix } from "../../storage/wal/sides/bucket-keys.ts";
 import { type LeftBatch, readLeftBatches } from "../../storage/wal/sides/bucket-remains.ts";
 import { RESCUED_PREFIX, rescuedKey } from "../../storage/wal/sides/rescued-keys.ts";
 import { type ReadableSide, type SurveyTools, surveySide } from "../../storage/wal/sides/side-survey.ts";
 import { listUploadedReplicas, openUploadedReplica } from "../../storage/wal/sides/uploaded-replica.ts";
 import { listWalEnds } from "../../storage/wal/sides/wal-ends.ts";
-import type { RecoveredEntry } from "../../storage/wal/wal.ts";
+import type { PayloadPlace } from "../../storage/wal/wal.ts";
 import type { WalHeader } from "../../storage/wal/wal-format.ts";
 import type { Counter, Metrics } from "../../telemetry/telemetry.ts";
 
@@ -72,7 +73,7 @@ export class Rescue {
     const { scan } = await surveySide(side, end.position, this.#options);
     const wasReleased = scan.releasedLsn > end.position.lsn;
     if (end.isKnown && !wasReleased) return false;
-    const groups = this.#readFiles(side, scan.entries);
+    const groups = this.#readFiles(side, scan.runs);
     return this.#save({ walId, description: side.device.description, wasReleased, groups }, image);
   }
 
@@ -108,9 +109,11 @@ export class Rescue {
     }
   }
 
-  async *#readFiles(side: ReadableSide, entries: readonly RecoveredEntry[]): AsyncGenerator<readonly LeftBatch[]> {
+  async *#readFiles(side: ReadableSide, runs: readonly RecoveredRun[]): AsyncGenerator<readonly LeftBatch[]> {
     const reader = new PayloadReader({ ...side, crc32c: this.#options.crc32c, assertNotReused: () => {} });
-    for (const file of [...Map.groupBy(entries, ({ stream }) => streamKey(stream)).values()].flatMap(cutFiles)) {
+    for (const file of Map.groupBy(runs, ({ stream }) => streamKey(stream))
+      .values()
+      .flatMap(cutFiles)) {
       const batches: LeftBatch[] = [];
       const keep = (index: number, bytes: Uint8Array): void => {
         batches[index] = { ...file[index]!, bytes: copyBytes(bytes) };
@@ -160,16 +163,21 @@ export function mayHaveMore({ walId, walEpoch, claimedBy }: WalHeader, image: Re
   return remoteWal === undefined || remoteWal.attempt !== undefined || image.getBroker(claimedBy.nodeId)?.walId !== walId;
 }
 
-function cutFiles(batches: readonly RecoveredEntry[]): readonly (readonly RecoveredEntry[])[] {
-  const files: RecoveredEntry[][] = [];
-  let fileBytes = FILE_BYTES;
-  for (const batch of batches) {
-    if (fileBytes >= FILE_BYTES) {
-      files.push([]);
-      fileBytes = 0;
+type FileBatch = PayloadPlace & Pick<LeftBatch, "lastOffset">;
+
+/** Divides the batches of one partition into files. */
+function* cutFiles(runs: readonly RecoveredRun[]): Generator<readonly FileBatch[]> {
+  let [file, fileBytes]: [FileBatch[], number] = [[], 0];
+  for (const { stream, leaderEpoch, index } of runs) {
+    for (let sequence = 0; sequence < index.endSequence; sequence++) {
+      if (fileBytes >= FILE_BYTES) {
+        yield file;
+        [file, fileBytes] = [[], 0];
+      }
+      const location = index.location(sequence);
+      file.push({ stream, leaderEpoch, location, baseOffset: index.baseOffset(sequence), lastOffset: index.lastOffset(sequence) });
+      fileBytes += location.length;
     }
-    files.at(-1)!.push(batch);
-    fileBytes += batch.location.length;
   }
-  return files;
+  yield file;
 }

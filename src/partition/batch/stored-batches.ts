@@ -1,7 +1,7 @@
 /** Iterates over and copies the record batches that storage returns. */
 import { assert } from "../../base/assert.ts";
-import { viewOf } from "../../protocol/big-endian.ts";
-import { BATCH_HEADER_BYTES, CONTROL_BIT } from "../../protocol/record-batch.ts";
+import { getInt16, viewOf } from "../../protocol/big-endian.ts";
+import { ATTRIBUTES_AT, BATCH_HEADER_BYTES, CONTROL_BIT } from "../../protocol/record-batch.ts";
 import type { RecordsSlice } from "../../storage/types.ts";
 import { readStoredBatch, type StoredBatch } from "./batch-layout.ts";
 
@@ -40,6 +40,26 @@ export async function forEachHeader(slice: RecordsSlice, visit: (batch: StoredBa
     }
     visit(batch, bytes);
     at += batch.end;
+  }
+}
+
+/**
+ * Returns the length of the head of the batch at [start, end), which is what the replay of producer state needs of it. That is its header,
+ * or all of a control batch.
+ */
+export function countHeadBytes(bytes: Uint8Array, start: number, end: number): number {
+  const isControl = end - start > BATCH_HEADER_BYTES && (getInt16(bytes, start + ATTRIBUTES_AT) & CONTROL_BIT) !== 0;
+  return isControl ? end - start : Math.min(BATCH_HEADER_BYTES, end - start);
+}
+
+/** Calls `visit` for each batch of `heads`, which holds whole heads. `batch.end` may lie beyond its head. */
+export function forEachHead(heads: Uint8Array, visit: (batch: StoredBatch) => void): void {
+  const view = viewOf(heads);
+  for (let at = 0; at < heads.length; ) {
+    const batch = readStoredBatch(view, at);
+    assert(batch.end - at >= BATCH_HEADER_BYTES, "a stored batch is cut off");
+    visit(batch);
+    at += countHeadBytes(heads, at, batch.end);
   }
 }
 

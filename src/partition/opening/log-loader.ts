@@ -3,8 +3,10 @@
  * then reads the newest checkpoint of producer state, and replays the batch headers after it. `partition-registry.ts` decides whether the
  * log then serves clients.
  */
+import { assert } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
+import { TimeSlices } from "../../base/time-slices.ts";
 import { keepTrouble, Trouble } from "../../base/trouble.ts";
 import { TaskQueue } from "../../base/work/task-queue.ts";
 import type { Config } from "../../config/config.ts";
@@ -13,7 +15,7 @@ import type { CommittedRangesPort } from "../../storage/ports.ts";
 import type { Storage } from "../../storage/storage.ts";
 import type { ReadLimits, RecordsSlice, Stream, StreamId } from "../../storage/types.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
-import { forEachHeader } from "../batch/stored-batches.ts";
+import { forEachHead, forEachHeader } from "../batch/stored-batches.ts";
 import { type CheckpointInput, decodeCheckpoint, viewCheckpoint } from "../checkpoint-format.ts";
 import type { Flows } from "../flows.ts";
 import { cutCheckpoint } from "../forking.ts";
@@ -121,7 +123,11 @@ export class LogLoader {
         batches = await this.#replay(log, stream, sourceStart, forkedEnd);
         log.leaveSource();
       }
-      batches += await this.#replay(log, stream, Math.max(replayStart, forkedEnd ?? 0), stream.nextOffset);
+      const ownStart = Math.max(replayStart, forkedEnd ?? 0);
+      const headsStart = stream.recoveredHeads.length === 0 ? stream.nextOffset : Math.max(ownStart, stream.localStartOffset);
+      batches += await this.#replay(log, stream, ownStart, headsStart);
+      if (headsStart < stream.nextOffset) batches += await this.#replayRecovered(log, stream, headsStart);
+      stream.dropRecoveredHeads();
       logger.debug("partition.opened", "a partition log was opened", {
         topicId,
         partition,
@@ -213,6 +219,25 @@ export class LogLoader {
         slice.release();
       }
     }
+    return batches;
+  }
+
+  /** Replays the recovered batches from `fromOffset` on, without reading the WAL again. Returns their number. */
+  async #replayRecovered(log: PartitionLog, { recoveredHeads, nextOffset }: Stream, fromOffset: number): Promise<number> {
+    const { clock } = this.#options;
+    const [nowMs, slices] = [clock.latestWallMs(), new TimeSlices(clock, OPENING)];
+    let [batches, at] = [0, fromOffset];
+    for (const heads of recoveredHeads) {
+      if (slices.isOver) await slices.next();
+      forEachHead(heads, (batch) => {
+        if (batch.lastOffset < fromOffset) return;
+        log.replayBatch(batch, heads, nowMs);
+        batches += 1;
+        at = batch.lastOffset + 1;
+      });
+      this.#stepCount += 1;
+    }
+    assert(at === nextOffset, "the replay ends before the recovered batches", at, nextOffset);
     return batches;
   }
 

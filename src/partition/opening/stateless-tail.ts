@@ -6,8 +6,8 @@
  * records are uploaded without a checkpoint, like most uploads of a running broker. The new leader loads the older checkpoint, and replays
  * the batches above it.
  *
- * Producers that appear only in the WAL are not counted here. They take at most twice the size of their batches, and
- * `recovery/evacuation-waves.ts` limits how many bytes of batches are handed over at once.
+ * Producers that appear only in the WAL are not counted here. They take at most twice the size of their batches, and the
+ * number of batches in a WAL is limited by its broker's memory.
  *
  * Neighbours: `hand-over.ts` calls this for each partition, and `log-loader.ts` opens the partitions whose state is small.
  */
@@ -28,6 +28,14 @@ const LOADED_STATE_BYTES = 2 * 1024 * 1024;
  * Loading the state lets the failover write a checkpoint. Without one, the new leader would have to replay the data, which takes longer.
  */
 const STATE_SHARE_OF_TAIL = 1 / 4;
+/** The limit of that further state for a whole group of partitions. It matters for a backlog, whose partitions all move together. */
+const MAX_STATE_FOR_TAILS_BYTES = 32 * 1024 * 1024;
+
+/** The partitions of one hand-over that have records in the WAL: their number, and the size of those records. */
+export interface Tails {
+  readonly count: number;
+  readonly bytes: number;
+}
 
 export interface StatelessTailOptions {
   readonly partitions: Pick<PartitionRegistry, "find">;
@@ -39,17 +47,17 @@ export interface StatelessTailOptions {
 
 /**
  * Queues a partition's records in the WAL for upload without a checkpoint of its producer state, if that state is too large to load.
- * Returns false if the state is small enough, and the caller must then open the log. `tailCount` is how many of the partitions in this
- * hand-over have records in the WAL. Rejects with a `Trouble` error.
+ * Returns false if the state is small enough, and the caller must then open the log. Rejects with a `Trouble` error.
  */
-export async function tryQueueWithoutState(id: StreamId, tailCount: number, options: StatelessTailOptions): Promise<boolean> {
+export async function tryQueueWithoutState(id: StreamId, tails: Tails, options: StatelessTailOptions): Promise<boolean> {
   const { partitions, storage, metadata, loadedStateBytes = LOADED_STATE_BYTES } = options;
   const ranges = metadata.committedRanges;
   const place = ranges.getCheckpoint(id);
   // The log is always opened in two cases. A partition without a checkpoint has only a small producer state, which is cheap to load. A
   // cloned partition that still uses its source's checkpoint must store a checkpoint of its own with its first upload.
   if (place === undefined || place.storedAs !== undefined || place.endOffset <= (ranges.getForkedEnd(id) ?? -1)) return false;
-  const allowedBytes = loadedStateBytes / tailCount + storage.getWaitingBytes([id]) * STATE_SHARE_OF_TAIL;
+  const share = Math.min(STATE_SHARE_OF_TAIL, MAX_STATE_FOR_TAILS_BYTES / tails.bytes);
+  const allowedBytes = loadedStateBytes / tails.count + storage.getWaitingBytes([id]) * share;
   const replayedBytes = sumRanges(ranges, id, place.endOffset, allowedBytes);
   if (replayedBytes <= allowedBytes && replayedBytes + (await storage.readCheckpointSize(id)) <= allowedBytes) return false;
   const view = metadata.image.getPartition(id.topicId, id.partition);
@@ -58,7 +66,7 @@ export async function tryQueueWithoutState(id: StreamId, tailCount: number, opti
   const { leaderEpoch, logStartOffset, committedEndOffset } = view;
   // Opening the storage stream queues its recovered records for upload. It can be closed at once, because storage uploads the records of a
   // closed stream too.
-  storage.openStream(id, { leaderEpoch, logStartOffset, committedEndOffset, checkpointSource: undefined });
+  storage.openStream(id, { leaderEpoch, logStartOffset, committedEndOffset, checkpointSource: undefined }).dropRecoveredHeads();
   storage.closeStream(id);
   return true;
 }

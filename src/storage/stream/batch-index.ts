@@ -8,28 +8,27 @@
  * Invariant: batches ascend without gaps (the next base is the last one's lastOffset + 1).
  */
 import { assert, assertSafe } from "../../base/assert.ts";
-import type { Lsn } from "../types.ts";
-import type { WalLocation } from "../wal/wal.ts";
+import type { Lsn, WalLocation } from "../types.ts";
 
 /** The number of batches for which a new index has space. */
 const INITIAL_CAPACITY = 8;
 
-/**
- * The positions of the fields in a batch's row of the index. Eight numbers fill one CPU cache line, so an append to one of many partitions
- * touches only one cache line.
- */
-const BASE_OFFSET = 0;
-const LAST_OFFSET = 1;
-const MAX_TIMESTAMP = 2;
-const LSN = 3;
-const RING_BLOCK = 4;
-const WAL_OFFSET = 5;
-const LENGTH = 6;
-const TERM = 7;
-const ROW = 8;
+/** The positions of the fields in a batch's row of the index. A batch's base offset follows from the row before it. */
+const LAST_OFFSET = 0;
+const MAX_TIMESTAMP = 1;
+const LSN = 2;
+const RING_BLOCK = 3;
+const WAL_OFFSET = 4;
+const LENGTH = 5;
+const ROW = 6;
+/** The memory that the index takes for each batch. */
+export const ROW_BYTES = ROW * Float64Array.BYTES_PER_ELEMENT;
 
-/** The index is stored in pages of 2^6 rows, which is 4 KiB. An index with a lower capacity has one shorter page. */
-const PAGE_SHIFT = 6;
+/**
+ * The index is stored in pages of 2^5 rows. The runtime would round a page of twice that size up by a third. An index with a lower capacity
+ * has one shorter page.
+ */
+const PAGE_SHIFT = 5;
 const PAGE_ROWS = 1 << PAGE_SHIFT;
 
 const pageOf = (slot: number): number => slot >> PAGE_SHIFT;
@@ -37,11 +36,13 @@ const pageOf = (slot: number): number => slot >> PAGE_SHIFT;
 const rowOf = (slot: number): number => (slot & (PAGE_ROWS - 1)) * ROW;
 
 export class BatchIndex {
-  /** The pages that store the rows of the index. A page is allocated when it is first used. */
+  /** The pages that store the rows of the index. A page is allocated when it is first used, and dropped with its last row. */
   #pages: (Float64Array | undefined)[] = [undefined];
   #mask = INITIAL_CAPACITY - 1;
   #head = 0;
   #end = 0;
+  /** The base offset of the oldest batch. */
+  #headOffset = 0;
   /** The last offset of the last batch, plus one. */
   #nextOffset = 0;
 
@@ -56,30 +57,31 @@ export class BatchIndex {
     return this.#end;
   }
 
-  push(baseOffset: number, lastOffset: number, maxTimestampMs: number, leaderEpoch: number, location: WalLocation): void {
+  push(baseOffset: number, lastOffset: number, maxTimestampMs: number, location: WalLocation): void {
     if (this.#end - this.#head === this.#capacity) this.#resize(this.#capacity * 2);
     assert(this.#end === this.#head || baseOffset === this.#nextOffset, "batches of a stream are contiguous");
+    if (this.#end === this.#head) this.#headOffset = baseOffset;
     this.#nextOffset = assertSafe(lastOffset, "lastOffset") + 1;
     const rows = this.#openPage(this.#end & this.#mask);
     const row = rowOf(this.#end & this.#mask);
-    rows[row + BASE_OFFSET] = baseOffset;
     rows[row + LAST_OFFSET] = lastOffset;
     rows[row + MAX_TIMESTAMP] = maxTimestampMs;
     rows[row + LSN] = location.lsn;
     rows[row + RING_BLOCK] = location.ringBlock;
     rows[row + WAL_OFFSET] = location.offset;
     rows[row + LENGTH] = location.length;
-    rows[row + TERM] = leaderEpoch;
     this.#end += 1;
   }
 
-  /**
-   * Drops the index entries of the batches whose sequence number is below `sequence`. The index frees memory when more than three quarters
-   * of its capacity are unused.
-   */
+  /** Drops the rows of the batches whose sequence number is below `sequence`. */
   trimTo(sequence: number): void {
     assert(sequence <= this.#end, "an index is trimmed to what it holds");
     if (sequence <= this.#head) return;
+    this.#headOffset = this.lastOffset(sequence - 1) + 1;
+    // The buffer is circular, so the newest rows may already lie in the page of the oldest ones. That page stays.
+    for (let first = this.#head - (this.#head % PAGE_ROWS); first + PAGE_ROWS <= sequence; first += PAGE_ROWS) {
+      if (first + this.#capacity >= this.#end && this.#capacity > PAGE_ROWS) this.#pages[pageOf(first & this.#mask)] = undefined;
+    }
     this.#head = sequence;
     const count = this.#end - this.#head;
     if (this.#capacity > PAGE_ROWS && count * 4 < this.#capacity) {
@@ -131,7 +133,8 @@ export class BatchIndex {
   }
 
   baseOffset(sequence: number): number {
-    return this.#get(sequence, BASE_OFFSET);
+    assert(this.holds(sequence), "a batch that is asked for is in the index");
+    return sequence === this.#head ? this.#headOffset : this.lastOffset(sequence - 1) + 1;
   }
   lastOffset(sequence: number): number {
     return this.#get(sequence, LAST_OFFSET);
@@ -146,9 +149,6 @@ export class BatchIndex {
   lengthBytes(sequence: number): number {
     return this.#get(sequence, LENGTH) | 0;
   }
-  leaderEpoch(sequence: number): number {
-    return this.#get(sequence, TERM) | 0;
-  }
   lsn(sequence: number): Lsn {
     return this.#get(sequence, LSN) as Lsn;
   }
@@ -159,6 +159,13 @@ export class BatchIndex {
       offset: this.#get(sequence, WAL_OFFSET) | 0,
       length: this.lengthBytes(sequence),
     };
+  }
+
+  /** Returns the total size of the batches from the one with the number `sequence` on. */
+  sumBytes(sequence: number): number {
+    let bytes = 0;
+    for (let next = sequence; next < this.#end; next += 1) bytes += this.lengthBytes(next);
+    return bytes;
   }
 
   /**

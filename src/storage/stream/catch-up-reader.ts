@@ -12,6 +12,7 @@
  */
 import { allocateUnfilled } from "../../base/buffer-pool.ts";
 import type { Clock } from "../../base/clock.ts";
+import { findFirstIndex } from "../../base/collections/lists.ts";
 import { ignoreTrouble, Trouble } from "../../base/trouble.ts";
 import { CallTimeout } from "../../base/waits/call-timeout.ts";
 import { LARGE_BATCH_BYTES } from "../../config/limits.ts";
@@ -19,7 +20,8 @@ import type { Logger } from "../../telemetry/telemetry.ts";
 import type { MemoryBudget, MemoryLease } from "../cache/memory-budget.ts";
 import type { RangeReader } from "../storage.ts";
 import type { Readiness, ReadLimits, RecordsSlice, StreamId } from "../types.ts";
-import { GAP_BYTES } from "../wal/payload-reader.ts";
+import { OVERLAP_BYTES } from "../wal/chunk-cache.ts";
+import { isDense } from "../wal/payload-reader.ts";
 import type { OwnPayload, PayloadPlace, Wal } from "../wal/wal.ts";
 import { WAL_BLOCK_BYTES } from "../wal/wal-device.ts";
 import { BlocksSlice } from "./blocks-slice.ts";
@@ -31,12 +33,8 @@ import { ReadAheadRoom } from "./read-ahead-room.ts";
 import type { StreamLog } from "./stream-log.ts";
 import type { TailSource } from "./tail-slice.ts";
 
-/**
- * The most batches that one read for a consumer takes from the WAL device. DEVICE_READ_PLACES is the most separate byte ranges of the
- * device in which those batches may lie, because each range costs one I/O request.
- */
+/** The most batches that one read for a consumer takes from the WAL device. */
 const DEVICE_READ_BATCHES = 1_024;
-const DEVICE_READ_PLACES = 128;
 /** The longest time that a read waits for memory before it fails. */
 const BUDGET_WAIT_MS = 5_000;
 /**
@@ -92,20 +90,27 @@ export function selectTail(
   return { firstSequence, endSequence: sequence, sizeBytes, nextOffset };
 }
 
-function selectOnDevice(log: StreamLog, firstSequence: number, fromOffset: number, limits: ReadLimits): TailSelection {
+/**
+ * Selects batches for a read from the WAL's device. If they are small and scattered over more than a window, the read ends with the window
+ * of the first one (`wal/chunk-cache.ts`), and `isCut` is set.
+ */
+function selectOnDevice(
+  { windowBlocks }: Wal,
+  log: StreamLog,
+  firstSequence: number,
+  fromOffset: number,
+  limits: ReadLimits,
+): TailSelection & { readonly isCut?: true } {
   const { index } = log;
   const selection = selectTail(log, firstSequence, fromOffset, limits, DEVICE_READ_BATCHES);
-  if (selection.endSequence - firstSequence <= DEVICE_READ_PLACES) return selection;
-  let places = 0;
-  let endAddress = Number.NEGATIVE_INFINITY;
-  for (let sequence = firstSequence; sequence < selection.endSequence; sequence += 1) {
-    const { lsn, offset, length } = index.location(sequence);
-    const address = lsn * WAL_BLOCK_BYTES + offset;
-    if (address - endAddress > GAP_BYTES) places += 1;
-    if (places > DEVICE_READ_PLACES) return selectTail(log, firstSequence, fromOffset, limits, sequence - firstSequence);
-    endAddress = address + length;
-  }
-  return selection;
+  const { endSequence, sizeBytes } = selection;
+  if (sizeBytes === 0 || sizeBytes >= (endSequence - firstSequence) * OVERLAP_BYTES) return selection;
+  const firstLsn = index.lsn(firstSequence);
+  const extentBlocks = index.lsn(endSequence - 1) - firstLsn;
+  if (extentBlocks <= windowBlocks || isDense(sizeBytes, extentBlocks * WAL_BLOCK_BYTES)) return selection;
+  const endLsn = firstLsn - (firstLsn % windowBlocks) + windowBlocks;
+  const cutSequence = findFirstIndex(firstSequence, endSequence, (sequence) => index.lsn(sequence) >= endLsn);
+  return { ...selectTail(log, firstSequence, fromOffset, limits, cutSequence - firstSequence), isCut: true };
 }
 
 interface ObjectRead {
@@ -216,6 +221,12 @@ export class CatchUpReader implements TailSource {
     return !(log.index.holds(sequence) && this.wal.isOnDevice(log.index.lsn(sequence)));
   }
 
+  findWindow(log: StreamLog, offset: number): number | undefined {
+    const sequence = log.index.find(offset);
+    if (!log.index.holds(sequence) || this.needsObjects(log, offset)) return undefined;
+    return Math.floor(log.index.lsn(sequence) / this.wal.windowBlocks);
+  }
+
   openRanges(id: StreamId): RangeReader {
     const readAhead = new ReadAhead(this.windowLimits);
     const aheadEndOffset = Number.MAX_SAFE_INTEGER;
@@ -237,7 +248,7 @@ export class CatchUpReader implements TailSource {
     signal: AbortSignal | undefined,
   ): Promise<RecordsSlice | undefined> {
     const bounded = { ...limits, maxBytes: Math.min(limits.maxBytes, LARGE_BATCH_BYTES) };
-    const selection = selectOnDevice(log, sequence, fromOffset, bounded);
+    const selection = selectOnDevice(this.wal, log, sequence, fromOffset, bounded);
     if (selection.sizeBytes === 0) return emptySlice(selection.nextOffset);
     const firstOffset = log.index.baseOffset(sequence);
     return await this.#deviceAhead.read({
@@ -246,7 +257,8 @@ export class CatchUpReader implements TailSource {
       nextOffset: selection.nextOffset,
       maxBytes: bounded.maxBytes,
       readNow: async () => this.#readSelected(log, firstOffset, selection, await this.#acquire(selection.sizeBytes, signal)),
-      tryBegin: (offset) => this.#tryReadEarly(log, offset, bounded),
+      // A prefetch of the next windows would push out the chunks that other partitions still need.
+      tryBegin: (offset) => (selection.isCut ? undefined : this.#tryReadEarly(log, offset, bounded)),
     });
   }
 
@@ -256,7 +268,7 @@ export class CatchUpReader implements TailSource {
     const sequence = index.find(fromOffset);
     if (!index.holds(sequence) || index.baseOffset(sequence) !== fromOffset) return undefined;
     if (!this.wal.isOnDevice(index.lsn(sequence)) || this.wal.isInRing(index.location(sequence))) return undefined;
-    const selection = selectOnDevice(log, sequence, fromOffset, limits);
+    const selection = selectOnDevice(this.wal, log, sequence, fromOffset, limits);
     const { sizeBytes, nextOffset } = selection;
     const budget = this.#options.sliceBudget;
     const hasRoom = sizeBytes > 0 && sizeBytes <= LARGE_BATCH_BYTES && 2 * (budget.usedBytes + sizeBytes) <= budget.capacityBytes;
@@ -285,12 +297,12 @@ export class CatchUpReader implements TailSource {
   }
 
   /**
-   * Reads the selected batches from the WAL into one contiguous buffer. A single batch on the device needs no copy, and is returned in the
+   * Reads the selected batches from the WAL into one contiguous buffer. A single large batch on the device needs no copy, and is returned in the
    * buffer that the device has filled. Several batches have WAL entry headers between them, so they are copied.
    */
   async #readBatches(log: StreamLog, { firstSequence, endSequence, sizeBytes }: TailSelection): Promise<OwnPayload | undefined> {
     const place = endSequence === firstSequence + 1 && log.index.holds(firstSequence) ? placeOf(log, firstSequence) : undefined;
-    if (place === undefined || this.wal.isInRing(place.location)) {
+    if (place === undefined || sizeBytes < OVERLAP_BYTES || this.wal.isInRing(place.location)) {
       const memory = allocateUnfilled(sizeBytes);
       return (await this.copyTail(log, firstSequence, endSequence, memory)) ? { payload: memory, memory } : undefined;
     }
@@ -440,13 +452,8 @@ export class CatchUpReader implements TailSource {
   };
 }
 
-function placeOf({ id, index }: StreamLog, sequence: number): PayloadPlace {
-  return {
-    location: index.location(sequence),
-    stream: id,
-    leaderEpoch: index.leaderEpoch(sequence),
-    baseOffset: index.baseOffset(sequence),
-  };
+function placeOf({ id, index, leaderEpoch }: StreamLog, sequence: number): PayloadPlace {
+  return { location: index.location(sequence), stream: id, leaderEpoch, baseOffset: index.baseOffset(sequence) };
 }
 
 export function copySelection(selection: Selection, target: Uint8Array): void {

@@ -7,17 +7,18 @@
  */
 import { nonRetryable } from "../../base/trouble.ts";
 import { type StreamId, type StreamKey, streamKey } from "../types.ts";
-import type { DamageReport, RecoveredEntry } from "../wal/wal.ts";
+import type { RecoveredRun } from "../wal/recovered-runs.ts";
+import type { DamageReport } from "../wal/wal.ts";
 
 export class DamageHold {
   readonly #held = new Map<StreamKey, StreamId>();
   readonly #gaps: string;
 
   /**
-   * `own` has the recovered WAL entries of the partitions' current leader epochs (`findOwnEntries`). `streams` lists all partitions that
+   * `own` has the recovered WAL entries of the partitions' current leader epochs (`findOwnRuns`). `streams` lists all partitions that
    * this broker led when the WAL was opened.
    */
-  constructor(damage: DamageReport | undefined, own: readonly RecoveredEntry[], streams: Iterable<StreamId>) {
+  constructor(damage: DamageReport | undefined, own: readonly RecoveredRun[], streams: Iterable<StreamId>) {
     this.#gaps = damage?.gaps.map(({ fromLsn, toLsn }) => `${fromLsn}-${toLsn}`).join(", ") ?? "";
     const lastGapEnd = damage?.gaps.at(-1)?.toLsn;
     if (lastGapEnd === undefined) return;
@@ -60,16 +61,12 @@ export class DamageHold {
   }
 }
 
-function findUnharmed(own: readonly RecoveredEntry[], lastGapEnd: number): ReadonlySet<StreamKey> {
-  const nextOffsets = new Map<StreamKey, number>();
-  const broken = new Set<StreamKey>();
+/** A partition has several runs of one leader epoch only if its offsets have a hole. */
+function findUnharmed(own: readonly RecoveredRun[], lastGapEnd: number): ReadonlySet<StreamKey> {
   const unharmed = new Set<StreamKey>();
-  for (const entry of own) {
-    const key = streamKey(entry.stream);
-    if ((nextOffsets.get(key) ?? entry.baseOffset) !== entry.baseOffset) broken.add(key);
-    nextOffsets.set(key, entry.lastOffset + 1);
-    if (entry.location.lsn >= lastGapEnd) unharmed.add(key);
+  for (const [key, runs] of Map.groupBy(own, ({ stream }) => streamKey(stream))) {
+    const { index } = runs[0]!;
+    if (runs.length === 1 && index.lsn(index.endSequence - 1) >= lastGapEnd) unharmed.add(key);
   }
-  for (const key of broken) unharmed.delete(key);
   return unharmed;
 }

@@ -24,6 +24,7 @@ export interface LocalStreamOptions {
   readonly reader: CatchUpReader;
   /** Is called after each append to the partition, with the size of the appended batch. */
   readonly noteAppend: (log: StreamLog, bytes: number) => void;
+  readonly dropRecoveredHeads: (log: StreamLog) => void;
 }
 
 export class LocalStream implements Stream {
@@ -33,6 +34,7 @@ export class LocalStream implements Stream {
   readonly #releases: ReleaseTracker;
   readonly #reader: CatchUpReader;
   readonly #noteAppend: (log: StreamLog, bytes: number) => void;
+  readonly #dropRecoveredHeads: (log: StreamLog) => void;
   readonly #readAhead: ReadAhead;
   #isClosed = false;
 
@@ -43,6 +45,7 @@ export class LocalStream implements Stream {
     this.#releases = options.releases;
     this.#reader = options.reader;
     this.#noteAppend = options.noteAppend;
+    this.#dropRecoveredHeads = options.dropRecoveredHeads;
     this.#readAhead = new ReadAhead(options.reader.windowLimits);
   }
 
@@ -59,6 +62,13 @@ export class LocalStream implements Stream {
     this.#dropUnreachable();
     return this.log.tailStartOffset;
   }
+  get recoveredHeads(): readonly Uint8Array[] {
+    return this.log.recoveredHeads;
+  }
+
+  dropRecoveredHeads(): void {
+    this.#dropRecoveredHeads(this.log);
+  }
 
   append(input: AppendInput, reservation: Reservation): void {
     const { log } = this;
@@ -70,7 +80,7 @@ export class LocalStream implements Stream {
     assert(leaderEpoch === log.leaderEpoch, "a batch has the leader epoch of its stream", leaderEpoch, log.leaderEpoch);
     const entry = { stream: this.id, kind: BATCH_ENTRY_KIND, leaderEpoch, baseOffset, lastOffset, maxTimestampMs, source, start, end };
     const location = this.#wal.append(entry, reservation);
-    log.index.push(baseOffset, lastOffset, maxTimestampMs, leaderEpoch, location);
+    log.index.push(baseOffset, lastOffset, maxTimestampMs, location);
     log.nextOffset = lastOffset + 1;
     this.#releases.noteAppend(log, location.lsn, log.nextOffset);
     this.#noteAppend(log, end - start);
@@ -101,6 +111,10 @@ export class LocalStream implements Stream {
 
   getReadiness(fromOffset: number): Readiness {
     return this.#reader.getReadiness(this.log, fromOffset, this.#readAhead);
+  }
+
+  findWalWindow(offset: number): number | undefined {
+    return this.#reader.findWindow(this.log, offset);
   }
 
   glance(fromOffset: number, limits: ReadLimits): Promise<Glance> {

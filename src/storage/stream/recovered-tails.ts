@@ -3,51 +3,58 @@
  * to which the WAL counts as uploaded must not advance. The same holds for partitions of which a damaged WAL may have lost entries
  * (`damage-hold.ts`).
  *
- * Only entries of a partition's current leader epoch count (`findOwnEntries`).
+ * Only entries of a partition's current leader epoch count (`findOwnRuns`).
  */
 import { mistake, nonRetryable, Trouble } from "../../base/trouble.ts";
 import type { CommittedRangesPort } from "../ports.ts";
 import type { OpenStreamOptions } from "../storage.ts";
-import { type StreamId, type StreamKey, streamKey } from "../types.ts";
-import type { RecoveredEntry } from "../wal/wal.ts";
+import { type StreamId, type StreamKey, streamKey, type WalLocation } from "../types.ts";
+import type { RecoveredRun } from "../wal/recovered-runs.ts";
 import type { DamageHold } from "./damage-hold.ts";
 import { StreamLog } from "./stream-log.ts";
 
 /**
- * Filters the entries that WAL recovery has found. It keeps an entry only if its partition is still assigned to this WAL, under the same
+ * Filters the entries that WAL recovery has found. It keeps a run only if its partition is still assigned to this WAL, under the same
  * leader epoch. The other entries are already in the bucket, because a partition's leader or leader epoch changes only after all its
  * batches are uploaded. Throws the error "bucket-behind" if an entry has a newer leader epoch than the metadata log.
  */
-export function findOwnEntries(
-  recovered: readonly RecoveredEntry[],
+export function findOwnRuns(
+  recovered: readonly RecoveredRun[],
   ranges: Pick<CommittedRangesPort, "getOwner">,
   walId: string,
-): readonly RecoveredEntry[] {
-  return recovered.filter(({ stream, leaderEpoch, location }) => {
+): readonly RecoveredRun[] {
+  return recovered.filter(({ stream, leaderEpoch, index }) => {
     const owner = ranges.getOwner(stream);
     if (owner === undefined) return false;
-    if (leaderEpoch > owner.leaderEpoch) throw logBehind(streamKey(stream), leaderEpoch, owner.leaderEpoch, location.lsn);
+    if (leaderEpoch > owner.leaderEpoch) throw logBehind(streamKey(stream), leaderEpoch, owner.leaderEpoch, index.lsn(0));
     return leaderEpoch === owner.leaderEpoch && owner.walId === walId;
   });
 }
 
-export class RecoveredTails {
-  readonly #entries = new Map<StreamKey, RecoveredEntry[]>();
-  /** The partitions that have recovered WAL entries which are not uploaded yet, with the total size of those entries. */
-  readonly #waiting = new Map<StreamKey, { readonly id: StreamId; bytes: number }>();
+/** The recovered batches of one partition that are not uploaded yet. */
+interface WaitingTail {
+  readonly id: StreamId;
+  readonly first: WalLocation;
+  bytes: number;
+}
 
+export class RecoveredTails {
+  /** The total size of the recovered batches that were not uploaded when the WAL was opened. */
+  readonly totalBytes: number = 0;
+  readonly #runs: Map<StreamKey, readonly RecoveredRun[]>;
+  readonly #waiting = new Map<StreamKey, WaitingTail>();
   readonly #damageHold: DamageHold;
 
-  /** `own` has the recovered WAL entries that were written under each partition's current leader epoch (`findOwnEntries`). */
-  constructor(own: readonly RecoveredEntry[], ranges: Pick<CommittedRangesPort, "getCommittedEnd">, damageHold: DamageHold) {
+  /** `own` has the recovered WAL entries that were written under each partition's current leader epoch (`findOwnRuns`). */
+  constructor(own: readonly RecoveredRun[], ranges: Pick<CommittedRangesPort, "getCommittedEnd">, damageHold: DamageHold) {
     this.#damageHold = damageHold;
-    for (const entry of own) {
-      const key = streamKey(entry.stream);
-      this.#entries.getOrInsertComputed(key, () => []).push(entry);
-      if (entry.lastOffset < ranges.getCommittedEnd(entry.stream)) continue;
-      const waiting = this.#waiting.get(key) ?? { id: entry.stream, bytes: 0 };
-      waiting.bytes += entry.location.length;
-      this.#waiting.set(key, waiting);
+    this.#runs = Map.groupBy(own, ({ stream }) => streamKey(stream));
+    for (const { stream, index } of own) {
+      const sequence = index.find(ranges.getCommittedEnd(stream));
+      if (!index.holds(sequence)) continue;
+      const bytes = index.sumBytes(sequence);
+      this.#waiting.getOrInsert(streamKey(stream), { id: stream, first: index.location(sequence), bytes: 0 }).bytes += bytes;
+      this.totalBytes += bytes;
     }
   }
 
@@ -74,9 +81,14 @@ export class RecoveredTails {
     return this.#waiting.get(streamKey(id))?.bytes ?? 0;
   }
 
+  /** Returns where the oldest of the partition's recovered WAL entries lies that is not uploaded yet. */
+  findFirstWaiting(id: StreamId): WalLocation | undefined {
+    return this.#waiting.get(streamKey(id))?.first;
+  }
+
   drop(id: StreamId): void {
     const key = streamKey(id);
-    this.#entries.delete(key);
+    this.#runs.delete(key);
     this.#waiting.delete(key);
     this.#damageHold.drop(key);
   }
@@ -91,30 +103,30 @@ export class RecoveredTails {
    */
   open(id: StreamId, options: OpenStreamOptions): StreamLog {
     const key = streamKey(id);
-    const log = new StreamLog(id, options.leaderEpoch, options.committedEndOffset, options.logStartOffset);
-    const entries = this.#entries.get(key) ?? [];
-    const { lastOffset = -1, leaderEpoch = options.leaderEpoch } = entries.at(-1) ?? {};
-    if (leaderEpoch !== options.leaderEpoch) throw streamNotSettled(key, options, lastOffset + 1, leaderEpoch);
-    const startOffset = log.nextOffset;
-    let expectedOffset: number | undefined;
-    for (const entry of lastOffset + 1 >= startOffset ? entries : []) {
-      if (expectedOffset === undefined ? entry.baseOffset > startOffset : entry.baseOffset !== expectedOffset) {
-        throw streamDamaged(key, expectedOffset ?? startOffset, entry);
-      }
-      log.index.push(entry.baseOffset, entry.lastOffset, entry.maxTimestampMs, entry.leaderEpoch, entry.location);
-      expectedOffset = entry.lastOffset + 1;
-    }
+    const { leaderEpoch, committedEndOffset, logStartOffset } = options;
+    const startOffset = Math.max(committedEndOffset, logStartOffset);
+    const runs = this.#runs.get(key) ?? [];
+    const last = runs.at(-1);
+    const endOffset = last === undefined ? 0 : findEndOffset(last);
+    if (last !== undefined && last.leaderEpoch !== leaderEpoch) throw streamNotSettled(key, options, endOffset, last.leaderEpoch);
+    const [run, afterHole] = endOffset >= startOffset ? runs : [];
+    if (run !== undefined && run.index.baseOffset(0) > startOffset) throw streamDamaged(key, startOffset, run);
+    if (run !== undefined && afterHole !== undefined) throw streamDamaged(key, findEndOffset(run), afterHole);
     this.#damageHold.refuse(key);
-    log.nextOffset = Math.max(startOffset, expectedOffset ?? startOffset);
+    const log = new StreamLog(id, leaderEpoch, committedEndOffset, logStartOffset, run?.index);
+    if (run !== undefined) log.recoveredHeads = run.heads;
+    log.nextOffset = Math.max(log.nextOffset, endOffset);
     log.durableEndOffset = log.nextOffset;
-    const firstUncommitted = log.index.find(options.committedEndOffset);
-    log.cutSequence = firstUncommitted;
-    log.committedSequence = firstUncommitted;
-    for (let sequence = firstUncommitted; sequence < log.index.endSequence; sequence += 1)
-      log.dirtyBytes += log.index.lengthBytes(sequence);
+    log.cutSequence = log.index.find(committedEndOffset);
+    log.committedSequence = log.cutSequence;
+    log.dirtyBytes = log.index.sumBytes(log.cutSequence);
     this.drop(id);
     return log;
   }
+}
+
+function findEndOffset({ index }: RecoveredRun): number {
+  return index.lastOffset(index.endSequence - 1) + 1;
 }
 
 /**
@@ -132,8 +144,8 @@ function logBehind(key: StreamKey, entryLeaderEpoch: number, knownLeaderEpoch: n
   return mistake("bucket-behind", message, remedy);
 }
 
-function streamDamaged(key: StreamKey, expectedOffset: number, entry: RecoveredEntry): Trouble {
-  const message = `stream ${key}: the WAL holds offsets ${entry.baseOffset}-${entry.lastOffset} at LSN ${entry.location.lsn} where ${expectedOffset} must follow; the records between are lost or damaged`;
+function streamDamaged(key: StreamKey, expectedOffset: number, { index }: RecoveredRun): Trouble {
+  const message = `stream ${key}: the WAL holds offsets ${index.baseOffset(0)}-${index.lastOffset(0)} at LSN ${index.lsn(0)} where ${expectedOffset} must follow; the records between are lost or damaged`;
   const remedy =
     "the partition is offline and nothing was changed: run `weir wal verify` on the device, and see docs/alerts.md#held-partitions";
   return nonRetryable("stream-damaged", message, remedy);

@@ -5,6 +5,7 @@
  */
 import type { Lsn } from "../types.ts";
 import type { Wal } from "../wal/wal.ts";
+import { ROW_BYTES } from "./batch-index.ts";
 import type { StreamLog } from "./stream-log.ts";
 
 /**
@@ -32,9 +33,12 @@ interface RetainedRun {
   readonly lastLsn: Lsn;
 }
 
+/** About how much memory a `RetainedRun` takes. A slow partition has one for each batch. */
+const RUN_BYTES = 96;
+
 export class RetainedTails {
   readonly #wal: Wal;
-  readonly #maxBatches: number;
+  readonly #maxBytes: number;
   readonly #logs = new Map<StreamLog, RetainedLog>();
   #runs: RetainedRun[] = [];
   /** The position in `#runs` of the oldest group of uploaded batches whose index entries have not been dropped yet. */
@@ -43,9 +47,9 @@ export class RetainedTails {
   #goneCount = 0;
   #count = 0;
 
-  constructor(wal: Wal, maxBatches: number) {
+  constructor(wal: Wal, maxBytes: number) {
     this.#wal = wal;
-    this.#maxBatches = maxBatches;
+    this.#maxBytes = maxBytes;
   }
 
   /** An upper bound for the number of uploaded batches that still have index entries. */
@@ -59,6 +63,10 @@ export class RetainedTails {
    */
   get heldCount(): number {
     return this.#logs.size + this.#runs.length;
+  }
+
+  get #usedBytes(): number {
+    return this.#count * ROW_BYTES + (this.#runs.length - this.#first - this.#goneCount) * RUN_BYTES;
   }
 
   /**
@@ -75,7 +83,7 @@ export class RetainedTails {
       this.#count += count;
     }
     let oldest = this.#runs[this.#first];
-    while (oldest !== undefined && (this.#count > this.#maxBatches || !this.#wal.isOnDevice(oldest.lastLsn))) {
+    while (oldest !== undefined && (this.#usedBytes > this.#maxBytes || !this.#wal.isOnDevice(oldest.lastLsn))) {
       this.#release(oldest);
       this.#first += 1;
       oldest = this.#runs[this.#first];

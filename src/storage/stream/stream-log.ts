@@ -9,10 +9,14 @@ import type { CheckpointSource, StreamId, StreamKey } from "../types.ts";
 import { streamKey } from "../types.ts";
 import { BatchIndex } from "./batch-index.ts";
 
+export const NO_HEADS: readonly Uint8Array[] = [];
+
 export class StreamLog {
   readonly id: StreamId;
   readonly key: StreamKey;
-  readonly index = new BatchIndex();
+  readonly index: BatchIndex;
+  /** See `Stream.recoveredHeads`. */
+  recoveredHeads: readonly Uint8Array[] = NO_HEADS;
   /** The leader epoch, which never changes for this log. The controller checks it when it records an upload. */
   readonly leaderEpoch: number;
   checkpointSource: CheckpointSource | undefined;
@@ -48,6 +52,8 @@ export class StreamLog {
   isDirty = false;
   /** The size of the partition's batches that are not part of any upload yet. */
   dirtyBytes = 0;
+  /** The size of the partition's batches that are part of an upload, and are not recorded in the metadata log yet. */
+  cutBytes = 0;
 
   /**
    * Two fields for `ReleaseTracker`, which notifies partitions when their appends are durable. `trackedLsn` is the position of the last WAL
@@ -61,8 +67,9 @@ export class StreamLog {
    */
   listedRelease = 0;
 
-  constructor(id: StreamId, leaderEpoch: number, committedEndOffset: number, logStartOffset: number) {
+  constructor(id: StreamId, leaderEpoch: number, committedEndOffset: number, logStartOffset: number, index = new BatchIndex()) {
     this.id = id;
+    this.index = index;
     this.key = streamKey(id);
     this.leaderEpoch = leaderEpoch;
     this.logStartOffset = logStartOffset;
@@ -88,9 +95,7 @@ export class StreamLog {
 
   /** The size of the partition's batches that are not yet uploaded and recorded in the metadata log. */
   get waitingBytes(): number {
-    let bytes = 0;
-    for (let sequence = this.committedSequence; sequence < this.index.endSequence; sequence += 1) bytes += this.index.lengthBytes(sequence);
-    return bytes;
+    return this.dirtyBytes + this.cutBytes;
   }
 
   /** Reads at or above this offset are served from the WAL or its memory buffer. Reads below it use segment objects. */

@@ -16,6 +16,11 @@ import type { PartRun, PlannedBlock } from "./upload-plan.ts";
  */
 const SAMPLES = 8;
 
+/** A batch that must be read from the WAL's device. `position` says where it belongs in the buffer of the new object. */
+export interface UnreadBatch extends PayloadPlace {
+  readonly position: number;
+}
+
 export class GatheredBlock {
   readonly run: PartRun;
   readonly planned: PlannedBlock;
@@ -33,11 +38,9 @@ export class GatheredBlock {
    */
   readonly #samples: number[] = [];
   #newestSequence: number;
-  /**
-   * The batches that were already overwritten in the WAL's memory buffer, and so must be read from the device. `starts` says where each
-   * belongs in the buffer of the new object.
-   */
-  #unread: { readonly places: PayloadPlace[]; readonly starts: number[] } | undefined;
+  /** The batches below this one were read from the device. They have `#readBytes` together. */
+  #unreadSequence: number;
+  #readBytes = 0;
 
   constructor(run: PartRun, planned: PlannedBlock) {
     this.run = run;
@@ -46,11 +49,12 @@ export class GatheredBlock {
     this.rawBytes = rawBlockBytes(this.batchCount, planned.payloadBytes);
     this.storedBytes = this.rawBytes;
     this.#newestSequence = planned.firstSequence;
+    this.#unreadSequence = planned.firstSequence;
   }
 
-  /** True if all batches of the block have been copied. Otherwise `readRest` must read the missing ones from the WAL device. */
-  get isWhole(): boolean {
-    return this.#unread === undefined;
+  /** The LSN of the first batch that has not been read from the device. It is Infinity if all have been. */
+  get unreadLsn(): number {
+    return this.#unreadSequence < this.planned.endSequence ? this.run.log.index.lsn(this.#unreadSequence) : Number.POSITIVE_INFINITY;
   }
 
   /**
@@ -67,9 +71,9 @@ export class GatheredBlock {
    */
   listSpans(wal: Wal, spans: Uint32Array, first: number): number {
     const { index } = this.run.log;
-    let position = this.start + rawBlockBytes(this.batchCount, 0);
+    let position = this.start + rawBlockBytes(this.batchCount, this.#readBytes);
     let next = first;
-    for (let sequence = this.planned.firstSequence; sequence < this.planned.endSequence; sequence += 1) {
+    for (let sequence = this.#unreadSequence; sequence < this.planned.endSequence; sequence += 1) {
       const location = index.location(sequence);
       if (wal.isInRing(location)) {
         spans[next] = wal.findInRing(location);
@@ -83,13 +87,32 @@ export class GatheredBlock {
   }
 
   /**
-   * Writes the block's directory, which lists the offsets, timestamp and length of each batch. Call it after the batches were copied from
-   * the WAL's memory buffer. If a batch is no longer in that buffer, it may have been overwritten before or during the copy. So it is added
-   * to the batches that `readRest` reads from the device.
+   * Returns the LSN of the newest batch that must still be read from the device, or -1 if there is none. Call it after the copy from the
+   * ring. A batch that is no longer in the ring may have been overwritten before or during the copy.
    */
-  writeDirectory(view: DataView, wal: Wal): void {
+  findMissingLsn(wal: Wal): number {
+    const { index } = this.run.log;
+    for (let sequence = this.planned.endSequence - 1; sequence >= this.#unreadSequence; sequence -= 1) {
+      if (!wal.isInRing(index.location(sequence))) return index.lsn(sequence);
+    }
+    return -1;
+  }
+
+  /** Adds the batches below `endLsn` that have not been read from the device to `batches`. The caller must read them. */
+  takeUnread(endLsn: number, batches: UnreadBatch[]): void {
+    const { index, id: stream, leaderEpoch } = this.run.log;
+    for (; this.unreadLsn < endLsn; this.#unreadSequence += 1) {
+      const location = index.location(this.#unreadSequence);
+      const position = this.start + rawBlockBytes(this.batchCount, this.#readBytes);
+      batches.push({ location, stream, leaderEpoch, baseOffset: index.baseOffset(this.#unreadSequence), position });
+      this.#readBytes += location.length;
+    }
+  }
+
+  /** Writes the block's directory, which lists the offsets, timestamp and length of each batch. */
+  writeDirectory(view: DataView): void {
     const { batchCount, start } = this;
-    const { index, id } = this.run.log;
+    const { index } = this.run.log;
     let position = start + rawBlockBytes(batchCount, 0);
     const sampleStep = this.planned.payloadBytes / SAMPLES;
     let sampleAt = position + sampleStep / 2;
@@ -97,33 +120,16 @@ export class GatheredBlock {
     writeBatchCount(view, start, batchCount);
     for (let at = 0; at < batchCount; at += 1) {
       const sequence = this.planned.firstSequence + at;
-      const location = index.location(sequence);
-      const baseOffset = index.baseOffset(sequence);
+      const length = index.lengthBytes(sequence);
       const timestampMs = index.maxTimestampMs(sequence);
-      writeBatchEntry(view, start, batchCount, at, baseOffset, index.lastOffset(sequence), timestampMs, location.length);
-      if (!wal.isInRing(location)) {
-        this.#unread ??= { places: [], starts: [] };
-        this.#unread.places.push({ location, stream: id, leaderEpoch: index.leaderEpoch(sequence), baseOffset });
-        this.#unread.starts.push(position);
-      }
-      for (; sampleAt < position + location.length; sampleAt += sampleStep) this.#samples.push(position);
-      position += location.length;
+      writeBatchEntry(view, start, batchCount, at, index.baseOffset(sequence), index.lastOffset(sequence), timestampMs, length);
+      for (; sampleAt < position + length; sampleAt += sampleStep) this.#samples.push(position);
+      position += length;
       if (timestampMs <= newestMs) continue;
       newestMs = timestampMs;
       this.#newestSequence = sequence;
     }
     assert(position === start + this.rawBytes, "the batches fill their block");
-  }
-
-  /**
-   * Reads the remaining batches from the WAL's device into `object`. These are the batches that were no longer in the WAL's memory buffer.
-   * Rejects if the read fails.
-   */
-  async readRest(object: Uint8Array, wal: Wal): Promise<void> {
-    if (this.#unread === undefined) return;
-    const { places, starts } = this.#unread;
-    await wal.readAll(places, (at, bytes) => object.set(bytes, starts[at]), "upload");
-    this.#unread = undefined;
   }
 
   /** Adds the block to the index of the new object. The block's bytes must already have been moved to `writer.position`. */
@@ -134,7 +140,7 @@ export class GatheredBlock {
     writer.takeBlock(storedBytes, checksum, {
       codec: storedBytes < rawBytes ? CODEC_ZSTD : CODEC_NONE,
       rawBytes,
-      leaderEpoch: planned.leaderEpoch,
+      leaderEpoch: run.log.leaderEpoch,
       baseOffset: index.baseOffset(planned.firstSequence),
       endOffset: index.lastOffset(planned.endSequence - 1) + 1,
       maxTimestampMs: index.maxTimestampMs(this.#newestSequence),

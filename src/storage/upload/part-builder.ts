@@ -5,7 +5,8 @@
  * 2. One compresses the blocks in place.
  * 3. One moves the blocks together and computes their checksums.
  *
- * Batches that were already overwritten in the memory buffer are read from the device.
+ * Batches that were already overwritten in the memory buffer are read from the device, for all remaining blocks together
+ * (`device-gather.ts`).
  */
 
 import { BufferPool } from "../../base/buffer-pool.ts";
@@ -23,6 +24,7 @@ import { compareStreams, SegmentWriter, segmentBytes } from "../segment/segment-
 import type { StreamLog } from "../stream/stream-log.ts";
 import type { Wal } from "../wal/wal.ts";
 import { WAL_BLOCK_BYTES } from "../wal/wal-device.ts";
+import { gatherFromDevice } from "./device-gather.ts";
 import { GatheredBlock } from "./gathered-block.ts";
 import type { PlannedPart } from "./upload-plan.ts";
 
@@ -68,17 +70,15 @@ interface Effort {
    * being blocked for long, because it lists all batches of a group in one iteration.
    */
   readonly groupBatches: number;
-  /** How many blocks are read from the WAL device in parallel. */
-  readonly reads: number;
   readonly jobs: number;
 }
 
-const USUAL: Effort = { groupBytes: 2 * 1024 * 1024, groupBatches: 512, reads: 2, jobs: 1 };
+const USUAL: Effort = { groupBytes: 2 * 1024 * 1024, groupBatches: 512, jobs: 1 };
 /**
  * The limits for building an object while a caller waits for the upload, as during a leader change. They allow larger steps and more
  * parallel work than USUAL.
  */
-const URGENT: Effort = { groupBytes: 4 * 1024 * 1024, groupBatches: 8192, reads: 128, jobs: 4 };
+const URGENT: Effort = { groupBytes: 4 * 1024 * 1024, groupBatches: 8192, jobs: 4 };
 const MAX_GROUP_BYTES = 16 * 1024 * 1024;
 const MAX_GROUP_BATCHES = 32 * 1024;
 /** A low estimate of the space that one batch takes in the WAL. Hardly any batch is smaller. */
@@ -162,7 +162,7 @@ export class PartBuilder {
     const view = new DataView(object.buffer, object.byteOffset, object.length);
     const writer = new SegmentWriter(object, crc32c);
     const blocks = listBlocks(part);
-    let hasYielded = false;
+    let [hasYielded, isPlaced] = [false, false];
     let seenLsn = wal.headLsn;
     for (let next = 0; next < blocks.length; ) {
       const effort = isUrgent() ? URGENT : USUAL;
@@ -173,12 +173,19 @@ export class PartBuilder {
       const groupBytes = Math.min(Math.max(effort.groupBytes, wantedBytes), MAX_GROUP_BYTES);
       const groupBatches = Math.min(Math.max(effort.groupBatches, wantedBytes / SMALL_BATCH_BYTES), MAX_GROUP_BATCHES);
       const group = takeGroup(blocks, next, groupBytes, groupBatches);
-      next += group.length;
-      await this.#copyFromRing(object, writer.position, group);
+      if (!isPlaced) place(group, writer.position);
+      await this.#copyFromRing(object, group);
       noteWork("an upload");
-      for (const block of group) block.writeDirectory(view, wal);
-      const unread = group.filter((block) => !block.isWhole);
-      for (const some of divide(unread, effort.reads)) await Promise.all(some.map((block) => block.readRest(object, wal)));
+      const missingLsn = group.reduce((newest, block) => Math.max(newest, block.findMissingLsn(wal)), -1);
+      if (missingLsn >= 0) {
+        // The later blocks get their batches from the same reads, so their places must be fixed now.
+        const rest = blocks.slice(next);
+        if (!isPlaced) place(rest, writer.position);
+        isPlaced = true;
+        await gatherFromDevice(wal, object, rest, missingLsn + 1);
+      }
+      next += group.length;
+      for (const block of group) block.writeDirectory(view);
 
       const wanted = compression.level === 0 ? [] : group.filter((block) => this.#shouldTry(block, object));
       const level = wanted.length === 0 ? 0 : compression.chooseLevel();
@@ -196,19 +203,12 @@ export class PartBuilder {
     return { bytes, hasYielded, reuse: () => this.#buffers.give(object) };
   }
 
-  /**
-   * Copies the batches of a group of blocks from the WAL's memory buffer into `object`. The blocks are placed one after another, from the
-   * position `start` on.
-   */
-  async #copyFromRing(object: Uint8Array, start: number, group: readonly GatheredBlock[]): Promise<void> {
+  /** Copies the batches of a group of blocks from the WAL's memory buffer into `object`. */
+  async #copyFromRing(object: Uint8Array, group: readonly GatheredBlock[]): Promise<void> {
     const { wal, jobs } = this.#options;
     const spans = new Uint32Array(SPAN_FIELDS * group.reduce((sum, { batchCount }) => sum + batchCount, 0));
-    let [position, filled] = [start, 0];
-    for (const block of group) {
-      block.start = position;
-      position += block.rawBytes;
-      filled = block.listSpans(wal, spans, filled);
-    }
+    let filled = 0;
+    for (const block of group) filled = block.listSpans(wal, spans, filled);
     if (filled > 0) await jobs.copySpans(wal.ringMemory, object, spans.subarray(0, filled), false);
   }
 
@@ -266,6 +266,15 @@ function listBlocks(part: PlannedPart): readonly GatheredBlock[] {
     for (const planned of run.blocks) blocks.push(new GatheredBlock(run, planned));
   }
   return blocks;
+}
+
+/** Places the uncompressed blocks one after another in the object's buffer, from `start` on. */
+function place(blocks: readonly GatheredBlock[], start: number): void {
+  let position = start;
+  for (const block of blocks) {
+    block.start = position;
+    position += block.rawBytes;
+  }
 }
 
 /**

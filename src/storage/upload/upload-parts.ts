@@ -23,7 +23,9 @@ export interface Part {
   readonly advances: boolean;
   readonly isLastOfCut: boolean;
   /** The objects of an upload are submitted to the metadata log in groups. This is true for the last object of its group. */
-  readonly isLastOfGroup: boolean;
+  isLastOfGroup: boolean;
+  /** True if the object takes one stretch of the WAL (`wal-order.ts`). */
+  readonly isInWalOrder: boolean;
   /** How much this object counts against the limit on parallel uploads. A small object counts less than 1. */
   readonly weight: number;
   readonly cutNumber: number;
@@ -73,6 +75,7 @@ export function takeRun(log: StreamLog, isForced: boolean): CutRun {
   log.cutSequence = run.endSequence;
   log.cutOffset = run.endOffset;
   log.isDirty = false;
+  log.cutBytes += log.dirtyBytes;
   log.dirtyBytes = 0;
   return run;
 }

@@ -30,22 +30,15 @@ export interface PlannedBlock {
   readonly firstSequence: number;
   readonly endSequence: number;
   readonly payloadBytes: number;
-  readonly leaderEpoch: number;
 }
 
 /**
  * One partition's records in one object of an upload. If a partition is spread over several objects, their offset ranges follow each other
  * without a gap.
  */
-export interface PartRun {
-  readonly log: StreamLog;
-  readonly endSequence: number;
-  readonly baseOffset: number;
-  readonly endOffset: number;
+export interface PartRun extends CutRun {
   readonly maxTimestampMs: number;
-  readonly sizeBytes: number;
   readonly blocks: readonly PlannedBlock[];
-  readonly checkpoint: CheckpointBytes | undefined;
 }
 
 export interface PlannedPart {
@@ -165,7 +158,8 @@ class OpenRun {
     assert(!isLast || this.endOffset === this.#run.endOffset, "the blocks of a run reach its end");
     return {
       log: this.#run.log,
-      endSequence: this.blocks.at(-1)?.endSequence ?? this.#run.firstSequence,
+      firstSequence: this.blocks[0]!.firstSequence,
+      endSequence: this.blocks.at(-1)!.endSequence,
       baseOffset: this.#baseOffset,
       endOffset: this.endOffset,
       maxTimestampMs: this.#maxTimestampMs,
@@ -178,13 +172,12 @@ class OpenRun {
 
 function planBlock(run: CutRun, firstSequence: number, blockBytes: number): PlannedBlock {
   const index = run.log.index;
-  const leaderEpoch = index.leaderEpoch(firstSequence);
   let payloadBytes = index.lengthBytes(firstSequence);
   let sequence = firstSequence + 1;
   for (; sequence < run.endSequence; sequence += 1) {
     const length = index.lengthBytes(sequence);
-    if (payloadBytes + length > blockBytes || index.leaderEpoch(sequence) !== leaderEpoch) break;
+    if (payloadBytes + length > blockBytes) break;
     payloadBytes += length;
   }
-  return { firstSequence, endSequence: sequence, payloadBytes, leaderEpoch };
+  return { firstSequence, endSequence: sequence, payloadBytes };
 }

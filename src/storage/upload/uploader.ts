@@ -10,6 +10,9 @@
  * A partition with many bytes in an upload gets an object of its own, unless that would delay a waiting caller. The objects of such
  * partitions are committed together, in one metadata log entry.
  *
+ * While uploads are stuck, the backlog is cut in steps, so that the WAL is freed step by step afterwards. A cut that has left the ring is
+ * uploaded in the WAL's order (`wal-order.ts`).
+ *
  * Invariant: each commit reports how far the WAL is uploaded (`walCommitted`). Every append below that position is in this commit, is in an
  * earlier confirmed commit, or belongs to a deleted partition. The position does not advance while recovered WAL entries wait for their
  * partitions to be opened.
@@ -35,9 +38,11 @@ import { type CutRoom, shouldDelayCut } from "./cut-delay.ts";
 import { findLargeBytes } from "./large-ranges.ts";
 import { uploadKey, yieldedKey } from "./object-keys.ts";
 import type { ObjectWriter } from "./object-writer.ts";
+import type { OpeningWait } from "./opening-wait.ts";
 import { PartBuilder } from "./part-builder.ts";
 import { type Part, takeRun, toCommit, type UploadedObject, type UploadedPart } from "./upload-parts.ts";
-import { planDividedParts, planParts } from "./upload-plan.ts";
+import { type CutRun, type PlannedPart, planDividedParts, planParts } from "./upload-plan.ts";
+import { hasLeftRing, joinRuns, planInWalOrder } from "./wal-order.ts";
 
 /**
  * If an upload has failed this many times to read the WAL device, the device is treated as failed. That applies only if the WAL has a
@@ -80,6 +85,8 @@ export interface UploaderOptions {
    * partitions to be opened.
    */
   readonly canAdvance: () => boolean;
+  /** While `mustWait` is true, an upload begins only if a caller waits for it. */
+  readonly openingWait: Pick<OpeningWait, "mustWait">;
   /**
    * Is called when `count` more batches of a partition are uploaded and recorded, or are no longer needed because the partition was deleted
    * or has moved.
@@ -129,6 +136,10 @@ const DIVIDED_WEIGHT = 1 / 2;
  */
 const URGENT_PIECE_BYTES = 16 * 1024 * 1024;
 
+/** While uploads are stuck, a cut is made each time that the backlog has grown by this share of the WAL, or by the size of a group. */
+const STEP_SHARE = 1 / 16;
+const OPENING_POLL_MS = 100;
+
 export class Uploader {
   readonly #options: UploaderOptions;
   readonly #wal: Wal;
@@ -166,6 +177,7 @@ export class Uploader {
    */
   #lastCutSlot = 0;
   readonly #queue: Part[] = [];
+  #queuedCheckpointBytes = 0;
   /** The objects whose upload has begun, in the order in which they will be recorded in the metadata log. */
   readonly #started: Part[] = [];
   #uploadingWeight = 0;
@@ -307,13 +319,21 @@ export class Uploader {
   readonly #onDeferred = (): void => {
     this.#isCutDeferred = false;
     if (this.#stopped.signal.aborted) return;
-    if (this.#groupCount >= this.#options.maxParallelUploads) {
-      this.#isCutWanted = true;
-      return;
-    }
-    this.#isCutWanted = false;
-    this.#cut(false);
+    const { openingWait, clock, maxParallelUploads } = this.#options;
+    const isOpening = openingWait.mustWait;
+    this.#isCutWanted = isOpening || (this.#groupCount >= maxParallelUploads && !this.#isStepDue());
+    if (!this.#isCutWanted) this.#cut(false);
+    if (!isOpening) return;
+    this.#timer?.cancel();
+    this.#timer = clock.schedule(OPENING_POLL_MS, this.#onTimer);
   };
+
+  /** Returns whether a cut is due although the earlier ones are stuck. The checkpoints of all waiting cuts are in memory, which limits them. */
+  #isStepDue(): boolean {
+    const { uploadSizeBytes } = this.#options;
+    const stepBlocks = Math.min(STEP_SHARE * this.#wal.capacityBlocks, (GROUP_SHARE * uploadSizeBytes) / WAL_BLOCK_BYTES);
+    return this.#wal.headLsn - this.#lastCutLsn >= stepBlocks && this.#queuedCheckpointBytes < uploadSizeBytes;
+  }
 
   /**
    * Starts an upload if the WAL is full or more than half full, and no upload is running. It is called whenever the WAL has finished a
@@ -322,6 +342,7 @@ export class Uploader {
   noteWalPressure(): void {
     const wal = this.#wal;
     const isFull = wal.state.kind === "full";
+    if (this.#isCutWanted && this.#isStepDue()) this.#requestCut();
     if (this.#partCount > 0 || (!isFull && wal.usedBlocks * 2 <= wal.capacityBlocks)) return;
     const isWorthwhile = wal.headLsn - this.#lastCutLsn >= wal.capacityBlocks / 16;
     if (isFull ? wal.usedBlocks > 0 && this.#options.canAdvance() : isWorthwhile) this.#requestCut();
@@ -355,11 +376,10 @@ export class Uploader {
     this.#lastCutMs = options.clock.monotonicMs();
     this.#cutCount += 1;
     const isUrgent = isForced || options.isUrgent === true;
-    const isDivided = !isUrgent || totalBytes >= 2 * URGENT_PIECE_BYTES;
-    const pieceBytes = isUrgent ? Math.min(URGENT_PIECE_BYTES, options.uploadSizeBytes) : this.#findPieceBytes(totalBytes);
-    const plans = isDivided
-      ? planDividedParts(runs, options.uploadSizeBytes, findLargeBytes(options.uploadSizeBytes), pieceBytes)
-      : planParts(runs, totalBytes, options.uploadSizeBytes);
+    const isInWalOrder = hasLeftRing(runs, this.#wal, options.uploadSizeBytes);
+    const isDivided = !isInWalOrder && (!isUrgent || totalBytes >= 2 * URGENT_PIECE_BYTES);
+    const plans = this.#plan(runs, totalBytes, { isInWalOrder, isDivided, isUrgent });
+    this.#queuedCheckpointBytes += sumCheckpointBytes(runs);
     const advances = partial === undefined && options.canAdvance();
     // An upload also tells the metadata log how far the WAL is uploaded. For that, its last object must be recorded after all the others,
     // which costs an extra log entry. A small upload saves that entry. It records all its objects together, and leaves it to the next
@@ -392,6 +412,7 @@ export class Uploader {
         advances: advances && isLastOfCut,
         isLastOfCut,
         isLastOfGroup,
+        isInWalOrder,
         weight: isLight ? DIVIDED_WEIGHT : 1,
         cutNumber: this.#cutCount,
         proof: { slot: endsCut ? this.#lastCutSlot : earlierSlot, endsCut },
@@ -400,6 +421,38 @@ export class Uploader {
       });
     });
     this.#startUploads();
+  }
+
+  #plan(runs: readonly CutRun[], totalBytes: number, how: Record<"isInWalOrder" | "isDivided" | "isUrgent", boolean>): PlannedPart[] {
+    const { uploadSizeBytes } = this.#options;
+    if (how.isInWalOrder) return planInWalOrder(runs, uploadSizeBytes);
+    if (!how.isDivided) return planParts(runs, totalBytes, uploadSizeBytes);
+    const pieceBytes = how.isUrgent ? Math.min(URGENT_PIECE_BYTES, uploadSizeBytes) : this.#findPieceBytes(totalBytes);
+    return planDividedParts(runs, uploadSizeBytes, findLargeBytes(uploadSizeBytes), pieceBytes);
+  }
+
+  /**
+   * Plans the rest of the next cut again, in the WAL's order, if it has left the ring while it waited. Each of the new objects is committed
+   * by itself.
+   */
+  #followWal(): void {
+    const first = this.#queue[0];
+    if (first === undefined || first.isInWalOrder || first.isLastOfCut) return;
+    const { uploadSizeBytes } = this.#options;
+    const rest = this.#queue.slice(0, this.#queue.findIndex(({ isLastOfCut }) => isLastOfCut) + 1);
+    const runs = rest.flatMap(({ plan }) => plan.runs);
+    if (!hasLeftRing(runs, this.#wal, uploadSizeBytes)) return;
+    const plans = planInWalOrder(joinRuns(runs), uploadSizeBytes);
+    const changes = { isLastOfGroup: true, isInWalOrder: true, weight: 1 };
+    const parts = plans.map((plan, at) => ({ ...(at === plans.length - 1 ? rest.at(-1)! : first), ...changes, plan }));
+    this.#queue.splice(0, rest.length, ...parts);
+    this.#groupCount += parts.length - rest.filter(({ isLastOfGroup }) => isLastOfGroup).length;
+    // The objects that have begun may belong to a group whose last object was just replaced. That group now ends with them.
+    const begun = this.#started.at(-1);
+    if (begun === undefined || begun.isLastOfGroup) return;
+    begun.isLastOfGroup = true;
+    this.#groupCount += 1;
+    this.#startedGroupCount += 1;
   }
 
   /**
@@ -415,8 +468,10 @@ export class Uploader {
   #startUploads(): void {
     const { maxParallelUploads } = this.#options;
     while (this.#uploadingWeight < maxParallelUploads && this.#startedGroupCount < 2 * maxParallelUploads) {
+      this.#followWal();
       const part = this.#queue.shift();
       if (part === undefined) break;
+      this.#queuedCheckpointBytes -= sumCheckpointBytes(part.plan.runs);
       this.#uploadingWeight += part.weight;
       if (part.isLastOfGroup) this.#startedGroupCount += 1;
       part.uploaded = this.#upload(part).finally(() => {
@@ -570,6 +625,7 @@ export class Uploader {
       const count = run.endSequence - log.committedSequence;
       assert(count >= 0, "parts of a stream are committed in order");
       log.committedSequence = run.endSequence;
+      log.cutBytes -= run.sizeBytes;
       this.#options.onCommitted(log, count);
     });
   }
@@ -577,7 +633,7 @@ export class Uploader {
   #afterCommit(part: Part): void {
     // When no object is pending, all counters must be back at 0. A counter that has drifted would permanently stop uploads or block
     // producers.
-    const isSettled = this.#groupCount === 0 && this.#uploadingWeight === 0 && this.#unsentBytes === 0;
+    const isSettled = this.#groupCount === 0 && this.#uploadingWeight === 0 && this.#unsentBytes + this.#queuedCheckpointBytes === 0;
     assert(this.#partCount > 0 || isSettled, "uploads are counted without a part", this.#groupCount, this.#unsentBytes);
     if (part.isLastOfCut) this.#committedCuts = part.cutNumber;
     const isReached = (waiter: FlushWaiter) => waiter.cutNumber <= this.#committedCuts;
@@ -648,6 +704,10 @@ export class Uploader {
     this.#stop(storageClosed());
     await Promise.allSettled(this.#started.map((part) => part.uploaded));
   }
+}
+
+function sumCheckpointBytes(runs: readonly CutRun[]): number {
+  return runs.reduce((sum, { checkpoint }) => sum + (checkpoint?.length ?? 0), 0);
 }
 
 function storageClosed(): Trouble {

@@ -5,7 +5,19 @@ import type { OpenWalOptions } from "./wal.ts";
 import { WAL_BLOCK_BYTES } from "./wal-device.ts";
 import type { WalHeader } from "./wal-format.ts";
 
-type PassedOn = "device" | "crc32c" | "clock" | "logger" | "metrics" | "volume" | "prewrites" | "side" | "isRingOnly" | "changesSides";
+type PassedOn =
+  | "device"
+  | "crc32c"
+  | "clock"
+  | "logger"
+  | "metrics"
+  | "volume"
+  | "prewrites"
+  | "side"
+  | "isRingOnly"
+  | "changesSides"
+  | "maxEntries"
+  | "readCacheBytes";
 
 /** The options of `GroupCommitWal`. If the WAL has a remote replica (`side`), that replica's header must be durable already. */
 export interface GroupCommitOptions extends Pick<OpenWalOptions, PassedOn> {
@@ -19,6 +31,8 @@ export interface GroupCommitOptions extends Pick<OpenWalOptions, PassedOn> {
   readonly trimmed: WalPosition;
   /** The end of the WAL after recovery. The next write goes to this position. */
   readonly head: WalPosition;
+  /** The number of entries between `trimmed` and `head`. */
+  readonly entryCount: number;
   readonly writeDepth: number;
   /** The largest size, in blocks, of a WAL write (a commit) that groups several record batches. */
   readonly maxCommitBlocks: number;

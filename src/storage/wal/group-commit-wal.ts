@@ -32,9 +32,10 @@ import { OPERATION_BYTES } from "../../flow/volume/allowance.ts";
 import type { ReadPurpose } from "../../flow/volume/read-queue.ts";
 import { VolumeBudget } from "../../flow/volume/volume-budget.ts";
 import type { MemoryRing } from "../ring/memory-ring.ts";
-import type { Lsn, Reservation, WalPosition } from "../types.ts";
+import type { Lsn, Reservation, WalLocation, WalPosition } from "../types.ts";
 import { type Commit, endOf, openCommit, waitFor } from "./commit.ts";
 import { DurableWriter } from "./durable-writer.ts";
+import { EntryCount } from "./entry-count.ts";
 import { type GroupCommitOptions, inFlightBytesOf } from "./group-commit-options.ts";
 import { HeaderNotes } from "./header-notes.ts";
 import { PayloadReader } from "./payload-reader.ts";
@@ -42,7 +43,7 @@ import { Prewriter } from "./prewriter.ts";
 import { ReadWatch } from "./read-watch.ts";
 import { Reservations } from "./reservations.ts";
 import { RemoteSides } from "./sides/remote-sides.ts";
-import type { OwnPayload, PayloadPlace, TakePayload, Wal, WalCut, WalEntryInput, WalLocation, WalState } from "./wal.ts";
+import type { OwnPayload, PayloadPlace, TakePayload, Wal, WalCut, WalEntryInput, WalState } from "./wal.ts";
 import { WalCondition } from "./wal-condition.ts";
 import { WAL_BLOCK_BYTES } from "./wal-device.ts";
 import {
@@ -69,6 +70,7 @@ export class GroupCommitWal implements Wal {
   readonly #writer: DurableWriter;
   readonly #reservations: Reservations;
   readonly #payloads: PayloadReader;
+  readonly #entries: EntryCount;
   readonly #reads: ReadWatch;
   readonly #notes: HeaderNotes;
   readonly #meters: WalMetrics;
@@ -145,6 +147,7 @@ export class GroupCommitWal implements Wal {
     assert(options.maxCommitBlocks <= header.maxCommitBlocks, "the header does not allow ordinary commits", header.maxCommitBlocks);
     this.#options = options;
     this.#ring = options.ring;
+    this.#entries = new EntryCount(options.entryCount);
     this.#headLsn = options.head.lsn;
     this.#trimLsn = options.trimmed.lsn;
     this.#released = options.head;
@@ -174,6 +177,11 @@ export class GroupCommitWal implements Wal {
       device: this.#reads,
       header: options.header,
       crc32c: options.crc32c,
+      cache: {
+        clock: options.clock,
+        capacityBytes: options.readCacheBytes ?? 0,
+        getDurableAddress: () => this.#released.lsn * WAL_BLOCK_BYTES,
+      },
       assertNotReused: ({ location }) => this.#assertNotReused(location),
     });
     this.sides =
@@ -235,7 +243,8 @@ export class GroupCommitWal implements Wal {
   }
 
   get usedBlocks(): number {
-    return this.#headLsn - this.#trimLsn;
+    const entryShare = Math.min(this.#entries.count / (this.#options.maxEntries ?? Number.POSITIVE_INFINITY), 1);
+    return Math.max(this.#headLsn - this.#trimLsn, Math.floor(entryShare * this.#keptBlocks));
   }
 
   get headLsn(): Lsn {
@@ -281,6 +290,7 @@ export class GroupCommitWal implements Wal {
     this.#ring.bytes.set(payloadBytes === source.length ? source : source.subarray(entry.start, entry.end), place);
     encodeEntryHeader(this.#ring.bytes, place - ENTRY_HEADER_BYTES, entry, payloadBytes, this.#options.crc32c);
     commit.entryCount += 1;
+    this.#entries.noteAppend();
     this.#meters.appendedBytes.add(payloadBytes);
     this.#pumpAfterAppend(commit);
     return { lsn: commit.lsn, ringBlock: commit.ringBlock, offset, length: payloadBytes };
@@ -290,6 +300,7 @@ export class GroupCommitWal implements Wal {
     const last = this.#tryNewestUnreleased();
     if (this.#failure !== undefined) return { lsn: this.#headLsn, durable: rejected(this.#failure) };
     this.sides?.noteCut(this.#headLsn);
+    this.#entries.noteCut(this.#headLsn);
     if (last === undefined) return { lsn: this.#released.lsn, durable: Promise.resolve(this.#released) };
     if (last.isOpen) {
       this.#close(last);
@@ -349,6 +360,10 @@ export class GroupCommitWal implements Wal {
     return this.#payloads.readAll(places, take, purpose);
   }
 
+  get windowBlocks(): number {
+    return this.#payloads.windowBlocks;
+  }
+
   isOnDevice(lsn: Lsn): boolean {
     return lsn >= this.#headLsn - this.#keptBlocks;
   }
@@ -385,6 +400,7 @@ export class GroupCommitWal implements Wal {
     this.#reads.stop();
     this.sides?.close();
     this.#budget?.close();
+    this.#payloads.close();
     await this.#notes.idle();
     await this.#prewriter?.idle();
     await this.#options.device.close();
@@ -474,7 +490,7 @@ export class GroupCommitWal implements Wal {
     commit.usedBytes = usedBytes;
     this.#headLsn = (this.#headLsn + blocks) as Lsn;
     assert(commit.blockCount <= commit.maxBlocks, "a commit grew beyond the space that was reserved for it");
-    assert(this.usedBlocks + this.#longestBlocks <= this.capacityBlocks, "the WAL's head ran into its tail");
+    assert(this.#headLsn - this.#trimLsn + this.#longestBlocks <= this.capacityBlocks, "the WAL's head ran into its tail");
   }
 
   #close(commit: Commit): void {
@@ -650,6 +666,7 @@ export class GroupCommitWal implements Wal {
     assert(lsn > this.#trimLsn, "the trimmed position does not rise", lsn, this.#trimLsn);
     assert(lsn <= this.#released.lsn, "space is reused before its release", lsn, this.#released.lsn);
     this.#trimLsn = lsn;
+    this.#entries.trimTo(lsn);
     this.#admit();
   }
 

@@ -17,6 +17,7 @@ import type { Lsn, WalPosition } from "../types.ts";
 import { type GroupCommitOptions, inFlightBytesOf } from "./group-commit-options.ts";
 import { GroupCommitWal } from "./group-commit-wal.ts";
 import { deviceTooShort, readHeader, writeBothHeaders } from "./header-store.ts";
+import { countBatches } from "./recovered-runs.ts";
 import { type ScanResult, WalScanner } from "./scan.ts";
 import { MIRROR_DEVICE_LIMIT_MS, type OpenedWal, type OpenWalOptions } from "./wal.ts";
 import { WAL_BLOCK_BYTES, type WalDevice } from "./wal-device.ts";
@@ -94,7 +95,7 @@ export async function openWal(options: OpenWalOptions): Promise<OpenedWal> {
   const known = options.getCommittedPosition(header.walId);
   const from = known ?? BLANK_POSITION;
   const ring = new MemoryRing(options.ring, options.poisonReused ?? false, options.populateRing);
-  const scanner = new WalScanner({ device, header, crc32c, clock, logger, ring });
+  const scanner = new WalScanner({ device, header, crc32c, clock, logger, ring, countHeadBytes: options.countHeadBytes });
   const startedMs = clock.monotonicMs();
   const result = await scanner.scan(from);
   await assertHistoriesAgree(options, header, known, result, scanner);
@@ -121,9 +122,10 @@ export async function openWal(options: OpenWalOptions): Promise<OpenedWal> {
     header: claimed,
     trimmed: from,
     head: result.end,
+    entryCount: countBatches(result.runs),
     failAfterMs: options.failAfterMs ?? (options.changesSides && !options.isRingOnly ? MIRROR_DEVICE_LIMIT_MS : DEFAULT_FAIL_AFTER_MS),
   });
-  return { wal, recovered: result.entries, damage: result.damage, start: from, end: result.end };
+  return { wal, recovered: result.runs, damage: result.damage, start: from, end: result.end };
 }
 
 async function readOrFormat(options: OpenWalOptions): Promise<WalHeader> {
@@ -254,7 +256,7 @@ function logRecovery(options: OpenWalOptions, header: WalHeader, from: WalPositi
     fromLsn: from.lsn,
     endLsn: result.end.lsn,
     commits: result.commitCount,
-    entries: result.entries.length,
+    entries: countBatches(result.runs),
     elapsedMs: Math.round(elapsedMs),
   };
   options.logger.info("wal.recovered", "the WAL is open", fields);

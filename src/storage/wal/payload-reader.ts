@@ -2,6 +2,8 @@
  * Reads record batches back from the WAL device. Batches that lie close together are fetched with one read (a *span*), because a read costs
  * as much as transferring tens of KiB. Fewer reads also need fewer promises and buffers while a broker uploads a backlog.
  *
+ * Consumers read the batches of one partition, which may be small and far apart. Those reads go through `chunk-cache.ts`.
+ *
  * These rules hold:
  * - Every payload is checked against its entry header before the caller sees it.
  * - One call has at most READ_DEPTH spans in memory, or SIDE_READ_DEPTH for a WAL replica. Each span is freed at once, unless `readOne`
@@ -11,12 +13,13 @@
  */
 import { freeNow } from "../../base/buffer-pool.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
-import { nonRetryable } from "../../base/trouble.ts";
+import { nonRetryable, type Trouble } from "../../base/trouble.ts";
 import type { ReadPurpose } from "../../flow/volume/read-queue.ts";
 import { MemoryBudget } from "../cache/memory-budget.ts";
+import { type AddressRange, ChunkCache, type ChunkCacheOptions } from "./chunk-cache.ts";
 import type { OwnPayload, PayloadPlace, TakePayload } from "./wal.ts";
 import { WAL_BLOCK_BYTES, type WalDevice } from "./wal-device.ts";
-import { decodeEntryHeader, deviceOffsetOf, ENTRY_HEADER_BYTES, type WalHeader } from "./wal-format.ts";
+import { asBuffer, decodeEntryHeader, deviceOffsetOf, ENTRY_HEADER_BYTES, type WalHeader } from "./wal-format.ts";
 
 /**
  * Neighboring record batches are read from the WAL's disk in one operation of at most this many bytes. Even when such a read is rounded to
@@ -29,7 +32,9 @@ const SPAN_BYTES = 256 * 1024 - WAL_BLOCK_BYTES;
  */
 const LONG_SPAN_BYTES = 5 * 256 * 1024 - WAL_BLOCK_BYTES;
 /** Two record batches are fetched from the WAL with a single read if at most this many unneeded bytes lie between them. */
-export const GAP_BYTES = 32 * 1024;
+const GAP_BYTES = 32 * 1024;
+/** Batches are *dense* if they have at least this many bytes together, and fill at least this share of the WAL between them. */
+const DENSE = { bytes: 64 * 1024, share: 1 / 4 };
 const READ_DEPTH = 2;
 /** The number of parallel reads when a failover reads a WAL replica. It is high because each read may be a request to a bucket. */
 const SIDE_READ_DEPTH = 32;
@@ -47,6 +52,8 @@ export interface PayloadReaderOptions {
   /** Is called before each read, and resolves when the volume's IOPS and throughput limits allow that read. */
   readonly admit?: ((bytes: number, purpose: ReadPurpose) => Promise<void> | undefined) | undefined;
   readonly isShortRead?: (bytes: number) => boolean;
+  /** Without it, no chunks are cached. */
+  readonly cache?: Omit<ChunkCacheOptions, "lapBytes" | "read">;
   /**
    * Throws the error "wal-range-gone" if any part of the record batch at `place`, or of its entry header, has been overwritten. That can
    * happen because the WAL is circular.
@@ -58,19 +65,32 @@ export interface PayloadReaderOptions {
  * One read from the WAL device, which fetches several neighboring record batches. In the list of requested batches, they have the indexes
  * [`first`, `end`). The addresses count bytes since the start of the WAL, and keep growing when the circular WAL wraps around.
  */
-interface Span {
+interface Span extends AddressRange {
   readonly first: number;
   end: number;
-  readonly startAddress: number;
   endAddress: number;
 }
 
 export class PayloadReader {
   readonly #options: PayloadReaderOptions;
   readonly #reading = new MemoryBudget(READING_BYTES);
+  readonly #lapBytes: number;
+  readonly #chunks: ChunkCache | undefined;
 
   constructor(options: PayloadReaderOptions) {
     this.#options = options;
+    this.#lapBytes = options.header.capacityBlocks * WAL_BLOCK_BYTES;
+    const { cache } = options;
+    if (cache === undefined || cache.capacityBytes === 0) return;
+    this.#chunks = new ChunkCache({ ...cache, lapBytes: this.#lapBytes, read: (range) => this.#read(range, "catch-up") });
+  }
+
+  get windowBlocks(): number {
+    return this.#chunks?.windowBlocks ?? Number.POSITIVE_INFINITY;
+  }
+
+  close(): void {
+    this.#chunks?.clear();
   }
 
   /**
@@ -79,13 +99,16 @@ export class PayloadReader {
    */
   async readAll(places: readonly PayloadPlace[], take: TakePayload, purpose: ReadPurpose): Promise<void> {
     const isLong = purpose === "catch-up" && this.#options.isShortRead?.(LONG_SPAN_BYTES) === true;
-    const spans = planSpans(places, this.#options.header.capacityBlocks * WAL_BLOCK_BYTES, isLong ? LONG_SPAN_BYTES : SPAN_BYTES);
+    const chunks = purpose === "catch-up" && !areDense(places) ? this.#chunks : undefined;
+    const findPart = (address: number): number => chunks?.findStart(address) ?? Math.floor(address / this.#lapBytes);
+    const spans = planSpans(places, findPart, isLong || chunks !== undefined ? LONG_SPAN_BYTES : SPAN_BYTES);
     let next = 0;
     let hasFailed = false;
     const work = async (): Promise<void> => {
       for (let span = spans[next]; span !== undefined && !hasFailed; span = spans[next]) {
         next += 1;
         try {
+          if (chunks !== undefined && (await this.#tryTakeCached(chunks, span, places, take))) continue;
           freeNow(await this.#readSpan(span, places, take, purpose));
         } catch (error) {
           hasFailed = true;
@@ -100,38 +123,33 @@ export class PayloadReader {
 
   /** Reads one record batch from the WAL device and verifies its checksum. The caller becomes the owner of the returned buffer. */
   async readOne(place: PayloadPlace): Promise<OwnPayload> {
-    const [span] = planSpans([place], this.#options.header.capacityBlocks * WAL_BLOCK_BYTES, SPAN_BYTES) as [Span];
+    const [span] = planSpans([place], () => 0, SPAN_BYTES) as [Span];
     const memory = await this.#readSpan(span, [place], () => {}, "catch-up");
     return { payload: memory.subarray(ENTRY_HEADER_BYTES), memory };
   }
 
-  /** Reads one byte range of the WAL device, and verifies the record batches in it. The caller must free the returned buffer. */
-  async #readSpan(span: Span, places: readonly PayloadPlace[], take: TakePayload, purpose: ReadPurpose): Promise<Uint8Array> {
-    // A WAL read first waits until the disk's rate limits allow it, and only then takes its share of the memory for reads. In the other
-    // order, throttled reads for consumers could hold the memory that reads for uploads need.
-    await this.#options.admit?.(blocksOf(span) * WAL_BLOCK_BYTES, purpose);
-    const lease = await this.#reading.acquire(Math.max(span.endAddress - span.startAddress, MIN_CLAIM_BYTES));
-    try {
-      return await this.#readClaimed(span, places, take);
-    } finally {
-      lease.release();
-    }
+  /**
+   * Passes the batches of a span to `take` from a cached chunk. Returns false if they must be read by themselves. That includes a chunk that
+   * cannot be read or is damaged, because a bad block may only belong to other batches.
+   */
+  async #tryTakeCached(chunks: ChunkCache, span: Span, places: readonly PayloadPlace[], take: TakePayload): Promise<boolean> {
+    this.#assertNotReused(span, places);
+    const chunk = chunks.find(span);
+    if (chunk === undefined) return false;
+    if (chunk.bytes === undefined) await chunk.loaded;
+    if (chunk.bytes === undefined) return false;
+    const damage = this.#takeAll(span, places, chunk.bytes.subarray(span.startAddress - chunk.startAddress), take);
+    if (damage !== undefined) chunks.distrust(chunk);
+    return damage === undefined;
   }
 
-  async #readClaimed(span: Span, places: readonly PayloadPlace[], take: TakePayload): Promise<Uint8Array> {
-    const { device, header, assertNotReused } = this.#options;
-    const lsn = Math.floor(span.startAddress / WAL_BLOCK_BYTES);
-    const deviceOffset = deviceOffsetOf(lsn, header) + (span.startAddress % WAL_BLOCK_BYTES);
-    for (let index = span.first; index < span.end; index++) assertNotReused(places[index] as PayloadPlace);
-    const bytes = await device.read(deviceOffset, span.endAddress - span.startAddress);
+  /** Reads one byte range of the WAL device, and verifies the record batches in it. The caller must free the returned buffer. */
+  async #readSpan(span: Span, places: readonly PayloadPlace[], take: TakePayload, purpose: ReadPurpose): Promise<Uint8Array> {
+    this.#assertNotReused(span, places);
+    const bytes = await this.#read(span, purpose);
     try {
-      for (let index = span.first; index < span.end; index++) {
-        const place = places[index] as PayloadPlace;
-        assertNotReused(place);
-        const start = addressOf(place) - span.startAddress;
-        this.#check(place, bytes, start);
-        take(index, bytes.subarray(start + ENTRY_HEADER_BYTES, start + ENTRY_HEADER_BYTES + place.location.length));
-      }
+      const damage = this.#takeAll(span, places, bytes, take);
+      if (damage !== undefined) throw damage;
       return bytes;
     } catch (error) {
       freeNow(bytes);
@@ -139,11 +157,46 @@ export class PayloadReader {
     }
   }
 
+  async #read(range: AddressRange, purpose: ReadPurpose): Promise<Uint8Array> {
+    const { device, header, admit } = this.#options;
+    const { startAddress, endAddress } = range;
+    // A WAL read first waits until the disk's rate limits allow it, and only then takes its share of the memory for reads. In the other
+    // order, throttled reads for consumers could hold the memory that reads for uploads need.
+    await admit?.(blocksOf(range) * WAL_BLOCK_BYTES, purpose);
+    const lease = await this.#reading.acquire(Math.max(endAddress - startAddress, MIN_CLAIM_BYTES));
+    try {
+      const deviceOffset = deviceOffsetOf(Math.floor(startAddress / WAL_BLOCK_BYTES), header) + (startAddress % WAL_BLOCK_BYTES);
+      return await device.read(deviceOffset, endAddress - startAddress);
+    } finally {
+      lease.release();
+    }
+  }
+
+  /** The WAL overwrites its oldest bytes first, so the first batch of a span answers for all. */
+  #assertNotReused(span: Span, places: readonly PayloadPlace[]): void {
+    this.#options.assertNotReused(places[span.first]!);
+  }
+
+  /** Verifies the batches of a span, which begins at the start of `bytes`. Passes them to `take` if all are intact, or returns the damage. */
+  #takeAll(span: Span, places: readonly PayloadPlace[], bytes: Uint8Array, take: TakePayload): Trouble | undefined {
+    this.#assertNotReused(span, places);
+    const source = asBuffer(bytes);
+    for (let index = span.first; index < span.end; index++) {
+      const damage = this.#findDamage(places[index]!, source, addressOf(places[index]!) - span.startAddress);
+      if (damage !== undefined) return damage;
+    }
+    for (let index = span.first; index < span.end; index++) {
+      const start = addressOf(places[index]!) - span.startAddress + ENTRY_HEADER_BYTES;
+      take(index, bytes.subarray(start, start + places[index]!.location.length));
+    }
+    return undefined;
+  }
+
   /**
-   * Checks a record batch that was read from the WAL, and whose header begins at `start` in `bytes`. Throws the error "wal-damaged" unless
+   * Checks a record batch that was read from the WAL, and whose header begins at `start` in `bytes`. Returns the error "wal-damaged" unless
    * it has the expected partition, leader epoch, base offset and length, and valid checksums.
    */
-  #check({ location, stream, leaderEpoch, baseOffset }: PayloadPlace, bytes: Uint8Array, start: number): void {
+  #findDamage({ location, stream, leaderEpoch, baseOffset }: PayloadPlace, bytes: Uint8Array, start: number): Trouble | undefined {
     const { crc32c, device } = this.#options;
     const header = decodeEntryHeader(bytes, start, crc32c);
     const payloadAt = start + ENTRY_HEADER_BYTES;
@@ -154,23 +207,36 @@ export class PayloadReader {
       header.leaderEpoch === leaderEpoch &&
       header.baseOffset === baseOffset &&
       header.payloadBytes === location.length;
-    if (isExpected && crc32c(bytes, payloadAt, payloadAt + location.length) === header.payloadChecksum) return;
+    if (isExpected && crc32c(bytes, payloadAt, payloadAt + location.length) === header.payloadChecksum) return undefined;
     const wanted = `${stream.topicId}-${stream.partition} offset ${baseOffset} leader epoch ${leaderEpoch}`;
     const message = `WAL ${device.description}: LSN ${location.lsn} byte ${location.offset} does not hold ${wanted}`;
-    throw nonRetryable("wal-damaged", message, "check the volume");
+    return nonRetryable("wal-damaged", message, "check the volume");
   }
 }
 
-function blocksOf({ startAddress, endAddress }: Span): number {
+/** Returns whether batches with `payloadBytes` in all, which lie within `extentBytes` of the WAL, are worth reads of their own. */
+export function isDense(payloadBytes: number, extentBytes: number): boolean {
+  return payloadBytes >= Math.max(DENSE.bytes, DENSE.share * extentBytes);
+}
+
+function areDense(places: readonly PayloadPlace[]): boolean {
+  const [first, last] = [places[0], places.at(-1)];
+  if (first === undefined || last === undefined) return true;
+  const payloadBytes = places.reduce((sum, { location }) => sum + location.length, 0);
+  return isDense(payloadBytes, addressOf(last) + last.location.length - addressOf(first));
+}
+
+function blocksOf({ startAddress, endAddress }: AddressRange): number {
   return Math.ceil(endAddress / WAL_BLOCK_BYTES) - Math.floor(startAddress / WAL_BLOCK_BYTES);
 }
 
 /** Each record batch in the WAL is preceded by a header. Returns the position of that header, in bytes since the start of the WAL. */
-function addressOf({ location }: PayloadPlace): number {
+export function addressOf({ location }: Pick<PayloadPlace, "location">): number {
   return location.lsn * WAL_BLOCK_BYTES + location.offset - ENTRY_HEADER_BYTES;
 }
 
-function planSpans(places: readonly PayloadPlace[], capacityBytes: number, maxSpanBytes: number): Span[] {
+/** The batches of a span all begin in the same part of the WAL, which `findPart` names. */
+function planSpans(places: readonly PayloadPlace[], findPart: (address: number) => number, maxSpanBytes: number): Span[] {
   const spans: Span[] = [];
   let span: Span | undefined;
   places.forEach((place, index) => {
@@ -181,7 +247,7 @@ function planSpans(places: readonly PayloadPlace[], capacityBytes: number, maxSp
       address >= span.endAddress &&
       address - span.endAddress <= GAP_BYTES &&
       endAddress - span.startAddress <= maxSpanBytes &&
-      Math.floor(address / capacityBytes) === Math.floor(span.startAddress / capacityBytes);
+      findPart(address) === findPart(span.startAddress);
     if (span === undefined || !isNear) {
       span = { first: index, end: index, startAddress: address, endAddress };
       spans.push(span);

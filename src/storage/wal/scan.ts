@@ -29,7 +29,8 @@ import type { Logger } from "../../telemetry/telemetry.ts";
 import type { MemoryRing } from "../ring/memory-ring.ts";
 import { type Lsn, streamKey, type WalPosition } from "../types.ts";
 import { deviceTooShort, newerFormat } from "./header-store.ts";
-import { BATCH_ENTRY_KIND, type DamageReport, type RecoveredEntry } from "./wal.ts";
+import { type CountHeadBytes, type RecoveredRun, RecoveredRuns } from "./recovered-runs.ts";
+import { BATCH_ENTRY_KIND, type DamageReport } from "./wal.ts";
 import { WAL_BLOCK_BYTES, type WalDevice } from "./wal-device.ts";
 import {
   asBuffer,
@@ -62,10 +63,11 @@ export interface ScanOptions {
    * record batch is.
    */
   readonly ring?: MemoryRing;
+  readonly countHeadBytes?: CountHeadBytes | undefined;
 }
 
 export interface ScanResult {
-  readonly entries: readonly RecoveredEntry[];
+  readonly runs: readonly RecoveredRun[];
   /** The position after the last valid write that the scan has found in the WAL. New records are appended there. */
   readonly end: WalPosition;
   /**
@@ -106,7 +108,7 @@ export class WalScanner {
     const endLsn = header.side?.endLsn;
     this.#startedMs = clock.monotonicMs();
     this.#reportedMs = this.#startedMs;
-    const entries: RecoveredEntry[] = [];
+    const entries = new RecoveredRuns(this.#options.countHeadBytes);
     const gaps: { fromLsn: Lsn; toLsn: Lsn; reason: string }[] = [];
     let position = from;
     let [commitCount, releasedLsn] = [0, 0];
@@ -133,8 +135,9 @@ export class WalScanner {
     assert(releasedLsn <= position.lsn, "the scan ends before a commit that was released", position.lsn, releasedLsn);
     const isAccountedFor = endLsn === undefined || position.lsn >= endLsn || gaps.at(-1)?.toLsn === endLsn;
     assert(isAccountedFor, "a break before the noted end is taken for the end", position.lsn, endLsn);
-    const damage = gaps.length === 0 ? undefined : { gaps, streams: findDiscontinuities(entries, gaps) };
-    return { entries, end: position, remainsEndLsn: this.#remainsEndLsn, releasedLsn, commitCount, damage };
+    const runs = entries.finish();
+    const damage = gaps.length === 0 ? undefined : { gaps, streams: findDiscontinuities(runs, gaps) };
+    return { runs, end: position, remainsEndLsn: this.#remainsEndLsn, releasedLsn, commitCount, damage };
   }
 
   /**
@@ -317,7 +320,7 @@ export class WalScanner {
    * Adds the record batches of one WAL write (commit) to `into`. Throws the error "wal-damaged" if the header of a batch is invalid. The
    * write's checksum has already matched, so this cannot be a torn write, and must not be taken for the end of the log.
    */
-  #collectEntries(commit: CommitHeader, bytes: Buffer, into: RecoveredEntry[]): void {
+  #collectEntries(commit: CommitHeader, bytes: Buffer, into: RecoveredRuns): void {
     const { device, crc32c, ring } = this.#options;
     const ringBlock = commit.entryCount === 0 ? -1 : (ring?.keep(bytes) ?? -1);
     let at = COMMIT_HEADER_BYTES;
@@ -331,15 +334,7 @@ export class WalScanner {
       if (entry.kind !== BATCH_ENTRY_KIND) {
         throw newerFormat(device, `holds an entry of kind ${entry.kind} at LSN ${commit.lsn}, which this build does not know`);
       }
-      into.push({
-        stream: entry.stream,
-        kind: entry.kind,
-        leaderEpoch: entry.leaderEpoch,
-        baseOffset: entry.baseOffset,
-        lastOffset: entry.lastOffset,
-        maxTimestampMs: entry.maxTimestampMs,
-        location: { lsn: commit.lsn as Lsn, ringBlock, offset: payloadAt, length: entry.payloadBytes },
-      });
+      into.add(entry, { lsn: commit.lsn as Lsn, ringBlock, offset: payloadAt, length: entry.payloadBytes }, bytes);
       at = payloadAt + entry.payloadBytes;
     }
   }
@@ -358,16 +353,17 @@ function positionAfter(commit: CommitHeader): WalPosition {
 }
 
 /** Finds the partitions whose offsets jump across a damaged part of the WAL, for example from 99 before the damage to 120 after it. */
-function findDiscontinuities(entries: readonly RecoveredEntry[], gaps: DamageReport["gaps"]): DamageReport["streams"] {
-  const found: { stream: RecoveredEntry["stream"]; expectedOffset: number; foundOffset: number }[] = [];
-  const lastBefore = new Map<string, RecoveredEntry>();
-  for (const entry of entries) {
-    const key = streamKey(entry.stream);
-    const before = lastBefore.get(key);
-    lastBefore.set(key, entry);
-    if (before === undefined || before.lastOffset + 1 === entry.baseOffset) continue;
-    const crossesGap = gaps.some((gap) => before.location.lsn < gap.fromLsn && entry.location.lsn >= gap.toLsn);
-    if (crossesGap) found.push({ stream: entry.stream, expectedOffset: before.lastOffset + 1, foundOffset: entry.baseOffset });
+function findDiscontinuities(runs: readonly RecoveredRun[], gaps: DamageReport["gaps"]): DamageReport["streams"] {
+  const found: DamageReport["streams"][number][] = [];
+  const lastBefore = new Map<string, RecoveredRun>();
+  for (const run of runs) {
+    const { stream, index } = run;
+    const before = lastBefore.get(streamKey(stream))?.index;
+    lastBefore.set(streamKey(stream), run);
+    if (before === undefined) continue;
+    const [expectedOffset, foundOffset] = [before.lastOffset(before.endSequence - 1) + 1, index.baseOffset(0)];
+    const crossesGap = gaps.some((gap) => before.lsn(before.endSequence - 1) < gap.fromLsn && index.lsn(0) >= gap.toLsn);
+    if (crossesGap && expectedOffset !== foundOffset) found.push({ stream, expectedOffset, foundOffset });
   }
   return found;
 }

@@ -16,7 +16,8 @@ import type { Random } from "../../base/random.ts";
 import type { ReadPurpose } from "../../flow/volume/read-queue.ts";
 import type { StatedVolumeLimits } from "../../flow/volume/volume-budget.ts";
 import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
-import type { Lsn, Reservation, StreamId, WalPosition } from "../types.ts";
+import type { Lsn, Reservation, StreamId, WalLocation, WalPosition } from "../types.ts";
+import type { CountHeadBytes, RecoveredRun } from "./recovered-runs.ts";
 import type { RemoteSides } from "./sides/remote-sides.ts";
 import type { WalSide } from "./sides/wal-side.ts";
 import type { WalDevice } from "./wal-device.ts";
@@ -38,27 +39,6 @@ export interface WalEntryInput extends EntryFields {
   readonly end: number;
 }
 
-/** Where the payload of a WAL entry is stored, on the device and in the memory ring. */
-export interface WalLocation {
-  /**
-   * The block number in the WAL (LSN) at which the write that contains this entry begins. One write, called a commit, holds a group of
-   * entries.
-   */
-  readonly lsn: Lsn;
-  /**
-   * The position, in blocks, of the write (commit) that holds this WAL entry in the WAL's in-memory ring buffer. Positions keep rising when
-   * the buffer wraps. -1 means that the entry is only on disk.
-   */
-  readonly ringBlock: number;
-  /**
-   * The byte offset of the record batch from the start of the WAL write that contains it. The batch's WAL entry header lies directly before
-   * it.
-   */
-  readonly offset: number;
-  /** The length of the payload in bytes. */
-  readonly length: number;
-}
-
 /** The location of a payload on the device, with the partition, leader epoch and base offset that a read expects to find there. */
 export interface PayloadPlace {
   readonly location: WalLocation;
@@ -75,11 +55,6 @@ export interface OwnPayload {
 
 /** Receives one payload from `Wal.readAll`. `index` is the position of that payload in the list that was requested. */
 export type TakePayload = (index: number, bytes: Uint8Array) => void;
-
-/** A WAL entry that was found when the WAL was scanned on opening. Its payload is not included, and can be read with `Wal.readAll`. */
-export interface RecoveredEntry extends EntryFields {
-  readonly location: WalLocation;
-}
 
 /**
  * Describes lost or corrupt blocks in the middle of the WAL. They cannot be a write that a crash interrupted, because a later commit, or
@@ -132,8 +107,12 @@ export interface Wal {
   /** The largest payload that one WAL entry may have. */
   readonly maxPayloadBytes: number;
   readonly state: WalState;
-  /** The size of the WAL's data area, in blocks of 4 KiB. `usedBlocks` is the part that holds records which `trimTo` has not freed yet. */
+  /** The size of the WAL's data area, in blocks of 4 KiB. */
   readonly capacityBlocks: number;
+  /**
+   * The blocks that hold records which `trimTo` has not freed yet. Very small batches count as more than they take, so that the WAL is full
+   * at `maxEntries`.
+   */
   readonly usedBlocks: number;
   /** The LSN directly after everything that was appended so far. The next commit begins there. */
   readonly headLsn: Lsn;
@@ -231,6 +210,9 @@ export interface Wal {
    */
   readOne(place: PayloadPlace): Promise<OwnPayload>;
 
+  /** The length of a window, in blocks. Reads of small batches share the device's reads while they stay in one window (`chunk-cache.ts`). */
+  readonly windowBlocks: number;
+
   /**
    * Returns whether the WAL's data at the position `lsn` can still be read. Data that `trimTo` has freed stays readable until new writes
    * overwrite it.
@@ -297,6 +279,15 @@ export interface OpenWalOptions {
    * A block device needs `weir wal format` instead.
    */
   readonly formatBlankWith?: Random | undefined;
+  /** If this is set, the recovery keeps the head of each batch (`RecoveredRun.heads`). */
+  readonly countHeadBytes?: CountHeadBytes;
+  /**
+   * The WAL is full when it has this many entries that are not trimmed. Each of them takes memory, in the running broker and in a recovery.
+   * By default only the device's size counts.
+   */
+  readonly maxEntries?: number;
+  /** The memory for chunks of the device that lagging consumers share (`chunk-cache.ts`). By default none are cached. */
+  readonly readCacheBytes?: number;
   /** The most writes that may be in flight to the device at once. The default is 4. */
   readonly writeDepth?: number;
   /**
@@ -338,8 +329,8 @@ export interface OpenWalOptions {
 
 export interface OpenedWal {
   readonly wal: Wal;
-  /** The entries that are in the WAL but not yet in the bucket, in LSN order. Their payloads are not included. */
-  readonly recovered: readonly RecoveredEntry[];
+  /** The entries from `start` on. Their payloads are not included, and can be read with `Wal.readAll`. */
+  readonly recovered: readonly RecoveredRun[];
   readonly damage: DamageReport | undefined;
   /** The position at which the recovery scan began. The metadata log says that all records below it are uploaded. */
   readonly start: WalPosition;

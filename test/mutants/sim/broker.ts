@@ -77,8 +77,8 @@ export const BROKER_MUTANTS: readonly Mutant[] = [
     scenario: "laps",
     harm: "the WAL's head runs over what is in no object yet",
     file: "src/storage/wal/group-commit-wal.ts",
-    find: "    return this.#headLsn - this.#trimLsn;",
-    replace: "    return 0 * this.#trimLsn;",
+    find: "    return Math.max(this.#headLsn - this.#trimLsn, Math.floor(entryShare * this.#keptBlocks));",
+    replace: "    return 0 * entryShare;",
   },
   {
     name: "trim-before-commit",
@@ -99,8 +99,8 @@ export const BROKER_MUTANTS: readonly Mutant[] = [
     name: "drop-recovered-tail",
     harm: "a restart forgets what is not in objects yet",
     file: "src/storage/stream/recovered-tails.ts",
-    find: "    const entries = this.#entries.get(key) ?? [];",
-    replace: "    const entries: RecoveredEntry[] = [];",
+    find: "    const runs = this.#runs.get(key) ?? [];",
+    replace: "    const runs: RecoveredRun[] = [];",
   },
   {
     name: "drop-the-checkpoint",
@@ -327,8 +327,8 @@ export const BROKER_MUTANTS: readonly Mutant[] = [
     name: "device-reuse-not-checked",
     harm: "a reader is given what lies in a reused range of the device",
     file: "src/storage/wal/payload-reader.ts",
-    find: "    if (isExpected && crc32c(bytes, payloadAt, payloadAt + location.length) === header.payloadChecksum) return;",
-    replace: "    if (isExpected || bytes.length >= 0) return;",
+    find: "    if (isExpected && crc32c(bytes, payloadAt, payloadAt + location.length) === header.payloadChecksum) return undefined;",
+    replace: "    if (isExpected || bytes.length >= 0) return undefined;",
   },
   {
     name: "bad-crc-ignored-on-device",

@@ -78,8 +78,8 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     also: [
       // So that small tails have several parts too.
       {
-        find: "planParts(runs, totalBytes, options.uploadSizeBytes)",
-        replace: "planParts(runs, totalBytes, partial === undefined ? options.uploadSizeBytes : 4096)",
+        find: "planParts(runs, totalBytes, uploadSizeBytes)",
+        replace: "planParts(runs, totalBytes, how.isUrgent ? 4096 : uploadSizeBytes)",
       },
       {
         file: "src/controller/evaluate.ts",

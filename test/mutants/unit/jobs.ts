@@ -13,7 +13,7 @@ export const JOB_RULES: readonly Mutant[] = [
     file: GATHERED_BLOCK,
     find: "      if (wal.isInRing(location)) {",
     replace: "      if (wal.isInRing(location)) {\n((this as any).listed ??= new Set()).add(sequence);",
-    also: [{ find: "if (!wal.isInRing(location)) {", replace: "if (!(this as any).listed?.has(sequence)) {" }],
+    also: [{ find: "if (!wal.isInRing(index.location(sequence)))", replace: "if (!(this as any).listed?.has(sequence))" }],
     tests: STORAGE_TESTS,
   },
   {

@@ -118,8 +118,8 @@ export const WAL_RULES: readonly Mutant[] = [
     name: "wal-trim-ignored-by-room",
     harm: "the head runs over what is not uploaded",
     file: "src/storage/wal/group-commit-wal.ts",
-    find: "    return this.#headLsn - this.#trimLsn;",
-    replace: "    return 0 * this.#trimLsn;",
+    find: "    return Math.max(this.#headLsn - this.#trimLsn, Math.floor(entryShare * this.#keptBlocks));",
+    replace: "    return 0 * entryShare;",
     tests: WAL_TESTS,
   },
 ];

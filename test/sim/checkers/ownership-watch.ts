@@ -14,8 +14,8 @@ import type { Lsn } from "../../../src/storage/types.ts";
 import { readHeader } from "../../../src/storage/wal/header-store.ts";
 import { MemoryWalDevice } from "../../../src/storage/wal/memory-wal-device.ts";
 import { WalScanner } from "../../../src/storage/wal/scan.ts";
-import type { RecoveredEntry } from "../../../src/storage/wal/wal.ts";
 import { RecordingLogger } from "../../unit/support/recording-telemetry.ts";
+import { listEntries, type RecoveredEntry } from "../../unit/support/recovered-entries.ts";
 import { simCrc } from "../workloads/sim-batch.ts";
 import type { Target } from "../workloads/sim-routes.ts";
 import type { SimProcess } from "../world/process.ts";
@@ -130,9 +130,9 @@ export class OwnershipWatch {
     const { clock } = this.observer;
     const scanner = new WalScanner({ device, header, crc32c: simCrc, clock, logger: new RecordingLogger() });
     const { lsn, predecessorChecksum, walEpoch } = committed;
-    const { entries } = await scanner.scan({ lsn: lsn as Lsn, predecessorChecksum, walEpoch });
+    const { runs } = await scanner.scan({ lsn: lsn as Lsn, predecessorChecksum, walEpoch });
     scanner.close();
-    return { walId: header.walId, entries };
+    return { walId: header.walId, entries: listEntries(runs) };
   }
 
   private follow(image: ClusterImage): void {

@@ -7,7 +7,7 @@ import { expect } from "bun:test";
 import type { BrokerMetadata } from "../../../src/controller/broker-metadata.ts";
 import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
 import type { CheckedBatch } from "../../../src/partition/batch/batch-validation.ts";
-import { copySlice, forEachBatch } from "../../../src/partition/batch/stored-batches.ts";
+import { copySlice, countHeadBytes, forEachBatch } from "../../../src/partition/batch/stored-batches.ts";
 import { HandOver } from "../../../src/partition/hand-over.ts";
 import { BackgroundOpening } from "../../../src/partition/opening/background-opening.ts";
 import { RecoveredOpening } from "../../../src/partition/opening/recovered-opening.ts";
@@ -201,13 +201,14 @@ export class MovingCluster {
       metadataSlot: metadata.image.slot,
       metadataSlotHash: metadata.image.hashText,
       maxCommitBytes: 4 * WAL_BLOCK_BYTES,
+      countHeadBytes,
       getCommittedPosition: () => committedPosition ?? BLANK_POSITION,
     });
     await metadata.recordWalOpened(opened.wal.walEpoch, opened.wal.headLsn);
     const ownership = new Ownership({ metadata, nodeId });
     const storage = new LocalStorage({
       wal: opened.wal,
-      recovered: opened.recovered,
+      recovered: opened.runs,
       damage: opened.damage,
       listStreams: () => ownership.list(),
       committedPosition,

@@ -26,7 +26,7 @@ import {
 } from "./storage-harness.ts";
 import { deviceBytes } from "./wal/wal-harness.ts";
 
-const STORAGE = { uploadSizeBytes: 20_000, uploadIntervalMs: 40, maxRetainedBatches: 20 };
+const STORAGE = { uploadSizeBytes: 20_000, uploadIntervalMs: 40, retainedIndexBytes: 1_500 };
 const IDS = [STREAM_A, STREAM_B];
 
 /** Appends, lets some device writes complete in any order, lets time pass; stops anywhere. */
@@ -65,6 +65,7 @@ for (let seed = 1; seed <= 25; seed += 1) {
     const models: ModelBatch[][] = [[], []];
     for (let life = 0; life < 10; life += 1) {
       const streams = IDS.map((id) => openStream(world, id));
+      for (const stream of streams) stream.dropRecoveredHeads();
       device.holds = true;
       await runUntilKilled(world, device, streams, models, random);
       // The kill: nobody moves the old world's clock any more, and its device's unfinished writes land in part.

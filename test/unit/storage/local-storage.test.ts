@@ -3,7 +3,8 @@
 import { expect, spyOn, test } from "bun:test";
 import { LocalStream } from "../../../src/storage/stream/local-stream.ts";
 import type { Lsn, Stream, StreamId } from "../../../src/storage/types.ts";
-import { BATCH_ENTRY_KIND, type RecoveredEntry } from "../../../src/storage/wal/wal.ts";
+import { BATCH_ENTRY_KIND } from "../../../src/storage/wal/wal.ts";
+import { type RecoveredEntry, toRuns } from "../support/recovered-entries.ts";
 import { TrackedObjects } from "../support/tracked-objects.ts";
 import { verifySegment } from "../support/verify-segment.ts";
 import {
@@ -204,26 +205,32 @@ test("a slice of the tail is copied in pieces, in any order, across batches", as
   expect(() => slice.tryCopy(0, 1, new Uint8Array(1), 0)).toThrow("after its release");
 });
 
-/** A storage whose WAL held `count` batches of STREAM_A. */
+/** A storage whose WAL held a batch of each of `count` streams. */
 async function openRecovered(count: number) {
-  const recovered = Array.from({ length: count }, (_, offset): RecoveredEntry => {
-    const location = { lsn: 0 as Lsn, ringBlock: -1, offset: 100 * offset, length: 100 };
-    const batch = { baseOffset: offset, lastOffset: offset, maxTimestampMs: 1, leaderEpoch: 3 };
-    return { ...batch, stream: STREAM_A, kind: BATCH_ENTRY_KIND, location };
-  });
-  const options: { storage?: { readonly recovered: readonly RecoveredEntry[] } } = { storage: { recovered } };
-  const world = await openWorld(Object.assign(options, { streams: [STREAM_A] }));
+  const streams = Array.from({ length: count }, (_, partition) => ({ ...STREAM_A, partition }));
+  const recovered = toRuns(
+    streams.map((stream): RecoveredEntry => {
+      const location = { lsn: 0 as Lsn, ringBlock: -1, offset: 100 * stream.partition, length: 100 };
+      return { baseOffset: 0, lastOffset: 4, maxTimestampMs: 1, leaderEpoch: 3, stream, kind: BATCH_ENTRY_KIND, location };
+    }),
+  );
+  const options: { storage?: { readonly recovered: typeof recovered } } = { storage: { recovered } };
+  const world = await openWorld(Object.assign(options, { streams }));
   // The harness keeps its options.
   delete options.storage;
-  const entries = new TrackedObjects();
-  for (const entry of recovered) entries.add(entry);
-  return { world, entries };
+  const found = new TrackedObjects();
+  for (const run of recovered) for (const each of [run, run.heads]) found.add(each);
+  return { world, streams, found };
 }
 
-test("what recovery found is not held any longer than until its streams are open", async () => {
-  const { world, entries } = await openRecovered(500);
-  expect(openStream(world, STREAM_A).nextOffset).toBe(500);
-  expect(await entries.shareHeld()).toBeLessThan(0.1);
+test("what recovery found is not held any longer than until its streams are open and replayed", async () => {
+  const { world, streams, found } = await openRecovered(500);
+  for (const id of streams) {
+    const stream = openStream(world, id);
+    expect([stream.nextOffset, stream.recoveredHeads.length]).toEqual([5, 1]);
+    stream.dropRecoveredHeads();
+  }
+  expect(await found.shareHeld()).toBeLessThan(0.1);
   expect(world.storage.getRecoveredStreams()).toEqual([]);
 });
 

@@ -28,7 +28,7 @@ import { NO_PAGES } from "../support/no-pages.ts";
 import { NO_METRICS, type RecordingLogger } from "../support/recording-telemetry.ts";
 import { SeededRandom } from "../support/seeded-random.ts";
 import { makeBlockJobs, makeTestJobs } from "../support/test-jobs.ts";
-import { crc32c, deviceBytes, openTestWal, TOPIC_A, TOPIC_B } from "./wal/wal-harness.ts";
+import { crc32c, deviceBytes, openTestWal, type TestWal, TOPIC_A, TOPIC_B } from "./wal/wal-harness.ts";
 
 export { crc32c, TOPIC_A, TOPIC_B };
 export const STREAM_A: StreamId = { topicId: TOPIC_A, partition: 0 };
@@ -204,7 +204,7 @@ export interface World {
   readonly random: SeededRandom;
   readonly device: WalDevice;
   readonly wal: OpenedWal["wal"];
-  readonly opened: OpenedWal;
+  readonly opened: TestWal;
   readonly store: ObjectStore;
   readonly metadata: FakeMetadata;
   readonly storage: LocalStorage;
@@ -249,7 +249,7 @@ export async function openWorld(options: WorldOptions = {}): Promise<World> {
   const jobs = options.wrapJobs?.(plainJobs) ?? plainJobs;
   const storage = new LocalStorage({
     wal: opened.wal,
-    recovered: opened.recovered,
+    recovered: opened.runs,
     damage: opened.damage,
     listStreams: () => [...metadata.partitions.values()].map(({ id }) => id),
     committedPosition: committed,

@@ -42,7 +42,7 @@ const STORAGE = {
   uploadIntervalMs: 300,
   blockCacheBytes: 600 * 1024,
   catchUpMemoryBytes: 600 * 1024,
-  maxRetainedBatches: 60,
+  retainedIndexBytes: 4_000,
 };
 
 interface ModelStream {

@@ -98,6 +98,12 @@ export class FakeStream implements Stream {
     return this.readFailure === undefined ? Promise.resolve(this.#slice(fromOffset, limits)) : Promise.reject(this.readFailure);
   }
 
+  readonly recoveredHeads = [];
+
+  dropRecoveredHeads(): void {}
+
+  findWalWindow(): undefined {}
+
   getReadiness(): Readiness {
     return this.readiness;
   }

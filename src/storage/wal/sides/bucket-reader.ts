@@ -1,8 +1,8 @@
 /**
  * Reads a failed broker's WAL replica from a bucket, in bounded memory. The replica can have gigabytes if uploads were stuck.
  *
- * The recovery scan reads whole objects in order, so the next objects are prefetched into a cache that evicts the oldest first. Later reads
- * of single batches use ranged GETs, because they jump through the whole replica once for each partition.
+ * The recovery scan reads whole objects in order, so the next objects are prefetched into a cache that evicts the oldest first. The upload
+ * of a backlog reads them in order once more. So an object costs at most two GETs. Only short reads of scattered batches use ranged GETs.
  */
 import { drawPauseMs } from "../../../base/backoff.ts";
 import type { Clock } from "../../../base/clock.ts";
@@ -33,6 +33,11 @@ export interface BucketReaderOptions {
 
 /** Describes one object with WAL data of a replica in a bucket: the range of WAL positions (LSNs) that it holds, and its size. */
 export interface SideObject extends ObjectHead {
+  /**
+   * True if the object's head has not been read, and `endLsn` is only the next key of a listing. The object may end earlier, if the listing
+   * has missed the next object, or if somebody has deleted that.
+   */
+  readonly isUnread?: true;
   readonly sizeBytes: number;
 }
 
@@ -45,6 +50,8 @@ export type FoundObject = SideObject | "fence" | "damaged" | "missing";
 
 export const PARALLEL_REQUESTS = 48;
 const CACHE_BYTES = 64 * 1024 * 1024;
+/** A read of at least this many bytes downloads whole objects, because the reads beside it will need their rest. */
+const LONG_READ_BYTES = 64 * 1024;
 /** The timeout of the first attempt of a request that reads a WAL replica from a bucket. It doubles with each retry, up to 30 s. */
 const FIRST_DEADLINE_MS = 3_000;
 const MAX_DEADLINE_MS = 30_000;
@@ -68,6 +75,8 @@ export class BucketReader {
    * sequence number. Later reads use the positions to fetch a byte range instead of the whole object.
    */
   readonly #commits = new Map<number, readonly StoredCommit[]>();
+  /** For an object that `isUnread`, the next object if the listing has missed it. */
+  readonly #unlisted = new Map<number, SideObject>();
   #cachedBytes = 0;
 
   constructor(place: BucketSidePlace, options: BucketReaderOptions) {
@@ -104,13 +113,13 @@ export class BucketReader {
    */
   async find(lsn: number, listedBytes: number | undefined): Promise<FoundObject> {
     if (listedBytes === 0) return "fence";
-    const isHeadOnly = listedBytes !== undefined && listedBytes > OBJECT_HEAD_BYTES && !this.#hasRoomFor(listedBytes);
+    const isHeadOnly = listedBytes !== undefined && listedBytes > OBJECT_HEAD_BYTES && !this.hasRoomFor(listedBytes);
     const loading = isHeadOnly ? this.#get(lsn, OBJECT_HEAD_BYTES, 0) : this.#get(lsn, listedBytes ?? 0);
     if (listedBytes !== undefined && !isHeadOnly) this.#keep(lsn, loading, listedBytes);
     const bytes = await loading;
     if (bytes === undefined) return "missing";
     if (bytes.length === 0) return "fence";
-    if (listedBytes === undefined && this.#hasRoomFor(bytes.length)) this.#keep(lsn, loading, bytes.length);
+    if (listedBytes === undefined && this.hasRoomFor(bytes.length)) this.#keep(lsn, loading, bytes.length);
     const head = decodeObjectHead(bytes, this.#options.crc32c);
     return head?.lsn === lsn ? { ...head, sizeBytes: listedBytes ?? bytes.length } : "damaged";
   }
@@ -139,9 +148,13 @@ export class BucketReader {
 
   async #copy(object: SideObject, target: Uint8Array, address: number): Promise<void> {
     const known = this.#commits.get(object.lsn);
-    const whole = known === undefined || this.#cache.has(object.lsn) ? await this.#load(object) : undefined;
+    const needsWhole = known === undefined || target.length >= LONG_READ_BYTES || this.#cache.has(object.lsn);
+    const whole = needsWhole ? await this.#load(object) : undefined;
     const commits = known ?? (whole === undefined ? [] : listStoredCommits(whole, object.lsn));
+    if (known === undefined && whole !== undefined && object.isUnread) await this.#findUnlisted(object, whole);
     this.#commits.set(object.lsn, commits);
+    const unlisted = this.#unlisted.get(object.lsn);
+    if (unlisted !== undefined) await this.#copy(unlisted, target, address);
     const pieces = commits.flatMap(({ lsn, at, usedBytes }) => {
       const to = lsn * WAL_BLOCK_BYTES - address;
       const [start, end] = [at + Math.max(0, -to), at + Math.min(usedBytes, target.length - to)];
@@ -151,6 +164,14 @@ export class BucketReader {
     const from = whole === undefined ? pieces[0]!.start : 0;
     const bytes = whole ?? (await this.#get(object.lsn, pieces.at(-1)!.end - from, from));
     if (bytes !== undefined) for (const { start, end, to } of pieces) target.set(bytes.subarray(start - from, end - from), to);
+  }
+
+  /** Looks for an object at the key that the head of `object` names, unless the listing had that key. */
+  async #findUnlisted(object: SideObject, bytes: Uint8Array): Promise<void> {
+    const head = decodeObjectHead(bytes, this.#options.crc32c);
+    if (head?.lsn !== object.lsn || head.endLsn >= object.endLsn) return;
+    const next = await this.find(head.endLsn, undefined);
+    if (typeof next === "object") this.#unlisted.set(object.lsn, { ...next, endLsn: object.endLsn, isUnread: true });
   }
 
   #prefetch(objects: readonly SideObject[]): void {
@@ -166,7 +187,7 @@ export class BucketReader {
     const cached = this.#cache.get(lsn)?.bytes;
     if (cached !== undefined) return cached;
     for (const oldest of this.#cache.keys()) {
-      if (this.#hasRoomFor(sizeBytes)) break;
+      if (this.hasRoomFor(sizeBytes)) break;
       this.#drop(oldest);
     }
     const bytes = this.#get(lsn, sizeBytes);
@@ -174,7 +195,7 @@ export class BucketReader {
     return bytes;
   }
 
-  #hasRoomFor(sizeBytes: number): boolean {
+  hasRoomFor(sizeBytes: number): boolean {
     return this.#cachedBytes + sizeBytes <= this.#cacheBytes;
   }
 

@@ -11,7 +11,9 @@
  * Now suppose that object 13 states that everything below 13 was durable. Then object 12 did exist, somebody has deleted it, and the old
  * broker is already past the fence. So recovery follows the keys further and creates a second fence. The scan reports the hole as damage.
  *
- * Listings of the bucket only show which objects to prefetch, and which objects lie beyond a fence.
+ * Listings of the bucket only show which objects to prefetch, and which objects lie beyond a fence. In a long replica, the keys are followed
+ * only from the LSN on that its last object states as durable. The old broker is past all earlier keys, so no fence belongs there. The scan
+ * reads those objects anyway, and follows their keys then (`SideObject.isUnread`).
  */
 import { assert } from "../../../base/assert.ts";
 import { forEachAtOnce } from "../../../base/collections/lists.ts";
@@ -57,6 +59,11 @@ export async function readSideHeader(
       "restore the objects below wal/, start the broker with its device, or use `weir wal abandon`, which rescues what is left; check that no lifecycle rule covers wal/",
     retryable: false,
   });
+}
+
+interface ListedObject {
+  readonly lsn: number;
+  readonly sizeBytes: number;
 }
 
 export class BucketSeal {
@@ -182,18 +189,37 @@ export class BucketSeal {
    */
   async #readListed(fromLsn: number): Promise<void> {
     const rest = (await this.#list(fromLsn)).sort((left, right) => left.lsn - right.lsn);
-    await forEachAtOnce(rest, PARALLEL_REQUESTS, async ({ lsn, sizeBytes }) => {
+    let durableLsn: Promise<number> | undefined;
+    await forEachAtOnce([...rest.entries()], PARALLEL_REQUESTS, async ([at, listed]) => {
+      const { lsn, sizeBytes } = listed;
       if (this.#found.has(lsn)) return;
-      const finding = this.#reader.find(lsn, sizeBytes);
-      this.#found.set(lsn, finding);
-      finding.catch(() => this.#found.delete(lsn));
-      await finding;
+      const endLsn = rest[at + 1]?.lsn;
+      if (endLsn !== undefined && sizeBytes > 0 && !this.#reader.hasRoomFor(sizeBytes)) {
+        durableLsn ??= this.#readDurableLsn(rest);
+        const unread: SideObject = { lsn, endLsn, durableLsn: 0, sizeBytes, isUnread: true };
+        if (endLsn <= (await durableLsn)) this.#found.getOrInsert(lsn, Promise.resolve(unread));
+      }
+      await this.#find(listed);
     });
   }
 
-  async #list(fromLsn: number): Promise<{ lsn: number; sizeBytes: number }[]> {
+  /** Returns the durable LSN that the last listed object states, or 0 if it cannot be read. */
+  async #readDurableLsn(listed: readonly ListedObject[]): Promise<number> {
+    const last = await this.#find(listed.findLast(({ sizeBytes }) => sizeBytes > 0)!);
+    return typeof last === "object" ? last.durableLsn : 0;
+  }
+
+  #find({ lsn, sizeBytes }: ListedObject): Promise<FoundObject> {
+    return this.#found.getOrInsertComputed(lsn, () => {
+      const finding = this.#reader.find(lsn, sizeBytes);
+      finding.catch(() => this.#found.delete(lsn));
+      return finding;
+    });
+  }
+
+  async #list(fromLsn: number): Promise<ListedObject[]> {
     const { store, walId, sideNumber } = this.#place;
-    const listed: { lsn: number; sizeBytes: number }[] = [];
+    const listed: ListedObject[] = [];
     let token: string | undefined;
     do {
       const page = await this.#reader.ask((options) => store.listFolder(sidePrefix(walId, sideNumber), token, options));

@@ -1,6 +1,7 @@
 /** The tail's index against a plain array, and the release tracker. */
+import { heapStats } from "bun:jsc";
 import { expect, test } from "bun:test";
-import { BatchIndex } from "../../../../src/storage/stream/batch-index.ts";
+import { BatchIndex, ROW_BYTES } from "../../../../src/storage/stream/batch-index.ts";
 import { ReleaseTracker } from "../../../../src/storage/stream/release-tracker.ts";
 import { StreamLog } from "../../../../src/storage/stream/stream-log.ts";
 import type { Lsn } from "../../../../src/storage/types.ts";
@@ -17,7 +18,7 @@ test("random pushes, trims and finds agree with an array, beyond 2^32", () => {
     if (random.chance(60)) {
       const last = next + random.nextInt(1_000_000);
       const entry = { base: next, last, length: 1 + random.nextInt(9_999), lsn: 2 ** 34 + step };
-      index.push(entry.base, last, step, 7, { lsn: entry.lsn as Lsn, ringBlock: step - 1, offset: step % 4096, length: entry.length });
+      index.push(entry.base, last, step, { lsn: entry.lsn as Lsn, ringBlock: step - 1, offset: step % 4096, length: entry.length });
       model.push(entry);
       next = last + 1;
     } else if (random.chance(10)) {
@@ -35,7 +36,7 @@ test("random pushes, trims and finds agree with an array, beyond 2^32", () => {
     expect(index.find(entry.base + Math.floor((entry.last - entry.base) / 2))).toBe(sequence);
   }
   expect(index.find(next)).toBe(model.length);
-  expect(() => index.push(next + 1, next + 1, 0, 0, { lsn: 0 as Lsn, ringBlock: 0, offset: 0, length: 1 })).toThrow("contiguous");
+  expect(() => index.push(next + 1, next + 1, 0, { lsn: 0 as Lsn, ringBlock: 0, offset: 0, length: 1 })).toThrow("contiguous");
 });
 
 test("rows survive when a buffer of several pages wraps around, grows and shrinks", () => {
@@ -43,12 +44,12 @@ test("rows survive when a buffer of several pages wraps around, grows and shrink
   const push = (count: number): void => {
     for (let left = count; left > 0; left--) {
       const at = index.endSequence;
-      index.push(2 * at, 2 * at + 1, at, 7, { lsn: at as Lsn, ringBlock: at, offset: at, length: at + 1 });
+      index.push(2 * at, 2 * at + 1, at, { lsn: at as Lsn, ringBlock: at, offset: at, length: at + 1 });
     }
   };
   const check = (): void => {
     for (let at = index.headSequence; at < index.endSequence; at++) {
-      expect([index.baseOffset(at), index.leaderEpoch(at), index.lengthBytes(at), index.find(2 * at + 1)]).toEqual([2 * at, 7, at + 1, at]);
+      expect([index.baseOffset(at), index.lengthBytes(at), index.find(2 * at + 1)]).toEqual([2 * at, at + 1, at]);
     }
     expect(index.find(-1)).toBe(index.headSequence);
   };
@@ -88,4 +89,22 @@ test("a release raises just what its commits hold", () => {
     tracker.noteAppend(a, (100 + i) as Lsn, 21 + i);
     if (i % 3 === 0) expect(tracker.release((100 + i) as Lsn)).toHaveLength(i === 0 ? 0 : 2);
   }
+});
+
+test("an index whose oldest rows go as new ones come takes little more memory than its rows", () => {
+  const [rows, indexes] = [3_000, Array.from({ length: 100 }, () => new BatchIndex())];
+  const measure = (): number => {
+    Bun.gc(true);
+    return heapStats().heapSize;
+  };
+  const before = measure();
+  for (const index of indexes) {
+    for (let at = 0; at < 8 * rows; at++) {
+      index.push(at, at, at, { lsn: at as Lsn, ringBlock: at, offset: 0, length: 1 });
+      // It once had more than twice as many rows.
+      if (at >= 2.5 * rows) index.trimTo(at + 1 - rows);
+    }
+  }
+  expect((measure() - before) / (indexes.length * rows)).toBeWithin(ROW_BYTES, 1.25 * ROW_BYTES);
+  expect(indexes.every((index) => index.endSequence - index.headSequence === rows)).toBe(true);
 });

@@ -250,7 +250,11 @@ function openAppended(world: World) {
 }
 
 test("a slice of the tail outlives the ring: it loads from device, and from objects once the device is reused", async () => {
-  const world = await openWorld({ deviceBlocks: 64, ringBlocks: 16, storage: { uploadSizeBytes: 20_000, maxRetainedBatches: 3 } });
+  const world = await openWorld({
+    deviceBlocks: 64,
+    ringBlocks: 16,
+    storage: { uploadSizeBytes: 20_000, retainedIndexBytes: 3 * 48 + 96 },
+  });
   const { stream, model, appendSome } = openAppended(world);
   await appendSome(4);
   const early = stream.tryRead(0, NO_LIMIT);
@@ -296,6 +300,7 @@ async function openOnDevice(storage: WorldOptions["storage"] = {}) {
   const world = await openWorld({
     deviceBlocks: 256,
     ringBlocks: 16,
+    wal: { readCacheBytes: 0 },
     storage: { uploadSizeBytes: 1 << 20, uploadIntervalMs: 1_000_000, ...storage },
   });
   const { stream, model, appendSome } = openAppended(world);

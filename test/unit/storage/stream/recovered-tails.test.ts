@@ -2,10 +2,11 @@
 import { describe, expect, test } from "bun:test";
 import type { StreamOwner } from "../../../../src/storage/ports.ts";
 import { DamageHold } from "../../../../src/storage/stream/damage-hold.ts";
-import { findOwnEntries, RecoveredTails } from "../../../../src/storage/stream/recovered-tails.ts";
+import { findOwnRuns, RecoveredTails } from "../../../../src/storage/stream/recovered-tails.ts";
 import type { Lsn, StreamId } from "../../../../src/storage/types.ts";
-import type { DamageReport, RecoveredEntry } from "../../../../src/storage/wal/wal.ts";
+import type { DamageReport } from "../../../../src/storage/wal/wal.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
+import { listEntries, type RecoveredEntry, toRuns } from "../../support/recovered-entries.ts";
 import { SeededRandom } from "../../support/seeded-random.ts";
 import { FakeMetadata, NO_CHECKPOINT, STREAM_A, STREAM_B } from "../storage-harness.ts";
 
@@ -21,7 +22,8 @@ function make(entries: readonly RecoveredEntry[], committedEnd: number, gaps: Da
   const metadata = new FakeMetadata(new ManualClock(), new SeededRandom(1));
   metadata.add(STREAM_A, committedEnd);
   metadata.add(STREAM_B, 100);
-  return new RecoveredTails(entries, metadata, new DamageHold({ gaps, streams: [] }, entries, [STREAM_A, STREAM_B]));
+  const runs = toRuns(entries);
+  return new RecoveredTails(runs, metadata, new DamageHold({ gaps, streams: [] }, runs, [STREAM_A, STREAM_B]));
 }
 
 const options = (committedEndOffset: number, logStartOffset = 0) => ({
@@ -72,7 +74,7 @@ test("tails wholly below committed end or log start hold nothing", () => {
 
 describe("entries of the present ownership", () => {
   const find = (entries: readonly RecoveredEntry[], owner: StreamOwner | undefined) =>
-    findOwnEntries(entries, { getOwner: () => owner }, WAL).map(({ baseOffset }) => baseOffset);
+    listEntries(findOwnRuns(toRuns(entries), { getOwner: () => owner }, WAL)).map(({ baseOffset }) => baseOffset);
   const entries = [entry(STREAM_A, 100, 149, 1, 1), entry(STREAM_A, 200, 209, 2, 3)];
 
   test("of a stream that went away and came back, only the last part counts", () => {
@@ -80,7 +82,7 @@ describe("entries of the present ownership", () => {
     const metadata = new FakeMetadata(new ManualClock(), new SeededRandom(1));
     metadata.add(STREAM_A, 200);
     metadata.walId = WAL;
-    const tails = new RecoveredTails(findOwnEntries(entries, metadata, WAL), metadata, new DamageHold(undefined, [], []));
+    const tails = new RecoveredTails(findOwnRuns(toRuns(entries), metadata, WAL), metadata, new DamageHold(undefined, [], []));
     expect(tails.open(STREAM_A, options(200)).nextOffset).toBe(210);
   });
 

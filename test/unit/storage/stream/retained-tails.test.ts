@@ -4,15 +4,18 @@ import { StreamLog } from "../../../../src/storage/stream/stream-log.ts";
 import type { Lsn } from "../../../../src/storage/types.ts";
 import type { Wal } from "../../../../src/storage/wal/wal.ts";
 
+/** Its row in the index, and its run, because each batch is uploaded by itself. */
+const BYTES_OF_A_BATCH = 48 + 96;
+
 /** A WAL of `capacity` blocks, one for each batch. */
 function made(capacity: number, maxBatches: number) {
   let headLsn = 0;
   const wal = { isOnDevice: (lsn: number) => lsn >= headLsn - capacity } as unknown as Wal;
-  const tails = new RetainedTails(wal, maxBatches);
+  const tails = new RetainedTails(wal, maxBatches * BYTES_OF_A_BATCH);
   const commit = (log: StreamLog): void => {
     const { index } = log;
     const offset = index.endSequence;
-    index.push(offset, offset, 0, 0, { lsn: headLsn++ as Lsn, ringBlock: -1, offset: 0, length: 1 });
+    index.push(offset, offset, 0, { lsn: headLsn++ as Lsn, ringBlock: -1, offset: 0, length: 1 });
     tails.noteCommitted(log, index.endSequence, 1);
   };
   return { tails, commit };

@@ -16,8 +16,7 @@ function makeRun(random: SeededRandom, partition: number, batches: number, maxLe
   for (let i = 0; i < batches; i += 1) {
     const length = 1 + random.nextInt(maxLength);
     const last = next + random.nextInt(50);
-    const leaderEpoch = 1 + Math.floor((3 * i) / batches);
-    log.index.push(next, last, random.nextInt(1_000), leaderEpoch, { lsn: i as Lsn, ringBlock: i, offset: 0, length });
+    log.index.push(next, last, random.nextInt(1_000), { lsn: i as Lsn, ringBlock: i, offset: 0, length });
     next = last + 1;
     bytes += length;
   }
@@ -59,7 +58,6 @@ test("random cuts are divided without a gap, within bounds, checkpoints at the e
         for (const block of piece.blocks) {
           expect(block.firstSequence).toBe(sequence);
           for (; sequence < block.endSequence; sequence += 1) {
-            expect(run.log.index.leaderEpoch(sequence)).toBe(block.leaderEpoch);
             maxTimestampMs = Math.max(maxTimestampMs, run.log.index.maxTimestampMs(sequence));
           }
         }

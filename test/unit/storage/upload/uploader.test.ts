@@ -269,7 +269,7 @@ test("offsets missing between committed end and recovered tail hold the stream, 
 });
 
 test("committed batches stay readable from the WAL as long as it holds them; their references are bounded", async () => {
-  const world = await openGated({ storage: { maxRetainedBatches: 5 } });
+  const world = await openGated({ storage: { retainedIndexBytes: 5 * 48 + 96 } });
   for (let i = 0; i < 4; i += 1) append(world, world.a);
   await drive(world.clock, world.storage.flushToObjects());
   expect(world.a.localStartOffset).toBe(0);

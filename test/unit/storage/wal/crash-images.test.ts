@@ -4,9 +4,8 @@
  * holds every acked record, and nothing torn, stale or out of place. Several lives a seed, small devices (many laps), LSNs beyond 2^32.
  */
 import { describe, expect, test } from "bun:test";
-import type { WalPosition } from "../../../../src/storage/types.ts";
+import type { WalLocation, WalPosition } from "../../../../src/storage/types.ts";
 import { BLANK_POSITION } from "../../../../src/storage/wal/open-wal.ts";
-import type { WalLocation } from "../../../../src/storage/wal/wal.ts";
 import { WAL_BLOCK_BYTES } from "../../../../src/storage/wal/wal-device.ts";
 import { JournalingWalDevice } from "../../support/journaling-wal-device.ts";
 import { settle } from "../../support/manual-clock.ts";

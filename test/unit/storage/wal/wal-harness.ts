@@ -1,13 +1,14 @@
 /** What the WAL tests share: a small WAL over a given device, made-up batches, and a planted history far out in the address space. */
 import type { Crc32c } from "../../../../src/base/crc32c.ts";
-import type { Lsn, Reservation, StreamId, WalPosition } from "../../../../src/storage/types.ts";
+import type { Lsn, Reservation, StreamId, WalLocation, WalPosition } from "../../../../src/storage/types.ts";
 import { writeBothHeaders } from "../../../../src/storage/wal/header-store.ts";
 import { BLANK_POSITION, openWal } from "../../../../src/storage/wal/open-wal.ts";
-import type { OpenedWal, OpenWalOptions, PayloadPlace, Wal, WalEntryInput, WalLocation } from "../../../../src/storage/wal/wal.ts";
+import type { OpenedWal, OpenWalOptions, PayloadPlace, Wal, WalEntryInput } from "../../../../src/storage/wal/wal.ts";
 import { WAL_BLOCK_BYTES, type WalDevice } from "../../../../src/storage/wal/wal-device.ts";
 import { COMMIT_HEADER_BYTES, DATA_START_BLOCK, deviceOffsetOf, sealCommit } from "../../../../src/storage/wal/wal-format.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { NO_METRICS, RecordingLogger } from "../../support/recording-telemetry.ts";
+import { listEntries, type RecoveredEntry } from "../../support/recovered-entries.ts";
 import { SeededRandom } from "../../support/seeded-random.ts";
 import { tableCrc32c } from "../../support/table-crc32c.ts";
 
@@ -21,7 +22,9 @@ export function deviceBytes(blocks: number): number {
   return (DATA_START_BLOCK + blocks) * WAL_BLOCK_BYTES;
 }
 
-export interface TestWal extends OpenedWal {
+export interface TestWal extends Omit<OpenedWal, "recovered"> {
+  readonly runs: OpenedWal["recovered"];
+  readonly recovered: readonly RecoveredEntry[];
   readonly clock: ManualClock;
   readonly logger: RecordingLogger;
 }
@@ -43,9 +46,10 @@ export async function openTestWal(device: WalDevice, options: Partial<OpenWalOpt
     metadataSlotHash: "h0",
     formatBlankWith: new SeededRandom(7),
     poisonReused: true,
+    readCacheBytes: 1 << 20,
     ...options,
   });
-  return { ...opened, clock, logger };
+  return { ...opened, runs: opened.recovered, recovered: listEntries(opened.recovered), clock, logger };
 }
 
 export function makePayload(seed: number, length: number): Uint8Array {

@@ -12,21 +12,21 @@ import type {
 } from "../../../../../src/objectstore/object-store.ts";
 import { s3Trouble } from "../../../../../src/objectstore/s3/s3-errors.ts";
 import type { StoreTroubleCode } from "../../../../../src/objectstore/troubles.ts";
-import type { WalPosition } from "../../../../../src/storage/types.ts";
+import type { WalLocation, WalPosition } from "../../../../../src/storage/types.ts";
 import { HeaderOnlyDevice } from "../../../../../src/storage/wal/header-only-device.ts";
 import { BLANK_POSITION, formatWal } from "../../../../../src/storage/wal/open-wal.ts";
 import { commitsKey, parseSideKey } from "../../../../../src/storage/wal/sides/bucket-keys.ts";
 import { BucketSeal, readSideHeader } from "../../../../../src/storage/wal/sides/bucket-seal.ts";
 import { BucketSide, type SideTiming } from "../../../../../src/storage/wal/sides/bucket-side.ts";
 import { CLUSTER_STORE } from "../../../../../src/storage/wal/sides/wal-side.ts";
-import type { OpenedWal, Wal, WalLocation } from "../../../../../src/storage/wal/wal.ts";
+import type { Wal } from "../../../../../src/storage/wal/wal.ts";
 import { WAL_BLOCK_BYTES } from "../../../../../src/storage/wal/wal-device.ts";
 import { drive } from "../../../controller/cluster-harness.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { onBug } from "../../../support/on-bug.ts";
 import { NO_METRICS, RecordingLogger } from "../../../support/recording-telemetry.ts";
 import { SeededRandom } from "../../../support/seeded-random.ts";
-import { appendOne, crc32c, deviceBytes, entryOf, makePayload, openTestWal, TOPIC_A } from "../wal-harness.ts";
+import { appendOne, crc32c, deviceBytes, entryOf, makePayload, openTestWal, type TestWal, TOPIC_A } from "../wal-harness.ts";
 
 export const STREAM = { topicId: TOPIC_A, partition: 0 };
 export const INTERVAL_MS = 50;
@@ -190,7 +190,7 @@ export class BucketWorld {
   }
 
   /** Seals and scans the side, as an evacuation does. */
-  async takeOver(from: WalPosition = BLANK_POSITION, more: { readonly cacheBytes?: number } = {}): Promise<OpenedWal> {
+  async takeOver(from: WalPosition = BLANK_POSITION, more: { readonly cacheBytes?: number } = {}): Promise<TestWal> {
     return this.scan(await this.reach(more), from);
   }
 
@@ -201,7 +201,7 @@ export class BucketWorld {
     return new BucketSeal(place, await readSideHeader(place, options), options);
   }
 
-  async scan(side: BucketSeal, from: WalPosition): Promise<OpenedWal> {
+  async scan(side: BucketSeal, from: WalPosition): Promise<TestWal> {
     return openTestWal(await side.seal(from), { clock: this.clock, getCommittedPosition: () => from });
   }
 
@@ -213,7 +213,7 @@ export class BucketWorld {
   }
 }
 
-export function offsetsOf({ recovered }: OpenedWal): readonly number[] {
+export function offsetsOf({ recovered }: TestWal): readonly number[] {
   return recovered.map(({ baseOffset }) => baseOffset);
 }
 

@@ -146,6 +146,40 @@ test("a tail that is larger than the cache is scanned with one read of each obje
   expect(world.bucket.requests).toMatchObject([{ operation: "get", sizeBytes: 64 + 30_000 }]);
 });
 
+test("a long tail costs two GETs for each object: one for the scan, and one for the upload", async () => {
+  const world = await BucketWorld.open();
+  await world.write(40, 30_000);
+  world.bucket.requests.length = 0;
+  const taken = await world.run(world.takeOver(undefined, { cacheBytes: 400_000 }));
+  // Besides, there are the header and the head of the last object.
+  expect(world.bucket.of("get")).toHaveLength(40 + 2);
+  world.bucket.requests.length = 0;
+  const read: number[] = [];
+  await world.run(taken.wal.readAll(taken.recovered.slice(0, 24), (at) => void read.push(at), "upload"));
+  expect([read.length, world.bucket.of("get").length]).toEqual([24, 24]);
+});
+
+test.each([
+  { what: "that a listing has missed is found by its key", isDeleted: false },
+  { what: "that was deleted is damage", isDeleted: true },
+])("in a long tail, an object $what", async ({ isDeleted }) => {
+  const world = await BucketWorld.open();
+  await world.write(40, 30_000);
+  const keys = [20, 21].map((offset) => world.keyOf(world.locations[offset]!.lsn));
+  if (isDeleted) await world.run(world.bucket.delete(keys));
+  const listFolder = world.bucket.listFolder.bind(world.bucket);
+  world.bucket.listFolder = async (...parameters) => {
+    const page = await listFolder(...parameters);
+    return { ...page, objects: page.objects.filter(({ key }) => !keys.includes(key)) };
+  };
+  const taken = await world.run(world.takeOver(undefined, { cacheBytes: 100_000 }));
+  expect(offsetsOf(taken)).toEqual(upTo(40).filter((offset) => !isDeleted || offset < 20 || offset > 21));
+  expect(taken.damage?.streams).toEqual(isDeleted ? [{ stream: STREAM, expectedOffset: 20, foundOffset: 22 }] : undefined);
+  world.append();
+  await world.pass(500);
+  expect(world.acknowledged).toHaveLength(40);
+});
+
 test("reading ahead fences nobody, and the seal then reads only what is new", async () => {
   const world = await BucketWorld.open();
   await world.write(10);
