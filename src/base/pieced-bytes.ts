@@ -39,6 +39,18 @@ export function* joinInSteps(bytes: Uint8Array | PiecedBytes): Steps<Uint8Array>
   return joined;
 }
 
+/** Returns whether `bytes` and `other` are equal. */
+export function* compareInSteps(bytes: Uint8Array | PiecedBytes, other: Uint8Array): Steps<boolean> {
+  if (bytes.length !== other.length) return false;
+  let at = 0;
+  for (const piece of listPieces(bytes)) {
+    if (at > 0) yield;
+    if (Buffer.compare(piece, other.subarray(at, at + piece.length)) !== 0) return false;
+    at += piece.length;
+  }
+  return true;
+}
+
 /** Returns the CRC32C of bytes[start, end). */
 export function* checksumInSteps(crc32c: Crc32c, bytes: Uint8Array, start: number, end: number): Steps<number> {
   let crc = 0;

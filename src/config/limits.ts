@@ -146,6 +146,14 @@ export function deriveClientStateLimits(limitBytes: number, isAlone = false): Cl
 }
 
 /**
+ * Returns how many aborted transactions a process that may use `limitBytes` should have at most. Nothing enforces that. A stop or a move
+ * writes them into checkpoints, with 32 bytes for each. That then takes an eighth of the memory.
+ */
+export function deriveAbortedLimit(limitBytes: number): number {
+  return Math.floor(limitBytes / 256);
+}
+
+/**
  * Returns the maximum number of partitions in all fetch sessions together, for a process that may use `limitBytes`. Each takes about 400
  * bytes, so they can take a tenth of the memory.
  */

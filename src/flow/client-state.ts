@@ -59,7 +59,7 @@ export interface ClientStateOptions {
   readonly limits: ClientStateLimits;
 }
 
-/** A kind of client state that another module limits, and that is only reported here. */
+/** A kind of client state that is only reported here. Another module limits it, or it has no limit. */
 export interface ObservedKind {
   /**
    * Returns the current usage. `limitItems` or `limitBytes` is undefined if there is no such limit. `rejections` is the total since the
@@ -68,6 +68,8 @@ export interface ObservedKind {
   read(): Pick<KindUsage, "items" | "bytes" | "limitItems" | "limitBytes" | "rejections">;
   /** Lists the applications that have this kind of client state, each with its number of items. An application may appear several times. */
   listOwners?(): Iterable<readonly [owner: OwnerName, items: number]>;
+  /** Finds the topic that has the most, for a kind that belongs to partitions and not to applications. */
+  findTopic?(): KindUsage["topic"];
 }
 
 export interface KindUsage {
@@ -82,6 +84,7 @@ export interface KindUsage {
    * considered.
    */
   readonly application?: (OwnerName & { readonly items: number; readonly isRejected: boolean }) | undefined;
+  readonly topic?: { readonly name: string; readonly items: number } | undefined;
 }
 
 interface Holding {
@@ -159,7 +162,11 @@ export class ClientState {
 
   /** Returns the usage of each kind of client state. The kind `total` is the sum of the kinds with a memory budget. */
   report(): KindUsage[] {
-    return this.#measure().map((usage) => ({ ...usage, application: this.#findApplication(usage) }));
+    return this.#measure().map((usage) => ({ ...usage, application: this.#findApplication(usage), topic: this.#findTopic(usage) }));
+  }
+
+  #findTopic({ kind, items, limitItems = Number.POSITIVE_INFINITY }: KindUsage): KindUsage["topic"] {
+    return items < limitItems * SEARCHED_SHARE ? undefined : this.#observed.get(kind)?.findTopic?.();
   }
 
   /**
@@ -240,7 +247,7 @@ export class ClientState {
   }
 
   #declareMetrics(metrics: Metrics): void {
-    const declare = (name: string, help: string, field: Exclude<keyof KindUsage, "kind" | "application">): void =>
+    const declare = (name: string, help: string, field: Exclude<keyof KindUsage, "kind" | "application" | "topic">): void =>
       metrics.observedSeries(name, help, ["kind"], () =>
         this.#measure().flatMap(({ kind, [field]: value }) => (value === undefined ? [] : [{ labels: { kind }, value }])),
       );

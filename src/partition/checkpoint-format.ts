@@ -23,13 +23,15 @@
  */
 import { assert } from "../base/assert.ts";
 import type { Crc32c } from "../base/crc32c.ts";
+import { checksumInSteps, PIECE_BYTES, type PiecedBytes } from "../base/pieced-bytes.ts";
 import { nonRetryable, type Trouble } from "../base/trouble.ts";
+import type { Steps } from "../base/work/steps.ts";
 import { viewOf } from "../protocol/big-endian.ts";
 import { readInt64, writeInt64 } from "./batch/batch-layout.ts";
 import type { LeaderEpochStart } from "./leader-epochs.ts";
 import { NO_OFFSET, type ProducerSnapshot } from "./producer-state.ts";
+import { AbortedTransactions, PAGE_ENTRIES, type ReadonlyAborted, ROW_FIELDS } from "./producers/aborted-transactions.ts";
 import type { RememberedBatch } from "./producers/producer-table.ts";
-import type { AbortedTransaction } from "./transaction-state.ts";
 
 const MAGIC = 0x5750434b;
 const PLAIN_VERSION = 1;
@@ -39,22 +41,16 @@ const EPOCH_BYTES = 12;
 const PRODUCER_BYTES = 20;
 const PRODUCER_TRANSACTION_BYTES = 20;
 const BATCH_BYTES = 24;
-const ABORTED_BYTES = 32;
+const FIELD_BYTES = 8;
+const ABORTED_BYTES = ROW_FIELDS * FIELD_BYTES;
 const CRC_BYTES = 4;
 
 export interface PartitionCheckpoint {
   readonly endOffset: number;
   readonly leaderEpochs: readonly LeaderEpochStart[];
-  readonly producers: readonly ProducerSnapshot[];
-  readonly aborted: readonly AbortedTransaction[];
-}
-
-/**
- * A checkpoint to encode. Its producers may be generated lazily, so that they need not all be in memory at once. They are iterated more
- * than once.
- */
-export interface CheckpointInput extends Omit<PartitionCheckpoint, "producers"> {
+  /** The producers may be generated lazily, so that they need not all be in memory at once. They are iterated more than once. */
   readonly producers: Iterable<ProducerSnapshot>;
+  readonly aborted: ReadonlyAborted;
 }
 
 /** Returns an upper bound for a checkpoint's size. It assumes the larger format, which has the fields for transactions. */
@@ -74,9 +70,13 @@ function hasTransactions(entry: ProducerSnapshot): boolean {
 const scratch = new Uint8Array(4096);
 const scratchView = viewOf(scratch);
 
-export function encodeCheckpoint(input: CheckpointInput, crc32c: Crc32c): Uint8Array {
+/**
+ * Returns the stored form of `input` as it is now. The state may change afterwards. Aborted transactions are encoded only when the result
+ * is read, because a million of them take 32 MB.
+ */
+export function encodeCheckpoint(input: PartitionCheckpoint, crc32c: Crc32c): Uint8Array | PiecedBytes {
   const { leaderEpochs, producers, aborted } = input;
-  let isPlain = aborted.length === 0;
+  let isPlain = aborted.size === 0;
   let producerCount = 0;
   let batchCount = 0;
   for (const entry of producers) {
@@ -84,9 +84,10 @@ export function encodeCheckpoint(input: CheckpointInput, crc32c: Crc32c): Uint8A
     producerCount += 1;
     batchCount += entry.batches.length;
   }
-  const atMost = checkpointBytesAtMost(leaderEpochs.length, producerCount, batchCount, aborted.length);
+  const atMost = checkpointBytesAtMost(leaderEpochs.length, producerCount, batchCount, aborted.size);
   const length = isPlain ? atMost - 4 - producerCount * PRODUCER_TRANSACTION_BYTES : atMost;
-  const bytes = length <= scratch.length ? scratch : new Uint8Array(length);
+  const eagerBytes = length - aborted.size * ABORTED_BYTES;
+  const bytes = eagerBytes <= scratch.length ? scratch : new Uint8Array(eagerBytes);
   const view = bytes === scratch ? scratchView : viewOf(bytes);
   view.setUint32(0, MAGIC);
   view.setUint16(4, isPlain ? PLAIN_VERSION : TRANSACTIONS_VERSION);
@@ -95,7 +96,7 @@ export function encodeCheckpoint(input: CheckpointInput, crc32c: Crc32c): Uint8A
   view.setUint32(20, producerCount);
   let at = HEADER_BYTES;
   if (!isPlain) {
-    view.setUint32(at, aborted.length);
+    view.setUint32(at, aborted.size);
     at += 4;
   }
   for (const { epoch, startOffset } of leaderEpochs) {
@@ -104,10 +105,24 @@ export function encodeCheckpoint(input: CheckpointInput, crc32c: Crc32c): Uint8A
     at += EPOCH_BYTES;
   }
   for (const entry of producers) at = encodeProducer(view, at, entry, isPlain);
-  if (!isPlain) for (const transaction of aborted) at = encodeAborted(view, at, transaction);
-  assert(at === length - CRC_BYTES, "both passes over the producers have seen the same ones", at, length);
+  assert(at === eagerBytes - CRC_BYTES, "both passes over the producers have seen the same ones", at, eagerBytes);
+  if (aborted.size > 0) return appendAborted(bytes === scratch ? scratch.slice(0, at) : bytes.subarray(0, at), aborted.copy(), crc32c);
   view.setUint32(at, crc32c(bytes, 0, at));
   return bytes === scratch ? scratch.slice(0, length) : bytes;
+}
+
+/** Completes a checkpoint of which `head` has everything before the aborted transactions. */
+function appendAborted(head: Uint8Array, aborted: ReadonlyAborted, crc32c: Crc32c): PiecedBytes {
+  function* encodePieces(): Generator<Uint8Array, void> {
+    let crc = crc32c(head, 0, head.length);
+    yield head;
+    for (const piece of encodeAborted(aborted)) {
+      crc = crc32c(piece, 0, piece.length, crc);
+      yield piece;
+    }
+    yield Uint8Array.of(crc >>> 24, crc >>> 16, crc >>> 8, crc);
+  }
+  return { length: head.length + aborted.size * ABORTED_BYTES + CRC_BYTES, encodePieces };
 }
 
 function encodeProducer(view: DataView, start: number, entry: ProducerSnapshot, isPlain: boolean): number {
@@ -132,12 +147,35 @@ function encodeProducer(view: DataView, start: number, entry: ProducerSnapshot, 
   return at;
 }
 
-function encodeAborted(view: DataView, at: number, transaction: AbortedTransaction): number {
-  writeInt64(view, at, transaction.producerId);
-  writeInt64(view, at + 8, transaction.firstOffset);
-  writeInt64(view, at + 16, transaction.lastOffset);
-  writeInt64(view, at + 24, transaction.lastStableOffset);
-  return at + ABORTED_BYTES;
+/**
+ * Yields aborted transactions in their stored form. A piece has whole entries, and is valid until the next one is taken. `aborted` must not
+ * change meanwhile.
+ */
+export function* encodeAborted(aborted: ReadonlyAborted): Generator<Uint8Array, void> {
+  const piece = new Uint8Array(Math.min(aborted.size * ABORTED_BYTES, PIECE_BYTES));
+  const view = viewOf(piece);
+  let at = 0;
+  for (const rows of aborted.readRows()) {
+    for (let field = 0; field < rows.length; field++, at += FIELD_BYTES) writeInt64(view, at, rows[field]!);
+    // The rows would not outlast a pause. So the piece ends as soon as the next ones might not fit.
+    if (at + PAGE_ENTRIES * ABORTED_BYTES <= PIECE_BYTES) continue;
+    yield piece.subarray(0, at);
+    at = 0;
+  }
+  if (at > 0) yield piece.subarray(0, at);
+}
+
+const decodedRows = new Float64Array(PAGE_ENTRIES * ROW_FIELDS);
+
+/** Adds the transactions in `stored`, which has whole entries in their stored form, to `aborted`. */
+export function* decodeAborted(stored: Uint8Array, aborted: AbortedTransactions): Steps<void> {
+  const view = viewOf(stored);
+  for (let at = 0; at < stored.length; ) {
+    if (at > 0 && at % PIECE_BYTES === 0) yield;
+    const count = Math.min(decodedRows.length, (stored.length - at) / FIELD_BYTES);
+    for (let field = 0; field < count; field++, at += FIELD_BYTES) decodedRows[field] = readInt64(view, at);
+    aborted.addRows(decodedRows.subarray(0, count));
+  }
 }
 
 function damaged(what: string): Trouble {
@@ -146,14 +184,11 @@ function damaged(what: string): Trouble {
   return nonRetryable("partition-checkpoint-damaged", message, remedy);
 }
 
-/** Decodes a partition's stored checkpoint. Throws the Trouble "partition-checkpoint-damaged" if it is malformed. */
-export function decodeCheckpoint(bytes: Uint8Array, crc32c: Crc32c): PartitionCheckpoint {
-  const checkpoint = viewCheckpoint(bytes, crc32c);
-  return { ...checkpoint, producers: [...checkpoint.producers] };
-}
-
-/** As `decodeCheckpoint`, but a producer is decoded when an iteration reaches it. `bytes` must not change until then. */
-export function viewCheckpoint(bytes: Uint8Array, crc32c: Crc32c): CheckpointInput {
+/**
+ * Decodes a partition's stored checkpoint. Throws the Trouble "partition-checkpoint-damaged" if it is malformed. A producer is decoded when
+ * an iteration reaches it, so `bytes` must not change until then.
+ */
+export function* decodeCheckpoint(bytes: Uint8Array, crc32c: Crc32c): Steps<PartitionCheckpoint> {
   if (bytes.length < HEADER_BYTES + CRC_BYTES) throw damaged(`only ${bytes.length} bytes`);
   const view = viewOf(bytes);
   if (view.getUint32(0) !== MAGIC) throw damaged("another magic number");
@@ -162,7 +197,7 @@ export function viewCheckpoint(bytes: Uint8Array, crc32c: Crc32c): CheckpointInp
     throw damaged(`format version ${version}, this broker reads ${PLAIN_VERSION} to ${TRANSACTIONS_VERSION}`);
   }
   const end = bytes.length - CRC_BYTES;
-  if (crc32c(bytes, 0, end) !== view.getUint32(end)) throw damaged("checksum mismatch");
+  if ((yield* checksumInSteps(crc32c, bytes, 0, end)) !== view.getUint32(end)) throw damaged("checksum mismatch");
   const isPlain = version === PLAIN_VERSION;
   let at = isPlain ? HEADER_BYTES : HEADER_BYTES + 4;
   const leaderEpochs: LeaderEpochStart[] = [];
@@ -180,17 +215,10 @@ export function viewCheckpoint(bytes: Uint8Array, crc32c: Crc32c): CheckpointInp
       for (let start = producersAt; start < producersEnd; start = skipProducer(start)) yield decodeProducer(view, start, isPlain);
     },
   };
-  const aborted: AbortedTransaction[] = [];
-  for (let left = isPlain ? 0 : view.getUint32(HEADER_BYTES); left > 0; left--) {
-    aborted.push({
-      producerId: readInt64(view, at),
-      firstOffset: readInt64(view, at + 8),
-      lastOffset: readInt64(view, at + 16),
-      lastStableOffset: readInt64(view, at + 24),
-    });
-    at += ABORTED_BYTES;
-  }
-  if (at !== end) throw damaged(`${end - at} bytes too many`);
+  const abortedBytes = isPlain ? 0 : view.getUint32(HEADER_BYTES) * ABORTED_BYTES;
+  if (at + abortedBytes !== end) throw damaged(`its counts need ${at + abortedBytes} bytes before the checksum, and it has ${end}`);
+  const aborted = new AbortedTransactions();
+  if (abortedBytes > 0) yield* decodeAborted(bytes.subarray(at, end), aborted);
   return { endOffset: readInt64(view, 8), leaderEpochs, producers, aborted };
 }
 

@@ -14,22 +14,20 @@ import { NO_OFFSET, type ProducerSnapshot } from "./producer-state.ts";
  */
 export function cutCheckpoint(checkpoint: PartitionCheckpoint, endOffset: number): PartitionCheckpoint {
   if (checkpoint.endOffset <= endOffset) return checkpoint;
-  const known = new Map(checkpoint.producers.map((producer) => [producer.producerId, producer]));
+  const known = new Map(Array.from(checkpoint.producers, (producer) => [producer.producerId, producer]));
   const open = new Map<number, ProducerSnapshot>();
   const reopen = (producerId: number, transactionFirstOffset: number): void => {
     const { epoch = 0, lastUsedMs = 0, lastTimestampMs = -1 } = known.get(producerId) ?? {};
     open.set(producerId, { producerId, epoch, coordinatorEpoch: -1, transactionFirstOffset, lastUsedMs, lastTimestampMs, batches: [] });
   };
-  for (const { producerId, transactionFirstOffset: first } of checkpoint.producers) {
+  for (const { producerId, transactionFirstOffset: first } of known.values()) {
     if (first !== NO_OFFSET && first < endOffset) reopen(producerId, first);
   }
-  for (const { producerId, firstOffset, lastOffset } of checkpoint.aborted) {
-    if (firstOffset < endOffset && lastOffset >= endOffset) reopen(producerId, firstOffset);
-  }
+  for (const { producerId, firstOffset } of checkpoint.aborted.list(endOffset, endOffset)) reopen(producerId, firstOffset);
   return {
     endOffset,
     leaderEpochs: checkpoint.leaderEpochs.filter(({ startOffset }) => startOffset < endOffset),
     producers: [...open.values()],
-    aborted: checkpoint.aborted.filter(({ lastOffset }) => lastOffset < endOffset),
+    aborted: checkpoint.aborted.copy(endOffset),
   };
 }

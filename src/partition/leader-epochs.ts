@@ -3,6 +3,7 @@
  * OffsetForLeaderEpoch, the divergence check of Fetch and the epoch of an offset for ListOffsets.
  */
 import { assert } from "../base/assert.ts";
+import type { Tally } from "./state-tallies.ts";
 
 export interface LeaderEpochStart {
   readonly epoch: number;
@@ -14,8 +15,23 @@ export interface EpochEnd {
   readonly endOffset: number;
 }
 
+/** The memory of an entry, with its place in the list. */
+const ENTRY_BYTES = 48;
+
 export class LeaderEpochs {
   #entries: LeaderEpochStart[] = [];
+  #tally: Tally | undefined;
+
+  /** Counts the entries in `tally` from now on, and no longer in the previous one. */
+  countIn(tally: Tally | undefined): void {
+    this.#count(-this.#entries.length);
+    this.#tally = tally;
+    this.#count(this.#entries.length);
+  }
+
+  #count(entries: number): void {
+    this.#tally?.add(entries, entries * ENTRY_BYTES);
+  }
 
   get entries(): readonly LeaderEpochStart[] {
     return this.#entries;
@@ -32,8 +48,9 @@ export class LeaderEpochs {
       assert(epoch >= last.epoch, `leader epoch fell from ${last.epoch} to ${epoch}`);
       if (epoch === last.epoch) return;
       assert(startOffset >= last.startOffset, `leader epoch ${epoch} begins at ${startOffset}, below epoch ${last.epoch}`);
-      if (last.startOffset === startOffset) this.#entries.pop();
     }
+    if (last?.startOffset === startOffset) this.#entries.pop();
+    else this.#count(1);
     this.#entries.push({ epoch, startOffset });
   }
 
@@ -50,6 +67,7 @@ export class LeaderEpochs {
     const containing = this.#entries[first];
     if (containing === undefined) return;
     this.#entries = [{ epoch: containing.epoch, startOffset: logStartOffset }, ...this.#entries.slice(first + 1)];
+    this.#count(-first);
   }
 
   epochOf(offset: number): number | undefined {

@@ -1,6 +1,8 @@
 /** What a `PartitionLog` is constructed with. */
 import type { Crc32c } from "../base/crc32c.ts";
 import type { Flows } from "./flows.ts";
+import type { ProducerMemory } from "./producers/producer-table.ts";
+import type { StateTallies } from "./state-tallies.ts";
 
 export interface PartitionLogOptions {
   readonly topicId: string;
@@ -21,4 +23,9 @@ export interface PartitionLogOptions {
   /** Returns whether the partition is compacted. The default is false. */
   readonly isCompacted?: () => boolean;
   readonly onFailedRead?: (offset: number) => void;
+}
+
+/** Where a broker counts the state of the logs that it serves. */
+export interface PartitionMemory extends ProducerMemory {
+  readonly tallies: StateTallies;
 }

@@ -20,23 +20,23 @@ import type { Trouble } from "../base/trouble.ts";
 import type { StateOwner } from "../flow/state/state-owners.ts";
 import { getInt64Number, viewOf } from "../protocol/big-endian.ts";
 import { BASE_TIMESTAMP_AT, CONTROL_BIT, TRANSACTIONAL_BIT } from "../protocol/record-batch.ts";
-import type { CheckpointSource, Readiness, ReadLimits, RecordsSlice, Reservation, Stream } from "../storage/types.ts";
+import type { CheckpointBytes, CheckpointSource, Readiness, ReadLimits, RecordsSlice, Reservation, Stream } from "../storage/types.ts";
 import { addToSequence, patchOffsetAndEpoch, type StoredBatch, toEntryTime } from "./batch/batch-layout.ts";
 import type { CheckedBatch } from "./batch/batch-validation.ts";
 import { chooseMarkerTime, makeMarker, readMarker } from "./batch/control-batch.ts";
-import { type CheckpointInput, checkpointBytesAtMost, encodeCheckpoint } from "./checkpoint-format.ts";
+import { checkpointBytesAtMost, encodeCheckpoint, type PartitionCheckpoint } from "./checkpoint-format.ts";
 import { CHECKPOINT_BATCHES, CheckpointSchedule } from "./checkpoint-schedule.ts";
 import type { CopiedBatch } from "./copies/copied-batch.ts";
 import { type CopyOutcome, LogCopy } from "./copies/log-copy.ts";
 import { Flow } from "./flows.ts";
 import { type EpochEnd, LeaderEpochs } from "./leader-epochs.ts";
 import { findGapEnd, isGapBatch, SKIPPED_OFFSETS } from "./offset-gap.ts";
-import type { PartitionLogOptions } from "./partition-log-options.ts";
+import type { PartitionLogOptions, PartitionMemory } from "./partition-log-options.ts";
 import { NO_OFFSET, NO_SEQUENCE, type ProducedBatch, type ProducerSnapshot, ProducerState } from "./producer-state.ts";
-import type { ProducerMemory } from "./producers/producer-table.ts";
+import type { AbortedTransaction, ReadonlyAborted } from "./producers/aborted-transactions.ts";
 import { Traffic } from "./traffic.ts";
 import type { MarkerLog, MarkerOutcome, OpenTransaction, TransactionMarker } from "./transaction-ports.ts";
-import { type AbortedTransaction, TransactionState } from "./transaction-state.ts";
+import { TransactionState } from "./transaction-state.ts";
 import { UnreleasedBatches } from "./unreleased-batches.ts";
 import { NO_GUARD, type VerificationStart, Verifications } from "./verification.ts";
 import { WaiterList } from "./waiters/fetch-waiter.ts";
@@ -233,7 +233,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
    * If `replayStart` is after the checkpoint's end, the batches in between are not replayed, and their effect on producer state is unknown.
    * All producers are then forgotten, as in Kafka. The replay still finds open transactions that have records at or after `replayStart`.
    */
-  restoreCheckpoint(checkpoint: CheckpointInput, replayStart: number): void {
+  restoreCheckpoint(checkpoint: PartitionCheckpoint, replayStart: number): void {
     for (const { epoch, startOffset } of checkpoint.leaderEpochs) this.#epochs.assign(epoch, startOffset);
     this.#producers.noteGap(findGapEnd(checkpoint.leaderEpochs));
     if (replayStart > checkpoint.endOffset) return;
@@ -283,12 +283,12 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   }
 
   /**
-   * Makes the loaded log serve clients. The producer state is charged to `memory` until `close`.
+   * Makes the loaded log serve clients. Its state is charged to `memory` until `close`.
    * If the partition came from another broker, a new producer's first batch may still be at that broker. So until `guardEndMs`, the log
    * does not let the producer's later batches overtake it (`arrivals.ts`).
    */
-  startServing(guardEndMs: number, memory?: ProducerMemory): void {
-    this.#producers.chargeTo(memory);
+  startServing(guardEndMs: number, memory?: PartitionMemory): void {
+    this.#chargeTo(memory);
     // After a move, the log normally waits for unknown producers to retry their first batches. Do not wait if the log ends with offsets
     // that were skipped after a lost WAL. Those batches may have been acknowledged and then lost, so they would never be retried.
     const endsWithGap = this.logEndOffset > 0 && this.#producers.gapEndOffset === this.logEndOffset;
@@ -300,6 +300,13 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     if (this.#copy === undefined) this.#epochs.assign(this.leaderEpoch, this.logEndOffset);
     this.#epochs.trimTo(this.#logStartOffset);
     this.#isServing = true;
+  }
+
+  #chargeTo(memory: PartitionMemory | undefined): void {
+    this.#producers.chargeTo(memory);
+    this.#transactions.countIn(memory?.tallies.abortedTransactions);
+    this.#epochs.countIn(memory?.tallies.leaderEpochs);
+    this.#verifications.countIn(memory);
   }
 
   // --- appending ---
@@ -539,7 +546,12 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
 
   /** Lists the aborted transactions that may have records in [fromOffset, endOffset), for read_committed consumers. */
   listAborted(fromOffset: number, endOffset: number): readonly AbortedTransaction[] {
-    return this.#transactions.listAborted(fromOffset, endOffset);
+    return this.#transactions.aborted.list(fromOffset, endOffset);
+  }
+
+  /** All aborted transactions that the log remembers. There can be millions. Work that pauses needs a `copy`. */
+  get aborted(): ReadonlyAborted {
+    return this.#transactions.aborted;
   }
 
   listProducers(): ReturnType<ProducerState["copyEntries"]> {
@@ -648,7 +660,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   }
 
   close(): void {
-    this.#producers.chargeTo(undefined);
+    this.#chargeTo(undefined);
     this.#isServing = false;
     this.#wakeAll();
   }
@@ -657,11 +669,11 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     this.waiters.forEach((waiter) => void waiter.wake());
   }
 
-  takeCheckpoint(force: boolean): Uint8Array | undefined {
+  takeCheckpoint(force: boolean): CheckpointBytes | undefined {
     if (!this.#isServing) return undefined;
     const { entries: epochs } = this.#epochs;
     const { size, batchCount } = this.#producers;
-    const sizeBytes = checkpointBytesAtMost(epochs.length, size, batchCount, this.#transactions.aborted.length);
+    const sizeBytes = checkpointBytesAtMost(epochs.length, size, batchCount, this.#transactions.aborted.size);
     if (!this.#checkpoints.tryTake(sizeBytes, force)) return undefined;
     return this.encodeState();
   }
@@ -675,7 +687,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
    * Encodes the producer state, aborted transactions and leader epochs as a checkpoint at the log end. If the log has no storage stream,
    * the caller must pass `endOffset`.
    */
-  encodeState(endOffset = this.logEndOffset): Uint8Array {
+  encodeState(endOffset = this.logEndOffset): CheckpointBytes {
     if (this.#copy?.restoredState !== undefined) return encodeCheckpoint({ ...this.#copy.restoredState, endOffset }, this.#crc32c);
     const { entries: epochs } = this.#epochs;
     const { aborted } = this.#transactions;

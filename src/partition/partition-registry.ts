@@ -23,6 +23,7 @@ import { PartitionLog } from "./partition-log.ts";
 import type { ProducerSnapshot } from "./producer-state.ts";
 import { IdleProducers } from "./producers/idle-producers.ts";
 import type { RecordHold } from "./record-hold.ts";
+import { StateTallies } from "./state-tallies.ts";
 import { MARKER_BATCH_BYTES } from "./transaction-ports.ts";
 
 /** Why a partition cannot be served here. */
@@ -62,6 +63,7 @@ const HOLD_MS = 1_000;
 
 export class PartitionRegistry {
   readonly flows = new Flows();
+  readonly tallies = new StateTallies();
   readonly #options: PartitionRegistryOptions;
   /** The open logs, by topic id and then by partition. */
   readonly #logs = new Map<string, Map<number, PartitionLog>>();
@@ -115,7 +117,8 @@ export class PartitionRegistry {
       for (const stream of streams) this.#byStream.get(stream)?.onReleased();
     });
     const budget = options.clientState?.budgets.producers;
-    this.#producers = budget && new IdleProducers({ ...options, budget, listOpen: () => this.listOpen() }, this.#tasks);
+    this.#producers =
+      budget && new IdleProducers({ ...options, budget, tallies: this.tallies, listOpen: () => this.listOpen() }, this.#tasks);
   }
 
   /** `listener` runs when a log begins to serve. */

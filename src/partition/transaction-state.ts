@@ -8,23 +8,12 @@
  *   of last offset.
  * - An ended transaction holds back the last stable offset until its marker is durable, because a crash could undo its end.
  *
- * Aborted transactions are held in memory and in every checkpoint, at 32 bytes each (decision 0007). They are dropped when the log start
- * offset passes their marker, or when log compaction has removed their records.
+ * Aborted transactions are held in memory and in every checkpoint (decision 0007). They are dropped when the log start offset passes their
+ * marker, or when log compaction has removed their records.
  */
 import { assert } from "../base/assert.ts";
-import { findFirstIndex } from "../base/collections/lists.ts";
-
-export interface AbortedTransaction {
-  readonly producerId: number;
-  readonly firstOffset: number;
-  /** The offset of the transaction's abort marker. */
-  readonly lastOffset: number;
-  /**
-   * The partition's last stable offset after this transaction's abort marker has become durable. A fetch that ends at or below this offset
-   * contains no records of transactions that were aborted later.
-   */
-  readonly lastStableOffset: number;
-}
+import { AbortedTransactions, type ReadonlyAborted } from "./producers/aborted-transactions.ts";
+import type { Tally } from "./state-tallies.ts";
 
 interface EndedTransaction {
   readonly firstOffset: number;
@@ -40,7 +29,8 @@ export class TransactionState {
   #ended: EndedTransaction[] = [];
   /** The ended transactions whose marker is durable but possibly only in the WAL, in marker order. */
   readonly #notUploaded: EndedTransaction[] = [];
-  #aborted: AbortedTransaction[] = [];
+  #aborted = new AbortedTransactions();
+  #tally: Tally | undefined;
   /** The lowest first offset of the transactions that are open or lack a durable marker, or Infinity if there is none. */
   #firstUnstable = Number.POSITIVE_INFINITY;
 
@@ -48,7 +38,7 @@ export class TransactionState {
     return this.#open.size;
   }
 
-  get aborted(): readonly AbortedTransaction[] {
+  get aborted(): ReadonlyAborted {
     return this.#aborted;
   }
 
@@ -74,7 +64,9 @@ export class TransactionState {
     this.#ended.push({ firstOffset, markerOffset });
     if (!isAbort) return;
     const nextOpen = this.#open.keys().next().value;
-    this.#aborted.push({ producerId, firstOffset, lastOffset: markerOffset, lastStableOffset: nextOpen ?? markerOffset + 1 });
+    this.#count(-1);
+    this.#aborted.add({ producerId, firstOffset, lastOffset: markerOffset, lastStableOffset: nextOpen ?? markerOffset + 1 });
+    this.#count(1);
   }
 
   /**
@@ -103,44 +95,27 @@ export class TransactionState {
     if (kept !== 0) this.#notUploaded.splice(0, kept < 0 ? this.#notUploaded.length : kept);
   }
 
-  /** Aborted transactions that may have records in [fromOffset, endOffset), in order of their markers. */
-  listAborted(fromOffset: number, endOffset: number): AbortedTransaction[] {
-    const found: AbortedTransaction[] = [];
-    for (let index = findMarkerFrom(this.#aborted, fromOffset); index < this.#aborted.length; index++) {
-      const transaction = this.#aborted[index] as AbortedTransaction;
-      if (transaction.firstOffset < endOffset) found.push(transaction);
-      if (transaction.lastStableOffset >= endOffset) break;
-    }
-    return found;
-  }
-
   /** Drops the aborted transactions whose markers are below `offset`, because no aborted record is left there. */
   trimTo(offset: number): void {
-    const gone = findMarkerFrom(this.#aborted, offset);
-    if (gone > 0) this.#aborted = this.#aborted.slice(gone);
+    this.#count(-1);
+    this.#aborted.trimTo(offset);
+    this.#count(1);
   }
 
-  /** Restores the state of a checkpoint. `open` maps first offsets to producer ids, in any order. */
-  restore(open: readonly (readonly [firstOffset: number, producerId: number])[], aborted: readonly AbortedTransaction[]): void {
+  /** Restores the state of a checkpoint, before `countIn`. `open` maps first offsets to producer ids, in any order. */
+  restore(open: readonly (readonly [firstOffset: number, producerId: number])[], aborted: ReadonlyAborted): void {
     for (const [firstOffset, producerId] of [...open].sort((a, b) => a[0] - b[0])) this.begin(producerId, firstOffset);
-    this.#aborted = [...aborted];
+    this.#aborted = aborted.copy();
   }
-}
 
-/** Index of the first transaction whose marker lies at or above `offset`. They are in order of their markers. */
-export function findMarkerFrom(aborted: readonly AbortedTransaction[], offset: number): number {
-  return findFirstIndex(0, aborted.length, (index) => aborted[index]!.lastOffset >= offset);
-}
+  /** Counts the aborted transactions in `tally` from now on, and no longer in the previous one. */
+  countIn(tally: Tally | undefined): void {
+    this.#count(-1);
+    this.#tally = tally;
+    this.#count(1);
+  }
 
-/**
- * Returns a test for whether a batch belongs to an aborted transaction. A producer's transactions do not overlap, so at most one of them
- * covers an offset.
- */
-export function makeAbortedSearch(aborted: readonly AbortedTransaction[]): (batch: { producerId: number; baseOffset: number }) => boolean {
-  const byProducer = Map.groupBy(aborted, ({ producerId }) => producerId);
-  return ({ producerId, baseOffset }) => {
-    const own = byProducer.get(producerId);
-    const next = own?.[findMarkerFrom(own, baseOffset)];
-    return next !== undefined && next.firstOffset <= baseOffset;
-  };
+  #count(sign: number): void {
+    this.#tally?.add(sign * this.#aborted.size, sign * this.#aborted.memoryBytes);
+  }
 }

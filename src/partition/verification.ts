@@ -7,6 +7,7 @@
  * Neighbours: `partition-log.ts` holds this state. `api/handlers/00-produce.ts` and the group coordinator ask the transaction coordinator
  * (`transaction-ports.ts`).
  */
+import type { PartitionMemory } from "./partition-log-options.ts";
 
 /** The value for "no verification guard". The transaction was already open, or the coordinator was not asked. */
 export const NO_GUARD = 0;
@@ -17,6 +18,14 @@ export const NO_GUARD = 0;
  */
 export const MAX_VERIFICATIONS = 3;
 
+/**
+ * A verification is dropped after this many minutes without a request of its producer. Otherwise each transaction that the coordinator
+ * rejects would leave one for `producer.id.expiration.ms`. By default, a transaction may take at most 15 minutes.
+ */
+const IDLE_MINUTES = 20;
+/** The memory of a verification, with its place in the map. */
+const VERIFICATION_BYTES = 128;
+
 export interface Verification {
   guard: number;
   readonly startedMs: number;
@@ -25,11 +34,25 @@ export interface Verification {
   epoch: number;
   /** The lowest sequence number that is being verified and is not appended yet. A higher one may not overtake it. */
   lowestSequence: number;
+  /** The `minute` of the producer's newest request. Unlike the wall clock, that counter cannot jump. */
+  usedMinute: number;
 }
 
 export class Verifications {
   readonly #byProducer = new Map<number, Verification>();
   #lastGuard = NO_GUARD;
+  #memory: PartitionMemory | undefined;
+
+  /** Counts the verifications in the tally of `memory` from now on, and no longer in the previous one. */
+  countIn(memory: PartitionMemory | undefined): void {
+    this.#count(-this.#byProducer.size);
+    this.#memory = memory;
+    this.#count(this.#byProducer.size);
+  }
+
+  #count(items: number): void {
+    this.#memory?.tallies.verifications.add(items, items * VERIFICATION_BYTES);
+  }
 
   get(producerId: number): Verification | undefined {
     return this.#byProducer.size === 0 ? undefined : this.#byProducer.get(producerId);
@@ -38,7 +61,9 @@ export class Verifications {
   /** Begins a verification, or joins the one under way. (ProducerStateManager.maybeCreateVerificationStateEntry.) */
   start(producerId: number, epoch: number, sequence: number, supportsEpochBump: boolean, nowMs: number): Verification {
     const known = this.#byProducer.get(producerId);
+    const usedMinute = this.#memory?.minute ?? 0;
     if (known !== undefined) {
+      known.usedMinute = usedMinute;
       if (epoch === known.epoch && sequence < known.lowestSequence) known.lowestSequence = sequence;
       if (epoch > known.epoch) {
         known.epoch = epoch;
@@ -47,8 +72,9 @@ export class Verifications {
       return known;
     }
     this.#lastGuard += 1;
-    const started = { guard: this.#lastGuard, startedMs: nowMs, supportsEpochBump, epoch, lowestSequence: sequence };
+    const started = { guard: this.#lastGuard, startedMs: nowMs, supportsEpochBump, epoch, lowestSequence: sequence, usedMinute };
     this.#byProducer.set(producerId, started);
+    this.#count(1);
     return started;
   }
 
@@ -64,18 +90,19 @@ export class Verifications {
     if (known.supportsEpochBump && known.epoch === epoch) {
       this.#lastGuard += 1;
       known.guard = this.#lastGuard;
-    } else this.#byProducer.delete(producerId);
+    } else this.clear(producerId);
   }
 
   /** Ends the verification, because a batch of the transaction has been appended. */
   clear(producerId: number): void {
-    if (this.#byProducer.size > 0) this.#byProducer.delete(producerId);
+    if (this.#byProducer.size > 0 && this.#byProducer.delete(producerId)) this.#count(-1);
   }
 
-  /** Removes the verifications that no append has followed within `expirationMs`. */
+  /** Removes the verifications that no append has followed within `expirationMs`, and those that their producers have abandoned. */
   expire(nowMs: number, expirationMs: number): void {
-    for (const [producerId, { startedMs }] of this.#byProducer) {
-      if (nowMs - startedMs >= expirationMs) this.#byProducer.delete(producerId);
+    const minute = this.#memory?.minute ?? 0;
+    for (const [producerId, { startedMs, usedMinute }] of this.#byProducer) {
+      if (nowMs - startedMs >= expirationMs || minute - usedMinute > IDLE_MINUTES) this.clear(producerId);
     }
   }
 }

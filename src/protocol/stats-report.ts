@@ -115,6 +115,8 @@ export interface ClientStateFields {
   readonly application?:
     | { readonly principal: string; readonly clientId: string; readonly host: string; readonly items: number; readonly isRejected: boolean }
     | undefined;
+  /** The topic that has the most, if the state belongs to partitions. Brokers before version 0.6.0 do not send it. */
+  readonly topic?: { readonly name: string; readonly items: number } | undefined;
 }
 
 export interface VitalFields {

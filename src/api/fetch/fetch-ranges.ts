@@ -7,7 +7,7 @@
  * records. It never refers to a page, which is an object that lists old ranges.
  */
 import type { PartitionLog } from "../../partition/partition-log.ts";
-import type { AbortedTransaction } from "../../partition/transaction-state.ts";
+import type { AbortedTransaction } from "../../partition/producers/aborted-transactions.ts";
 import type { CommittedRange, CommittedRangesPort } from "../../storage/ports.ts";
 import { findCachedRange, prefetchPages } from "../../storage/stream/paged-ranges.ts";
 import type { ReadLimits } from "../../storage/types.ts";
@@ -49,14 +49,12 @@ export function nameRanges(
   } while (endOffset < limits.endOffset && sizeBytes < limits.maxBytes && ranges.length < RANGES_MAX);
   if (ranges.length === 0) return undefined;
   if (endOffset < limits.endOffset) prefetchPages(committed, log, endOffset);
-  const aborted = isReadCommitted ? log.listAborted(fromOffset, endOffset) : [];
   // If more than ABORTED_MAX aborted transactions begin in these records, end the result where the first excess transaction begins. That
   // offset is always a batch boundary.
-  const borders = aborted.map(({ firstOffset }) => firstOffset).filter((offset) => offset > fromOffset);
-  endOffset = borders.sort((left, right) => left - right)[ABORTED_MAX] ?? endOffset;
+  if (isReadCommitted) endOffset = log.aborted.findEndOf(ABORTED_MAX, fromOffset, endOffset);
   return {
     named: { ...limits, endOffset, fromOffset, ranges },
     sizeBytes: Math.max(1, Math.min(Math.ceil(sizeBytes), limits.maxBytes)),
-    aborted: aborted.filter(({ firstOffset }) => firstOffset < endOffset),
+    aborted: isReadCommitted ? log.listAborted(fromOffset, endOffset) : [],
   };
 }

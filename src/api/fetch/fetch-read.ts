@@ -15,7 +15,7 @@ import { forEachAtOnce } from "../../base/collections/lists.ts";
 import { messageOf } from "../../base/trouble.ts";
 import type { ImageView, TopicView } from "../../metadata/cluster-metadata.ts";
 import { PartitionLog } from "../../partition/partition-log.ts";
-import type { AbortedTransaction } from "../../partition/transaction-state.ts";
+import type { AbortedTransaction } from "../../partition/producers/aborted-transactions.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { MAX_PENDING_ENTRIES } from "../../protocol/lists/write-lists.ts";
 import { ZERO_UUID } from "../../protocol/reader.ts";

@@ -6,8 +6,10 @@
  * if a broker has lost batches that were not durable yet.
  */
 import { groupBySize } from "../../base/collections/lists.ts";
+import { joinInSteps } from "../../base/pieced-bytes.ts";
 import { renderBytes } from "../../base/text/render-bytes.ts";
 import { nonRetryable } from "../../base/trouble.ts";
+import { finishSteps } from "../../base/work/steps.ts";
 import type { RangeEntry } from "../../metadata/range-run.ts";
 import { findPurgedEnd } from "../../metadata/uncleaned.ts";
 import { readStoredBatch } from "../../partition/batch/batch-layout.ts";
@@ -169,7 +171,7 @@ async function tryCopy(
     const { log } = states[partition]!;
     log.forgetAborted(Math.max(logStartOffset, findPurgedEnd(topic.partitions[partition]!)));
     log.leaveSource();
-    return { partition, fromOffset: logStartOffset, endOffset, bytes: log.encodeState(endOffset) };
+    return { partition, fromOffset: logStartOffset, endOffset, bytes: finishSteps(joinInSteps(log.encodeState(endOffset))) };
   });
   return (await isTaken("append", rests)) && isTaken("checkpoint", checkpoints);
 }

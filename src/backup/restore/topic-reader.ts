@@ -1,5 +1,6 @@
 /** Reads the batches and checkpoints of one topic from a backup point. Of an object it reads only the index and that topic's blocks. */
 import { Trouble } from "../../base/trouble.ts";
+import { finishSteps } from "../../base/work/steps.ts";
 import { findSharedEnd, findSourceId } from "../../metadata/edits/topic-fork.ts";
 import type { TopicState } from "../../metadata/entities.ts";
 import { cutMembers } from "../../metadata/pages/page-members.ts";
@@ -79,7 +80,7 @@ export async function readCheckpoint(source: TopicSource, partition: number): Pr
     if (bytes === undefined || world.crc32c(bytes, 0, bytes.length) === place?.crc) return bytes;
     throw segmentDamaged(object.key, `the checkpoint of ${topic.name}-${partition}`, "wrong CRC32C");
   });
-  return cutCheckpoint(decodeCheckpoint(stored, world.crc32c), findSharedEnd(topic, partition, object));
+  return cutCheckpoint(finishSteps(decodeCheckpoint(stored, world.crc32c)), findSharedEnd(topic, partition, object));
 }
 
 /**

@@ -7,6 +7,7 @@
  */
 import type { AuditedCluster } from "../../audit/audited-cluster.ts";
 import { forEachAtOnce } from "../../base/collections/lists.ts";
+import { runSteps } from "../../base/work/steps.ts";
 import type { TopicPartition } from "../../coordinator/topic-partition.ts";
 import { HiddenCause } from "../../metadata/cluster-metadata.ts";
 import { findSharedEnd, findSourceId } from "../../metadata/edits/topic-fork.ts";
@@ -131,7 +132,8 @@ export class RemovedMarkers {
     // A missing or damaged checkpoint of producer state cannot prove that a commit marker existed. The backup then reports the transaction
     // as partial, unless the marker is found elsewhere.
     if (bytes === undefined || crc32c(bytes, 0, bytes.length) !== stored?.crc) return;
-    for (const { producerId, transactionFirstOffset, lastTimestampMs } of decodeCheckpoint(bytes, crc32c).producers)
+    const { producers } = await runSteps(this.#world.clock, "a backup", decodeCheckpoint(bytes, crc32c));
+    for (const { producerId, transactionFirstOffset, lastTimestampMs } of producers)
       if (transactionFirstOffset === NO_OFFSET) tracker.noteLastMarker(place, producerId, lastTimestampMs);
   }
 

@@ -22,6 +22,8 @@ const OUTLOOKS: Readonly<Record<string, string>> = {
     "At the limit, an application that keeps adding them fetches without a session. Close unused consumers, or give the broker more memory.",
   share_sessions:
     "At the limit, further members of share groups receive no records. Close unused consumers, or raise group.share.max.share.sessions.",
+  aborted_transactions:
+    "Nothing is rejected at the limit, but starts, stops and moves need ever more time and memory. Make the application abort less often, shorten the topic's retention, or give the broker more memory.",
   lag_series: "Above the limit, groups without members have no lag metrics. Delete the groups that are no longer used.",
 };
 const MEMORY_OUTLOOK =
@@ -41,7 +43,7 @@ export function judgeClientState(broker: number, kinds: readonly ClientStateFiel
   const isTotalExplained = full.some(({ kind, limitBytes }) => kind !== "total" && limitBytes !== undefined);
   const isTotalFull = kinds.some((each) => each.kind === "total" && getShare(each) >= 1);
   return full.flatMap((usage): StateAttention[] => {
-    const { kind, items, bytes = 0, limitItems, limitBytes, application } = usage;
+    const { kind, items, bytes = 0, limitItems, limitBytes, application, topic } = usage;
     const remedy = limitBytes === undefined ? OUTLOOKS[kind] : MEMORY_OUTLOOK;
     if (remedy === undefined || (kind === "total" && isTotalExplained)) return [];
     // A broker's list of known client applications is often nearly full, which is harmless. So it is reported only if the broker names one
@@ -49,7 +51,8 @@ export function judgeClientState(broker: number, kinds: readonly ClientStateFiel
     if (kind === "applications" && application === undefined) return [];
     const limit = limitBytes === undefined ? `and its limit is ${limitItems}` : `in ${renderBytes(bytes)} of ${renderBytes(limitBytes)}`;
     const shared = getShare(usage) < NEARLY_FULL_SHARE ? " All kinds of client state together have reached their limit." : "";
-    const message = `Broker ${broker} has ${items} ${getStateNoun(kind)}, ${limit}.${shared}${describe(application)}`;
+    const place = topic === undefined ? "" : ` The topic ${topic.name} has ${topic.items} of them.`;
+    const message = `Broker ${broker} has ${items} ${getStateNoun(kind)}, ${limit}.${shared}${describe(application)}${place}`;
     // The severity is "warning" only if the broker is at the limit and rejects clients, because below the limit nobody is harmed. A steady
     // rate of new producers can keep a broker just below it.
     const isRationed = getShare(usage) >= 1 || application?.isRejected === true || (limitBytes !== undefined && isTotalFull);

@@ -5,13 +5,15 @@
 import { assert } from "../../base/assert.ts";
 import type { JobKind } from "../../base/jobs.ts";
 import { TimeSlices } from "../../base/time-slices.ts";
+import { finishSteps } from "../../base/work/steps.ts";
 import type { KeyTables } from "../../native/addon.ts";
 import { readStoredBatch, type StoredBatch, toEntryTime } from "../../partition/batch/batch-layout.ts";
 import { readMarker } from "../../partition/batch/control-batch.ts";
 import { NO_TIMESTAMP } from "../../partition/batch/empty-batch.ts";
 import type { Compress, Decompress } from "../../partition/batch/record-content.ts";
 import { getWalkPosition, nextRecord, startWalk } from "../../partition/batch/record-walk.ts";
-import { type AbortedTransaction, makeAbortedSearch } from "../../partition/transaction-state.ts";
+import { decodeAborted } from "../../partition/checkpoint-format.ts";
+import { AbortedTransactions } from "../../partition/producers/aborted-transactions.ts";
 import { getInt64Number, viewOf } from "../../protocol/big-endian.ts";
 import { CONTROL_BIT, MAX_TIMESTAMP_AT, TRANSACTIONAL_BIT } from "../../protocol/record-batch.ts";
 import { type BatchRules, type NewBatch, type RewriteInput, RewriteJob, type RewriteTools } from "../../storage/compaction/rewrite-job.ts";
@@ -42,7 +44,6 @@ export interface BatchPlan {
   readonly stateEnd: number;
   /** All transactions with records in the compacted ranges have ended by this offset: their commit or abort markers lie below it. */
   readonly decidedEnd: number;
-  readonly aborted: readonly AbortedTransaction[];
   /**
    * Transactions that were aborted below this offset are no longer listed in Fetch responses, by this leader or any later one. So
    * compaction may remove their abort markers.
@@ -73,7 +74,7 @@ export interface CompactionCounts {
 
 /**
  * One run of log compaction, as a background job. The caller invokes its methods in this order:
- * 1. `prepare` faults in the memory of the map from keys to their newest offsets.
+ * 1. `prepare` faults in the memory of the map from keys to their newest offsets. `addAborted` passes the aborted transactions.
  * 2. `scan` fills that map from the records that are not compacted yet (the first pass). `endFirstPass` ends it.
  * 3. The methods of `RewriteJob` copy the log without its superseded records (the second pass).
  * 4. `count` returns statistics.
@@ -82,7 +83,8 @@ export class CompactionJob extends RewriteJob {
   readonly #plan: BatchPlan;
   readonly #tools: CompactionTools;
   readonly #map: KeyMap;
-  readonly #isAborted: BatchCompactionOptions["isAborted"];
+  readonly #aborted = new AbortedTransactions();
+  readonly #isAborted = this.#aborted.makeSearch();
   /** The ids of the producers with an open transaction, as of the last batch that compaction's first pass has read. */
   readonly #open = new Set<number>();
   /**
@@ -98,11 +100,15 @@ export class CompactionJob extends RewriteJob {
     this.#plan = input;
     this.#tools = tools;
     this.#map = new KeyMap(input.mapBytes, input.endOffset - input.compactedEnd, input.secret, tools.keyTables);
-    this.#isAborted = makeAbortedSearch(input.aborted);
   }
 
   prepare(): Promise<void> {
     return this.#map.prepare(new TimeSlices(this.#tools.clock, "log compaction"));
+  }
+
+  /** Adds a piece of `encodeAborted`. They are not part of the job's input, because copying millions at once would block the event loop. */
+  addAborted(piece: Uint8Array): void {
+    finishSteps(decodeAborted(piece, this.#aborted));
   }
 
   protected visit(bytes: Uint8Array): boolean {

@@ -477,11 +477,8 @@ export class Compaction {
       assert(endOffset <= limit, "log compaction stays below undecided transactions and the tail", endOffset, limit);
       assert(endOffset <= heldFrom, "log compaction keeps what a table holds", endOffset, heldFrom);
     }
-    const aborted = log.listAborted(0, limit);
-    assert(
-      (aborted[0]?.lastOffset ?? Number.POSITIVE_INFINITY) >= log.purgedEndOffset,
-      "a marker goes only when no reader is told of its transaction",
-    );
+    const aborted = log.aborted.copy();
+    assert(aborted.firstMarkerOffset >= log.purgedEndOffset, "a marker goes only when no reader is told of its transaction");
     return {
       stream,
       ranges: compactable,

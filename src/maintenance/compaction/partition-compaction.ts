@@ -15,6 +15,8 @@
  */
 import type { Jobs } from "../../base/jobs.ts";
 import type { Random } from "../../base/random.ts";
+import { encodeAborted } from "../../partition/checkpoint-format.ts";
+import type { ReadonlyAborted } from "../../partition/producers/aborted-transactions.ts";
 import type { RewriteResult, RewriteRules, Rewriter } from "../../storage/compaction/rewriter.ts";
 import type { RangeLimits } from "../../storage/merge/merge-plan.ts";
 import type { CommittedRange } from "../../storage/ports.ts";
@@ -37,6 +39,8 @@ export interface CompactionPlan extends BatchPlan, Pick<RewriteRules, "keepsUnch
    * in index objects in the bucket (pages), and those have already been read.
    */
   readonly ranges: readonly CommittedRange[];
+  /** The partition's aborted transactions. The list does not change during the run. */
+  readonly aborted: ReadonlyAborted;
   readonly policy: string | undefined;
   /** The limits on the size and time span of each new offset range. They are needed because retention deletes a range only as a whole. */
   readonly limits: RangeLimits;
@@ -60,6 +64,7 @@ export async function compactPartition(
   const job = jobs.start(COMPACTION_JOB, { ...toBatchPlan(plan), stream, zstdLevel: rewriter.zstdLevel, secret });
   try {
     await job.step("prepare", undefined);
+    for (const piece of encodeAborted(plan.aborted)) await job.step("addAborted", piece, signal);
     const dirty = plan.ranges.filter(({ endOffset }) => endOffset > compactedEnd);
     if (plan.endOffset > compactedEnd) await rewriter.scan(stream, dirty, job, signal);
     const { endOffset, forkLimit } = await job.step("endFirstPass", undefined);
@@ -77,9 +82,8 @@ export async function compactPartition(
  * thread.
  */
 function toBatchPlan(plan: BatchPlan): BatchPlan {
-  const { compactedEnd, endOffset, keptOffset, stateEnd, decidedEnd, aborted, purgedEnd, deleteRetentionMs, nowMs, latestMs, mapBytes } =
-    plan;
-  return { compactedEnd, endOffset, keptOffset, stateEnd, decidedEnd, aborted, purgedEnd, deleteRetentionMs, nowMs, latestMs, mapBytes };
+  const { compactedEnd, endOffset, keptOffset, stateEnd, decidedEnd, purgedEnd, deleteRetentionMs, nowMs, latestMs, mapBytes } = plan;
+  return { compactedEnd, endOffset, keptOffset, stateEnd, decidedEnd, purgedEnd, deleteRetentionMs, nowMs, latestMs, mapBytes };
 }
 
 /**

@@ -8,7 +8,10 @@
  * offset. That is safe, because every release opens a partition by the offset that is stored inside the checkpoint. The partition's next
  * upload writes an ordinary checkpoint.
  */
+import type { Clock } from "../../base/clock.ts";
+import { joinInSteps } from "../../base/pieced-bytes.ts";
 import { ignoreTrouble } from "../../base/trouble.ts";
+import { runSteps } from "../../base/work/steps.ts";
 import { PartitionLog } from "../../partition/partition-log.ts";
 import type { PartitionRegistry } from "../../partition/partition-registry.ts";
 import type { Merger, RestatedCheckpoint } from "../../storage/merge/merger.ts";
@@ -17,6 +20,7 @@ import { type StreamId, type StreamKey, streamKey } from "../../storage/types.ts
 
 export interface RestatingOptions {
   readonly partitions: Pick<PartitionRegistry, "open">;
+  readonly clock: Clock;
   readonly ranges: CommittedRangesPort;
   readonly merger: Pick<Merger, "restate" | "objectBytes">;
 }
@@ -63,7 +67,7 @@ export async function restateCheckpoints(
   return starts;
 }
 
-async function takeState(stream: StreamId, { partitions, ranges }: RestatingOptions): Promise<Restated | undefined> {
+async function takeState(stream: StreamId, { partitions, ranges, clock }: RestatingOptions): Promise<Restated | undefined> {
   // A partition that cannot be opened is skipped, so that it does not stop the others. The error is not logged here, because the
   // partition's clients receive it.
   const log = await partitions.open(stream.topicId, stream.partition).catch(ignoreTrouble);
@@ -71,5 +75,6 @@ async function takeState(stream: StreamId, { partitions, ranges }: RestatingOpti
   log.requireCheckpoint();
   const place = ranges.getCheckpoint(stream);
   if (place === undefined || log.logEndOffset !== ranges.getCommittedEnd(stream)) return undefined;
-  return { stream, place, bytes: log.encodeState(), logStartOffset: log.logStartOffset };
+  const { logStartOffset } = log;
+  return { stream, place, bytes: await runSteps(clock, "writing a checkpoint", joinInSteps(log.encodeState())), logStartOffset };
 }

@@ -12,7 +12,7 @@ import type { Reservation } from "../../storage/types.ts";
 import { patchOffsetAndEpoch, readStoredBatch, type StoredBatch } from "../batch/batch-layout.ts";
 import { makeMarker } from "../batch/control-batch.ts";
 import { type EmptyBatch, MAX_EMPTY_OFFSETS, makeEmptyBatch, NO_TIMESTAMP } from "../batch/empty-batch.ts";
-import type { CheckpointInput } from "../checkpoint-format.ts";
+import type { PartitionCheckpoint } from "../checkpoint-format.ts";
 import type { EpochEnd, LeaderEpochs } from "../leader-epochs.ts";
 import type { OpenTransaction } from "../transaction-ports.ts";
 import { type CopiedBatch, type CopyRefusal, MAX_COPIED_OFFSET, refuseCopy, refuseOffset } from "./copied-batch.ts";
@@ -49,7 +49,7 @@ export class LogCopy {
    * The producer state and leader epochs from a backup. If it is set, the partition's checkpoints store it instead of the state that is
    * derived from the copied batches (`restored-log.ts`).
    */
-  restoredState: Omit<CheckpointInput, "endOffset"> | undefined;
+  restoredState: Omit<PartitionCheckpoint, "endOffset"> | undefined;
   readonly #log: CopiedLog;
   readonly #access: CopyAccess;
   /** The first leader epoch that belongs to this cluster and not to the source. */

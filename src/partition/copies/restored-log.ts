@@ -9,7 +9,9 @@
  */
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
+import { compareInSteps } from "../../base/pieced-bytes.ts";
 import { messageOf, nonRetryable, type Trouble } from "../../base/trouble.ts";
+import { runSteps } from "../../base/work/steps.ts";
 import type { Config } from "../../config/config.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
 import { BATCH_HEADER_BYTES } from "../../protocol/record-batch.ts";
@@ -40,6 +42,8 @@ export interface RestoredPart extends RestorePiece {
 /** The number of bytes after which the restore yields to other work. Each batch counts as at least `LEAST_BATCH_BYTES`. */
 const SHARE_BYTES = 1024 * 1024;
 const LEAST_BATCH_BYTES = 2_048;
+
+const RESTORING = "restoring a topic";
 
 const refuse = (message: string): Trouble => nonRetryable("restore-refused", message);
 
@@ -96,7 +100,8 @@ export async function storeCheckpoints(all: readonly RestoredPart[], step: Resto
   const parts = all.filter(({ log, endOffset }) => endOffset > 0 && log.logEndOffset >= endOffset);
   for (const part of parts) {
     const { log } = part;
-    log.copy!.restoredState = readState(part, step.crc32c);
+    const { copy } = log;
+    copy!.restoredState = await readState(part, step);
     // If the backup's checkpoint is already stored, no batch may be appended. A concurrent restore command may have reported success by
     // now. After a crash, an extra batch would be recovered from the WAL and uploaded without the backup's producer state.
     if (await isStored(part, step)) continue;
@@ -115,19 +120,24 @@ export async function storeCheckpoints(all: readonly RestoredPart[], step: Resto
   return parts.every(({ log, fromOffset }) => log.logStartOffset >= fromOffset);
 }
 
-async function isStored({ log, endOffset }: RestoredPart, { storage }: RestoreStep): Promise<boolean> {
+async function isStored({ log, endOffset }: RestoredPart, { storage, clock }: RestoreStep): Promise<boolean> {
   if (log.logEndOffset === endOffset) return false;
   const stored = await storage.readCheckpoint(log);
-  return log.isServing && stored !== undefined && Buffer.compare(stored, log.encodeState()) === 0;
+  if (!log.isServing || stored === undefined) return false;
+  const { logEndOffset } = log;
+  const isEqual = await runSteps(clock, RESTORING, compareInSteps(log.encodeState(), stored));
+  return isEqual && log.isServing && log.logEndOffset === logEndOffset;
 }
 
 /**
  * Decodes and validates the checkpoint from the backup. If its leader epochs were out of order, the restored partition could not be opened.
  */
-function readState({ log, bytes, endOffset }: RestoredPart, crc32c: Crc32c): PartitionCheckpoint {
+async function readState({ log, bytes, endOffset }: RestoredPart, { clock, crc32c }: RestoreStep): Promise<PartitionCheckpoint> {
   let state: PartitionCheckpoint;
   try {
-    state = decodeCheckpoint(bytes, crc32c);
+    const decoded = await runSteps(clock, RESTORING, decodeCheckpoint(bytes, crc32c));
+    // The state outlives the request that has `bytes`.
+    state = { ...decoded, producers: [...decoded.producers] };
   } catch (error) {
     throw refuse(messageOf(error));
   }

@@ -58,7 +58,7 @@ const ROUND_PAUSE_MS = 100;
  * for are opened first.
  */
 const BACKOFF: Backoff = { firstPauseMs: 1_500, maxPauseMs: 30_000, shares: [0.5, 1] };
-/** The estimated memory of an open log without its producer state, and of each producer or aborted transaction in it. */
+/** The estimated memory of an open log without its producer state, and of each producer in it. */
 export const LOG_BYTES = 6 * 1024;
 export const ENTRY_BYTES = 256;
 /** The memory limit for logs that are opened in the background. It is enough for about 5,000 partitions with a few producers each. */
@@ -225,7 +225,7 @@ export class BackgroundOpening {
 
   #charge(log: PartitionLog): void {
     if (this.#options.partitions.getOpen(log.topicId, log.partition) !== log) return;
-    const bytes = LOG_BYTES + ENTRY_BYTES * (log.producerCount + log.listAborted(0, log.logEndOffset).length);
+    const bytes = LOG_BYTES + ENTRY_BYTES * log.producerCount + log.aborted.memoryBytes;
     this.#release(log);
     this.#charged.set(streamKey(log), bytes);
     this.#freeBytes -= bytes;

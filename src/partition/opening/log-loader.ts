@@ -8,6 +8,7 @@ import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import { TimeSlices } from "../../base/time-slices.ts";
 import { keepTrouble, Trouble } from "../../base/trouble.ts";
+import { runSteps } from "../../base/work/steps.ts";
 import { TaskQueue } from "../../base/work/task-queue.ts";
 import type { Config } from "../../config/config.ts";
 import type { ClusterMetadata, PartitionView } from "../../metadata/cluster-metadata.ts";
@@ -16,7 +17,7 @@ import type { Storage } from "../../storage/storage.ts";
 import type { ReadLimits, RecordsSlice, Stream, StreamId } from "../../storage/types.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import { forEachHead, forEachHeader } from "../batch/stored-batches.ts";
-import { type CheckpointInput, decodeCheckpoint, viewCheckpoint } from "../checkpoint-format.ts";
+import { decodeCheckpoint, type PartitionCheckpoint } from "../checkpoint-format.ts";
 import type { Flows } from "../flows.ts";
 import { cutCheckpoint } from "../forking.ts";
 import { PartitionLog } from "../partition-log.ts";
@@ -113,7 +114,7 @@ export class LogLoader {
     try {
       const { bytes, forkedEnd } = await this.#readState(id);
       if (this.#loadingCount > OPENED_AT_ONCE) await new Promise<void>((resume) => this.#waiting.add(resume));
-      const checkpoint = bytes === undefined ? undefined : this.#decode(id, bytes, forkedEnd !== undefined);
+      const checkpoint = bytes === undefined ? undefined : await this.#decode(id, bytes, forkedEnd !== undefined);
       if (this.#lacksOwnCheckpoint(id, checkpoint?.endOffset ?? 0)) log.requireCheckpoint();
       const findFirstKept = (offset: number): number => ranges.findRange(id, offset)?.baseOffset ?? ranges.getCommittedEnd(id);
       const { replayStart, sourceStart } = findReplayStart(checkpoint, logStartOffset, findFirstKept);
@@ -145,9 +146,10 @@ export class LogLoader {
     }
   }
 
-  #decode(id: StreamId, bytes: Uint8Array, isOfSource: boolean): CheckpointInput {
-    const { crc32c } = this.#options;
-    return isOfSource ? cutCheckpoint(decodeCheckpoint(bytes, crc32c), this.#findSharedEnd(id)) : viewCheckpoint(bytes, crc32c);
+  async #decode(id: StreamId, bytes: Uint8Array, isOfSource: boolean): Promise<PartitionCheckpoint> {
+    const { clock, crc32c } = this.#options;
+    const sharedEnd = isOfSource ? this.#findSharedEnd(id) : Number.POSITIVE_INFINITY;
+    return cutCheckpoint(await runSteps(clock, OPENING, decodeCheckpoint(bytes, crc32c)), sharedEnd);
   }
 
   /**

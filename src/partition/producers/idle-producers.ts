@@ -14,8 +14,9 @@ import type { Config } from "../../config/config.ts";
 import type { StateBudget } from "../../flow/state/state-budget.ts";
 import { type StateOwner, UNKNOWN_OWNER } from "../../flow/state/state-owners.ts";
 import type { PartitionLog } from "../partition-log.ts";
+import type { PartitionMemory } from "../partition-log-options.ts";
 import { MAX_PRODUCERS_PER_PARTITION } from "../producer-state.ts";
-import type { ProducerMemory } from "./producer-table.ts";
+import type { StateTallies } from "../state-tallies.ts";
 
 /**
  * The minutes for which a producer's state is kept after its last write, so that retries are recognized. It is twice the longest default
@@ -56,17 +57,20 @@ export function getRetryMs(config: Pick<Config, "getNumber">): number {
 export interface IdleProducersOptions extends Pick<PeriodicOptions, "clock"> {
   readonly config: Pick<Config, "getNumber">;
   readonly budget: StateBudget;
+  readonly tallies: StateTallies;
   readonly listOpen: () => Iterable<Pick<PartitionLog, "producerCount" | "expireProducers" | "forgetIdleProducers">>;
 }
 
-export class IdleProducers implements ProducerMemory {
+export class IdleProducers implements PartitionMemory {
   readonly budget: StateBudget;
+  readonly tallies: StateTallies;
   minute = 0;
   readonly #options: IdleProducersOptions;
 
   constructor(options: IdleProducersOptions, tasks: PeriodicTasks) {
     this.#options = options;
     this.budget = options.budget;
+    this.tallies = options.tallies;
     tasks.every(
       () => options.config.getNumber("producer.id.expiration.check.interval.ms"),
       () => this.#expire(),

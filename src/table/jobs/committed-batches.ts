@@ -6,7 +6,7 @@ import type { Crc32c } from "../../base/crc32c.ts";
 import type { TimeSlices } from "../../base/time-slices.ts";
 import { readStoredBatch } from "../../partition/batch/batch-layout.ts";
 import { isLossBatch } from "../../partition/batch/empty-batch.ts";
-import { type AbortedTransaction, makeAbortedSearch } from "../../partition/transaction-state.ts";
+import { type AbortedTransaction, makeAbortedSearch } from "../../partition/producers/aborted-transactions.ts";
 import { getUint32, viewOf } from "../../protocol/big-endian.ts";
 import {
   BATCH_CRC_START,

@@ -18,9 +18,9 @@ import type { MetadataRecord } from "../../../src/metadata/records.ts";
 import { loadAddon } from "../../../src/native/load-addon.ts";
 import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
 import { ScopedStore } from "../../../src/objectstore/scoped-store.ts";
-import { encodeCheckpoint } from "../../../src/partition/checkpoint-format.ts";
 import { isPageKey, keyPrefixAt, mergedKey, pageKey } from "../../../src/storage/upload/object-keys.ts";
 import { type FakeS3, rangeOf, type SeenRequest } from "../../support/fake-s3.ts";
+import { encodePlain } from "../../unit/support/checkpoints.ts";
 import { RecordingLogger } from "../../unit/support/recording-telemetry.ts";
 import { SeededRandom } from "../../unit/support/seeded-random.ts";
 import { HollowObjects, type HollowRange, OBJECT_BYTES, RECORDS_PER_OBJECT } from "./hollow-object.ts";
@@ -131,7 +131,7 @@ export class Past {
     const range = this.#describe(number);
     const { endOffset, leaderEpoch } = range;
     const state = { endOffset, leaderEpochs: [{ epoch: leaderEpoch, startOffset: 0 }], producers: [], aborted: [] };
-    this.#made = { number, bytes: this.#hollow.make(range, { bytes: encodeCheckpoint(state, crc32c), endOffset }) };
+    this.#made = { number, bytes: this.#hollow.make(range, { bytes: encodePlain(state, crc32c), endOffset }) };
     return this.#made.bytes;
   }
 

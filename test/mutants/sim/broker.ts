@@ -109,7 +109,7 @@ export const BROKER_MUTANTS: readonly Mutant[] = [
     file: "src/partition/opening/log-loader.ts",
     find: "      if (checkpoint !== undefined) log.restoreCheckpoint(checkpoint, replayStart);",
     replace:
-      "      if (checkpoint !== undefined) log.restoreCheckpoint({ ...checkpoint, leaderEpochs: [], producers: [], aborted: [] }, replayStart);",
+      "      if (checkpoint !== undefined) log.restoreCheckpoint({ ...checkpoint, leaderEpochs: [], producers: [], aborted: checkpoint.aborted.copy(0) }, replayStart);",
   },
   {
     name: "window-cleared-on-recovery",

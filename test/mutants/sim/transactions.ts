@@ -68,7 +68,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
     harm: "which transactions were aborted is not brought back from the checkpoint",
     file: "src/partition/partition-log.ts",
     find: "    this.#transactions.restore(open, checkpoint.aborted);",
-    replace: "    this.#transactions.restore(open, []);",
+    replace: "    this.#transactions.restore(open, checkpoint.aborted.copy(0));",
   },
   {
     name: "open-transactions-not-restored",
@@ -92,9 +92,9 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
     name: "aborted-list-cut-short",
     scenario: "crowded",
     harm: "a reader is told of the first aborted transaction only",
-    file: "src/partition/transaction-state.ts",
-    find: "      if (transaction.lastStableOffset >= endOffset) break;",
-    replace: "      if (found.length > 0) break;",
+    file: "src/partition/producers/aborted-transactions.ts",
+    find: "      found.push(toTransaction(row));",
+    replace: "      if (found.length === 0) found.push(toTransaction(row));",
   },
   {
     name: "epoch-not-checked-on-produce",

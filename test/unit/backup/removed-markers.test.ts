@@ -5,13 +5,13 @@ import { LaterRanges } from "../../../src/backup/transactions/later-ranges.ts";
 import { TRANSACTIONS_TOPIC } from "../../../src/config/topics/topic-names.ts";
 import type { ClusterImage } from "../../../src/metadata/image.ts";
 import { makeMarker } from "../../../src/partition/batch/control-batch.ts";
-import { encodeCheckpoint } from "../../../src/partition/checkpoint-format.ts";
 import { NO_OFFSET } from "../../../src/partition/producer-state.ts";
 import { writeSegment } from "../../../src/storage/segment/segment-writer.ts";
 import { buildTransactionBatch, encodeTransaction } from "../../../src/transaction/transaction-records.ts";
 import { AuditedWorld } from "../audit/audited-world.ts";
 import { createTopic, DEADLINE_MS, startBroker } from "../controller/cluster-harness.ts";
 import { finishBlock } from "../storage/segment/segment-samples.ts";
+import { encodePlain } from "../support/checkpoints.ts";
 import { newProducerEntry } from "../support/producer-snapshots.ts";
 import { tableCrc32c as crc32c } from "../support/table-crc32c.ts";
 import { append, applyAll, makeFields } from "./commit-samples.ts";
@@ -58,7 +58,7 @@ test.each([
 
   const state = { transactionFirstOffset: isOpen ? 1 : NO_OFFSET, lastTimestampMs: isOpen ? commitMs + 1 : markerMs };
   const producers = [{ ...newProducerEntry(7, 0), coordinatorEpoch: 0, ...state }];
-  const checkpoint = { bytes: encodeCheckpoint({ endOffset: 2, leaderEpochs: [], producers, aborted: [] }, crc32c), endOffset: 2 };
+  const checkpoint = { bytes: encodePlain({ endOffset: 2, leaderEpochs: [], producers, aborted: [] }, crc32c), endOffset: 2 };
   const blocks = [finishBlock([{ baseOffset: 1, lastOffset: 1, maxTimestampMs: 0, length: 100 }], 0, true)];
   const [objectKey, bytes] = ["data/1-wal-1-0000000000000000", writeSegment([{ stream, blocks, checkpoint }], crc32c)];
   await base.store.put(objectKey, bytes);

@@ -1,8 +1,8 @@
 import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
-import { decodeCheckpoint, encodeCheckpoint } from "../../../src/partition/checkpoint-format.ts";
 import { ProducerState } from "../../../src/partition/producer-state.ts";
-import type { AbortedTransaction } from "../../../src/partition/transaction-state.ts";
+import type { AbortedTransaction } from "../../../src/partition/producers/aborted-transactions.ts";
+import { decodePlain, encodePlain } from "../support/checkpoints.ts";
 import { SeededRandom } from "../support/seeded-random.ts";
 import { tableCrc32c } from "../support/table-crc32c.ts";
 
@@ -23,7 +23,7 @@ function sample(): Uint8Array {
     { epoch: 0, startOffset: 0 },
     { epoch: 4, startOffset: 2 ** 32 + 1 },
   ];
-  return encodeCheckpoint({ endOffset: 2 ** 33 + 6, leaderEpochs: epochs, producers: producers.entries(), aborted: [] }, tableCrc32c);
+  return encodePlain({ endOffset: 2 ** 33 + 6, leaderEpochs: epochs, producers: producers.entries(), aborted: [] }, tableCrc32c);
 }
 
 /** Open and ended transactions, a producer known by its marker alone, and aborted ones. */
@@ -37,7 +37,7 @@ function transactionalSample(): Uint8Array {
     { producerId: 2 ** 40, firstOffset: 5, lastOffset: 2 ** 32 + 7, lastStableOffset: 2 ** 32 + 8 },
     { producerId: 9, firstOffset: 6, lastOffset: 2 ** 33 + 1, lastStableOffset: 2 ** 33 - 9 },
   ];
-  return encodeCheckpoint(
+  return encodePlain(
     { endOffset: 2 ** 33 + 2, leaderEpochs: [{ epoch: 1, startOffset: 3 }], producers: producers.entries(), aborted },
     tableCrc32c,
   );
@@ -52,7 +52,7 @@ describe("partition checkpoints", () => {
   test("the fixture of version 2, with transactions, is read for ever, and written so today", () => {
     const stored = new Uint8Array(readFileSync(TRANSACTIONAL_FIXTURE));
     expect(Buffer.from(transactionalSample()).equals(stored)).toBe(true);
-    const checkpoint = decodeCheckpoint(stored, tableCrc32c);
+    const checkpoint = decodePlain(stored, tableCrc32c);
     expect(checkpoint.producers[0]).toMatchObject({ producerId: 7, transactionFirstOffset: 2 ** 33 - 9, coordinatorEpoch: -1 });
     expect(checkpoint.producers[1]).toEqual({
       producerId: 2 ** 40,
@@ -69,7 +69,7 @@ describe("partition checkpoints", () => {
   test("the fixture of version 1 is read for ever, and written so today", () => {
     const stored = new Uint8Array(readFileSync(FIXTURE));
     expect(Buffer.from(sample()).equals(stored)).toBe(true);
-    const checkpoint = decodeCheckpoint(stored, tableCrc32c);
+    const checkpoint = decodePlain(stored, tableCrc32c);
     expect(checkpoint.endOffset).toBe(2 ** 33 + 6);
     expect(checkpoint.leaderEpochs[1]).toEqual({ epoch: 4, startOffset: 2 ** 32 + 1 });
     expect(checkpoint.producers[0]?.batches[1]).toEqual({
@@ -86,15 +86,15 @@ describe("partition checkpoints", () => {
     const newer = sample();
     newer[5] = 3;
     new DataView(newer.buffer).setUint32(newer.length - 4, tableCrc32c(newer, 0, newer.length - 4));
-    expect(() => decodeCheckpoint(newer, tableCrc32c)).toThrow("format version 3");
+    expect(() => decodePlain(newer, tableCrc32c)).toThrow("format version 3");
   });
 
   function expectNoDamagePasses(bytes: Uint8Array): void {
     for (let at = 0; at < bytes.length; at++) {
       const broken = bytes.slice();
       broken[at] = (broken[at] ?? 0) ^ (1 << (at % 8));
-      expect(() => decodeCheckpoint(broken, tableCrc32c)).toThrow("checkpoint cannot be read");
-      expect(() => decodeCheckpoint(bytes.slice(0, at), tableCrc32c)).toThrow("checkpoint cannot be read");
+      expect(() => decodePlain(broken, tableCrc32c)).toThrow("checkpoint cannot be read");
+      expect(() => decodePlain(bytes.slice(0, at), tableCrc32c)).toThrow("checkpoint cannot be read");
     }
   }
 
@@ -121,8 +121,8 @@ describe("partition checkpoints", () => {
         }
         for (let left = random.nextInt(20); left > 0; left--) aborted.push(randomAborted(random));
       }
-      const written = encodeCheckpoint({ endOffset: 1, leaderEpochs: [], producers: state.entries(), aborted }, tableCrc32c);
-      const decoded = decodeCheckpoint(written, tableCrc32c);
+      const written = encodePlain({ endOffset: 1, leaderEpochs: [], producers: state.entries(), aborted }, tableCrc32c);
+      const decoded = decodePlain(written, tableCrc32c);
       const restored = new ProducerState();
       for (const producer of decoded.producers) restored.restore(producer);
       expect([...restored.entries()]).toEqual([...state.entries()]);

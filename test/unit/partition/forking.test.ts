@@ -1,12 +1,13 @@
 /** What a fork takes over of its source's producers: nothing but which transactions were aborted. */
 
 import { expect, test } from "bun:test";
-import { encodeCheckpoint, type PartitionCheckpoint } from "../../../src/partition/checkpoint-format.ts";
+import type { PartitionCheckpoint } from "../../../src/partition/checkpoint-format.ts";
 import { cutCheckpoint } from "../../../src/partition/forking.ts";
 import { PartitionLog } from "../../../src/partition/partition-log.ts";
 import { TRANSACTIONAL_BIT } from "../../../src/protocol/record-batch.ts";
 import type { CheckpointPlace, CommittedRangesPort } from "../../../src/storage/ports.ts";
 import { ApiHarnessOver } from "../support/api-harness.ts";
+import { encodePlain, packAborted, unpackAborted } from "../support/checkpoints.ts";
 import { FakeMetadata } from "../support/fake-metadata.ts";
 import { FakeStorage } from "../support/fake-storage.ts";
 import { NO_PAGES } from "../support/no-pages.ts";
@@ -31,19 +32,23 @@ const LATER: PartitionCheckpoint = {
     { epoch: 4, startOffset: 50 },
   ],
   producers: [producer(1), producer(2, 30), producer(3, 60)],
-  aborted: [
+  aborted: packAborted([
     { producerId: 1, firstOffset: 5, lastOffset: 9, lastStableOffset: 10 },
     { producerId: 4, firstOffset: 40, lastOffset: 70, lastStableOffset: 30 },
     { producerId: 1, firstOffset: 80, lastOffset: 90, lastStableOffset: 30 },
-  ],
+  ]),
 };
 
 test("a checkpoint from behind the cut tells of what was before it", () => {
   expect(cutCheckpoint(LATER, 100)).toBe(LATER);
   const cut = cutCheckpoint(LATER, 50);
-  expect(cut).toMatchObject({ endOffset: 50, leaderEpochs: [{ epoch: 0 }], aborted: [{ firstOffset: 5 }] });
+  expect({ ...cut, aborted: unpackAborted(cut.aborted) }).toMatchObject({
+    endOffset: 50,
+    leaderEpochs: [{ epoch: 0 }],
+    aborted: [{ firstOffset: 5 }],
+  });
   // Open still, and aborted behind the cut.
-  expect(cut.producers.map(({ producerId, epoch, transactionFirstOffset }) => [producerId, epoch, transactionFirstOffset])).toEqual([
+  expect([...cut.producers].map(({ producerId, epoch, transactionFirstOffset }) => [producerId, epoch, transactionFirstOffset])).toEqual([
     [2, 3, 30],
     [4, 0, 40],
   ]);
@@ -79,7 +84,7 @@ function makeFork() {
   };
   storage.stored.set(`${topic.topicId}-0`, [at(0, 7n, false), at(1, 7n, false), at(2, 8n, true), at(3, 7n, false)]);
   const producers = [newProducerEntry(7, 3)];
-  storage.checkpoints.set(`${topic.topicId}-0`, encodeCheckpoint({ endOffset: 2, leaderEpochs: [], producers, aborted: [] }, tableCrc32c));
+  storage.checkpoints.set(`${topic.topicId}-0`, encodePlain({ endOffset: 2, leaderEpochs: [], producers, aborted: [] }, tableCrc32c));
   return { metadata, topic, storage, ranges };
 }
 

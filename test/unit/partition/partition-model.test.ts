@@ -6,6 +6,7 @@
  * that list, in the simplest way.
  */
 import { expect, test } from "bun:test";
+import { finishSteps } from "../../../src/base/work/steps.ts";
 import type { CheckedBatch } from "../../../src/partition/batch/batch-validation.ts";
 import { readMarker } from "../../../src/partition/batch/control-batch.ts";
 import { forEachBatch } from "../../../src/partition/batch/stored-batches.ts";
@@ -14,6 +15,7 @@ import { PartitionLog } from "../../../src/partition/partition-log.ts";
 import { viewOf } from "../../../src/protocol/big-endian.ts";
 import { CONTROL_BIT, TRANSACTIONAL_BIT } from "../../../src/protocol/record-batch.ts";
 import type { RecordsSlice } from "../../../src/storage/types.ts";
+import { toBytes } from "../support/checkpoints.ts";
 import { type FakeBatch, FakeStorage, type FakeStream } from "../support/fake-storage.ts";
 import { BASE_TIME, decompressForTest, makeBatch } from "../support/record-batches.ts";
 import { SeededRandom } from "../support/seeded-random.ts";
@@ -132,7 +134,7 @@ class World {
     }) as FakeStream;
     log.attachStream(stream);
     const replayStart = Math.max(checkpoint?.endOffset ?? 0, logStart);
-    if (checkpoint !== undefined) log.restoreCheckpoint(decodeCheckpoint(checkpoint.bytes, tableCrc32c), replayStart);
+    if (checkpoint !== undefined) log.restoreCheckpoint(finishSteps(decodeCheckpoint(checkpoint.bytes, tableCrc32c)), replayStart);
     const slice = stream.tryRead(replayStart, { endOffset: this.end, maxBytes: Number.MAX_SAFE_INTEGER, atLeastOneBatch: true });
     const bytes = slice === undefined ? new Uint8Array(0) : copyNow(slice);
     forEachBatch(bytes, viewOf(bytes), (batch) => log.replayBatch(batch, bytes, 0));
@@ -168,7 +170,7 @@ class World {
   saveCheckpoint(): void {
     this.release();
     const bytes = this.log.takeCheckpoint(true);
-    if (bytes !== undefined) this.checkpoint = { bytes, endOffset: this.end, knownFrom: this.knownFrom };
+    if (bytes !== undefined) this.checkpoint = { bytes: toBytes(bytes), endOffset: this.end, knownFrom: this.knownFrom };
   }
 
   /** The process ends; of what was not durable any first part may have reached the device. */

@@ -2,7 +2,6 @@ import { describe, expect, test } from "bun:test";
 import { Trouble } from "../../../src/base/trouble.ts";
 import { readStoredBatch } from "../../../src/partition/batch/batch-layout.ts";
 import { makeEmptyBatch } from "../../../src/partition/batch/empty-batch.ts";
-import { decodeCheckpoint } from "../../../src/partition/checkpoint-format.ts";
 import { CHECKPOINT_BATCHES, CHECKPOINT_NEW_PRODUCERS } from "../../../src/partition/checkpoint-schedule.ts";
 import { PartitionLog } from "../../../src/partition/partition-log.ts";
 import { viewOf } from "../../../src/protocol/big-endian.ts";
@@ -11,6 +10,7 @@ import { newPartitionProduceData, newProduceRequest, newTopicProduceData, produc
 import type { CommittedRangesPort } from "../../../src/storage/ports.ts";
 import type { ReadLimits, RecordsSlice } from "../../../src/storage/types.ts";
 import { ApiHarness, ApiHarnessOver } from "../support/api-harness.ts";
+import { decodePlain, toBytes } from "../support/checkpoints.ts";
 import { FakeMetadata } from "../support/fake-metadata.ts";
 import { FakeStorage, type FakeStream } from "../support/fake-storage.ts";
 import { NO_PAGES } from "../support/no-pages.ts";
@@ -185,7 +185,7 @@ describe("producer state over a restart", () => {
     if (!(log instanceof PartitionLog)) throw new Error("not open");
     const checkpoint = log.takeCheckpoint(true);
     if (checkpoint === undefined) throw new Error("forced, and something was appended");
-    api.storage.checkpoints.set(`${topicId}-0`, checkpoint);
+    api.storage.checkpoints.set(`${topicId}-0`, toBytes(checkpoint));
     for (let index = 6; index < 8; index++) await send(api, 7, index);
     await send(api, 8, 0);
     const again = restart(api);
@@ -206,7 +206,7 @@ describe("producer state over a restart", () => {
     for (let index = 1; index < CHECKPOINT_BATCHES; index++) await send(api, -1, -1);
     const due = log.takeCheckpoint(false);
     if (due === undefined) throw new Error("due");
-    expect(decodeCheckpoint(due, tableCrc32c)).toMatchObject({
+    expect(decodePlain(due, tableCrc32c)).toMatchObject({
       endOffset: CHECKPOINT_BATCHES,
       leaderEpochs: [{ epoch: 0, startOffset: 0 }],
     });

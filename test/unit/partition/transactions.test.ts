@@ -2,6 +2,7 @@ import { describe, expect, test } from "bun:test";
 import { PartitionLog } from "../../../src/partition/partition-log.ts";
 import { ErrorCodes } from "../../../src/protocol/error-codes.ts";
 import { ApiHarness } from "../support/api-harness.ts";
+import { toBytes } from "../support/checkpoints.ts";
 import { settle } from "../support/manual-clock.ts";
 import { endTransaction, fetchCommitted, produce, ScriptedGate } from "../support/transactions.ts";
 
@@ -28,7 +29,7 @@ async function restart(api: ApiHarness, topicId: string): Promise<{ api: ApiHarn
 function saveCheckpoint(api: ApiHarness, log: PartitionLog): void {
   const checkpoint = log.takeCheckpoint(true);
   if (checkpoint === undefined) throw new Error("forced, and something was appended");
-  api.storage.checkpoints.set(`${log.topicId}-${log.partition}`, checkpoint);
+  api.storage.checkpoints.set(`${log.topicId}-${log.partition}`, toBytes(checkpoint));
 }
 
 describe("the last stable offset", () => {

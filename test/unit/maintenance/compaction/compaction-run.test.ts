@@ -13,6 +13,7 @@ import type { RewriteRules, Rewriter } from "../../../../src/storage/compaction/
 import type { CommittedRange, CommittedRangesPort } from "../../../../src/storage/ports.ts";
 import type { StreamId } from "../../../../src/storage/types.ts";
 import { ApiHarnessOver } from "../../support/api-harness.ts";
+import { packAborted } from "../../support/checkpoints.ts";
 import { FakeMetadata } from "../../support/fake-metadata.ts";
 import { FakeStorage } from "../../support/fake-storage.ts";
 import { NO_PAGES } from "../../support/no-pages.ts";
@@ -126,7 +127,7 @@ test("neither a partition that never catches up nor one that fails keeps the oth
   const { api, options } = openDue(3, { "log.cleaner.dedupe.buffer.size": "0", "log.cleaner.backoff.ms": "1000" });
   const records = Array.from({ length: 100 }, (_, key) => ({ timestamp: 0n, key: Uint8Array.of(key), value: null }));
   const offsets = { uploadedStableOffset: { value: 100 }, highWatermark: { value: 100 }, purgedEndOffset: { value: 0 } };
-  const log = Object.create(PartitionLog.prototype, { ...offsets, listAborted: { value: () => [] } });
+  const log = Object.create(PartitionLog.prototype, { ...offsets, aborted: { value: packAborted() } });
   const turns: number[] = [];
   let nowMs = 0;
   const rewriter = {
@@ -160,7 +161,7 @@ async function runHeld(compactedEnd: number, limit: number | undefined, coversLa
   }));
   const { api, options } = openDue(1, {}, all, { "delete.retention.ms": "0" });
   const offsets = { uploadedStableOffset: { value: 100 }, highWatermark: { value: 100 }, purgedEndOffset: { value: 0 } };
-  const log = Object.create(PartitionLog.prototype, { ...offsets, listAborted: { value: () => [] } });
+  const log = Object.create(PartitionLog.prototype, { ...offsets, aborted: { value: packAborted() } });
   const hold = { covers: () => limit !== undefined, findLimit: async () => limit! };
   let run: readonly [endOffset: number, isWanted: boolean] | undefined;
   const rewrite = async (_stream: StreamId, ranges: readonly CommittedRange[], _job: unknown, rules: RewriteRules) => {
@@ -199,7 +200,7 @@ test("a run that began without a table ends when one is turned on", async () => 
 test("a run is told from which offset a new owner replays batches, so that it keeps their producers' sequences", async () => {
   const { api, options } = openDue(1);
   const offsets = { uploadedStableOffset: { value: 100 }, highWatermark: { value: 100 }, purgedEndOffset: { value: 0 } };
-  const log = Object.create(PartitionLog.prototype, { ...offsets, listAborted: { value: () => [] } });
+  const log = Object.create(PartitionLog.prototype, { ...offsets, aborted: { value: packAborted() } });
   const start = spyOn(options.jobs, "start");
   const compaction = new Compaction({
     ...options,

@@ -10,12 +10,13 @@ import { readStoredBatch, type StoredBatch } from "../../../../src/partition/bat
 import { makeMarker } from "../../../../src/partition/batch/control-batch.ts";
 import type { Compress, Decompress } from "../../../../src/partition/batch/record-content.ts";
 import { forEachBatch } from "../../../../src/partition/batch/stored-batches.ts";
-import type { AbortedTransaction } from "../../../../src/partition/transaction-state.ts";
+import type { AbortedTransaction } from "../../../../src/partition/producers/aborted-transactions.ts";
 import { viewOf } from "../../../../src/protocol/big-endian.ts";
 import { CONTROL_BIT, TRANSACTIONAL_BIT } from "../../../../src/protocol/record-batch.ts";
 import { buildBatch, iterateRecords } from "../../../../src/protocol/records.ts";
 import type { ObjectReplacement } from "../../../../src/storage/ports.ts";
 import { crc32c, drain, drive, NO_LIMIT, openStream, openWorld, STREAM_A, tryAppendBatch } from "../../storage/storage-harness.ts";
+import { packAborted } from "../../support/checkpoints.ts";
 import { SeededRandom } from "../../support/seeded-random.ts";
 import { makeTestJobs } from "../../support/test-jobs.ts";
 
@@ -122,7 +123,7 @@ class Log {
     this.markers.push({ offset, producerId, firstOffset, isCommit });
     this.open.delete(producerId);
     if (isCommit) this.committed.push({ producerId, firstOffset, lastOffset: offset });
-    else this.aborted.push({ producerId, firstOffset, lastOffset: offset, lastStableOffset: offset + 1 });
+    else this.aborted.push({ producerId, firstOffset, lastOffset: offset, lastStableOffset: this.stableEnd });
   }
 
   get stableEnd(): number {
@@ -155,7 +156,14 @@ class Log {
     );
     const purgedEnd = this.random.chance(50) ? this.compactedEnd : this.purgedEnd;
     const decidedEnd = this.stream.nextOffset;
-    const plan = { stream: STREAM_A, ranges, compactedEnd: this.compactedEnd, decidedEnd, aborted: this.aborted, nowMs: this.nowMs };
+    const plan = {
+      stream: STREAM_A,
+      ranges,
+      compactedEnd: this.compactedEnd,
+      decidedEnd,
+      aborted: packAborted(this.aborted),
+      nowMs: this.nowMs,
+    };
     const limits = { maxSpanMs: Number.POSITIVE_INFINITY, maxBytes: Number.POSITIVE_INFINITY, ...this.limits };
     const onReplacing = (endOffset: number) => world.storage.noteCompacted(STREAM_A, endOffset);
     const rules = {

@@ -8,6 +8,7 @@ import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
 import { newPartitionProduceData, newProduceRequest, newTopicProduceData, produceApi } from "../../../../src/protocol/messages/produce.ts";
 import { TRANSACTIONAL_BIT } from "../../../../src/protocol/record-batch.ts";
 import { ApiHarness } from "../../support/api-harness.ts";
+import { packAborted, toBytes } from "../../support/checkpoints.ts";
 import { newProducerEntry } from "../../support/producer-snapshots.ts";
 import { makeBatch } from "../../support/record-batches.ts";
 import { SeededRandom } from "../../support/seeded-random.ts";
@@ -57,7 +58,7 @@ class Broker {
 
   async upload(partition: number, isForced: boolean): Promise<void> {
     const checkpoint = (await this.open(partition)).takeCheckpoint(isForced);
-    if (checkpoint !== undefined) this.api.storage.checkpoints.set(`${this.topicId}-${partition}`, checkpoint);
+    if (checkpoint !== undefined) this.api.storage.checkpoints.set(`${this.topicId}-${partition}`, toBytes(checkpoint));
   }
 
   /** Another process with another clock opens the partitions, as after a move, a takeover or a restart. */
@@ -133,7 +134,7 @@ test("a new leader does not keep the forgotten producers of any number of checkp
     ...newProducerEntry(1e6 + index, 0),
     lastUsedMs: broker.api.clock.earliestWallMs() - DAY_MS / 2,
   }));
-  log.restoreCheckpoint({ endOffset: 1, leaderEpochs: [], producers, aborted: [] }, 1);
+  log.restoreCheckpoint({ endOffset: 1, leaderEpochs: [], producers, aborted: packAborted() }, 1);
   const recent = { user: "neighbour", producerId: 2 };
   const { baseOffset } = await broker.send(recent);
   await broker.upload(0, true);
@@ -158,7 +159,7 @@ test("a partition with too many producers forgets none that may still retry", as
   const [first] = await broker.flood(1);
   const log = await broker.open(0);
   const producers = Array.from({ length: MAX_PRODUCERS_PER_PARTITION }, (_, index) => newProducerEntry(1e6 + index, 0));
-  log.restoreCheckpoint({ endOffset: 1, leaderEpochs: [], producers, aborted: [] }, 1);
+  log.restoreCheckpoint({ endOffset: 1, leaderEpochs: [], producers, aborted: packAborted() }, 1);
   await broker.flood(1);
   await broker.api.clock.advance(DELIVERY_TIMEOUT_MS);
   expect(await broker.send(first!.sent)).toMatchObject({ errorCode: 0, baseOffset: first!.offset });

@@ -1,9 +1,9 @@
 import { heapStats } from "bun:jsc";
 import { expect, test } from "bun:test";
 import { addToSequence } from "../../../../src/partition/batch/batch-layout.ts";
-import { decodeCheckpoint, encodeCheckpoint, viewCheckpoint } from "../../../../src/partition/checkpoint-format.ts";
 import { NO_OFFSET, type ProducerSnapshot, ProducerState } from "../../../../src/partition/producer-state.ts";
 import { PRODUCER_ENTRY_BYTES } from "../../../../src/partition/producers/producer-table.ts";
+import { decodePlain, encodePlain } from "../../support/checkpoints.ts";
 import { makeClientState } from "../../support/client-state.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { newProducerEntry } from "../../support/producer-snapshots.ts";
@@ -55,12 +55,12 @@ class Twins {
   }
 
   reopen(): void {
-    const bytes = encodeCheckpoint({ endOffset: 1, leaderEpochs: [], producers: this.state.entries(), aborted: [] }, tableCrc32c);
-    expect(decodeCheckpoint(bytes, tableCrc32c).producers).toEqual([...this.state.entries()]);
+    const bytes = encodePlain({ endOffset: 1, leaderEpochs: [], producers: this.state.entries(), aborted: [] }, tableCrc32c);
+    expect(decodePlain(bytes, tableCrc32c).producers).toEqual([...this.state.entries()]);
     this.state.chargeTo(undefined);
     expect([this.memory.budget.bytes, ...this.memory.budget.bytesByOwner.subarray(0, 4)]).toEqual([0, 0, 0, 0, 0]);
     this.state = new ProducerState();
-    for (const snapshot of viewCheckpoint(bytes, tableCrc32c).producers) this.state.restore(snapshot);
+    for (const snapshot of decodePlain(bytes, tableCrc32c).producers) this.state.restore(snapshot);
     this.state.chargeTo(this.memory);
     for (const known of this.model.values()) Object.assign(known, { owner: 0, minute: this.memory.minute });
   }
