@@ -97,6 +97,8 @@ export interface PartitionView {
    * data has no such gap.
    */
   readonly gaps?: readonly Gap[];
+  /** The ranges with billions of offsets that log compaction may have thinned out. Only the open log can tell whether they have gaps. */
+  readonly sparseRanges?: readonly Gap[];
   /** The progress of log compaction. The field is absent if the partition was never compacted. */
   readonly compaction?: CompactionView;
 }

@@ -190,7 +190,7 @@ export class ClusterImage implements ImageView {
     };
     const owned = isOffline ? { ...online, ownerNodeId: -1, offlineOwnerNodeId: state.ownerNodeId } : online;
     const gaps = findStoredGaps(state);
-    const view = gaps === undefined ? owned : { ...owned, gaps };
+    const view = gaps === undefined ? owned : { ...owned, ...gaps };
     const completeFromOffset = findForkLimit(state);
     if (completeFromOffset === 0) return view;
     const purgedEndOffset = allows(this, "uncleaned") ? findPurgedEnd(state) : 0;

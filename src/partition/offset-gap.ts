@@ -4,10 +4,10 @@
  * Markers of committed transactions may follow under that epoch. Nothing else in the bucket records a gap.
  */
 
-import { countRecords, GAP_STEP, type Gap, type Gaps } from "../base/collections/offset-gaps.ts";
+import { countRecords, GAP_STEP, type Gap, type Gaps, hasGap } from "../base/collections/offset-gaps.ts";
 import type { PartitionView } from "../metadata/cluster-metadata.ts";
 import type { ClusterImage } from "../metadata/image.ts";
-import { hasOnlyCopies, LINKED_TOPICS } from "../metadata/links/link-maps.ts";
+import { hasOnlyCopies, LEADER_EPOCH_DISTANCE, LINKED_TOPICS } from "../metadata/links/link-maps.ts";
 import { isRestoring } from "../metadata/topics/restoring-topics.ts";
 import { SHORTEST_GAP } from "../protocol/lag/lag-report.ts";
 import { BATCH_HEADER_BYTES } from "../protocol/record-batch.ts";
@@ -78,31 +78,53 @@ export interface EpochLog {
 }
 
 /**
- * Returns the ranges of offsets (gaps) that a partition has skipped after a lost WAL or a failover from another cluster. There are two
- * sources, and the one that shows more skipped offsets is used:
- * - The cluster metadata (`view`). It misses gaps in old data whose list of objects was moved from memory to a large index object (a page).
- * - The leader epochs of an open `log`. They miss the gaps that a cluster link has copied, because those have no epoch of their own.
+ * A gap is assumed beside at most this many other offsets, if their size does not help. With a higher limit, more compacted offsets would
+ * be taken for a gap by chance. That hides a lag, which is worse than showing too much.
  */
-export function findGaps(log: EpochLog | string | undefined, view: Pick<PartitionView, "gaps" | "committedEndOffset"> | undefined): Gaps {
+const MOST_OFFSETS_BESIDE_GAP = 2 ** 26;
+
+type GapView = Pick<PartitionView, "gaps" | "sparseRanges" | "committedEndOffset">;
+
+/**
+ * Returns the ranges of offsets (gaps) that a partition has skipped after a lost WAL or a failover from another cluster. There are two
+ * sources:
+ * - The cluster metadata (`view`). It misses gaps in compacted records, and in old data whose list of objects was moved to a large page.
+ * - The leader epochs of an open `log`. They show the gaps that a cluster link has copied only roughly, because those have no epoch of
+ *   their own.
+ */
+export function findGaps(log: EpochLog | string | undefined, view: GapView | undefined): Gaps {
   if (typeof log !== "object") return view?.gaps;
   const { logStartOffset, highWatermark } = log;
-  const tailStart = view?.committedEndOffset ?? highWatermark;
-  // If `GAP_STEP` or more offsets are not uploaded yet, they must be a range of skipped offsets (a gap). No WAL holds that many records of
-  // a partition.
-  const stored = highWatermark - tailStart < GAP_STEP ? view?.gaps : [...(view?.gaps ?? []), [tailStart, highWatermark] as const];
-  const ofEpochs = tryListGaps(log);
+  if (highWatermark < GAP_STEP) return undefined;
+  // No WAL holds `GAP_STEP` records of a partition. So a tail with that many offsets has a gap, or is a copy of compacted records.
+  const tail = [view?.committedEndOffset ?? highWatermark, highWatermark] as const;
+  const hasTailGap = hasGap(tail, logStartOffset, MOST_OFFSETS_BESIDE_GAP);
+  const stored = [...(view?.gaps ?? []), ...(hasTailGap ? [tail] : [])];
+  const ofEpochs = listEpochGaps(log, view?.sparseRanges ?? []);
+  const joined = [...ofEpochs, ...stored.filter((gap) => !overlapsAny(gap, ofEpochs))].sort((left, right) => left[0] - right[0]);
+  // A stored range can have two gaps, of which the epochs show only one.
   const count = (gaps: Gaps): number => countRecords(logStartOffset, highWatermark, gaps);
-  return count(stored) < count(ofEpochs) ? stored : (ofEpochs ?? stored);
+  const gaps = count(stored) < count(joined) ? stored : joined;
+  return gaps.length === 0 ? undefined : gaps;
 }
 
-/** Lists the ranges of skipped offsets that the log's leader epochs show. Returns undefined if there are none. */
-function tryListGaps(log: EpochLog): Gap[] | undefined {
-  let gaps: Gap[] | undefined;
+const overlapsAny = ([start, end]: Gap, others: readonly Gap[]): boolean => others.some((other) => other[0] < end && start < other[1]);
+
+/**
+ * Lists the ranges of skipped offsets that the log's leader epochs show. A copied gap makes the source's epoch before it 2^32 offsets
+ * longer. That counts only in `sparseRanges`, for which the metadata has no answer.
+ */
+function listEpochGaps(log: EpochLog, sparseRanges: readonly Gap[]): Gap[] {
+  const gaps: Gap[] = [];
   for (let start = log.logStartOffset; log.highWatermark - start >= SKIPPED_OFFSETS; ) {
     const epoch = log.epochOf(start) ?? log.leaderEpoch;
     const end = Math.min(log.endOfEpoch(epoch)?.endOffset ?? start, log.highWatermark);
     if (epoch >= log.leaderEpoch || end <= start) break;
-    if (isGapLength(end - start)) gaps = [...(gaps ?? []), [start, end]];
+    const length = end - start;
+    // The newest epoch of a copy still grows, so its length says nothing.
+    const isCopied = epoch < log.leaderEpoch - LEADER_EPOCH_DISTANCE / 2 && end < log.highWatermark;
+    const mayHaveGap = isCopied && length >= SKIPPED_OFFSETS && length % SKIPPED_OFFSETS <= MOST_OFFSETS_BESIDE_GAP;
+    if (isGapLength(length) || (mayHaveGap && overlapsAny([start, end], sparseRanges))) gaps.push([start, end]);
     start = end;
   }
   return gaps;

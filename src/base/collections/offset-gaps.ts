@@ -24,6 +24,14 @@ export type Gaps = readonly Gap[] | undefined;
  */
 export const dropWholeGaps = (offsets: number): number => offsets % GAP_STEP;
 
+/**
+ * Returns whether a range of offsets consists of a gap and at most `mostRecords` other offsets. Those below `logStartOffset` need not
+ * count, because the first range of a copied partition begins at 0, wherever its source begins.
+ */
+export function hasGap([start, end]: Gap, logStartOffset: number, mostRecords: number): boolean {
+  return [start, Math.max(start, logStartOffset)].some((from) => end - from >= GAP_STEP && dropWholeGaps(end - from) <= mostRecords);
+}
+
 function countInGap([start, end]: Gap, from: number, to: number): number {
   const offsets = Math.max(0, Math.min(end, to) - Math.max(start, from));
   const rest = dropWholeGaps(offsets);

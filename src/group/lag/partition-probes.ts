@@ -119,13 +119,14 @@ export class PartitionProbes {
   }
 
   #listBounds(places: readonly Place[]): Promise<(Bounds | null)[]> {
-    return collectInSlices(new TimeSlices(this.#options.clock, LAG_WORK), places, (place) => this.#getBounds(place));
+    const budget = { coldReads: COLD_READS_MAX };
+    return collectInSlices(new TimeSlices(this.#options.clock, LAG_WORK), places, (place) => this.#getBounds(place, budget));
   }
 
   /**
    * Returns a partition's start, last stable and end offsets. If its log is not open, the end is that of the records in the object store.
    */
-  #getBounds([topicId, partition]: Place): Bounds | null {
+  #getBounds([topicId, partition]: Place, budget: { coldReads: number }): Bounds | null {
     const log = this.#options.partitions.find(topicId, partition);
     const view = typeof log === "string" ? undefined : this.#options.metadata.image.getPartition(topicId, partition);
     const gaps = findGaps(log, view);
@@ -136,6 +137,11 @@ export class PartitionProbes {
         : [logStartOffset, lastStableOffset, highWatermark, gaps];
     }
     if (view === undefined) return null;
+    // Only the open log knows whether compacted records have a gap among them. Without it, the lag could be wrong by billions.
+    if (view.sparseRanges !== undefined) {
+      if (--budget.coldReads >= 0) void this.#options.partitions.open(topicId, partition).catch(ignoreTrouble);
+      return null;
+    }
     const end = Math.max(view.logStartOffset, view.committedEndOffset);
     return gaps === undefined ? [view.logStartOffset, end, end] : [view.logStartOffset, end, end, gaps];
   }

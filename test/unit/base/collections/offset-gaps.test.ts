@@ -50,7 +50,7 @@ test("stored ranges show a gap, and billions of records are not taken for one", 
   const object = { number: 0, key: "a", sizeBytes: 1, nodeId: 1, walId: "w" };
   const find = (sizeBytes: number) => {
     const ranges = RangeRun.EMPTY.append({ baseOffset: 0, endOffset: END, maxTimestampMs: 0, sizeBytes, object });
-    return findStoredGaps({ ranges, logStartOffset: 0, committedEndOffset: END } as PartitionState);
+    return findStoredGaps({ ranges, logStartOffset: 0, committedEndOffset: END } as PartitionState)?.gaps;
   };
   expect([find(9_000), find(10 * END)]).toEqual([[[0, END]], undefined]);
 });
