@@ -132,6 +132,7 @@ async function measure(): Promise<string[]> {
     const loadMs = performance.now() - openedMs;
     await Bun.sleep(12_000);
     const grownBytes = readResidentBytes(weir.pid) - emptyBytes;
+    const peakBytes = readPeakResidentBytes(weir.pid) - emptyBytes;
     const reported = /state_bytes\{kind="aborted_transactions"\} (\S+)/.exec(await weir.metrics())?.[1];
     const fetchTimesMs: number[] = [];
     for (let count = 0; count < FETCHES; count++) {
@@ -141,7 +142,7 @@ async function measure(): Promise<string[]> {
     }
     const writeWaitMs = await findLongestWaitMs(pinging, causeCheckpoint(weir, connection));
     return [
-      ...[grownBytes, readPeakResidentBytes(weir.pid) - emptyBytes].map((bytes) => (bytes / MIB).toFixed(0)),
+      ...[grownBytes, peakBytes].map((bytes) => (bytes / MIB).toFixed(0)),
       reported === undefined ? "none" : (Number(reported) / (WAVES * PRODUCERS)).toFixed(1),
       ...[loadMs, loadWaitMs, writeWaitMs].map((ms) => ms.toFixed(1)),
       fetchTimesMs.sort((left, right) => left - right)[FETCHES / 2]!.toFixed(2),
