@@ -125,9 +125,11 @@ export class LogLoader {
         log.leaveSource();
       }
       const ownStart = Math.max(replayStart, forkedEnd ?? 0);
-      const headsStart = stream.recoveredHeads.length === 0 ? stream.nextOffset : Math.max(ownStart, stream.localStartOffset);
+      // The stream drops its heads if the partition moves away during the next await.
+      const { recoveredHeads, nextOffset } = stream;
+      const headsStart = recoveredHeads.length === 0 ? nextOffset : Math.max(ownStart, stream.localStartOffset);
       batches += await this.#replay(log, stream, ownStart, headsStart);
-      if (headsStart < stream.nextOffset) batches += await this.#replayRecovered(log, stream, headsStart);
+      if (headsStart < nextOffset) batches += await this.#replayRecovered(log, recoveredHeads, headsStart, nextOffset);
       stream.dropRecoveredHeads();
       logger.debug("partition.opened", "a partition log was opened", {
         topicId,
@@ -225,7 +227,12 @@ export class LogLoader {
   }
 
   /** Replays the recovered batches from `fromOffset` on, without reading the WAL again. Returns their number. */
-  async #replayRecovered(log: PartitionLog, { recoveredHeads, nextOffset }: Stream, fromOffset: number): Promise<number> {
+  async #replayRecovered(
+    log: PartitionLog,
+    recoveredHeads: readonly Uint8Array[],
+    fromOffset: number,
+    nextOffset: number,
+  ): Promise<number> {
     const { clock } = this.#options;
     const [nowMs, slices] = [clock.latestWallMs(), new TimeSlices(clock, OPENING)];
     let [batches, at] = [0, fromOffset];
