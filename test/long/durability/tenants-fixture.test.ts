@@ -1,24 +1,32 @@
 /**
- * The clusters that releases 0.2.0 to 0.4.0 have left in `test/fixtures` open with their tenants, and their backups are restored.
+ * The clusters that releases 0.2.0 to 0.5.0 have left in `test/fixtures` open with their tenants, and their backups are restored.
  * All name the same address of their bucket, so their tests share this file and never run at once.
  */
 import { expect } from "bun:test";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import type { DescribedConfig } from "../../../src/client/admin/configs.ts";
+import { WAL_BLOCK_BYTES } from "../../../src/storage/wal/wal-device.ts";
+import { decodeHeader, deviceBytesOf } from "../../../src/storage/wal/wal-format.ts";
 import expectedOfFormat17 from "../../fixtures/release-6f9a63ef/expected.json";
 import { ask, restoreOrders } from "../../fixtures/release-6f9a63ef/questions.ts";
 import { FixtureBrokers, toUrl } from "../../fixtures/release-a0c06d0e/brokers.ts";
 import expected from "../../fixtures/release-a0c06d0e/expected.json";
 import expectedOfOffers from "../../fixtures/release-ca43525f/expected.json";
 import { ask as askOfOffers, THIRD, tellFounding } from "../../fixtures/release-ca43525f/questions.ts";
+import expectedOfPeers from "../../fixtures/release-f647b2c6/expected.json";
+import { ask as askOfPeers, spawnPeer } from "../../fixtures/release-f647b2c6/questions.ts";
 import { waitForOffsets } from "../../support/lake/table-rig.ts";
 import { askUntil } from "../../support/local-brokers.ts";
+import { canOwnMachines } from "../../support/own-machine.ts";
 import { TemporaryFolder } from "../../support/temporary.ts";
 import { mustRunTool, testIf } from "../../support/tools.ts";
 import { hasWeir, weirExecutable, weirMissing } from "../../support/weir-process.ts";
+import { tableCrc32c } from "../../unit/support/table-crc32c.ts";
 
 const test = (name: string, run: () => Promise<void>) => testIf(hasWeir, weirMissing)(name, run, 240_000);
+const testOnMachines = (name: string, run: () => Promise<void>) =>
+  testIf(hasWeir && canOwnMachines, hasWeir ? "needs root and unshare" : weirMissing)(name, run, 240_000);
 
 async function unpack(commit = "a0c06d0e"): Promise<TemporaryFolder> {
   const folder = new TemporaryFolder("upgraded");
@@ -164,4 +172,27 @@ test("the backup of commit ca43525f is restored without the cluster's own object
   await cluster.runOffline(`restore --from ${toUrl("vault")} --accept-data-loss`, toUrl("restored"));
   await cluster.startOn(toUrl("restored"));
   expect(await askOfOffers(cluster)).toMatchObject(expectedOfOffers.inBackup);
+});
+
+testOnMachines("the cluster of commit f647b2c6 opens completely, with a WAL that is smaller than its region", async () => {
+  using folder = await unpack("f647b2c6");
+  const decoded = decodeHeader(await Bun.file(join(folder.path, "wal-2")).slice(0, WAL_BLOCK_BYTES).bytes(), tableCrc32c);
+  const sizes = decoded.kind === "valid" && { wal: deviceBytesOf(decoded.header), region: decoded.header.regionBlocks! * WAL_BLOCK_BYTES };
+  expect(sizes).toEqual({ wal: 16 * 1024 * 1024, region: 32 * 1024 * 1024 });
+
+  await using cluster = new FixtureBrokers(folder.path, weirExecutable);
+  const brokers = ([1, 2] as const).map((nodeId) => spawnPeer(cluster, folder.path, nodeId, { "takeover.wait.ms": "60000" }));
+  for (const broker of brokers) await broker.waitForLog("broker.started", 120_000);
+  expect(await askOfPeers(cluster)).toEqual(expectedOfPeers.beforeKill);
+  await cluster.runOffline("audit --scrub");
+});
+
+testOnMachines("the cluster of commit f647b2c6 opens with only the replica of that WAL", async () => {
+  using folder = await unpack("f647b2c6");
+  rmSync(join(folder.path, "wal-2"));
+  await using cluster = new FixtureBrokers(folder.path, weirExecutable);
+  const impatient = { "takeover.wait.ms": "1000", "takeover.side.wait.ms": "1000" };
+  await spawnPeer(cluster, folder.path, 1, impatient).waitForLog("broker 2 has left the cluster", 120_000);
+  expect(await askOfPeers(cluster)).toEqual(expectedOfPeers.beforeKill);
+  await cluster.runOffline("audit --scrub");
 });

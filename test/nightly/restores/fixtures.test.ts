@@ -21,6 +21,7 @@ test.each([
   ["release-a0c06d0e", 9],
   ["release-6f9a63ef", 9],
   ["release-ca43525f", 9],
+  ["release-f647b2c6", 9],
 ])("broker 1 serves all topics of %s after a restore by node %d", async (fixture, nodeId) => {
   const objects = await readBucket(fixture);
   const operator = new Operator(startRegion());
