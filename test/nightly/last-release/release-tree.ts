@@ -26,8 +26,10 @@ export class ReleaseTree implements Disposable {
       await extractRelease(release, tree.path);
       tree.#linkPrograms();
       tree.#describeExecutable(version);
-      tree.#awaitAssertion();
-      tree.#separateBackup();
+      if (Bun.semver.satisfies(release.version, "<=0.4.0")) {
+        tree.#awaitAssertion();
+        tree.#separateBackup();
+      }
       return tree;
     } catch (error) {
       tree[Symbol.dispose]();
