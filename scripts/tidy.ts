@@ -2,7 +2,7 @@
  * Small rules that neither the formatter nor the linter knows: how long a file may be, that it begins with a header comment, that each
  * module has a README, that no path of somebody's machine is written down, that the console's pages work under a path prefix, that no
  * title of a test has the number of a list's item, that the rules of a topic's name have no second copy, that a handler names the
- * services that it needs, and that no signal is made by `AbortSignal.any`.
+ * services that it needs, that no signal is made by `AbortSignal.any`, and that tests draw no numbers without a seed.
  */
 import { runMain } from "./lib/process.ts";
 import { blankComments, type Finding, lineOf, readSourceFiles, report, type SourceFile } from "./lib/source-files.ts";
@@ -83,6 +83,19 @@ function checkSignals({ path, text }: SourceFile): Finding[] {
   }));
 }
 
+/** Benchmarks judge nothing. The others choose free ports, search new seeds, or quote such calls to test a rule. */
+const mayDrawUnseeded = /^test\/(?:bench\/|support\/(?:ports|testcontainers\/docker-engine)\.ts$|sim\/fresh-seeds\.ts$|unit\/scripts\/)/;
+const unseededDraw = /\bMath\.random\(|\b(?:randomInt|readFirstSeed|drawFirstSeed)\(/g;
+
+function checkSeeds({ path, text }: SourceFile): Finding[] {
+  if (!/^test\/.+\.(?:tsx?|mjs)$/.test(path) || mayDrawUnseeded.test(path)) return [];
+  return [...text.matchAll(unseededDraw)].map((match) => ({
+    path,
+    line: lineOf(text, match.index),
+    message: "draws other numbers in each run or commit; use SeededRandom with a fixed seed",
+  }));
+}
+
 function countCodeLines(text: string): number {
   return text.split("\n").filter((line) => !/^\s*(?:$|\/\/|\/\*|\*(?:$|[ /]))/.test(line)).length;
 }
@@ -110,7 +123,7 @@ export function checkTidy(files: readonly SourceFile[]): Finding[] {
     if (isGenerated(file.path)) continue;
     if (isCode(file.path)) findings.push(...checkCode(file));
     if (/\.test\.tsx?$/.test(file.path)) findings.push(...checkTitles(file));
-    findings.push(...checkTopicNames(file), ...checkServices(file), ...checkSignals(file));
+    findings.push(...checkTopicNames(file), ...checkServices(file), ...checkSignals(file), ...checkSeeds(file));
     file.text.split("\n").forEach((text, index) => {
       if (machinePath.test(text)) findings.push({ path: file.path, line: index + 1, message: "names a path of one machine" });
       if (isPage(file.path) && unprefixedPath.test(text)) {

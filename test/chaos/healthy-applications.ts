@@ -18,10 +18,13 @@ import { readFindings } from "../../src/client/admin/findings/read-findings.ts";
 import { hasMirrorMaker } from "../conformance/kafka/applications/mirror-maker.ts";
 import { noKafkaTools } from "../conformance/support/clients.ts";
 import { weirExecutable } from "../support/weir-process.ts";
+import { SeededRandom } from "../unit/support/seeded-random.ts";
 import { type Application, buildApplications, type Instance, whyNoApplications } from "./applications/application.ts";
 import { buildSinkConnector, ConnectPipeline } from "./applications/connect-pipeline.ts";
 import { DEPLOYMENTS, type Deployment, PARTITIONS, QUIET_TOPIC, TOPICS } from "./applications/healthy.ts";
 import { NODE_IDS, Stage } from "./applications/stage.ts";
+
+const random = new SeededRandom(1);
 
 const POLL_MS = 5_000;
 const JOB_EVERY_MS = 60_000;
@@ -81,7 +84,7 @@ class Service {
   #startInstance(index: number): Instance {
     const { name, library, behaviour, clientIds, isStatic, isKilled, isJob } = this.#deployment;
     const numbered = `${name}-${index}`;
-    const ids = { numbered, pod: `${name}-7d9f8b6c5-${Math.random().toString(36).slice(2, 7)}`, same: name };
+    const ids = { numbered, pod: `${name}-7d9f8b6c5-${random.nextFloat().toString(36).slice(2, 7)}`, same: name };
     const settings = {
       ...(clientIds !== "none" && { "client.id": ids[clientIds ?? "same"] }),
       ...(isStatic && { "group.instance.id": numbered }),

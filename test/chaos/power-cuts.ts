@@ -7,13 +7,13 @@
  * The first round that begins after `--minutes` is the last. `--then-without-flush` then plants a bug, which more cuts must notice on each
  * broker. power-cuts/services.ts describes the brokers.
  */
-import { randomInt } from "node:crypto";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { Guest } from "../support/guest/guest.ts";
 import { sumSamples } from "../support/metric-samples.ts";
 import { TemporaryFolder } from "../support/temporary.ts";
 import { weirExecutable } from "../support/weir-process.ts";
+import { SeededRandom } from "../unit/support/seeded-random.ts";
 import { Load } from "./power-cuts/load.ts";
 import {
   carrierOf,
@@ -29,6 +29,7 @@ import {
 } from "./power-cuts/services.ts";
 import { buildWithoutFlush } from "./power-cuts/without-flush.ts";
 
+const random = new SeededRandom(1);
 const WAIT_MS = 900_000;
 /** The check after every tenth cut, and after the last one, reads all records. */
 const READS_ALL_EVERY = 10;
@@ -100,7 +101,7 @@ async function runRound(
   readsAll: boolean,
 ): Promise<string[][]> {
   const startedAt = Date.now();
-  const busy = Promise.all(brokers.map(awaitBusy)).then(() => Bun.sleep(randomInt(2000)));
+  const busy = Promise.all(brokers.map(awaitBusy)).then(() => Bun.sleep(random.nextInt(2000)));
   const loads = brokers.map(({ load }) => load.run());
   const endedEarly = await Promise.race([busy.then(() => false), ...loads.map((load) => load.then(() => true))]);
   if (endedEarly) throw new Error("a broker has closed its connections before the cut");

@@ -9,6 +9,7 @@
  *     The CPU time of each region's three brokers together, before a link is created and after.
  */
 import { parseArgs } from "node:util";
+import { SeededRandom } from "../unit/support/seeded-random.ts";
 import { DELAY_SETTINGS, measureDelay } from "./regions/delay.ts";
 import { Figures } from "./regions/figures.ts";
 import { measureIdle } from "./regions/idle.ts";
@@ -21,6 +22,7 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: { rounds: text, seconds: text, rate: text, partitions: text },
 });
+const random = new SeededRandom(1);
 const figures = new Figures();
 const lengths = { rounds: Number(values.rounds ?? 3), seconds: Number(values.seconds ?? 15) };
 
@@ -31,7 +33,7 @@ const SCENARIOS: Readonly<Record<string, (east: Region, west: Region) => Promise
     await run.setUp();
     for (let round = 1; round <= Number(values.rounds ?? 20); round++) {
       const known = run.findings.length;
-      const options = { rate: Number(values.rate ?? 2000), loadMs: 1000 + 3000 * Math.random(), isSilent: round % 2 === 0 };
+      const options = { rate: Number(values.rate ?? 2000), loadMs: 1000 + 3000 * random.nextFloat(), isSilent: round % 2 === 0 };
       const { lossMs, writableMs, committedMs } = await figures.add("lost", () => run.runRound(options));
       const slowerMs = Math.max(writableMs, committedMs);
       if (lossMs >= 1000) run.findings.push(`round ${round} has lost ${lossMs.toFixed(0)} ms`);

@@ -1,4 +1,5 @@
 /** How long S3 takes for a request, for stand-ins: a log-normal delay, and the bytes at the speed of one connection. */
+import { SeededRandom } from "../unit/support/seeded-random.ts";
 import type { SeenRequest } from "./fake-s3.ts";
 
 export interface LatencyModel {
@@ -16,12 +17,14 @@ export const LATENCY_MODELS = {
   cluster: { putMs: { p50: 30, p99: 150 }, otherMs: { p50: 15, p99: 120 }, bytesPerMs: 100_000 },
 } as const satisfies Record<string, LatencyModel>;
 
+const random = new SeededRandom(1);
+
 /** Of the standard normal distribution. */
 const P99_DEVIATIONS = 2.326;
 
 export function drawLatencyMs({ method }: SeenRequest, bytes: number, model: LatencyModel = STANDARD): number {
   const { p50, p99 } = method === "PUT" ? model.putMs : model.otherMs;
-  const normal = Math.sqrt(-2 * Math.log(1 - Math.random())) * Math.cos(2 * Math.PI * Math.random());
+  const normal = Math.sqrt(-2 * Math.log(1 - random.nextFloat())) * Math.cos(2 * Math.PI * random.nextFloat());
   return p50 * (p99 / p50) ** (normal / P99_DEVIATIONS) + bytes / model.bytesPerMs;
 }
 

@@ -8,11 +8,13 @@
 import type { Past } from "../../bench/long-history/past.ts";
 import { FakeS3, refusal, type SeenRequest } from "../../support/fake-s3.ts";
 import { delayByModel, LATENCY_MODELS } from "../../support/s3-latency.ts";
+import { SeededRandom } from "../../unit/support/seeded-random.ts";
 import type { BucketSpeed } from "./bucket.ts";
 
 const [hostname = "", port, speedText = "", socketPath = ""] = process.argv.slice(2);
 const speed = JSON.parse(speedText) as BucketSpeed;
 
+const random = new SeededRandom(1);
 const counts: Record<string, number> = {};
 let past: Past | undefined;
 let refusedPrefix: string | undefined;
@@ -33,7 +35,7 @@ s3.intercept = (request) => {
   // A key is PREFIX/CLUSTER_ID/FOLDER/...
   const kind = `${verb} ${key.split("/")[2] ?? "other"}`;
   counts[kind] = (counts[kind] ?? 0) + 1;
-  if (Math.random() < refusedShare) return refusal(503, "SlowDown");
+  if (random.nextFloat() < refusedShare) return refusal(503, "SlowDown");
   return refusedPrefix !== undefined && key.startsWith(refusedPrefix) ? refusal(503, "ServiceUnavailable") : past?.answer(request);
 };
 const getUsualMs =

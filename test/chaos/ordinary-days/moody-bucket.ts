@@ -3,6 +3,7 @@ import { connect, createServer, type Server, type Socket } from "node:net";
 import { FakeS3, refusal } from "../../support/fake-s3.ts";
 import { getFreePorts } from "../../support/ports.ts";
 import { delayByModel, type LatencyModel } from "../../support/s3-latency.ts";
+import { SeededRandom } from "../../unit/support/seeded-random.ts";
 
 export interface Mood {
   readonly nodeIds: readonly number[];
@@ -20,6 +21,7 @@ export class MoodyBucket implements AsyncDisposable {
   mood: Mood | undefined;
   readonly #port = getFreePorts(1)[0]!;
   readonly #s3 = new FakeS3();
+  readonly #random = new SeededRandom(1);
   readonly #relay: Server;
   readonly #sockets = new Set<Socket>();
 
@@ -30,7 +32,9 @@ export class MoodyBucket implements AsyncDisposable {
     s3.intercept = ({ headers }) => {
       // The list of requests would keep every deleted object in memory.
       s3.requests.length = 0;
-      return Math.random() < (this.#findMood(headers.get("authorization"))?.refusedShare ?? 0) ? refusal(503, "SlowDown") : undefined;
+      return this.#random.nextFloat() < (this.#findMood(headers.get("authorization"))?.refusedShare ?? 0)
+        ? refusal(503, "SlowDown")
+        : undefined;
     };
     this.#relay = createServer({ noDelay: true }, (client) => this.#pass(client)).listen(this.#port, "127.0.0.1");
   }
@@ -63,7 +67,7 @@ export class MoodyBucket implements AsyncDisposable {
     client.on("data", (chunk: Buffer) => {
       const mood = this.mood && this.#findMood(chunk.toString("latin1", 0, 2_000));
       if (mood?.hangs === true) [hangs, mood.hangs] = [true, false];
-      if (Math.random() < (mood?.resetShare ?? 0)) client.resetAndDestroy();
+      if (this.#random.nextFloat() < (mood?.resetShare ?? 0)) client.resetAndDestroy();
       else if (!hangs) server.write(chunk);
     });
   }

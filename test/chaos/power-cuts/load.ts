@@ -1,8 +1,10 @@
 /** The load on one broker: records, offset commits and transactions. It remembers what the broker has acknowledged, and checks it after a cut. */
-import { randomBytes, randomInt } from "node:crypto";
+import { randomBytes } from "node:crypto";
 import { KafkaConnection } from "../../support/kafka-connection.ts";
+import { SeededRandom } from "../../unit/support/seeded-random.ts";
 import * as requests from "./requests.ts";
 
+const random = new SeededRandom(1);
 const { TOPIC } = requests;
 /** Each has plain records and records of transactions. */
 const PARTITIONS = [0, 1];
@@ -74,7 +76,7 @@ export class Load {
       steps.map(async (step) => {
         using connection = await KafkaConnection.open(this.#port);
         try {
-          for (; ; await Bun.sleep(randomInt(2 * PAUSE_MS))) await step(connection);
+          for (; ; await Bun.sleep(random.nextInt(2 * PAUSE_MS))) await step(connection);
         } catch (error) {
           if (connection.isOpen) throw error;
         }
@@ -152,5 +154,5 @@ export class Load {
 }
 
 function newValue(): string {
-  return randomBytes(VALUE_BYTES[randomInt(VALUE_BYTES.length)]! / 2).toString("hex");
+  return randomBytes(VALUE_BYTES[random.nextInt(VALUE_BYTES.length)]! / 2).toString("hex");
 }

@@ -4,6 +4,7 @@
  */
 import { closeSync, constants, ftruncateSync, openSync, readSync, writeSync } from "node:fs";
 import { createServer, type Server, type Socket } from "node:net";
+import { SeededRandom } from "../../unit/support/seeded-random.ts";
 
 const SECTOR_BYTES = 512;
 /** A flush takes time, so that a cut can fall into it. */
@@ -31,6 +32,7 @@ export class VolatileDisk implements Disposable {
   readonly #ignoresFlushes: boolean;
   readonly #server: Server;
   readonly #cache = new Map<number, Buffer>();
+  readonly #random = new SeededRandom(1);
   #socket: Socket | undefined;
 
   constructor(path: string, sizeBytes: number, ignoresFlushes: boolean) {
@@ -46,7 +48,7 @@ export class VolatileDisk implements Disposable {
   cut(): number {
     this.#socket = undefined;
     const cached = [...this.#cache];
-    this.#store(cached.filter(() => Math.random() < 0.5));
+    this.#store(cached.filter(() => this.#random.nextFloat() < 0.5));
     this.#cache.clear();
     return cached.length;
   }

@@ -118,3 +118,13 @@ test("AbortSignal.any is found in the source, but not in a comment or a test", (
   expect(check("// It replaces AbortSignal.any.\nconst signal = AbortSignal.abort();")).toEqual([]);
   expect(check("const signal = AbortSignal.any([a, b]);", "test/a.ts")).toEqual([]);
 });
+
+test("a test draws no numbers without a fixed seed, but a benchmark may", () => {
+  const check = (code: string, path = "test/chaos/a.ts") => messages([{ path, text: `/** Header. */\n${code}\n` }]);
+  const found = ["draws other numbers in each run or commit; use SeededRandom with a fixed seed"];
+  expect(check("const fails = Math.random() < 0.5;")).toEqual(found);
+  expect(check("const seed = randomInt(100);")).toEqual(found);
+  expect(check("const seed = readFirstSeed();")).toEqual(found);
+  expect(check("const fails = new SeededRandom(1).chance(50);")).toEqual([]);
+  expect(check("const key = Math.random();", "test/bench/a.ts")).toEqual([]);
+});

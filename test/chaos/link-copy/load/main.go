@@ -5,6 +5,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"math/rand/v2"
 	"os"
@@ -35,13 +36,18 @@ func connect(options ...kgo.Opt) *kgo.Client {
 	return client
 }
 
+// newRandom gives each writer its own numbers, which are the same in every run.
+func newRandom(writer string) *rand.Rand {
+	return rand.New(rand.NewPCG(1, uint64(crc32.ChecksumIEEE([]byte(writer)))))
+}
+
 // makeRecords gives one batch for each topic. Values are unique, and a tenth of those of a compacted topic are tombstones.
-func makeRecords(name string, topics ...string) (records []*kgo.Record) {
+func makeRecords(random *rand.Rand, name string, topics ...string) (records []*kgo.Record) {
 	for _, topic := range topics {
-		partition := rand.Int32N(partitions)
-		for index := range 1 + rand.IntN(20) {
-			record := &kgo.Record{Topic: topic, Partition: partition, Key: fmt.Appendf(nil, "k%d", rand.IntN(keys))}
-			if !strings.HasPrefix(topic, "compacted") || rand.IntN(10) > 0 {
+		partition := random.Int32N(partitions)
+		for index := range 1 + random.IntN(20) {
+			record := &kgo.Record{Topic: topic, Partition: partition, Key: fmt.Appendf(nil, "k%d", random.IntN(keys))}
+			if !strings.HasPrefix(topic, "compacted") || random.IntN(10) > 0 {
 				record.Value = fmt.Appendf(nil, "%s-%d", name, index)
 			}
 			records = append(records, record)
@@ -61,24 +67,26 @@ func report(results kgo.ProduceResults) {
 }
 
 func produce(running context.Context, topic string, codec kgo.CompressionCodec) {
+	random := newRandom(topic)
 	client := connect(kgo.ProducerBatchCompression(codec))
 	defer client.Close()
 	for number := 0; running.Err() == nil; number++ {
-		report(client.ProduceSync(context.Background(), makeRecords(fmt.Sprint("record-", number), topic)...))
+		report(client.ProduceSync(context.Background(), makeRecords(random, fmt.Sprint("record-", number), topic)...))
 		time.Sleep(step)
 	}
 }
 
 // transact aborts a third of its transactions. After a failure, a new client ends what the former one has left open.
 func transact(running context.Context, id string) {
+	random := newRandom(id)
 	var client *kgo.Client
 	for number := 0; running.Err() == nil || client == nil; number++ {
 		if client == nil {
 			client = connect(kgo.TransactionalID(id), kgo.ProducerBatchCompression(kgo.GzipCompression()))
 		}
-		commits := rand.IntN(3) > 0
+		commits := random.IntN(3) > 0
 		name := fmt.Sprintf("%s-%s-%d", map[bool]string{true: "committed", false: "aborted"}[commits], id, number)
-		if err := runTransaction(client, makeRecords(name, "transactional", "compacted-transactional"), commits); err != nil {
+		if err := runTransaction(random, client, makeRecords(random, name, "transactional", "compacted-transactional"), commits); err != nil {
 			fmt.Fprintln(os.Stderr, id, err)
 			client.Close()
 			client = nil
@@ -88,7 +96,7 @@ func transact(running context.Context, id string) {
 	client.Close()
 }
 
-func runTransaction(client *kgo.Client, records []*kgo.Record, commits bool) error {
+func runTransaction(random *rand.Rand, client *kgo.Client, records []*kgo.Record, commits bool) error {
 	if err := client.BeginTransaction(); err != nil {
 		return err
 	}
@@ -96,7 +104,7 @@ func runTransaction(client *kgo.Client, records []*kgo.Record, commits bool) err
 	if err := results.FirstErr(); err != nil {
 		return err
 	}
-	time.Sleep(rand.N(2 * step))
+	time.Sleep(time.Duration(random.Int64N(int64(2 * step))))
 	err := client.EndTransaction(context.Background(), kgo.TransactionEndTry(commits))
 	if err == nil && commits {
 		report(results)
