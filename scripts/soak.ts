@@ -14,7 +14,10 @@
  * What counts: of each run the window in which clients work while things break (not the start, nor what is checked after the faults have healed), and that only if
  * each client that stays for the whole window had at least 20 operations answered per virtual second of it, outages included, and a fault struck at least
  * once per virtual minute. Clients that come and go are not counted, nor is what they do. Exit code 1: a finding, hours that are not there yet, or a kind
- * of fault or a crash point with fewer than 100 strikes. With --short only a finding fails, and for a kind with `ways` or `tallies` also that no run counts.
+ * of fault or a crash point with fewer than 100 strikes.
+ *
+ * --short needs --from and --seeds, and runs the plan of `test/sim/short-plan.ts`. Then only a finding fails, and for a kind with `ways` or `tallies` also that
+ * no run counts.
  *
  * Each worker is a process (`--worker`, over IPC) that runs one seed after the other; CPU seconds are what all of them used, their start included.
  */
@@ -28,6 +31,7 @@ import { askGit, readFirstSeed, SIMULATED } from "../test/sim/fresh-seeds.ts";
 import { runLinkSimulation } from "../test/sim/links/link-simulation.ts";
 import { runOrdinarySimulation } from "../test/sim/ordinary/ordinary-simulation.ts";
 import { runOverloadSimulation } from "../test/sim/overload/overload-simulation.ts";
+import { planShortSoak, type Run } from "../test/sim/short-plan.ts";
 import { runSimulation } from "../test/sim/simulation.ts";
 import { getSoakKind } from "../test/sim/soak-kinds.ts";
 import { BRIEF_SIMULATION_ENVIRONMENT, SIMULATION_ENVIRONMENT } from "./lib/simulation-environment.ts";
@@ -141,8 +145,7 @@ function cpuSinceLastMs(): number {
 /** Rejections that nobody caught: in production one of these ends the process. */
 let rejections: unknown[] = [];
 
-async function runOne(seed: number): Promise<SoakLine> {
-  const scenario = scenarioOf(seed);
+async function runOne({ seed, scenario }: Run): Promise<SoakLine> {
   const nothing = { virtualMs: 0, windowMs: 0, clients: 0, leastOperations: 0, operations: 0, faults: 0, strikes: {}, crashPoints: {} };
   let line: Omit<SoakLine, "cpuMs">;
   try {
@@ -170,21 +173,35 @@ async function runOne(seed: number): Promise<SoakLine> {
 
 function beWorker(): void {
   process.on("unhandledRejection", (reason) => rejections.push(reason));
-  process.on("message", (seed) => void runOne(Number(seed)).then((line) => process.send?.(line)));
+  process.on("message", (run) => void runOne(run as Run).then((line) => process.send?.(line)));
   process.on("disconnect", () => process.exit(0));
+}
+
+/** The runs that are not among `lines` yet. */
+function* listRuns(lines: readonly SoakLine[]): Generator<Run, undefined> {
+  if (values.short) {
+    const plan = planShortSoak(kindName, Number(values.from), Number(values.seeds));
+    yield* plan.filter(({ seed, scenario }) => !lines.some((line) => line.seed === seed && line.scenario === scenario));
+    return;
+  }
+  const first = lines.reduce(
+    (highest, { seed }) => Math.max(highest, seed + 1),
+    lines.length === 0 ? Number(values.from ?? readFirstSeed()) : 0,
+  );
+  for (let seed = first; seed < first + Number(values.seeds); seed++) yield { seed, scenario: scenarioOf(seed) };
 }
 
 /** Hands out seeds to the workers; resolves when all have ended. A worker that dies is a finding of its seed. */
 function soak(lines: SoakLine[], path: string): Promise<void> {
   const startedMs = performance.now();
   const begunCpu = cpuOf(lines);
-  const from = Number(values.from ?? readFirstSeed());
-  let next = lines.reduce((highest, { seed }) => Math.max(highest, seed + 1), lines.length === 0 ? from : 0);
-  console.log(`from seed ${next}, ${values.minutes} virtual minutes each; ${path}`);
-  const endSeed = next + Number(values.seeds);
+  const runs = listRuns(lines);
+  let next = runs.next().value;
+  if (next === undefined) return Promise.resolve();
+  console.log(`from seed ${values.short ? values.from : next.seed}, ${values.minutes} virtual minutes each; ${path}`);
   let shownMs = startedMs;
   const isDone = (): boolean =>
-    next >= endSeed ||
+    next === undefined ||
     countedHoursOf(lines) >= Number(values.hours) ||
     performance.now() - startedMs > Number(values.budget) * 1000 ||
     cpuOf(lines) - begunCpu > Number(values.cpu);
@@ -206,20 +223,21 @@ function soak(lines: SoakLine[], path: string): Promise<void> {
         stdio: ["ignore", "inherit", "inherit", "ipc"],
         env: { ...process.env, ...(kind.isBrief === true ? BRIEF_SIMULATION_ENVIRONMENT : SIMULATION_ENVIRONMENT) },
       });
-      let seed = 0;
+      let run: Run | undefined;
       let left = kind.seedsPerWorker ?? SEEDS_PER_WORKER;
       const give = (): void => {
         if (isDone() || left === 0) return void child.disconnect();
         left--;
-        seed = next++;
-        child.send(seed);
+        run = next!;
+        next = runs.next().value;
+        child.send(run);
       };
       child.on("message", (line) => {
         take(line as SoakLine);
         give();
       });
       child.on("exit", (code) => {
-        if (code !== 0) console.log(`a worker ended with exit code ${code} at seed ${seed} (--scenario ${scenarioOf(seed)})`);
+        if (code !== 0) console.log(`a worker ended with exit code ${code} at seed ${run?.seed} (--scenario ${run?.scenario})`);
         if (code !== 0) process.exitCode = 1;
         resolve(code === 0 && !isDone() ? work() : undefined);
       });
@@ -297,6 +315,8 @@ function report(lines: readonly SoakLine[]): string[] {
 }
 
 async function main(): Promise<void> {
+  if (values.short && (values.from === undefined || !/^\d+$/.test(values.seeds) || values.scenario !== undefined))
+    throw new Error("--short needs --from and --seeds, and takes no --scenario");
   const commit = askGit("log", "-1", "--format=%h", "--", ...SIMULATED) || "unknown";
   const isModified = askGit("status", "--porcelain", "--", ...SIMULATED) !== "";
   // Hours that ran with changes must not count for the commit, nor for other changes.

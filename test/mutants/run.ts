@@ -4,7 +4,7 @@
  *   bun test/mutants/run.ts [OPTION]... [NAME-PART]...
  *
  *   --only unit|sim    only the bugs that tests must notice, or only those for the simulator's clients
- *   --few N            N quick bugs, which the content of the current commit chooses
+ *   --fixed            the few quick bugs that `.ci/run` plants
  *   --weekday N        the seventh of all bugs that belongs to this day of the week (0 is Sunday)
  *   --from N           the first seed (default 1)
  *   --seeds N          a bug has survived after this many seeds (default 2000)
@@ -17,12 +17,11 @@
  */
 import { parseArgs } from "node:util";
 import { runMain, ScriptFailure } from "../../scripts/lib/process.ts";
-import { askGit } from "../sim/fresh-seeds.ts";
 import { MUTANTS, SIM_MUTANTS, UNIT_MUTANTS } from "./all.ts";
 import { fingerprintOf, type Mutant } from "./mutant.ts";
 import { type Noticed, readNoticed, writeNoticed } from "./noticed.ts";
 import { SeedSearch } from "./seed-search.ts";
-import { DAYS_OF_WEEK, listForCommit, listForWeekday } from "./selection.ts";
+import { DAYS_OF_WEEK, FIXED_BUGS, listForWeekday } from "./selection.ts";
 import { TreeCopy } from "./tree-copy.ts";
 
 /** Without a bug. CI runs this at a low priority. */
@@ -40,7 +39,7 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
     only: { type: "string" },
-    few: { type: "string" },
+    fixed: { type: "boolean", default: false },
     weekday: { type: "string" },
     from: { type: "string", default: "1" },
     seeds: { type: "string", default: "2000" },
@@ -65,8 +64,7 @@ function selectMutants(): readonly Mutant[] {
   if (unknown !== undefined) throw new ScriptFailure(`no planted bug has "${unknown}" in its name`);
   let selected = mutants.filter(({ name }) => positionals.length === 0 || positionals.some((part) => name.includes(part)));
   if (values.weekday !== undefined) selected = listForWeekday(selected, parseCount("weekday", values.weekday, 0, DAYS_OF_WEEK - 1));
-  if (values.few === undefined) return selected;
-  return listForCommit(selected, noticedBefore, askGit("rev-parse", "HEAD^{tree}"), parseCount("few", values.few, 1, MUTANTS.length));
+  return values.fixed ? selected.filter(({ name }) => FIXED_BUGS.includes(name)) : selected;
 }
 
 function parseCount(option: string, text: string, min: number, max: number): number {
@@ -130,6 +128,8 @@ function summarize(results: readonly Result[]): number {
 
 await runMain(() => {
   const selected = selectMutants();
+  if (values.weekday !== undefined)
+    console.log(`To repeat this run: bun test/mutants/run.ts --weekday ${values.weekday} --from ${firstSeed}`);
   const search = new SeedSearch({ statePath: values.state, firstSeed, lastSeed, endMs });
   using tree = new TreeCopy();
   const results: Result[] = [];

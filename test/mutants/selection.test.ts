@@ -3,13 +3,14 @@ import { expect, test } from "bun:test";
 import { MUTANTS } from "./all.ts";
 import type { Mutant } from "./mutant.ts";
 import { readNoticed } from "./noticed.ts";
-import { DAYS_OF_WEEK, listForCommit, listForWeekday } from "./selection.ts";
+import { DAYS_OF_WEEK, FIXED_BUGS, listForWeekday } from "./selection.ts";
 
+/** A bug that has needed more seeds than this can take many minutes. */
+const QUICK_SEEDS = 10;
 const DUE = MUTANTS.filter(({ hiddenBy }) => hiddenBy === undefined);
 const noticed = readNoticed();
 const listWeek = (mutants: readonly Mutant[]) => Array.from({ length: DAYS_OF_WEEK }, (_, weekday) => listForWeekday(mutants, weekday));
-const bug = (name: string, more: Partial<Mutant> = {}): Mutant => ({ name, harm: "", file: "", find: "", replace: "", ...more });
-const shownBy = (seed: number) => ({ seed, edit: "", scenario: "calm", anomaly: "lost-write" });
+const bug = (name: string): Mutant => ({ name, harm: "", file: "", find: "", replace: "" });
 const namesOf = (mutants: readonly Mutant[]) => mutants.map(({ name }) => name).sort();
 
 test("the nightly runs of one week plant each bug once", () => {
@@ -26,17 +27,8 @@ test("a new bug moves no other bug to another night", () => {
   expect(week).toEqual(listWeek(MUTANTS));
 });
 
-test("a commit always has the same bugs, and the next commit has others", () => {
-  const first = namesOf(listForCommit(MUTANTS, noticed, "6f9a63ef", 8));
-  expect(first).toHaveLength(8);
-  expect(namesOf(listForCommit(MUTANTS, noticed, "6f9a63ef", 8))).toEqual(first);
-  const next = namesOf(listForCommit(MUTANTS, noticed, "6f9a63f0", 8));
-  expect(next.filter((name) => first.includes(name)).length).toBeLessThan(4);
-});
-
-test("commits reach each quick bug, and never one that takes many seeds or has no seed", () => {
-  const bugs = [bug("unit", { tests: ["a.test.ts"] }), bug("quick"), bug("slow"), bug("new"), bug("hidden", { hiddenBy: "quick" })];
-  const seeds = { quick: shownBy(3), slow: shownBy(97), hidden: shownBy(1) };
-  const chosen = Array.from({ length: 50 }, (_, commit) => listForCommit(bugs, seeds, `${commit}`, 1)).flat();
-  expect(namesOf([...new Set(chosen)])).toEqual(["quick", "unit"]);
+test("each bug of .ci/run exists, and is noticed by a test or within a few seeds", () => {
+  const quick = DUE.filter(({ name, tests }) => tests !== undefined || (noticed[name]?.seed ?? Number.POSITIVE_INFINITY) <= QUICK_SEEDS);
+  expect({ slowOrUnknown: FIXED_BUGS.filter((name) => !namesOf(quick).includes(name)) }).toEqual({ slowOrUnknown: [] });
+  expect(new Set(FIXED_BUGS).size).toBe(8);
 });

@@ -1,4 +1,4 @@
-/** Seeds that nobody has run yet. */
+/** Seeds that nobody has run yet, for searches. The checks of each commit use none of them. */
 import { spawnSync } from "node:child_process";
 import { randomInt } from "node:crypto";
 
@@ -14,13 +14,13 @@ export function askGit(...args: string[]): string {
   return status === 0 ? stdout.trim() : "";
 }
 
-/** Each change of the simulated code has its own, and an unchanged commit always has the same. */
+/** For long soaks. Each change of the simulated code has its own, and an unchanged commit always has the same. */
 export function readFirstSeed(): number {
   const commit = askGit("log", "-1", "--format=%H", "--", ...SIMULATED) || "0";
   return FIRST_SEED + (Number.parseInt(commit.slice(0, 8), 16) % SEEDS);
 }
 
-/** For nightly runs, which would otherwise repeat the seeds of a commit that stays. */
+/** Each call returns another seed, so nightly runs of an unchanged commit try new ones too. */
 export function drawFirstSeed(): number {
   return FIRST_SEED + randomInt(SEEDS);
 }

@@ -12,13 +12,13 @@ import { LINK_STRIKES } from "./links/link-nemesis.ts";
 import { LINK_TALLIES } from "./links/link-simulation.ts";
 import { HICCUP_KINDS } from "./ordinary/hiccups.ts";
 import { OVERLOAD_STRIKES } from "./overload/overload-simulation.ts";
-import type { Scenario } from "./scenarios.ts";
+import { SCENARIOS, type Scenario } from "./scenarios.ts";
 import { CRASH_POINTS, FAULT_KINDS, LONE_BROKER_FAULTS } from "./world/faults.ts";
 import { REQUIRED_STRIKES } from "./zones/scenarios.ts";
 
 export interface SoakKind {
-  /** What CI runs of it: so many seeds, of so many virtual minutes each. */
-  readonly short?: { readonly seeds: number; readonly minutes: number };
+  /** What CI runs of it: so many seeds, of so many virtual minutes each. `fixedSeeds` replaces `seeds` in the checks of each commit. */
+  readonly short?: { readonly seeds: number; readonly fixedSeeds?: number; readonly minutes: number };
   /** True: its workers end before the runtime's last compiler has paid for itself. */
   readonly isBrief?: boolean;
   /** For a kind whose seeds leave much memory with their worker. Default: 30. */
@@ -49,7 +49,7 @@ const WITH_OUTAGES = ["express-lease", "express-lease-auto", "machines-slow-volu
 export const SOAK_KINDS: Readonly<Record<string, SoakKind>> = {
   // All scenarios of one machine.
   mixed: {
-    short: { seeds: 24, minutes: 5 },
+    short: { seeds: 24, fixedSeeds: 19, minutes: 5 },
     isBrief: true,
     shareOf: ({ soakShare }) => soakShare,
     minOperationsPerSecond: 20,
@@ -65,10 +65,19 @@ export const SOAK_KINDS: Readonly<Record<string, SoakKind>> = {
   },
   // `weir restore`, `weir wal abandon` and reboots. Partitions are offline for much of the time.
   recovery: {
-    short: { seeds: 6, minutes: 5 },
+    short: { seeds: 6, fixedSeeds: 2, minutes: 5 },
     shareOf: ({ nodes }) => nodes?.disasters?.soakShare ?? 0,
     minOperationsPerSecond: 10,
     faults: DISASTER_KINDS,
+    crashPoints: [],
+  },
+  // The scenarios of `scenarios.ts` that neither `mixed` nor `recovery` has.
+  remaining: {
+    short: { seeds: 6, minutes: 1 },
+    isBrief: true,
+    shareOf: (scenario) => (SCENARIOS.includes(scenario) && scenario.soakShare === 0 && !scenario.nodes?.disasters?.soakShare ? 1 : 0),
+    minOperationsPerSecond: 0.5,
+    faults: [],
     crashPoints: [],
   },
   // The scenarios of other kinds that have most transactions, with lost machines and lost WALs.
