@@ -24,17 +24,21 @@ export const UNLIMITED: VolumeLimits = { iops: 0, bytesPerSecond: 0 };
 
 export class LimitedVolume {
   readonly #folder = mkdtempSync("/dev/shm/weir-volume-");
-  readonly #group = join(GROUPS, basename(this.#folder));
+  readonly #group: string;
+  readonly #ownsGroup: boolean;
   readonly #device: LoopDevice;
 
-  constructor(sizeBytes: number) {
+  /** With `beside`, the two volumes share a control group, so one process can be limited on both. Dispose of this one first. */
+  constructor(sizeBytes: number, beside?: LimitedVolume) {
+    this.#group = beside === undefined ? join(GROUPS, basename(this.#folder)) : beside.#group;
+    this.#ownsGroup = beside === undefined;
     const device = LoopDevice.tryCreate(this.#folder, sizeBytes);
     if (device === undefined) throw new Error(noLimitedVolumes);
     this.#device = device;
     setWriteCache(device.path, "write through");
     // The first write into a hole of the file below waits for memory, which a volume does not.
     spawnSync("dd", ["if=/dev/zero", `of=${device.path}`, "bs=1M", "oflag=direct", "status=none", `count=${sizeBytes / 2 ** 20}`]);
-    mkdirSync(this.#group);
+    if (this.#ownsGroup) mkdirSync(this.#group);
   }
 
   get path(): string {
@@ -46,9 +50,9 @@ export class LimitedVolume {
     return ["sh", "-c", 'echo $$ > "$0" && exec "$@"', join(this.#group, "cgroup.procs")];
   }
 
-  limit({ iops, bytesPerSecond }: VolumeLimits): void {
+  limit(reads: VolumeLimits, writes = reads): void {
     const numbers = this.#readSys("dev");
-    for (const direction of ["read", "write"]) {
+    for (const [direction, { iops, bytesPerSecond }] of Object.entries({ read: reads, write: writes })) {
       writeFileSync(join(this.#group, `blkio.throttle.${direction}_iops_device`), `${numbers} ${iops}`);
       writeFileSync(join(this.#group, `blkio.throttle.${direction}_bps_device`), `${numbers} ${bytesPerSecond}`);
     }
@@ -60,10 +64,16 @@ export class LimitedVolume {
     return { operations: reads + writes, bytes: (readSectors + writtenSectors) * 512 };
   }
 
+  /** The kernel's count of read requests since the device was attached, and their bytes. */
+  readReads(): { readonly operations: number; readonly bytes: number } {
+    const [operations = 0, , sectors = 0] = this.#readSys("stat").split(/\s+/).map(Number);
+    return { operations, bytes: sectors * 512 };
+  }
+
   /** After the processes in the group have ended. */
   [Symbol.dispose](): void {
     this.limit(UNLIMITED);
-    rmdirSync(this.#group);
+    if (this.#ownsGroup) rmdirSync(this.#group);
     this.#device[Symbol.dispose]();
     rmSync(this.#folder, { recursive: true });
   }

@@ -23,6 +23,8 @@ export type Settings = Readonly<Record<string, string | undefined>>;
 export interface BrokerOptions {
   readonly settings?: Settings;
   readonly executable?: string;
+  /** Put before the whole command. It must replace itself with that command. */
+  readonly wrapper?: readonly string[];
   /** A broker that ends with an error is started again after a second, as by a service manager. */
   readonly restarts?: boolean;
 }
@@ -81,12 +83,12 @@ export class Host extends Machine {
   /** Starts the broker without waiting. */
   launch(options: BrokerOptions = {}): void {
     if (this.#broker !== undefined) throw new Error(`the broker of ${this.name} runs already`);
-    const { executable = weirExecutable, restarts = false } = { ...this.#defaults, ...options };
+    const { executable = weirExecutable, restarts = false, wrapper: outer = [] } = { ...this.#defaults, ...options };
     const settings = Object.entries({ "broker.rack": this.zone, ...this.#defaults.settings, ...options.settings });
     this.wal = new Map(settings).get("wal");
     this.brokerCount = Number(new Map(settings).get("brokers") ?? 1);
     const overrides = settings.flatMap(([key, value]) => (value === undefined ? [] : ["--override", `${key}=${value}`]));
-    const [program = "", ...args] = [...this.wrapper, executable, "start", ...overrides];
+    const [program = "", ...args] = [...outer, ...this.wrapper, executable, "start", ...overrides];
     const log = openSync(this.logPath, "a");
     // The bucket tells the hosts apart by their access keys.
     const env = { ...cleanEnvironment(), ...BUCKET_ENVIRONMENT, AWS_ACCESS_KEY_ID: this.name };

@@ -67,6 +67,8 @@ export interface HostsOptions extends BrokerOptions {
   readonly wal: WalKind;
   /** How long the bucket takes for a request. The default is 20. */
   readonly bucketLatencyMs?: number;
+  /** A model of `s3-latency.ts` for the cluster's bucket, instead of that time. */
+  readonly bucketSpeed?: Extract<BucketSpeed, string>;
   /** Each zone has its own part of the network and a machine for clients. The bucket takes 50 ms for a PUT, and 25 ms otherwise. */
   readonly zones?: boolean;
   /** Large packets, for limits of tens of MB a second. */
@@ -264,6 +266,7 @@ function hasFastBuckets({ fastBuckets, wal }: HostsOptions): boolean {
 
 /** Of the cluster's bucket. */
 function chooseSpeed(options: HostsOptions): BucketSpeed {
+  if (options.bucketSpeed !== undefined) return options.bucketSpeed;
   if (hasFastBuckets(options)) return "cluster";
   const { zones, bucketLatencyMs = 20 } = options;
   return zones === true ? ZONES_BUCKET : { getMs: bucketLatencyMs, putMs: bucketLatencyMs };

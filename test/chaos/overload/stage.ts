@@ -15,10 +15,15 @@ const HARM = /broker\.(marked|unreachable|fenced|cannot-write|cannot-read|yields
 
 export interface LoadFigures {
   readonly bytes: number;
+  readonly records: number;
+  readonly batches: number;
   readonly p99Ms: number;
+  readonly maxMs: number;
   readonly errors: number;
   readonly throttled: number;
 }
+
+const NO_FIGURES: LoadFigures = { bytes: 0, records: 0, batches: 0, p99Ms: Number.POSITIVE_INFINITY, maxMs: 0, errors: 0, throttled: 0 };
 
 export interface Window {
   /** By topic, and for "reader" and "group". */
@@ -44,7 +49,8 @@ export class OverloadStage {
   readonly #answers: ((line: string) => void)[] = [];
   readonly #readLengths = new Map<Host, number>();
 
-  private constructor(hosts: Hosts, limit: number) {
+  /** The stage disposes of `hosts`. */
+  constructor(hosts: Hosts, limit = UNLIMITED) {
     this.hosts = hosts;
     this.limit = limit;
     this.#clients = new LineProgram([...hosts.clients.wrapper, EXECUTABLE, hosts.bootstrap], (line) => this.#answers.shift()?.(line));
@@ -98,7 +104,7 @@ export class OverloadStage {
   /** Of the time since the last figures, which was so long. */
   async takeFigures(seconds: number): Promise<Window> {
     const { loads, assignments } = await this.tell<{ loads: Record<string, LoadFigures>; assignments: number }>("figures");
-    const of = (load: string): LoadFigures => loads[load] ?? { bytes: 0, p99Ms: Number.POSITIVE_INFINITY, errors: 0, throttled: 0 };
+    const of = (load: string): LoadFigures => loads[load] ?? NO_FIGURES;
     return { of, assignments, rateOf: (...names) => names.reduce((sum, name) => sum + of(name).bytes, 0) / seconds };
   }
 

@@ -42,7 +42,7 @@ export { kafkaPeerHome };
 const noKafkaPeer = whyNoKafkaPeer();
 export const hasKafkaTools = noKafkaPeer === undefined && hasTool("java") && hasTool("javac");
 export const noKafkaTools = noKafkaPeer ?? "needs a JDK";
-const kafkaToolScript = join(repositoryRoot, "test", "support", "kafka-peer", "kafka-tool.sh");
+export const kafkaToolScript = join(repositoryRoot, "test", "support", "kafka-peer", "kafka-tool.sh");
 const kafkaJars = join(kafkaPeerHome, "tools-lib", "*");
 
 /**

@@ -2,10 +2,12 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/binary"
 	"errors"
+	"log"
 	mathrand "math/rand/v2"
 	"sync/atomic"
 	"time"
@@ -14,11 +16,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Of each topic.
-const partitions = 6
+const usualPartitions = 6
 
 var (
-	producerCount atomic.Uint64
+	// By topic, if it has another number than the usual one. They are set before any client starts.
+	partitionCounts = map[string]int32{}
+	producerCount   atomic.Uint64
 	// By topic. Under `lock`.
 	acknowledged = map[string][]uint64{}
 	noise        = make([]byte, 32<<20)
@@ -30,6 +33,10 @@ type throttles string
 
 func (name throttles) OnBrokerThrottle(kgo.BrokerMetadata, time.Duration, bool) {
 	note(string(name), func(f *figures) { f.Throttled++ })
+}
+
+func (name throttles) OnProduceBatchWritten(kgo.BrokerMetadata, string, int32, kgo.ProduceBatchMetrics) {
+	note(string(name), func(f *figures) { f.Batches++ })
 }
 
 // The buffer holds two seconds of the rate.
@@ -55,6 +62,7 @@ func produce(ctx context.Context, topic string, bytesPerSecond float64, recordBy
 				note(topic, func(f *figures) {
 					if err == nil {
 						f.Bytes += recordBytes
+						f.Records++
 						f.latencies = append(f.latencies, time.Since(sent).Seconds()*1000)
 						acknowledged[topic] = append(acknowledged[topic], key)
 					} else if !errors.Is(err, kgo.ErrClientClosed) {
@@ -63,6 +71,26 @@ func produce(ctx context.Context, topic string, bytesPerSecond float64, recordBy
 				})
 			})
 		}
+	}
+}
+
+// Returns when a new producer has written one record to each partition. It retries every 100 ms.
+func probe(topic string) {
+	const pause = 100 * time.Millisecond
+	client := connect(kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MetadataMinAge(pause),
+		kgo.MetadataMaxAge(5*pause), kgo.RetryBackoffFn(func(int) time.Duration { return pause }), kgo.UnknownTopicRetries(-1))
+	defer client.Close()
+	id, records := producerCount.Add(1)<<40, []*kgo.Record{}
+	for partition := range cmp.Or(partitionCounts[topic], usualPartitions) {
+		records = append(records, &kgo.Record{Partition: partition, Key: binary.BigEndian.AppendUint64(nil, id+uint64(partition))})
+	}
+	if err := client.ProduceSync(context.Background(), records...).FirstErr(); err != nil {
+		log.Fatal(err)
+	}
+	lock.Lock()
+	defer lock.Unlock()
+	for _, record := range records {
+		acknowledged[topic] = append(acknowledged[topic], binary.BigEndian.Uint64(record.Key))
 	}
 }
 
@@ -88,6 +116,7 @@ func consume(ctx context.Context, client *kgo.Client, name string, take func(*kg
 		})
 		note(name, func(f *figures) {
 			f.Bytes += bytes
+			f.Records += fetches.NumRecords()
 			if ctx.Err() == nil {
 				f.Errors += len(fetches.Errors())
 			}
@@ -98,7 +127,7 @@ func consume(ctx context.Context, client *kgo.Client, name string, take func(*kg
 // By partition, without the empty ones.
 func readEnds(ctx context.Context, client *kgo.Client, topic string) (map[int32]int64, error) {
 	asked := kmsg.ListOffsetsRequestTopic{Topic: topic}
-	for partition := range int32(partitions) {
+	for partition := range cmp.Or(partitionCounts[topic], usualPartitions) {
 		asked.Partitions = append(asked.Partitions, kmsg.ListOffsetsRequestTopicPartition{Partition: partition, CurrentLeaderEpoch: -1, Timestamp: -1})
 	}
 	request := kmsg.NewPtrListOffsetsRequest()

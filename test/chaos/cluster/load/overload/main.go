@@ -1,8 +1,10 @@
-// The clients of `../../../overload.ts`. Each line on stdin is answered with one line of JSON.
+// The clients of `../../../overload.ts` and `backlog.ts`. Each line on stdin is answered with one line of JSON.
 //
+//	partitions TOPIC COUNT                             it has so many partitions, and not six
 //	run NAME PRODUCERS BYTES_PER_SECOND RECORD_BYTES   idempotent producers write to the topic NAME, and drop what they cannot buffer
 //	end NAME                                           they end at once
-//	follow TOPIC                                       a group of two members reads it
+//	probe TOPIC                                        answers when a new producer has written to each partition
+//	follow TOPIC [MEMBERS]                             a group reads it, by default with two members
 //	read TOPIC | read off                              a consumer reads it from its start, again and again
 //	figures                                            what has happened since the last time
 //	verify TOPIC                                       reads it, and compares it with what was acknowledged
@@ -25,9 +27,13 @@ import (
 )
 
 type figures struct {
-	Bytes  int     `json:"bytes"`
-	P99Ms  float64 `json:"p99Ms"`
-	Errors int     `json:"errors"`
+	Bytes   int `json:"bytes"`
+	Records int `json:"records"`
+	// Those that producers have written.
+	Batches int     `json:"batches"`
+	P99Ms   float64 `json:"p99Ms"`
+	MaxMs   float64 `json:"maxMs"`
+	Errors  int     `json:"errors"`
 	// Responses with a throttle time.
 	Throttled int `json:"throttled"`
 	latencies []float64
@@ -56,6 +62,7 @@ func takeFigures() any {
 	for _, each := range taken {
 		if slices.Sort(each.latencies); len(each.latencies) > 0 {
 			each.P99Ms = each.latencies[len(each.latencies)*99/100]
+			each.MaxMs = each.latencies[len(each.latencies)-1]
 		}
 	}
 	return map[string]any{"loads": taken, "assignments": assignments.Swap(0)}
@@ -93,12 +100,17 @@ func main() {
 			for range count {
 				go produce(ctx, words[1], float64(number(words[3]))/float64(count), number(words[4]))
 			}
+		case "partitions":
+			partitionCounts[words[1]] = int32(number(words[2]))
+		case "probe":
+			probe(words[1])
 		case "end":
 			ends[words[1]]()
 		case "follow":
 			ctx := begin("group")
-			go follow(ctx, words[1])
-			go follow(ctx, words[1])
+			for range number(append(words, "2")[2]) {
+				go follow(ctx, words[1])
+			}
 		case "read":
 			if words[1] == "off" {
 				ends["reader"]()
