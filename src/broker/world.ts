@@ -71,6 +71,8 @@ export interface World {
    */
   readonly tableSweepMs?: number | undefined;
   readonly tableKeptMs?: number | undefined;
+  /** For tests: the number of batches at which a WAL is full. By default it follows from the broker's memory. */
+  readonly maxWalEntries?: number | undefined;
   /** Allocates the WAL's ring buffer. It is page-aligned, and its untouched pages are not resident. */
   allocateRing(capacityBytes: number): Uint8Array;
   /** Asks a background thread to make this part of the WAL's ring buffer resident in memory. It is only a hint. */

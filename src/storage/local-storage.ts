@@ -464,6 +464,9 @@ export class LocalStorage implements Storage, MovableStorage {
 
   readonly #dropRecoveredHeads = (log: StreamLog): void => {
     log.recoveredHeads = NO_HEADS;
+    // The replay needed the recovered batches that were already uploaded. From now on their index counts against its limit.
+    this.#retained.noteCommitted(log, log.recoveredUploadCount, log.recoveredUploadCount);
+    log.recoveredUploadCount = 0;
     this.#openingWait.noteReplayed(log);
   };
 

@@ -113,7 +113,7 @@ export class LogLoader {
     this.#loadingCount += 1;
     try {
       const { bytes, forkedEnd } = await this.#readState(id);
-      if (this.#loadingCount > OPENED_AT_ONCE) await new Promise<void>((resume) => this.#waiting.add(resume));
+      if (this.#isCrowded) await this.#takeTurn();
       const checkpoint = bytes === undefined ? undefined : await this.#decode(id, bytes, forkedEnd !== undefined);
       if (this.#lacksOwnCheckpoint(id, checkpoint?.endOffset ?? 0)) log.requireCheckpoint();
       const findFirstKept = (offset: number): number => ranges.findRange(id, offset)?.baseOffset ?? ranges.getCommittedEnd(id);
@@ -146,6 +146,15 @@ export class LogLoader {
     } finally {
       this.#loadingCount -= 1;
     }
+  }
+
+  get #isCrowded(): boolean {
+    return this.#loadingCount > OPENED_AT_ONCE;
+  }
+
+  /** One response of the bucket can let many logs continue. They do so one after the other, spread over event-loop iterations. */
+  #takeTurn(): Promise<void> {
+    return new Promise((resume) => this.#waiting.add(resume));
   }
 
   async #decode(id: StreamId, bytes: Uint8Array, isOfSource: boolean): Promise<PartitionCheckpoint> {
@@ -213,6 +222,7 @@ export class LogLoader {
           // Unreadable batches must not be skipped, because producer state without them would accept duplicates.
           throw unreadable(log, at, endOffset);
         }
+        if (this.#isCrowded) await this.#takeTurn();
         await forEachHeader(slice, (batch, bytes) => {
           log.replayBatch(batch, bytes, nowMs);
           batches += 1;
@@ -236,6 +246,8 @@ export class LogLoader {
     const { clock } = this.#options;
     const [nowMs, slices] = [clock.latestWallMs(), new TimeSlices(clock, OPENING)];
     let [batches, at] = [0, fromOffset];
+    // A first slice begins at once, so those of a thousand logs would run in one event-loop iteration.
+    if (this.#isCrowded) await slices.next();
     for (const heads of recoveredHeads) {
       if (slices.isOver) await slices.next();
       forEachHead(heads, (batch) => {

@@ -119,6 +119,7 @@ export class RecoveredTails {
     log.durableEndOffset = log.nextOffset;
     log.cutSequence = log.index.find(committedEndOffset);
     log.committedSequence = log.cutSequence;
+    log.recoveredUploadCount = log.cutSequence;
     log.dirtyBytes = log.index.sumBytes(log.cutSequence);
     this.drop(id);
     return log;

@@ -17,6 +17,8 @@ export class StreamLog {
   readonly index: BatchIndex;
   /** See `Stream.recoveredHeads`. */
   recoveredHeads: readonly Uint8Array[] = NO_HEADS;
+  /** The number of recovered batches that were already uploaded. It is 0 once the heads are dropped. */
+  recoveredUploadCount = 0;
   /** The leader epoch, which never changes for this log. The controller checks it when it records an upload. */
   readonly leaderEpoch: number;
   checkpointSource: CheckpointSource | undefined;

@@ -79,6 +79,8 @@ const USUAL: Effort = { groupBytes: 2 * 1024 * 1024, groupBatches: 512, jobs: 1 
  * parallel work than USUAL.
  */
 const URGENT: Effort = { groupBytes: 4 * 1024 * 1024, groupBatches: 8192, jobs: 4 };
+/** For an object that is read from the device. Each group takes three jobs, so groups of 512 small batches would leave the volume idle. */
+const BEHIND: Effort = { ...USUAL, groupBatches: URGENT.groupBatches };
 const MAX_GROUP_BYTES = 16 * 1024 * 1024;
 const MAX_GROUP_BATCHES = 32 * 1024;
 /** A low estimate of the space that one batch takes in the WAL. Hardly any batch is smaller. */
@@ -165,7 +167,7 @@ export class PartBuilder {
     let [hasYielded, isPlaced] = [false, false];
     let seenLsn = wal.headLsn;
     for (let next = 0; next < blocks.length; ) {
-      const effort = isUrgent() ? URGENT : USUAL;
+      const effort = isUrgent() ? URGENT : isPlaced ? BEHIND : USUAL;
       // Make each group of blocks twice as large as what producers appended to the WAL during the previous group. That keeps the upload
       // ahead of the producers, although each group takes several event-loop iterations, which are slow on a busy broker.
       const wantedBytes = 2 * (wal.headLsn - seenLsn) * WAL_BLOCK_BYTES;

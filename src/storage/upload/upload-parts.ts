@@ -24,8 +24,6 @@ export interface Part {
   readonly isLastOfCut: boolean;
   /** The objects of an upload are submitted to the metadata log in groups. This is true for the last object of its group. */
   isLastOfGroup: boolean;
-  /** True if the object takes one stretch of the WAL (`wal-order.ts`). */
-  readonly isInWalOrder: boolean;
   /** How much this object counts against the limit on parallel uploads. A small object counts less than 1. */
   readonly weight: number;
   readonly cutNumber: number;

@@ -11,7 +11,7 @@
  * partitions are committed together, in one metadata log entry.
  *
  * While uploads are stuck, the backlog is cut in steps, so that the WAL is freed step by step afterwards. A cut that has left the ring is
- * uploaded in the WAL's order (`wal-order.ts`).
+ * uploaded in the WAL's order (`part-queue.ts`).
  *
  * Invariant: each commit reports how far the WAL is uploaded (`walCommitted`). Every append below that position is in this commit, is in an
  * earlier confirmed commit, or belongs to a deleted partition. The position does not advance while recovered WAL entries wait for their
@@ -40,9 +40,10 @@ import { uploadKey, yieldedKey } from "./object-keys.ts";
 import type { ObjectWriter } from "./object-writer.ts";
 import type { OpeningWait } from "./opening-wait.ts";
 import { PartBuilder } from "./part-builder.ts";
+import { PartQueue, type PartRole } from "./part-queue.ts";
 import { type Part, takeRun, toCommit, type UploadedObject, type UploadedPart } from "./upload-parts.ts";
-import { type CutRun, type PlannedPart, planDividedParts, planParts } from "./upload-plan.ts";
-import { hasLeftRing, joinRuns, planInWalOrder } from "./wal-order.ts";
+import { type CutRun, planDividedParts, planParts } from "./upload-plan.ts";
+import { hasLeftRing, type WalOrderOptions } from "./wal-order.ts";
 
 /**
  * If an upload has failed this many times to read the WAL device, the device is treated as failed. That applies only if the WAL has a
@@ -50,7 +51,7 @@ import { hasLeftRing, joinRuns, planInWalOrder } from "./wal-order.ts";
  */
 const MIRROR_READ_ATTEMPTS = 8;
 
-export interface UploaderOptions {
+export interface UploaderOptions extends WalOrderOptions {
   readonly wal: Wal;
   readonly bandwidth: Bandwidth;
   readonly clock: Clock;
@@ -68,7 +69,6 @@ export interface UploaderOptions {
   readonly writer: ObjectWriter;
   /** Limits the memory that all running uploads together use for their objects. */
   readonly budget: MemoryBudget;
-  readonly uploadSizeBytes: number;
   readonly uploadIntervalMs: number;
   /**
    * If true, an upload begins before `uploadSizeBytes` have accumulated, as long as that costs little. A failover then has less to upload.
@@ -170,22 +170,18 @@ export class Uploader {
   #cutCount = 0;
   #committedCuts = 0;
   #lastCutLsn: number;
+  #lastCutUsedBlocks: number;
   #lastCutMs: number;
   /**
    * The number of the newest metadata log entry that this broker knew when it last began an upload of all partitions. It is encoded in the
    * keys of uploaded objects (`UploadProof`).
    */
   #lastCutSlot = 0;
-  readonly #queue: Part[] = [];
-  #queuedCheckpointBytes = 0;
+  readonly #queue: PartQueue;
   /** The objects whose upload has begun, in the order in which they will be recorded in the metadata log. */
   readonly #started: Part[] = [];
   #uploadingWeight = 0;
-  /**
-   * The objects of an upload are recorded in the metadata log in groups. This is the number of groups that are planned but not recorded
-   * yet. `#startedGroupCount` counts only those groups in which every object has begun to upload.
-   */
-  #groupCount = 0;
+  /** The objects of an upload are recorded in the metadata log in groups. This counts those in which every object has begun to upload. */
   #startedGroupCount = 0;
   #isCommitting = false;
   #committedPosition: WalPosition;
@@ -205,9 +201,11 @@ export class Uploader {
   constructor(options: UploaderOptions) {
     this.#options = options;
     this.#wal = options.wal;
+    this.#queue = new PartQueue(options);
     this.#committedPosition = options.committedPosition;
     this.#reachedPosition = options.committedPosition;
     this.#lastCutLsn = options.wal.headLsn;
+    this.#lastCutUsedBlocks = options.wal.usedBlocks;
     this.#lastCutMs = options.clock.monotonicMs();
     const { metrics } = options;
     this.#uploadedObjects = metrics.counter("weir_upload_objects_total", "Segment objects committed to the metadata log.");
@@ -237,6 +235,11 @@ export class Uploader {
   /** The number of `flush` calls that are still waiting for their upload. */
   get awaitedCount(): number {
     return this.#flushWaiters.length;
+  }
+
+  /** The number of groups that are not recorded yet. */
+  get #groupCount(): number {
+    return this.#queue.groupCount + this.#startedGroupCount;
   }
 
   get #partCount(): number {
@@ -332,7 +335,9 @@ export class Uploader {
   #isStepDue(): boolean {
     const { uploadSizeBytes } = this.#options;
     const stepBlocks = Math.min(STEP_SHARE * this.#wal.capacityBlocks, (GROUP_SHARE * uploadSizeBytes) / WAL_BLOCK_BYTES);
-    return this.#wal.headLsn - this.#lastCutLsn >= stepBlocks && this.#queuedCheckpointBytes < uploadSizeBytes;
+    // Very small batches fill the WAL faster than its end advances (`Wal.usedBlocks`).
+    const grownBlocks = Math.max(this.#wal.headLsn - this.#lastCutLsn, this.#wal.usedBlocks - this.#lastCutUsedBlocks);
+    return grownBlocks >= stepBlocks && this.#queue.checkpointBytes < uploadSizeBytes;
   }
 
   /**
@@ -372,86 +377,59 @@ export class Uploader {
     const walCut = this.#wal.cut();
     walCut.durable.catch(() => undefined);
     assert(walCut.lsn >= this.#lastCutLsn, "a cut lies before the previous one", walCut.lsn, this.#lastCutLsn);
-    if (partial === undefined) this.#lastCutLsn = walCut.lsn;
+    if (partial === undefined) [this.#lastCutLsn, this.#lastCutUsedBlocks] = [walCut.lsn, this.#wal.usedBlocks];
     this.#lastCutMs = options.clock.monotonicMs();
     this.#cutCount += 1;
     const isUrgent = isForced || options.isUrgent === true;
-    const isInWalOrder = hasLeftRing(runs, this.#wal, options.uploadSizeBytes);
-    const isDivided = !isInWalOrder && (!isUrgent || totalBytes >= 2 * URGENT_PIECE_BYTES);
-    const plans = this.#plan(runs, totalBytes, { isInWalOrder, isDivided, isUrgent });
-    this.#queuedCheckpointBytes += sumCheckpointBytes(runs);
     const advances = partial === undefined && options.canAdvance();
-    // An upload also tells the metadata log how far the WAL is uploaded. For that, its last object must be recorded after all the others,
-    // which costs an extra log entry. A small upload saves that entry. It records all its objects together, and leaves it to the next
-    // upload to report the WAL position.
-    const isSmall = !isUrgent && totalBytes < options.uploadSizeBytes && this.#wal.usedBlocks * 8 <= this.#wal.capacityBlocks;
-    const groupedCount = isDivided ? plans.length - (isSmall ? 0 : 1) : 0;
-    this.#isPositionOwed = advances && plans.length > 1 && groupedCount === plans.length;
-    if (this.#isPositionOwed) this.#startTimer();
     const earlierSlot = this.#lastCutSlot;
     if (advances) this.#lastCutSlot = options.ranges.imageSlot ?? 0;
-    let groupBytes = 0;
-    plans.forEach((plan, i) => {
-      const isLastOfCut = i === plans.length - 1;
-      this.#unsentBytes += plan.payloadBytes;
-      groupBytes += plan.payloadBytes;
-      const isLastOfGroup = i >= groupedCount - 1 || groupBytes >= GROUP_SHARE * options.uploadSizeBytes;
-      if (isLastOfGroup) {
-        groupBytes = 0;
-        this.#groupCount += 1;
-      }
-      // The flag `endsCut` goes into the object's key. It tells a backup that once this object is recorded in the metadata log, the whole
-      // upload is. That is true only if the object is recorded alone, after the others. If it were in a group, the controller could accept
-      // it and reject another object.
-      const endsCut = advances && isLastOfCut && (i === 0 || i >= groupedCount);
-      const isLight = isDivided && plans.length > 1 && plan.payloadBytes < DIVIDED_WEIGHT * options.uploadSizeBytes;
-      this.#queue.push({
-        plan,
-        cutLsn: walCut.lsn,
-        durable: walCut.durable,
-        advances: advances && isLastOfCut,
-        isLastOfCut,
-        isLastOfGroup,
-        isInWalOrder,
-        weight: isLight ? DIVIDED_WEIGHT : 1,
-        cutNumber: this.#cutCount,
-        proof: { slot: endsCut ? this.#lastCutSlot : earlierSlot, endsCut },
-        onCommitting: isLastOfCut ? partial?.onCommitting : undefined,
-        uploaded: undefined,
-      });
-    });
+    const shared = { cutLsn: walCut.lsn, durable: walCut.durable, cutNumber: this.#cutCount };
+    const inner = { ...shared, advances: false, isLastOfCut: false, proof: { slot: earlierSlot, endsCut: false }, onCommitting: undefined };
+    // The flag `endsCut` goes into the object's key. It tells a backup that once this object is recorded in the metadata log, the whole
+    // upload is.
+    const proof = advances ? { slot: this.#lastCutSlot, endsCut: true } : inner.proof;
+    const last = { ...shared, advances, isLastOfCut: true, proof, onCommitting: partial?.onCommitting };
+    this.#unsentBytes += totalBytes;
+    this.#isPositionOwed = false;
+    if (hasLeftRing(runs, options)) this.#queue.addBacklog(runs, inner, last);
+    else this.#queueByPartition(runs, totalBytes, isUrgent, { inner, last });
     this.#startUploads();
   }
 
-  #plan(runs: readonly CutRun[], totalBytes: number, how: Record<"isInWalOrder" | "isDivided" | "isUrgent", boolean>): PlannedPart[] {
+  #queueByPartition(runs: readonly CutRun[], totalBytes: number, isUrgent: boolean, roles: Record<"inner" | "last", PartRole>): void {
     const { uploadSizeBytes } = this.#options;
-    if (how.isInWalOrder) return planInWalOrder(runs, uploadSizeBytes);
-    if (!how.isDivided) return planParts(runs, totalBytes, uploadSizeBytes);
-    const pieceBytes = how.isUrgent ? Math.min(URGENT_PIECE_BYTES, uploadSizeBytes) : this.#findPieceBytes(totalBytes);
-    return planDividedParts(runs, uploadSizeBytes, findLargeBytes(uploadSizeBytes), pieceBytes);
+    const isDivided = !isUrgent || totalBytes >= 2 * URGENT_PIECE_BYTES;
+    const pieceBytes = isUrgent ? Math.min(URGENT_PIECE_BYTES, uploadSizeBytes) : this.#findPieceBytes(totalBytes);
+    const plans = isDivided
+      ? planDividedParts(runs, uploadSizeBytes, findLargeBytes(uploadSizeBytes), pieceBytes)
+      : planParts(runs, totalBytes, uploadSizeBytes);
+    // An upload also tells the metadata log how far the WAL is uploaded. For that, its last object must be recorded after all the others,
+    // which costs an extra log entry. A small upload saves that entry. It records all its objects together, and leaves it to the next
+    // upload to report the WAL position.
+    const isSmall = !isUrgent && totalBytes < uploadSizeBytes && this.#wal.usedBlocks * 8 <= this.#wal.capacityBlocks;
+    const groupedCount = isDivided ? plans.length - (isSmall ? 0 : 1) : 0;
+    const isLastAlone = plans.length === 1 || groupedCount < plans.length;
+    this.#isPositionOwed = roles.last.advances && !isLastAlone;
+    if (this.#isPositionOwed) this.#startTimer();
+    // An object in a group proves nothing to a backup, because the controller could accept it and reject another one.
+    const last = isLastAlone ? roles.last : { ...roles.last, proof: roles.inner.proof };
+    let groupBytes = 0;
+    plans.forEach((plan, i) => {
+      groupBytes += plan.payloadBytes;
+      const isLastOfGroup = i >= groupedCount - 1 || groupBytes >= GROUP_SHARE * uploadSizeBytes;
+      if (isLastOfGroup) groupBytes = 0;
+      const isLight = isDivided && plans.length > 1 && plan.payloadBytes < DIVIDED_WEIGHT * uploadSizeBytes;
+      const role = i === plans.length - 1 ? last : roles.inner;
+      this.#queue.add({ ...role, plan, isLastOfGroup, weight: isLight ? DIVIDED_WEIGHT : 1, uploaded: undefined });
+    });
   }
 
-  /**
-   * Plans the rest of the next cut again, in the WAL's order, if it has left the ring while it waited. Each of the new objects is committed
-   * by itself.
-   */
+  /** If the rest of the next cut now follows the WAL's order, a group that has begun ends with the objects that it has. */
   #followWal(): void {
-    const first = this.#queue[0];
-    if (first === undefined || first.isInWalOrder || first.isLastOfCut) return;
-    const { uploadSizeBytes } = this.#options;
-    const rest = this.#queue.slice(0, this.#queue.findIndex(({ isLastOfCut }) => isLastOfCut) + 1);
-    const runs = rest.flatMap(({ plan }) => plan.runs);
-    if (!hasLeftRing(runs, this.#wal, uploadSizeBytes)) return;
-    const plans = planInWalOrder(joinRuns(runs), uploadSizeBytes);
-    const changes = { isLastOfGroup: true, isInWalOrder: true, weight: 1 };
-    const parts = plans.map((plan, at) => ({ ...(at === plans.length - 1 ? rest.at(-1)! : first), ...changes, plan }));
-    this.#queue.splice(0, rest.length, ...parts);
-    this.#groupCount += parts.length - rest.filter(({ isLastOfGroup }) => isLastOfGroup).length;
-    // The objects that have begun may belong to a group whose last object was just replaced. That group now ends with them.
     const begun = this.#started.at(-1);
-    if (begun === undefined || begun.isLastOfGroup) return;
+    if (!this.#queue.followWal() || begun === undefined || begun.isLastOfGroup) return;
     begun.isLastOfGroup = true;
-    this.#groupCount += 1;
     this.#startedGroupCount += 1;
   }
 
@@ -469,9 +447,8 @@ export class Uploader {
     const { maxParallelUploads } = this.#options;
     while (this.#uploadingWeight < maxParallelUploads && this.#startedGroupCount < 2 * maxParallelUploads) {
       this.#followWal();
-      const part = this.#queue.shift();
+      const part = this.#queue.take();
       if (part === undefined) break;
-      this.#queuedCheckpointBytes -= sumCheckpointBytes(part.plan.runs);
       this.#uploadingWeight += part.weight;
       if (part.isLastOfGroup) this.#startedGroupCount += 1;
       part.uploaded = this.#upload(part).finally(() => {
@@ -530,7 +507,6 @@ export class Uploader {
         }
         await this.#commit(group);
         this.#started.splice(0, group.length);
-        this.#groupCount -= 1;
         this.#startedGroupCount -= 1;
         this.#afterCommit(group.at(-1)!.part);
       }
@@ -633,7 +609,7 @@ export class Uploader {
   #afterCommit(part: Part): void {
     // When no object is pending, all counters must be back at 0. A counter that has drifted would permanently stop uploads or block
     // producers.
-    const isSettled = this.#groupCount === 0 && this.#uploadingWeight === 0 && this.#unsentBytes + this.#queuedCheckpointBytes === 0;
+    const isSettled = this.#groupCount === 0 && this.#uploadingWeight === 0 && this.#unsentBytes + this.#queue.checkpointBytes === 0;
     assert(this.#partCount > 0 || isSettled, "uploads are counted without a part", this.#groupCount, this.#unsentBytes);
     if (part.isLastOfCut) this.#committedCuts = part.cutNumber;
     const isReached = (waiter: FlushWaiter) => waiter.cutNumber <= this.#committedCuts;
@@ -704,10 +680,6 @@ export class Uploader {
     this.#stop(storageClosed());
     await Promise.allSettled(this.#started.map((part) => part.uploaded));
   }
-}
-
-function sumCheckpointBytes(runs: readonly CutRun[]): number {
-  return runs.reduce((sum, { checkpoint }) => sum + (checkpoint?.length ?? 0), 0);
 }
 
 function storageClosed(): Trouble {

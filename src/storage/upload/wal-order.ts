@@ -19,8 +19,15 @@ const FEW_BATCHES = 1_024;
 /** A stretch grows in steps of this share of an object's size, until it has enough batches. */
 const STEP_SHARE = 1 / 4;
 
+export interface WalOrderOptions {
+  readonly wal: Pick<Wal, "isInRing">;
+  readonly uploadSizeBytes: number;
+  /** For tests: a value in place of FEW_BATCHES. */
+  readonly fewBatches?: number | undefined;
+}
+
 /** Returns whether so much of an upload has left the ring that it should follow the WAL's order. */
-export function hasLeftRing(runs: readonly CutRun[], wal: Pick<Wal, "isInRing">, objectBytes: number): boolean {
+export function hasLeftRing(runs: readonly CutRun[], { wal, uploadSizeBytes, fewBatches = FEW_BATCHES }: WalOrderOptions): boolean {
   let [batches, bytes] = [0, 0];
   for (const { log, firstSequence, endSequence } of runs) {
     for (let sequence = firstSequence; sequence < endSequence; sequence += 1) {
@@ -28,7 +35,7 @@ export function hasLeftRing(runs: readonly CutRun[], wal: Pick<Wal, "isInRing">,
       if (wal.isInRing(location)) break;
       batches += 1;
       bytes += location.length;
-      if (batches > FEW_BATCHES || bytes > 2 * objectBytes) return true;
+      if (batches > fewBatches || bytes > 2 * uploadSizeBytes) return true;
     }
   }
   return false;
@@ -51,10 +58,32 @@ export function joinRuns(runs: readonly CutRun[]): CutRun[] {
 }
 
 /** Plans objects of about `objectBytes`, each for the next stretch of the WAL. A partition's checkpoint goes with its last batches. */
-export function planInWalOrder(runs: readonly CutRun[], objectBytes: number): PlannedPart[] {
-  const stepBlocks = Math.ceil((STEP_SHARE * objectBytes) / WAL_BLOCK_BYTES);
-  const plans: PlannedPart[] = [];
-  for (let cursors = runs.map((run) => new RunCursor(run)); cursors.length > 0; cursors = cursors.filter(({ isDone }) => !isDone)) {
+export class WalOrderPlanner {
+  readonly #objectBytes: number;
+  /** The partitions that have batches behind the planned stretches. */
+  #cursors: RunCursor[];
+  /** The rest of the last stretch. A stretch has several objects only if its index would be too large for one. */
+  #planned: PlannedPart[] = [];
+
+  /** There must be at least one run. */
+  constructor(runs: readonly CutRun[], objectBytes: number) {
+    this.#objectBytes = objectBytes;
+    this.#cursors = runs.map((run) => new RunCursor(run));
+  }
+
+  get isDone(): boolean {
+    return this.#cursors.length + this.#planned.length === 0;
+  }
+
+  planNext(): PlannedPart {
+    assert(!this.isDone, "an object is planned behind the end of a backlog");
+    if (this.#planned.length === 0) this.#planned = this.#planStretch();
+    return this.#planned.shift()!;
+  }
+
+  #planStretch(): PlannedPart[] {
+    const [cursors, objectBytes] = [this.#cursors, this.#objectBytes];
+    const stepBlocks = Math.ceil((STEP_SHARE * objectBytes) / WAL_BLOCK_BYTES);
     let bytes = 0;
     while (bytes < (1 - STEP_SHARE / 2) * objectBytes) {
       const fromLsn = cursors.reduce((least, { nextLsn }) => Math.min(least, nextLsn), Number.POSITIVE_INFINITY);
@@ -62,9 +91,9 @@ export function planInWalOrder(runs: readonly CutRun[], objectBytes: number): Pl
       for (const cursor of cursors) bytes += cursor.advanceTo(fromLsn + stepBlocks);
     }
     const stretch = cursors.flatMap((cursor) => cursor.take() ?? []);
-    plans.push(...planParts(stretch, bytes, objectBytes));
+    this.#cursors = cursors.filter(({ isDone }) => !isDone);
+    return planParts(stretch, bytes, objectBytes);
   }
-  return plans;
 }
 
 /** Divides one partition's run among the stretches. */

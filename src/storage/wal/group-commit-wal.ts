@@ -676,7 +676,9 @@ export class GroupCommitWal implements Wal {
   }
 
   #updateFull(): void {
-    this.#condition.setFull(this.#reservations.isWaitingForDevice, this.usedBlocks, this.#keptBlocks);
+    const { usedBlocks } = this;
+    const batches = usedBlocks > this.#headLsn - this.#trimLsn ? this.#entries.count : undefined;
+    this.#condition.setFull(this.#reservations.isWaitingForDevice, usedBlocks, this.#keptBlocks, batches);
   }
 
   #fail(trouble: Trouble): void {

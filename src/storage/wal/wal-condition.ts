@@ -3,6 +3,9 @@ import type { Trouble } from "../../base/trouble.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import type { WalState } from "./wal.ts";
 
+const FULL = "the WAL is full; produce requests wait until uploads free space";
+const FULL_OF_BATCHES = "it has as many batches as the broker's memory allows, so a larger device would not help";
+
 export class WalCondition {
   readonly #logger: Logger;
   readonly #walId: string;
@@ -31,12 +34,14 @@ export class WalCondition {
     this.#listeners.push(listener);
   }
 
-  setFull(isFull: boolean, usedBlocks: number, capacityBlocks: number): void {
+  /** `batches` is set if their number fills the WAL more than their size does. */
+  setFull(isFull: boolean, usedBlocks: number, capacityBlocks: number, batches: number | undefined): void {
     if (isFull === this.#isFull) return;
     this.#isFull = isFull;
     const fields = { walId: this.#walId, usedBlocks, capacityBlocks };
-    if (isFull) this.#logger.warn("wal.full", "the WAL is full; produce requests wait until uploads free space", fields);
-    else this.#logger.info("wal.resumed", "the WAL has space again", fields);
+    if (!isFull) this.#logger.info("wal.resumed", "the WAL has space again", fields);
+    else if (batches === undefined) this.#logger.warn("wal.full", FULL, fields);
+    else this.#logger.warn("wal.full", `${FULL}; ${FULL_OF_BATCHES}`, { ...fields, batches });
     this.#update();
   }
 

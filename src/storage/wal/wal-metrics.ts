@@ -26,7 +26,11 @@ export class WalMetrics {
     this.commitBytes = metrics.histogram("weir_wal_commit_bytes", "Size of a WAL commit as written", COMMIT_BYTES);
     this.appendedBytes = metrics.counter("weir_wal_appended_bytes_total", "Payload bytes appended to the WAL");
     this.failedWrites = metrics.counter("weir_wal_failed_writes_total", "WAL device writes that failed and were retried");
-    metrics.observedGauge("weir_wal_used_blocks", "WAL blocks of 4 KiB that are in use", gauges.usedBlocks);
+    metrics.observedGauge(
+      "weir_wal_used_blocks",
+      "WAL blocks of 4 KiB that are in use. Very small batches count as more, because the memory limits their number",
+      gauges.usedBlocks,
+    );
     metrics.observedGauge("weir_wal_capacity_blocks", "Capacity of the WAL in blocks of 4 KiB", gauges.capacityBlocks);
     metrics.observedGauge("weir_wal_in_flight_writes", "WAL commits that are being written to the device", gauges.inFlightWrites);
     metrics.observedGauge(

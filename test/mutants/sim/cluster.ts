@@ -73,13 +73,13 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     scenario: "cluster",
     harm: "the new owner of a partition is named when the first part of its tail is in the bucket, not the last",
     file: "src/storage/upload/uploader.ts",
-    find: "onCommitting: isLastOfCut ? partial?.onCommitting : undefined,",
-    replace: "onCommitting: i === 0 ? partial?.onCommitting : undefined,",
+    find: "const role = i === plans.length - 1 ? last : roles.inner;",
+    replace: "const role = { ...(i === plans.length - 1 ? last : roles.inner), onCommitting: i === 0 ? last.onCommitting : undefined };",
     also: [
       // So that small tails have several parts too.
       {
         find: "planParts(runs, totalBytes, uploadSizeBytes)",
-        replace: "planParts(runs, totalBytes, how.isUrgent ? 4096 : uploadSizeBytes)",
+        replace: "planParts(runs, totalBytes, isUrgent ? 4096 : uploadSizeBytes)",
       },
       {
         file: "src/controller/evaluate.ts",

@@ -63,7 +63,7 @@ export class BacklogWorld {
       seed: 2,
       device: world.device,
       from: { ...world, clock: undefined },
-      storage: STORAGE,
+      storage: { ...STORAGE, ...options.storage },
     });
     world.metadata.clock = next.clock;
     return new BacklogWorld(next, this.models);

@@ -28,7 +28,7 @@ export interface BucketReaderOptions {
   readonly random: Random;
   readonly crc32c: Crc32c;
   /** The size of the cache for whole WAL objects. The default is 64 MiB. */
-  readonly cacheBytes?: number;
+  readonly sideCacheBytes?: number;
 }
 
 /** Describes one object with WAL data of a replica in a bucket: the range of WAL positions (LSNs) that it holds, and its size. */
@@ -82,7 +82,7 @@ export class BucketReader {
   constructor(place: BucketSidePlace, options: BucketReaderOptions) {
     this.#place = place;
     this.#options = options;
-    this.#cacheBytes = options.cacheBytes ?? CACHE_BYTES;
+    this.#cacheBytes = options.sideCacheBytes ?? CACHE_BYTES;
   }
 
   /** Sends a request to the bucket, and retries it after retriable errors for up to two minutes. Rejects with the last error. */

@@ -1,9 +1,11 @@
 // Slow: `npm test` leaves this file to CI.
 /** A backlog of small batches that has left the ring is read from the device once, and in order. */
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
+import { tryReadUploadProof } from "../../../../src/storage/upload/object-keys.ts";
+import { WalOrderPlanner } from "../../../../src/storage/upload/wal-order.ts";
 import { WAL_BLOCK_BYTES } from "../../../../src/storage/wal/wal-device.ts";
 import { BacklogWorld, IDS, KIB } from "../backlog-world.ts";
-import { drive, settleTurns } from "../storage-harness.ts";
+import { drive, settleTurns, type WorldOptions } from "../storage-harness.ts";
 
 const BATCHES = 16_000;
 
@@ -106,4 +108,80 @@ test("a WAL is full at its limit of batches, also after a restart, and has room 
   for (const id of IDS) backlog.openOne(id);
   (await drive(clock, reserved)).release();
   expect(await backlog.append(2_500)).toBe(2_500);
+});
+
+test("a WAL that is full of batches says so, and has room again after the first of several uploads", async () => {
+  const backlog = await BacklogWorld.open({ wal: { maxEntries: 2_000 }, storage: { uploadSizeBytes: 32 * KIB, maxParallelUploads: 1 } });
+  const { storage, logger, metadata, wal } = backlog.world;
+  await backlog.append(3_000);
+  void storage.reserve(100, 1).then((reservation) => reservation.release());
+  expect(logger.events.find(({ event }) => event === "wal.full")?.fields?.batches).toBeWithin(1_900, 2_001);
+  const usedBlocks = wal.headLsn;
+  backlog.endOutage();
+  await backlog.awaitEmptyWal();
+  const positions = metadata.commits.map(({ walCommitted }) => walCommitted.lsn);
+  expect(Math.max(...positions.map((lsn, at) => lsn - (positions[at - 1] ?? 0)))).toBeLessThan(usedBlocks / 8);
+});
+
+/** The backlog of a restart, whose partitions are open. The bucket is unavailable again. */
+async function restartIntoOutage(options?: WorldOptions): Promise<BacklogWorld> {
+  const before = await BacklogWorld.open();
+  await before.append(BATCHES);
+  const backlog = await before.restart(options);
+  backlog.gate.holds = true;
+  for (const id of IDS) backlog.openOne(id);
+  await backlog.world.clock.advance(200);
+  await settleTurns(backlog.world.clock);
+  return backlog;
+}
+
+test("an object of a backlog is planned only when it begins", async () => {
+  using planned = spyOn(WalOrderPlanner.prototype, "planNext");
+  const backlog = await restartIntoOutage();
+  expect(planned).toHaveBeenCalledTimes(4);
+  backlog.endOutage();
+  await backlog.awaitEmptyWal();
+  expect(planned.mock.calls.length).toBeGreaterThan(10);
+});
+
+test("only the last object of a backlog moves the WAL's position, and tells a backup that its cut is whole", async () => {
+  const backlog = await restartIntoOutage();
+  backlog.endOutage();
+  await backlog.awaitEmptyWal();
+  const seen = backlog.world.metadata.commits.map(({ objectKey, walCommitted }) => [
+    walCommitted.lsn > 0,
+    tryReadUploadProof(objectKey)?.endsCut,
+  ]);
+  expect(seen).toEqual(seen.map((_, at) => [at === seen.length - 1, at === seen.length - 1]));
+});
+
+test("a hand-over of a backlog is sent with its last object", async () => {
+  const before = await BacklogWorld.open();
+  await before.append(BATCHES);
+  const backlog = await before.restart();
+  const { storage, metadata, clock } = backlog.world;
+  for (const id of IDS) backlog.openOne(id);
+  const commitCounts: number[] = [];
+  using commits = spyOn(metadata, "commitObject");
+  await drive(
+    clock,
+    storage.flushStreams(IDS, () => commitCounts.push(commits.mock.calls.length), new AbortController().signal),
+  );
+  expect(commitCounts).toEqual([metadata.commits.length]);
+  expect(metadata.commits.length).toBeGreaterThan(10);
+});
+
+test("after a second crash, the recovered batches that were uploaded count against the limit of their index", async () => {
+  const first = await restartIntoOutage();
+  const { gate, world } = first;
+  while (world.metadata.commits.length < 8) {
+    if (gate.held.length > 0) gate.let(0);
+    await world.clock.advance(5);
+    await settleTurns(world.clock);
+  }
+  const backlog = await first.restart({ storage: { retainedIndexBytes: 0 } });
+  for (const id of IDS) backlog.openOne(id);
+  for (const { localStartOffset, committedEndOffset } of backlog.streams) expect(localStartOffset).toBe(Math.max(committedEndOffset, 1));
+  await backlog.awaitEmptyWal();
+  await backlog.expectAllUploaded();
 });

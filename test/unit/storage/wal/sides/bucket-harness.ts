@@ -190,11 +190,11 @@ export class BucketWorld {
   }
 
   /** Seals and scans the side, as an evacuation does. */
-  async takeOver(from: WalPosition = BLANK_POSITION, more: { readonly cacheBytes?: number } = {}): Promise<TestWal> {
+  async takeOver(from: WalPosition = BLANK_POSITION, more: { readonly sideCacheBytes?: number } = {}): Promise<TestWal> {
     return this.scan(await this.reach(more), from);
   }
 
-  async reach(more: { readonly cacheBytes?: number } = {}): Promise<BucketSeal> {
+  async reach(more: { readonly sideCacheBytes?: number } = {}): Promise<BucketSeal> {
     const { clock, random } = this;
     const place = { store: this.bucket, walId: WAL_ID, sideNumber: 1 };
     const options = { clock, random, crc32c, ...more };

@@ -137,7 +137,7 @@ test("200 objects are sealed and scanned in nine round trips, and each is read o
 test("a tail that is larger than the cache is scanned with one read of each object, and its batches are then read as ranges", async () => {
   const world = await BucketWorld.open();
   await world.write(40, 30_000);
-  const taken = await world.run(world.takeOver(undefined, { cacheBytes: 100_000 }));
+  const taken = await world.run(world.takeOver(undefined, { sideCacheBytes: 100_000 }));
   expect(offsetsOf(taken)).toEqual(upTo(40));
   expect(world.bucket.of("get").filter(({ sizeBytes }) => sizeBytes === undefined)).toHaveLength(1 + 40);
   world.bucket.requests.length = 0;
@@ -150,7 +150,7 @@ test("a long tail costs two GETs for each object: one for the scan, and one for 
   const world = await BucketWorld.open();
   await world.write(40, 30_000);
   world.bucket.requests.length = 0;
-  const taken = await world.run(world.takeOver(undefined, { cacheBytes: 400_000 }));
+  const taken = await world.run(world.takeOver(undefined, { sideCacheBytes: 400_000 }));
   // Besides, there are the header and the head of the last object.
   expect(world.bucket.of("get")).toHaveLength(40 + 2);
   world.bucket.requests.length = 0;
@@ -172,7 +172,7 @@ test.each([
     const page = await listFolder(...parameters);
     return { ...page, objects: page.objects.filter(({ key }) => !keys.includes(key)) };
   };
-  const taken = await world.run(world.takeOver(undefined, { cacheBytes: 100_000 }));
+  const taken = await world.run(world.takeOver(undefined, { sideCacheBytes: 100_000 }));
   expect(offsetsOf(taken)).toEqual(upTo(40).filter((offset) => !isDeleted || offset < 20 || offset > 21));
   expect(taken.damage?.streams).toEqual(isDeleted ? [{ stream: STREAM, expectedOffset: 20, foundOffset: 22 }] : undefined);
   world.append();
