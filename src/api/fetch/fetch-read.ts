@@ -26,7 +26,7 @@ import type { RequestContext } from "../handler.ts";
 import { isAllowed, mayUseRecords, PERMISSIONS } from "../permissions.ts";
 import { codeForEpoch, codeOfUnavailable, findServedLog } from "../served-log.ts";
 import type { ApiServices } from "../services.ts";
-import { beginInRotation, findColdRotation, orderByWalWindow } from "./cold-rotation.ts";
+import { beginInRotation, endsWithWalWindow, findColdRotation, orderByWalWindow } from "./cold-rotation.ts";
 import { type NamedRanges, nameRanges } from "./fetch-ranges.ts";
 
 type Services = Pick<ApiServices, "authorizer" | "clock" | "config" | "logger" | "metadata" | "partitions" | "ranges">;
@@ -604,6 +604,7 @@ async function readColdOne(
       const isPurged = log.purgedEndOffset !== purgedEndOffset && fromOffset < log.purgedEndOffset;
       const isStale = !checkLogStart(one, log) || one.fromOffset > fromOffset || (isReadCommitted && (isPurged || !log.isServing));
       const isGap = slice.sizeBytes === 0 && slice.nextOffset > fromOffset;
+      if (!isStale && !isGap && endsWithWalWindow(one, slice.nextOffset)) one.isUrgent = true;
       if (!isStale && !isGap) return take(read, one, log, slice, isReadCommitted);
       if (!isStale) one.fromOffset = slice.nextOffset;
       slice.release();
