@@ -397,6 +397,11 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
     await this.#change({ kind: "alive" });
   }
 
+  /** Writes an entry to the metadata log that changes nothing. It shows the other brokers that a long failover is not stuck. */
+  reportProgress(): Promise<void> {
+    return this.answerSuspicion();
+  }
+
   /** Spreads the partitions of a broker that has stopped with an empty WAL over the running brokers. Returns the reason for a rejection. */
   adopt(nodeId: number): Promise<string | undefined> {
     return this.#ask({ kind: "adopt", nodeId });

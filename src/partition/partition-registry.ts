@@ -235,6 +235,11 @@ export class PartitionRegistry {
     return this.#openings.promisingCount;
   }
 
+  /** A number that rises while logs that are being opened make progress. */
+  get openingProgress(): number {
+    return this.#loader.progress;
+  }
+
   #open(id: StreamId, isForClient: boolean): Promise<Lookup> {
     const hold = this.#frozen.get(streamKey(id));
     if (hold !== undefined) return this.#openAfter(hold, id, isForClient);

@@ -56,7 +56,7 @@ export interface ActAsBrokerOptions {
   readonly takeover?: TakeoverClaim | undefined;
   readonly witness?: BrokerRegistration["witness"];
   readonly relay?: Relay | undefined;
-  readonly onRegistered?: (brokerEpoch: number) => void;
+  readonly onRegistered?: (metadata: BrokerMetadata) => void;
   /** Cancels the recovery of a failed broker's WAL. Requests to the controller that are still open then fail. */
   readonly signal?: AbortSignal;
   /** Records the durations of two steps in recovering a failed broker: registering with its node id, and scanning its WAL. */
@@ -105,7 +105,7 @@ export async function actAsBroker(options: ActAsBrokerOptions, undo: Undo): Prom
   const metadata = await cluster.register(signal === undefined ? registration : { ...registration, signal });
   undo.push(() => metadata.close(getSignOff?.()));
   assert(metadata.brokerEpoch > (expectedEpoch ?? -1), `epoch ${metadata.brokerEpoch} does not fence epoch ${expectedEpoch}`);
-  onRegistered?.(metadata.brokerEpoch);
+  onRegistered?.(metadata);
   steps?.done("registerMs");
   const fenced = watchFence(metadata);
   const tellSlot = (): void => onSlot?.(metadata.newestSlot ?? { slot: metadata.image.slot });

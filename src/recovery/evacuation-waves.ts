@@ -38,8 +38,7 @@ export interface WavesOptions {
  * throws partway, those keep their new leaders.
  */
 export async function handOverInWaves(ids: readonly StreamId[], { handOver, storage }: WavesOptions): Promise<number> {
-  const backlog = ids.filter((id) => storage.isRecoveredFromDevice(id));
-  const others = ids.filter((id) => !storage.isRecoveredFromDevice(id));
+  const { backlog = [], others = [] } = Object.groupBy(ids, (id) => (storage.isRecoveredFromDevice(id) ? "backlog" : "others"));
   const waves = planWaves(others.map((id) => ({ id, bytes: storage.getWaitingBytes([id]) })));
   if (backlog.length > 0) waves.push(backlog);
   let movedCount = 0;

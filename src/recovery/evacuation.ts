@@ -23,6 +23,7 @@ import { StepTimes } from "../broker/step-times.ts";
 import { Undo } from "../broker/undo.ts";
 import type { World } from "../broker/world.ts";
 import type { Config } from "../config/config.ts";
+import type { BrokerMetadata } from "../controller/broker-metadata.ts";
 import type { Relay } from "../controller/controller-client.ts";
 import type { OpenedCluster } from "../controller/open-cluster-metadata.ts";
 import { REGISTRATION_CHANGED } from "../controller/registration.ts";
@@ -39,6 +40,7 @@ import { announceTakeover } from "./announce-takeover.ts";
 import { handOverInWaves, handOverSingly } from "./evacuation-waves.ts";
 import { getStartRetry } from "./existing-cluster.ts";
 import { OutageWatch, STORE_STALLED } from "./outage-watch.ts";
+import { ProgressReports } from "./progress-reports.ts";
 import { sealSources } from "./side-reading.ts";
 import { Standby } from "./standby.ts";
 import { BROKER_LIVES, planTakeover, type TakeoverPlan } from "./takeover-plan.ts";
@@ -144,13 +146,16 @@ async function attempt(step: AttemptStep): Promise<EvacuationResult> {
     steps.done("readLogMs");
 
     const { machineId } = world.describeProcess(config);
+    const onWaiting = (): void => onSlot({ slot: cluster.image.slot });
+    const progress = undo.add(new ProgressReports(world, onWaiting));
     const waiting = {
       sideWaitMs: config.getNumber("takeover.side.wait.ms"),
-      onWaiting: () => onSlot({ slot: cluster.image.slot }),
+      onWaiting,
+      watch: progress.watch,
       onSideWait: (wait: SideWait | undefined) => onStatus(wait === undefined ? { kind: "side-wait-over" } : { kind: "side-wait", wait }),
     };
     const plan = await planTakeover({ config, world, cluster, image, broker, order, machineId, undo, ...attempts, ...waiting });
-    const movedCount = await takeOver({ ...step, cluster, broker, plan, steps, undo, outcome });
+    const movedCount = await takeOver({ ...step, cluster, broker, plan, progress, steps, undo, outcome });
     return { movedCount, tookMs: Math.round(world.clock.monotonicMs() - startedMs), steps: steps.fields };
   } catch (error) {
     outcome.hasFailed = !(error instanceof Trouble && REPEATED_CODES.includes(error.code));
@@ -164,6 +169,7 @@ interface TakeOverStep extends AttemptStep {
   readonly cluster: OpenedCluster;
   readonly broker: BrokerState;
   readonly plan: TakeoverPlan;
+  readonly progress: ProgressReports;
   readonly steps: StepTimes;
   readonly undo: Undo;
   readonly outcome: { readonly hasFailed: boolean };
@@ -171,7 +177,7 @@ interface TakeOverStep extends AttemptStep {
 
 /** Fences the broker, scans its WAL, reassigns its partitions and unregisters it. Returns how many partitions have moved. */
 async function takeOver(step: TakeOverStep): Promise<number> {
-  const { config, world, order, attempts, relay, cluster, broker, plan, steps, undo, outcome } = step;
+  const { config, world, order, attempts, relay, cluster, broker, plan, progress, steps, undo, outcome } = step;
   const { nodeId, walId, brokerEpoch: expectedEpoch } = broker;
   const { sources, claim } = plan;
   const outage = undo.add(new OutageWatch(cluster.clusterStore, world));
@@ -196,8 +202,9 @@ async function takeOver(step: TakeOverStep): Promise<number> {
       return sealed.device;
     },
   };
-  const onRegistered = (brokerEpoch: number): void => {
-    attempts.ownEpoch = brokerEpoch;
+  const onRegistered = (metadata: BrokerMetadata): void => {
+    attempts.ownEpoch = metadata.brokerEpoch;
+    progress.report = () => metadata.reportProgress();
   };
   const onSlot = (news: EvacuationNews): void => step.onSlot({ ...news, attemptEpoch: attempts.ownEpoch });
   const isCurrent = (): boolean => cluster.previous?.brokerEpoch === attempts.ownEpoch;
@@ -210,6 +217,8 @@ async function takeOver(step: TakeOverStep): Promise<number> {
   };
   const registration = { expectedEpoch, takeover: claim, witness, relay: order.verdict && claim && relay, signal: outage.signal };
   const acting = await actAsBroker({ config, world, cluster, wal, ...registration, steps, onSlot, onRegistered, getSignOff }, undo);
+  // The failover of a WAL without a remote replica has no time limit, because it holds the device's lock.
+  if (claim !== undefined) progress.work = acting;
   const unlessEnded = <Value>(work: Promise<Value>): Promise<Value> => Promise.race([work, acting.fenced, outage.stalled]);
   const hasRecords = claim !== undefined && claim.source.kind !== "none";
   const noteEnd = () => noteWalEnd(cluster.clusterStore, walId, { position: acting.end, isKnown });
@@ -219,6 +228,7 @@ async function takeOver(step: TakeOverStep): Promise<number> {
   // complete replica turns up later, that position shows which records were missed.
   if (!isKnown) await unlessEnded(noting);
   const [movedCount] = await unlessEnded(Promise.all([handOverAll(acting, world), noting]));
+  progress.close();
   steps.done("handOverMs");
   if (claim === undefined) await unlessEnded(acting.storage.commitPosition());
   const refusal = await acting.leave();

@@ -49,6 +49,8 @@ export interface PlanStep extends RemoteStep, Pick<SideWaitStep, "onSideWait"> {
    * child process of another broker, and that broker kills the process if it reports no progress.
    */
   readonly onWaiting: () => void;
+  /** Makes the reads of a replica count as progress of the failover (`progress-reports.ts`). */
+  readonly watch: (source: WalSource) => WalSource;
 }
 
 /**
@@ -101,7 +103,8 @@ export async function planTakeover(step: PlanStep): Promise<TakeoverPlan> {
   }
   const pause = (forMs: number): Promise<void> => watchLog(step, () => forMs).then(step.onWaiting);
   const mostMs = remote.isGone && device !== undefined ? 0 : step.sideWaitMs;
-  const sources = await awaitOtherSide(reached, { ...step, remoteWal, mostMs, reachMore: () => remote.reachMore(), pause });
+  const reachMore = async (): Promise<readonly WalSource[]> => (await remote.reachMore()).map(step.watch);
+  const sources = await awaitOtherSide(reached.map(step.watch), { ...step, remoteWal, mostMs, reachMore, pause });
   // The failover request (`claim`) names the replica from which the failed broker's WAL will be read. The controller rejects the request if
   // that broker has meanwhile begun to write to another replica.
   const claim = { source: sources.at(-1)!.claim, suspicionSlot, recoveringBroker: order.verdict?.recoveringBroker };
