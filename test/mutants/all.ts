@@ -1,6 +1,7 @@
 /** Every planted bug. A new list is added here. */
 
 import type { Mutant } from "./mutant.ts";
+import { BACKLOG_MUTANTS } from "./sim/backlogs.ts";
 import { BACKUP_MUTANTS } from "./sim/backups.ts";
 import { BROKER_MUTANTS } from "./sim/broker.ts";
 import { CLOCK_MUTANTS } from "./sim/clocks.ts";
@@ -19,6 +20,7 @@ import { RELAY_MUTANTS } from "./sim/relays.ts";
 import { REWRITE_MUTANTS } from "./sim/rewrites.ts";
 import { TRANSACTION_MUTANTS } from "./sim/transactions.ts";
 import { AVRO_RULES } from "./unit/avro.ts";
+import { BACKLOG_RULES } from "./unit/backlogs.ts";
 import { BUCKET_SIDE_RULES } from "./unit/bucket-sides.ts";
 import { BUG_REPORT_RULES } from "./unit/bug-report.ts";
 import { CLUSTER_RULES } from "./unit/cluster.ts";
@@ -54,6 +56,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...JOB_RULES,
   ...TENANT_RULES,
   ...BUG_REPORT_RULES,
+  ...BACKLOG_RULES,
   ...BROKER_MUTANTS,
   ...TRANSACTION_MUTANTS,
   ...CONSUMER_MUTANTS,
@@ -71,6 +74,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...PAGE_MUTANTS,
   ...ICEBERG_MUTANTS,
   ...BACKUP_MUTANTS,
+  ...BACKLOG_MUTANTS,
 ];
 
 export const UNIT_MUTANTS = MUTANTS.filter(({ tests }) => tests !== undefined);

@@ -1,4 +1,5 @@
 /** Every scenario by its name. */
+import { BACKLOG_SCENARIOS } from "./backlogs/scenarios.ts";
 import { BACKUP_SCENARIOS } from "./backups/scenarios.ts";
 import { COMMIT_SCENARIOS } from "./commits/scenarios.ts";
 import { EXPRESS_SCENARIOS } from "./express/scenarios.ts";
@@ -20,6 +21,7 @@ export const ALL_SCENARIOS: readonly Scenario[] = [
   ...ICEBERG_SCENARIOS,
   ...BACKUP_SCENARIOS,
   ...COMMIT_SCENARIOS,
+  ...BACKLOG_SCENARIOS,
 ];
 
 export function getScenario(name: string | undefined): Scenario {

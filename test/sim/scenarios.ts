@@ -1,6 +1,7 @@
 /** What a run is made of: how many clients, how brokers are sized, what breaks and how often. */
 import { FIRST_FORMAT, FORMAT_LEVELS } from "../../src/metadata/cluster-format.ts";
 import type { SeededRandom } from "../unit/support/seeded-random.ts";
+import type { BacklogsPlan } from "./backlogs/scenarios.ts";
 import type { BackupsPlan } from "./backups/scenarios.ts";
 import type { ExpressPlan } from "./express/scenarios.ts";
 import type { DisasterPlan } from "./faults/disasters.ts";
@@ -130,6 +131,8 @@ export interface Scenario {
   /** Topics with Iceberg tables. `iceberg/scenarios.ts` has these scenarios. */
   readonly lake?: IcebergPlan;
   readonly backups?: BackupsPlan;
+  /** Long outages of the bucket on limited volumes. `backlogs/scenarios.ts` has these scenarios. */
+  readonly backlogs?: BacklogsPlan;
   /** Of a round of soak.ts, so many seeds run this. 0: too much breaks for clients to keep their pace; for planted bugs and the tests. */
   readonly soakShare: number;
   /** Between two actions, on average. */

@@ -7,6 +7,7 @@ import { hasEnded, readEndedEpochs } from "../../src/metadata/maps/ended-epochs.
 import { readParcelBuckets } from "../../src/metadata/maps/parcel-buckets.ts";
 import { CLOCK_TOLERANCE_MS } from "../../src/objectstore/checked-clock.ts";
 import { SeededRandom } from "../unit/support/seeded-random.ts";
+import { countBacklogPaths } from "./backlogs/backlog-tallies.ts";
 import { BucketAudit } from "./checkers/bucket-audit.ts";
 import { checkBucketRest, getBucketRestBoundMs } from "./checkers/bucket-rest.ts";
 import { type Finding, History } from "./checkers/history.ts";
@@ -239,6 +240,7 @@ class Simulation {
   }
 
   run(): SimResult {
+    using _counting = this.#scenario.backlogs && countBacklogPaths((name) => this.#history.tally(name));
     const rejections: unknown[] = [];
     this.#drive().catch((error: unknown) => rejections.push(error));
     const deadlineMs = this.#minutes * 60_000 + 4 * LIVENESS_BOUND_MS + getBucketRestBoundMs(this.#scenario);

@@ -1,4 +1,6 @@
 /** What each soak of `scripts/soak.ts` runs, and what must have happened in it. */
+import { BacklogTally } from "./backlogs/backlog-tallies.ts";
+import { BACKLOG_STRIKES } from "./backlogs/sim-backlogs.ts";
 import { BackupTally } from "./backups/backup-tallies.ts";
 import { IcebergTally } from "./checkers/iceberg-model.ts";
 import { PageTally } from "./checkers/page-tallies.ts";
@@ -147,6 +149,18 @@ export const SOAK_KINDS: Readonly<Record<string, SoakKind>> = {
     crashPoints: ["fenced"],
     // For 20 hours, where the others have 200.
     minStrikes: 20,
+  },
+  // Outages of the bucket leave several rings of small batches in the WALs.
+  backlogs: {
+    short: { seeds: 4, minutes: 1.5 },
+    isBrief: true,
+    shareOf: ({ backlogs }) => backlogs?.soakShare ?? 0,
+    minOperationsPerSecond: 0.25,
+    faults: BACKLOG_STRIKES,
+    crashPoints: ["host lost"],
+    tallies: Object.values(BacklogTally),
+    // For 5 hours, where the others have 200.
+    minStrikes: 10,
   },
   // Two regions that switch back and forth. Their clients count as one.
   links: {

@@ -39,7 +39,7 @@ const inSeconds = (seconds: number): string => `${seconds.toFixed(1)} s`;
 const count = (text: string, event: string): number => text.split(` ${event} `).length - 1;
 
 /** Runs `work` on a new stage, and then reads all records back. */
-async function play<Result extends Partial<Outcome>>(
+export async function play<Result extends Partial<Outcome>>(
   name: string,
   options: BacklogOptions,
   work: (stage: BacklogStage) => Promise<Result>,
@@ -82,7 +82,7 @@ function untilLevel(stage: BacklogStage, usualBytes: number, limitMs?: number): 
   return stage.until("the upload of the backlog", async () => (await stage.readWal()).usedBytes <= usualBytes, limitMs);
 }
 
-function outage(options: BacklogRun): Promise<Outcome> {
+export function outage(options: BacklogOptions): Promise<Outcome> {
   return play("outage", options, async (stage) => {
     await stage.load.tell("follow", TOPIC);
     const usualBytes = await stage.warmUp();

@@ -161,7 +161,8 @@ export class BacklogStage {
     const beganMs = performance.now();
     while (!(await Promise.try(holds).catch(() => false))) {
       if (performance.now() - beganMs > limitMs) throw new Error(`${what} took more than ${limitMs} ms:\n${this.log.slice(-3000)}`);
-      await Bun.sleep(200);
+      // A scrape of 1,000 partitions takes the broker 20 ms and more.
+      await Bun.sleep(400);
     }
     return (performance.now() - beganMs) / 1000;
   }
@@ -216,8 +217,9 @@ export class BacklogStage {
   }
 
   /**
-   * EBS has one budget for reads and writes, and the kernel has two. So the budget is divided: writes get a third of the operations, and
-   * twice the bytes of the load. Reads get the rest.
+   * EBS has one budget for reads and writes, and the kernel has two. So reads get only what the load's writes leave: two thirds of
+   * the operations, and the throughput less 1.2 times the load. Writes keep the whole limits. With less, their bursts would be throttled,
+   * and the broker would take that rate for the limit of the whole volume.
    */
   async #addVolume(nodeId: number): Promise<void> {
     const { setUp, volume: limits, bytesPerSecond, executable } = this.options;
@@ -225,8 +227,10 @@ export class BacklogStage {
     const volume = new LimitedVolume((setUp === "peer" ? 2 : 1) * this.#walBytes, setUp === "device" ? this.#volumes.get(1) : undefined);
     this.#volumes.set(nodeId, volume);
     await mustRunTool([executable, "wal", "format", volume.path]);
-    const writes = { iops: Math.round(limits.iops / 3), bytesPerSecond: 2 * bytesPerSecond };
-    volume.limit({ iops: limits.iops - writes.iops, bytesPerSecond: limits.bytesPerSecond - writes.bytesPerSecond }, writes);
+    volume.limit(
+      { iops: Math.round((2 * limits.iops) / 3), bytesPerSecond: Math.round(limits.bytesPerSecond - 1.2 * bytesPerSecond) },
+      limits,
+    );
   }
 
   #getSettings(nodeId: number): Settings {

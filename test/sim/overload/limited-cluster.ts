@@ -1,10 +1,11 @@
-/** Three healthy brokers whose networks have a limited rate. Each begins with two partitions. */
+/** Three healthy brokers whose networks have a limited rate. By default each begins with two partitions. */
 import { fetchRecords } from "../../support/raw-client.ts";
 import { TOPIC } from "../machines/failure-scripts.ts";
 import { ScriptedHosts } from "../machines/scripted-hosts.ts";
 import type { NetworkLimit } from "../world/network-limits.ts";
 import type { SimProcess } from "../world/process.ts";
 import type { WalKindName } from "../world/sim-hosts.ts";
+import type { Sizes } from "../world/sim-world.ts";
 import { Loads, NAME_LENGTH } from "./loads.ts";
 
 const MEBIBYTE = 1024 * 1024;
@@ -18,14 +19,24 @@ const SIZES = {
 const NOT_LEADER = 6;
 const HARM = /^(broker\.(marked|unreachable|fenced|cannot-write|cannot-read|yields)|takeover\.started|wal\.side-changed)$/;
 
+interface Shape {
+  readonly sizes?: Partial<Sizes>;
+  readonly partitions?: number;
+}
+
 export class LimitedCluster extends ScriptedHosts {
   readonly loads = new Loads(this);
 
-  constructor(kind: WalKindName, seed?: number, settings: readonly string[] = []) {
+  constructor(kind: WalKindName, seed?: number, settings: readonly string[] = [], { sizes, partitions = 6 }: Shape = {}) {
     const hosts = ["a", "b", "c"].map((zone) => ({ kind, zone }));
-    super({ hosts, sizes: SIZES, settings: ["request.memory.bytes=4MiB", ...settings], ...(seed === undefined ? {} : { seed }) });
+    super({
+      hosts,
+      sizes: { ...SIZES, ...sizes },
+      settings: ["request.memory.bytes=4MiB", ...settings],
+      ...(seed === undefined ? {} : { seed }),
+    });
     this.faults.storeLatencyMs = 10;
-    this.createTopic(1, TOPIC, 6);
+    this.createTopic(1, TOPIC, partitions);
     this.run(5_000);
     this.events.length = 0;
   }

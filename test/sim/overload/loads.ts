@@ -1,6 +1,7 @@
 /** Clients that write to one partition each, follow its leader, and remember the offset of each acknowledged record. */
+import { newPartitionProduceData, newProduceRequest, newTopicProduceData, produceApi } from "../../../src/protocol/messages/produce.ts";
 import type { KafkaConnection } from "../../support/kafka-connection.ts";
-import { type FetchOptions, fetchRecords, produceBatch } from "../../support/raw-client.ts";
+import { type FetchOptions, fetchRecords, produceBatch, produceVersion } from "../../support/raw-client.ts";
 import { encodeBatch } from "../../support/record-batch.ts";
 import { SeededRandom } from "../../unit/support/seeded-random.ts";
 import { TOPIC } from "../machines/failure-scripts.ts";
@@ -22,6 +23,17 @@ export interface Writing {
   readonly pauseMs: number;
 }
 
+export interface Spreading {
+  readonly recordBytes: number;
+  /** Of one request. Each has one record. */
+  readonly batches: number;
+  /** From one request to the next. */
+  readonly pauseMs: number;
+}
+
+/** As in Java. */
+const MAX_IN_FLIGHT = 5;
+
 export class Loads {
   /** By partition, then by offset: the beginning of the record. */
   readonly acknowledged = new Map<number, Map<number, string>>();
@@ -35,21 +47,46 @@ export class Loads {
 
   /** Kill the process to end it. */
   write(partition: number, { recordBytes, depth, pauseMs }: Writing, onAcknowledged: (tookMs: number) => void): SimProcess {
-    const { scheduler, history } = this.#cluster;
+    const { scheduler } = this.#cluster;
     const send = async (connection: KafkaConnection, { clock, random }: SimProcess): Promise<void> => {
       for (;;) {
-        const [name, at, sentMs] = [String(this.#count++).padEnd(NAME_LENGTH), random.nextInt(NOISE.length - recordBytes), scheduler.nowMs];
-        const values = [Buffer.concat([Buffer.from(name), NOISE.subarray(at, at + recordBytes)])];
-        const { errorCode, baseOffset } = await produceBatch(connection, TOPIC, partition, encodeBatch({ values }));
+        const [{ name, records }, sentMs] = [this.#makeBatch(recordBytes, random), scheduler.nowMs];
+        const { errorCode, baseOffset } = await produceBatch(connection, TOPIC, partition, records);
         if (errorCode !== 0) return;
-        const names = this.acknowledged.getOrInsert(partition, new Map());
-        if (names.has(Number(baseOffset))) history.find("offset-reused", `${baseOffset} of partition ${partition}`);
-        names.set(Number(baseOffset), name);
+        this.#noteAcknowledged(partition, baseOffset, name);
         onAcknowledged(scheduler.nowMs - sentMs);
         if (pauseMs > 0) await clock.sleep(pauseMs);
       }
     };
     return this.#follow(partition, (...parts) => Promise.race(Array.from({ length: depth }, () => send(...parts).catch(ignoreLoss))));
+  }
+
+  /** It writes to these partitions of one broker in turn. A request that is late is followed by the next one at once. */
+  spread(
+    partitions: readonly number[],
+    { recordBytes, batches, pauseMs }: Spreading,
+    onAcknowledged: (tookMs: number) => void,
+  ): SimProcess {
+    const { scheduler } = this.#cluster;
+    let [next, dueMs] = [0, scheduler.nowMs];
+    const send = async (connection: KafkaConnection, { clock, random }: SimProcess): Promise<void> => {
+      for (;;) {
+        dueMs += pauseMs;
+        const plannedMs = dueMs;
+        await clock.sleep(Math.max(0, plannedMs - scheduler.nowMs));
+        const makePart = () => ({ index: partitions[next++ % partitions.length]!, ...this.#makeBatch(recordBytes, random) });
+        const parts = Array.from({ length: batches }, makePart);
+        const topicData = [newTopicProduceData({ name: TOPIC, partitionData: parts.map(newPartitionProduceData) })];
+        const answer = await connection.request(produceApi, produceVersion, newProduceRequest({ acks: -1, timeoutMs: 30_000, topicData }));
+        const results = answer.responses[0]!.partitionResponses;
+        for (const { index, errorCode, baseOffset } of results)
+          if (errorCode === 0) this.#noteAcknowledged(index, Number(baseOffset), parts.find((part) => part.index === index)!.name);
+        if (results.some(({ errorCode }) => errorCode !== 0)) return;
+        onAcknowledged(scheduler.nowMs - plannedMs);
+      }
+    };
+    const talk = (...parts: Parameters<typeof send>) => Array.from({ length: MAX_IN_FLIGHT }, () => send(...parts).catch(ignoreLoss));
+    return this.#follow(partitions[0]!, (...parts) => Promise.race(talk(...parts)));
   }
 
   /** It reads the partition from its start, again and again. */
@@ -67,9 +104,9 @@ export class Loads {
     });
   }
 
-  /** It reads the partition from its start, and then stays at its end. */
-  catchUp(partition: number, onRead: (bytes: number) => void, options: FetchOptions = {}): SimProcess {
-    let offset = 0;
+  /** It reads the partition from its start or from `fromOffset`, and then stays at its end. */
+  catchUp(partition: number, onRead: (bytes: number) => void, options: FetchOptions = {}, fromOffset = 0): SimProcess {
+    let offset = fromOffset;
     return this.#follow(partition, async (connection) => {
       for (;;) {
         const { errorCode, records } = await fetchRecords(connection, TOPIC, partition, offset, {
@@ -86,6 +123,17 @@ export class Loads {
 
   end(): void {
     for (const process of this.#processes.splice(0)) if (!process.isDead) process.kill("the load ends");
+  }
+
+  #makeBatch(recordBytes: number, random: SeededRandom): { readonly name: string; readonly records: Uint8Array } {
+    const [name, at] = [String(this.#count++).padEnd(NAME_LENGTH), random.nextInt(NOISE.length - recordBytes)];
+    return { name, records: encodeBatch({ values: [Buffer.concat([Buffer.from(name), NOISE.subarray(at, at + recordBytes)])] }) };
+  }
+
+  #noteAcknowledged(partition: number, offset: number, name: string): void {
+    const names = this.acknowledged.getOrInsert(partition, new Map());
+    if (names.has(offset)) this.#cluster.history.find("offset-reused", `${offset} of partition ${partition}`);
+    names.set(offset, name);
   }
 
   #follow(partition: number, talk: (connection: KafkaConnection, process: SimProcess) => Promise<unknown>): SimProcess {

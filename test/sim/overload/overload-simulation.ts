@@ -1,17 +1,25 @@
 /**
  * One seed of brokers with limited networks. In each round producers offer more than these carry, something else happens meanwhile, and
  * the producers end. No broker may be marked, fenced or change its side. The cluster must then recover, and have every record.
+ *
+ * In every fourth seed the volumes are limited instead, and each round is an outage of the bucket under a load of small batches.
  */
 import { SeededRandom } from "../../unit/support/seeded-random.ts";
 import { TOPIC } from "../machines/failure-scripts.ts";
 import type { SimOptions } from "../simulation.ts";
+import { BATCHES_PER_SECOND, BacklogCluster } from "./backlog-cluster.ts";
 import { LimitedCluster } from "./limited-cluster.ts";
 
-export const OVERLOAD_STRIKES = ["overload.plain", "overload.shrink", "overload.move", "overload.cold-reader"];
+const NETWORK_STRIKES = ["overload.plain", "overload.shrink", "overload.move", "overload.cold-reader"];
+const BACKLOG_STRIKE = "overload.backlog";
+export const OVERLOAD_STRIKES = [...NETWORK_STRIKES, BACKLOG_STRIKE];
 
 const KINDS = ["s3", "peer", "mirror-s3", "express", "mirror-express", "device"] as const;
+/** These take records while the cluster's bucket is unavailable. */
+const BACKLOG_KINDS = ["peer", "mirror-second", "mirror-express", "device"] as const;
 const RECOVERY_MS = 10_000;
 const CALM_MS = 15_000;
+const PRODUCER_LIMIT_MS = 5_000;
 
 function runRound(cluster: LimitedCluster, random: SeededRandom, latenciesMs: Map<number, number[]>): void {
   const { history, faults } = cluster;
@@ -20,7 +28,7 @@ function runRound(cluster: LimitedCluster, random: SeededRandom, latenciesMs: Ma
   const partitions = [...latenciesMs.keys()].filter((_, index) => index === 0 || random.chance(40));
   const loads = partitions.flatMap((partition) => cluster.flood(partition, 1 + random.nextInt(6), random.pick([8_000, 30_000, 60_000])));
   cluster.run(2_000 + random.nextInt(8_000));
-  const strike = random.pick(OVERLOAD_STRIKES);
+  const strike = random.pick(NETWORK_STRIKES);
   faults.strikes.hit(strike);
   if (strike === "overload.shrink") cluster.limit({ ...limit, bytesPerSecond: limit.bytesPerSecond / 10 });
   if (strike === "overload.move") cluster.reassign(1, TOPIC, random.pick(partitions), 1 + random.nextInt(3));
@@ -40,15 +48,43 @@ function runRound(cluster: LimitedCluster, random: SeededRandom, latenciesMs: Ma
   }
 }
 
-export function runOverloadSimulation({ seed, minutes = 2 }: SimOptions) {
+/** The backlog must be uploaded in half of the outage's length, with few reads, and no producer may wait for long. */
+function runBacklogRound(cluster: BacklogCluster, random: SeededRandom): void {
+  const { history, faults, scheduler, first } = cluster;
+  const usualBytes = cluster.measureUsualBytes();
+  faults.strikes.hit(BACKLOG_STRIKE);
+  const beganMs = scheduler.nowMs;
+  const endOutage = cluster.fill(12 + random.nextInt(6));
+  const [outageMs, readsBefore] = [scheduler.nowMs - beganMs, first.disk!.readCount];
+  endOutage();
+  for (const endMs = scheduler.nowMs + outageMs / 2; cluster.usedBytes > usualBytes && scheduler.nowMs < endMs; ) cluster.run(50);
+  if (cluster.usedBytes > usualBytes) history.find("no-recovery", `the WAL has ${cluster.usedBytes} bytes, and usually ${usualBytes}`);
+  const [reads, batches] = [first.disk!.readCount - readsBefore, (BATCHES_PER_SECOND * outageMs) / 1000];
+  if (reads > batches / 10) history.find("read-batch-by-batch", `${batches} batches took ${reads} reads`);
+  if (cluster.longestMs > PRODUCER_LIMIT_MS) history.find("producer-stalled", `a batch took ${Math.round(cluster.longestMs)} ms`);
+
+  for (const harm of cluster.takeHarm()) history.find("healthy-broker-harmed", harm);
+}
+
+/** Returns the cluster, and a function that runs one round. */
+function setUp(seed: number): readonly [LimitedCluster, () => void] {
   const random = new SeededRandom(seed);
+  if (seed % 4 === 3) {
+    const cluster = new BacklogCluster(random.pick(BACKLOG_KINDS), seed, random.chance(50) ? ["wal.volume.iops=300"] : []);
+    return [cluster, () => runBacklogRound(cluster, random)];
+  }
   const cluster = new LimitedCluster(random.pick(KINDS), seed, [`auto.leader.rebalance.enable=${random.chance(50)}`]);
-  const { history, scheduler, faults } = cluster;
   const latenciesMs = new Map([0, 1, 2].map((partition) => [partition, [] as number[]]));
+  for (const [partition, times] of latenciesMs) cluster.trickle(partition, (tookMs) => times.push(tookMs));
+  return [cluster, () => runRound(cluster, random, latenciesMs)];
+}
+
+export function runOverloadSimulation({ seed, minutes = 2 }: SimOptions) {
+  const [cluster, runNext] = setUp(seed);
+  const { history, scheduler, faults } = cluster;
   const beganMs = scheduler.nowMs;
   try {
-    for (const [partition, times] of latenciesMs) cluster.trickle(partition, (tookMs) => times.push(tookMs));
-    while (scheduler.nowMs < minutes * 60_000 && history.findings.length === 0) runRound(cluster, random, latenciesMs);
+    while (scheduler.nowMs < minutes * 60_000 && history.findings.length === 0) runNext();
     for (const lost of cluster.listLost()) history.find("lost", lost);
   } catch (error) {
     history.find("stuck", error instanceof Error ? error.message : String(error));

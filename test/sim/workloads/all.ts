@@ -1,4 +1,5 @@
 /** The workloads that a scenario can add to the plain producers and consumers of `logs/`. */
+import { SimBacklogs } from "../backlogs/sim-backlogs.ts";
 import { SimBackups } from "../backups/sim-backups.ts";
 import { SimArchives } from "./archives/sim-archives.ts";
 import { SimChangelogs } from "./changelogs/sim-changelogs.ts";
@@ -31,5 +32,6 @@ export function makeWorkloads(context: WorkloadContext, logs: SimLogs): Workload
   if (context.scenario.lake !== undefined) workloads.push(new SimIceberg(context, context.scenario.lake));
   if (context.scenario.backups !== undefined) workloads.push(new SimBackups(context, context.scenario.backups, transactions.model));
   if (context.scenario.committers !== undefined) workloads.push(new SimCommits(context, context.scenario.committers));
+  if (context.scenario.backlogs !== undefined) workloads.push(new SimBacklogs(context, logs));
   return workloads;
 }

@@ -197,6 +197,10 @@ export class Faults {
   readonly deviceHangsUntilMs = new Map<string, number>();
   /** By host: each write to its device takes so much longer. */
   readonly deviceDelaysMs = new Map<string, number>();
+  /** Of each volume, for reads and writes together. */
+  volumeLimit: { readonly iops: number; readonly bytesPerSecond: number } | undefined;
+  /** Each read of a volume takes so much longer for each MiB. That delays no other request. */
+  readMsPerMebibyte = 0;
   readonly limits = new NetworkLimits();
   /** The first rule that has a fate for a request decides. */
   readonly storeRules = new Set<StoreRule>();
@@ -215,6 +219,8 @@ export class Faults {
     this.hostsWithoutDevice.clear();
     this.deviceHangsUntilMs.clear();
     this.deviceDelaysMs.clear();
+    this.volumeLimit = undefined;
+    this.readMsPerMebibyte = 0;
     this.storeRules.clear();
     this.limits.clear();
   }

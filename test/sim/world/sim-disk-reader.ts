@@ -17,7 +17,7 @@ export function openForReading(disk: SimDisk, process: SimProcess, faults: Fault
     close: async () => {},
     read: async (deviceOffset, lengthBytes) => {
       process.effect("wal.read");
-      await process.clock.sleep(process.random.nextFloat());
+      await process.clock.sleep(process.random.nextFloat() + disk.admitRead(lengthBytes, process.scheduler.nowMs, faults));
       if (process.random.nextFloat() >= faults.rates.walError) return disk.bytes.slice(deviceOffset, deviceOffset + lengthBytes);
       faults.strikes.hit("wal.read-eio");
       throw new Trouble({ code: "wal-device-io", message: "WAL sim: EIO at reading", retryable: true });

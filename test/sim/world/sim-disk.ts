@@ -21,6 +21,10 @@ const MAX_ROTTEN_BITS = 8;
 /** Of 100 openings, so many follow a power cut. */
 const CACHE_LOSS_PERCENT = 40;
 const STALL_MS = 4_000;
+/** As on EBS, a request counts as one operation for each 256 KiB. */
+const OPERATION_BYTES = 256 * 1024;
+/** A limited volume that was idle takes the requests of this time at once. */
+const BURST_MS = 20;
 
 interface WriteInFlight {
   readonly deviceOffset: number;
@@ -55,6 +59,9 @@ export class SimDisk {
   /** Where the write to the data area that was submitted last ends. */
   newestEnd = 0;
 
+  readCount = 0;
+  #busyUntilMs = 0;
+
   private readonly isLocked: boolean;
 
   /** `isLocked`: all who open it are on one machine, where a lock ends with its process. */
@@ -77,6 +84,20 @@ export class SimDisk {
     this.holder = device;
     process.deathListeners.add(() => device.fence());
     return device;
+  }
+
+  /** Queues a request behind the earlier ones, and returns how long the volume's limit delays it. */
+  admit(lengthBytes: number, nowMs: number, limit: Faults["volumeLimit"]): number {
+    if (limit === undefined) return 0;
+    const seconds = Math.max(Math.ceil(lengthBytes / OPERATION_BYTES) / limit.iops, lengthBytes / limit.bytesPerSecond);
+    this.#busyUntilMs = Math.max(this.#busyUntilMs, nowMs - BURST_MS) + 1000 * seconds;
+    return Math.max(0, this.#busyUntilMs - nowMs);
+  }
+
+  /** Counts a read, and returns how long the faults delay it. */
+  admitRead(lengthBytes: number, nowMs: number, { volumeLimit, readMsPerMebibyte }: Faults): number {
+    this.readCount++;
+    return this.admit(lengthBytes, nowMs, volumeLimit) + (readMsPerMebibyte * lengthBytes) / 2 ** 20;
   }
 
   get holdingProcess(): SimProcess | undefined {
@@ -210,7 +231,8 @@ export class SimWalDevice implements WalDevice {
     this.inFlight.push(write);
     const stall = this.strikes(faults.rates.walStall, "wal.stall") ? process.random.nextFloat() ** 3 * STALL_MS : 0;
     const hangMs = Math.max(0, (faults.deviceHangsUntilMs.get(process.host) ?? 0) - process.scheduler.nowMs);
-    const lateMs = stall + hangMs + (faults.deviceDelaysMs.get(process.host) ?? 0);
+    const queuedMs = this.disk.admit(bytes.length, process.scheduler.nowMs, faults.volumeLimit);
+    const lateMs = stall + hangMs + queuedMs + (faults.deviceDelaysMs.get(process.host) ?? 0);
     const isInBurst = faults.isDeviceFailing || faults.hostsWithoutDevice.has(process.host);
     const fails = this.isFenced || (isInBurst && this.strikes(1, "wal.eio-burst")) || this.strikes(faults.rates.walError, "wal.eio");
     // The device's own event: a paused process's writes go on.
@@ -225,7 +247,8 @@ export class SimWalDevice implements WalDevice {
     if (deviceOffset < 0 || deviceOffset + lengthBytes > this.capacityBytes) throw new Error("read beyond the device's end");
     const { promise, resolve, reject } = Promise.withResolvers<Uint8Array>();
     if (!process.effect("wal.read")) return promise;
-    process.post(TYPICAL_WRITE_MS * process.random.nextFloat(), "wal.read", () => {
+    const queuedMs = this.disk.admitRead(lengthBytes, process.scheduler.nowMs, this.faults);
+    process.post(TYPICAL_WRITE_MS * process.random.nextFloat() + queuedMs, "wal.read", () => {
       if (this.isFenced || this.strikes(this.faults.rates.walError, "wal.read-eio")) return reject(deviceTrouble("EIO at reading"));
       const bytes = this.disk.bytes.slice(deviceOffset, deviceOffset + lengthBytes);
       if (this.flipsReads && this.strikes(this.faults.rates.walBitFlip, "wal.bit-flip")) {

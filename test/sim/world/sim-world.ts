@@ -73,6 +73,8 @@ export interface Sizes {
   /** As in `World`. */
   readonly tableSweepMs?: number;
   readonly tableKeptMs?: number;
+  /** Smaller limits for backlogs, as in `WalOrderOptions`, `World` and `BucketReaderOptions`. Default: the server's. */
+  readonly backlog?: { readonly fewBatches?: number; readonly maxWalEntries?: number; readonly sideCacheBytes?: number };
   /** Each node of `SimNodes` is in the zone of its id: `zone-1` and so on. */
   readonly hasZones?: boolean;
   /** More of the broker's configuration, `key=value`. */
@@ -273,6 +275,7 @@ export function makeSimWorld(parts: WorldParts): SimWorld {
     pageWidth: sizes.pageWidth,
     tableSweepMs: sizes.tableSweepMs,
     tableKeptMs: sizes.tableKeptMs,
+    ...sizes.backlog,
   };
 }
 

@@ -1,0 +1,156 @@
+/** Planted bugs in the handling of backlogs that tests must notice. Most of them cost time or memory, which no client's history shows. */
+import type { Mutant } from "../mutant.ts";
+
+const UPLOAD_TESTS = ["test/unit/storage/upload/backlog.test.ts"];
+const CACHE_TESTS = ["test/unit/storage/wal/chunk-cache.test.ts"];
+const SCRIPTED_TESTS = ["test/sim/backlogs/scripted.test.ts"];
+const UPLOADER = "src/storage/upload/uploader.ts";
+const PART_QUEUE = "src/storage/upload/part-queue.ts";
+const PROGRESS = "src/recovery/progress-reports.ts";
+
+export const BACKLOG_RULES: readonly Mutant[] = [
+  {
+    name: "backlog-uploaded-by-partition",
+    harm: "the upload of a backlog reads the WAL again for each object",
+    file: "src/storage/upload/wal-order.ts",
+    find: "      if (wal.isInRing(location)) break;",
+    replace: "      if (wal.isInRing(location) || batches === 0) break;",
+    tests: UPLOAD_TESTS,
+  },
+  {
+    name: "backlog-read-batch-by-batch",
+    harm: "a broker that gets more batches than its volume has IOPS never catches up",
+    file: "src/storage/upload/device-gather.ts",
+    find: "    batches.sort((left, right) => addressOf(left) - addressOf(right));",
+    replace: "    batches.sort((left, right) => addressOf(right) - addressOf(left));",
+    tests: ["test/nightly/storage/simulated-backlogs.test.ts"],
+  },
+  {
+    name: "waiting-cut-not-planned-again",
+    harm: "a cut that has left the ring while it waited is read partition by partition",
+    file: PART_QUEUE,
+    find: "    if (!hasLeftRing(runs, this.#options)) return false;",
+    replace: "    if (runs.length > 0) return false;",
+    tests: UPLOAD_TESTS,
+  },
+  {
+    name: "open-group-not-ended",
+    harm: "objects that were planned again are committed with a group that began before them",
+    file: UPLOADER,
+    find: "    begun.isLastOfGroup = true;\n",
+    replace: "",
+    tests: UPLOAD_TESTS,
+  },
+  {
+    name: "backlog-proves-its-cut-early",
+    harm: "a backup takes the first object of a backlog for the whole cut",
+    file: PART_QUEUE,
+    find: "(planner.isDone ? last : inner)",
+    replace: "(planner.isDone ? last : { ...inner, proof: last.proof })",
+    tests: UPLOAD_TESTS,
+  },
+  {
+    name: "backlog-handed-over-early",
+    harm: "a hand-over is sent with the first object of a backlog",
+    file: PART_QUEUE,
+    find: "(planner.isDone ? last : inner)",
+    replace: "(planner.isDone ? last : { ...inner, onCommitting: last.onCommitting })",
+    tests: UPLOAD_TESTS,
+  },
+  {
+    name: "backlog-checkpoint-with-first-stretch",
+    harm: "an object has a checkpoint with the state of later offsets",
+    file: "src/storage/upload/wal-order.ts",
+    find: "this.isDone ? checkpoint : undefined",
+    replace: "firstSequence === this.#run.firstSequence ? checkpoint : undefined",
+    tests: UPLOAD_TESTS,
+  },
+  {
+    name: "steps-ignore-small-batches",
+    harm: "a WAL that is full of small batches has room only when all of them are uploaded",
+    file: UPLOADER,
+    find: "this.#wal.usedBlocks - this.#lastCutUsedBlocks",
+    replace: "0 * this.#lastCutUsedBlocks",
+    tests: UPLOAD_TESTS,
+  },
+  {
+    name: "recovered-batches-not-counted",
+    harm: "after each restart, the WAL takes as many batches again as the memory allows",
+    file: "src/storage/wal/entry-count.ts",
+    find: "    this.#appended = recovered;",
+    replace: "    this.#appended = 0 * recovered;",
+    tests: UPLOAD_TESTS,
+  },
+  {
+    name: "recovered-index-not-limited",
+    harm: "after a second crash, the index of uploaded batches exceeds its limit",
+    file: "src/storage/stream/recovered-tails.ts",
+    find: "    log.recoveredUploadCount = log.cutSequence;\n",
+    replace: "",
+    tests: UPLOAD_TESTS,
+  },
+  {
+    name: "uploads-do-not-wait-for-opening",
+    harm: "after a restart, each few partitions that are open read the WAL again",
+    file: "src/storage/upload/opening-wait.ts",
+    find: "    return this.#isLong && isOpening &&",
+    replace: "    return !this.#isLong && isOpening &&",
+    tests: UPLOAD_TESTS,
+  },
+  {
+    name: "chunk-never-cached",
+    harm: "a group that is behind costs a read for each batch",
+    file: "src/storage/wal/chunk-cache.ts",
+    find: "    if (cost >= WORTH_A_CHUNK_BYTES) return true;\n",
+    replace: "",
+    tests: CACHE_TESTS,
+  },
+  {
+    name: "chunk-always-cached",
+    harm: "a consumer of one partition reads the whole WAL",
+    file: "src/storage/wal/chunk-cache.ts",
+    find: "cost >= WORTH_A_CHUNK_BYTES",
+    replace: "cost >= 0",
+    tests: CACHE_TESTS,
+  },
+  {
+    name: "cut-read-waits-for-min-bytes",
+    harm: "a consumer with fetch.min.bytes waits in each Fetch, and never catches up",
+    file: "src/api/fetch/cold-rotation.ts",
+    find: "  return window !== undefined && window !==",
+    replace: "  return window === -1 && window !==",
+    tests: SCRIPTED_TESTS,
+  },
+  {
+    name: "long-takeover-is-silent",
+    harm: "the takeover of a long WAL is killed, and begins again",
+    file: PROGRESS,
+    find: "    if (hasAdvanced) await",
+    replace: "    if (hasAdvanced && count < 0) await",
+    tests: SCRIPTED_TESTS,
+  },
+  {
+    name: "long-takeover-tells-only-its-parent",
+    harm: "another broker replaces a takeover that makes progress",
+    file: "src/recovery/evacuation.ts",
+    find: "    progress.report = () => metadata.reportProgress();\n",
+    replace: "",
+    tests: SCRIPTED_TESTS,
+  },
+  {
+    name: "hanging-takeover-reports-progress",
+    harm: "a takeover whose volume hangs is never replaced",
+    file: PROGRESS,
+    find: "count > this.#checkedCount &&",
+    replace: "count >= this.#checkedCount &&",
+    tests: SCRIPTED_TESTS,
+  },
+  {
+    name: "failing-takeover-reports-progress",
+    harm: "a takeover that reads damaged batches again and again is never replaced",
+    file: PROGRESS,
+    find: " && this.work?.storage.storeTrouble === undefined;",
+    replace: ";",
+    tests: SCRIPTED_TESTS,
+  },
+];
