@@ -118,7 +118,7 @@ function refuseScraper({ status, message }: Refused): Response {
   return new Response(`${message}\n`, { status, headers });
 }
 
-const OWN_PATHS = new Map<string, (sources: HttpSources, caller: HttpCaller, request: Request) => Response | Promise<Response>>([
+export const OWN_PATHS = new Map<string, (sources: HttpSources, caller: HttpCaller, request: Request) => Response | Promise<Response>>([
   ["/healthz", () => answerProblems([])],
   ["/readyz", answerReadiness],
   ["/metrics", answerMetrics],

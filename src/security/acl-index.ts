@@ -169,7 +169,9 @@ export class AclIndex {
     if (acl.host !== WILDCARD) this.#hostCount--;
     if (isGroup(principal)) this.#countGroup(principal, -1);
     this.#hostless.delete(acl);
-    index.byPrincipal.get(principal)?.delete(acl);
+    const allOfPrincipal = index.byPrincipal.get(principal);
+    allOfPrincipal?.delete(acl);
+    if (allOfPrincipal?.size === 0) index.byPrincipal.delete(principal);
     ofPrincipal.splice(ofPrincipal.indexOf(acl), 1);
     if (ofPrincipal.length === 0) ofPattern.delete(principal);
     if (ofPattern.size > 0) return;

@@ -130,7 +130,7 @@ function readContentType({ req }: Context): string {
   return req.header("content-type")?.split(";")[0]?.trim().toLowerCase() ?? "";
 }
 
-function makeRoutes(services: ConsoleServices): Hono<Env> {
+export function makeRoutes(services: ConsoleServices): Hono<Env> {
   const app = new Hono<Env>({ strict: false });
   app.onError((error) => toResponse(error, services));
   addMetadataRoutes(app as unknown as Hono<ProxyEnv>);
