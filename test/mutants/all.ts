@@ -27,6 +27,7 @@ import { CLUSTER_RULES } from "./unit/cluster.ts";
 import { DRAFT_RULES } from "./unit/drafts.ts";
 import { JOB_RULES } from "./unit/jobs.ts";
 import { JSON_SCHEMA_RULES } from "./unit/json-schema.ts";
+import { LEAK_RULES } from "./unit/leaks.ts";
 import { PAGE_RULES } from "./unit/pages.ts";
 import { PAGING_RULES } from "./unit/paging.ts";
 import { PROTOBUF_RULES } from "./unit/protobuf.ts";
@@ -57,6 +58,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...TENANT_RULES,
   ...BUG_REPORT_RULES,
   ...BACKLOG_RULES,
+  ...LEAK_RULES,
   ...BROKER_MUTANTS,
   ...TRANSACTION_MUTANTS,
   ...CONSUMER_MUTANTS,

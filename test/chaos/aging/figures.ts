@@ -37,7 +37,7 @@ export interface Figure {
   readonly cycle?: number;
 }
 
-/** The compiler and the garbage collector of a new process take their time. */
+/** The compiler and the garbage collector of a new process take their time. `../leaks.ts` finds the leaks that this tolerance hides. */
 const MEMORY: Figure = { settlesAt: 15, slack: 8, share: 0.05, isMemory: true };
 const count = (settlesAt: number, slack: number): Figure => ({ settlesAt, slack, share: 0.1 });
 /** The bulk load visits all brokers in four minutes. */

@@ -1,0 +1,23 @@
+/** What may grow with use, because the product limits it. Each holder, as `census.ts` names it, has its limit. */
+export const BOUNDED_HOLDERS: Readonly<Record<string, string>> = {
+  "RecentLog.#routine": "RECENT_LINES",
+  "RecentLog.#severe": "RECENT_LINES",
+  "GroupHistory.#rebalances": "MAX_ENTRIES",
+  "TopicWatch.#changed": "twice MOST_CHANGES",
+  "OwnershipLog.#entries": "OWNERSHIP_ENTRIES_MAX",
+  "LagHistory.#deletionSteps": "DELETIONS_MAX",
+  "EndedSessions.#ids": "MAX_ENDED",
+  "HandOver.#notes": "NOTES_MAX",
+  "ShareMetrics.#counts": "MAX_COUNTED",
+  "ClientMetrics.#instances": "MAX_INSTANCES",
+  "Ring.#cells": "a day of the console's charts",
+  "RetainedTails.#runs": "the batches that are still in the WAL",
+  "BatchIndex.#pages": "the batches that are still in the WAL",
+  "a timer of StructuredLogger": "maxKinds for each event",
+  "StructuredLogger.#repetitions": "maxKinds for each event",
+  "Module.uuids": "CELLS of known-names.ts",
+  "Module.names": "CELLS of known-names.ts",
+  "ClientSeriesTable.#clients": "MAX_INSTANCES",
+  "ObjectMap.#map": "the objects in the bucket",
+  "Columns.objects": "the objects in the bucket",
+};
