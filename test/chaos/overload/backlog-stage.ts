@@ -224,7 +224,7 @@ export class BacklogStage {
   async #addVolume(nodeId: number): Promise<void> {
     const { setUp, volume: limits, bytesPerSecond, executable } = this.options;
     if (setUp === "s3") return;
-    const volume = new LimitedVolume((setUp === "peer" ? 2 : 1) * this.#walBytes, setUp === "device" ? this.#volumes.get(1) : undefined);
+    const volume = new LimitedVolume((setUp === "peer" ? 5 : 1) * this.#walBytes, setUp === "device" ? this.#volumes.get(1) : undefined);
     this.#volumes.set(nodeId, volume);
     await mustRunTool([executable, "wal", "format", volume.path]);
     volume.limit(

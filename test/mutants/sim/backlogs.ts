@@ -35,14 +35,6 @@ export const BACKLOG_MUTANTS: readonly Mutant[] = [
     replace: "log.replayBatch({ ...batch, recordCount: (batch.attributes & 0x20) === 0 ? batch.recordCount : 0 }, heads, nowMs);",
   },
   {
-    name: "backlog-wave-left-out",
-    scenario: "backlogs-hosts",
-    harm: "a takeover never moves the partitions of a backlog",
-    file: "src/recovery/evacuation-waves.ts",
-    find: "  if (backlog.length > 0) waves.push(backlog);\n  let movedCount = 0;",
-    replace: "  if (backlog.length > 0) return new Promise(() => {});\n  let movedCount = 0;",
-  },
-  {
     name: "unread-side-objects-skipped",
     scenario: "backlogs-hosts",
     harm: "a takeover misses the objects of a WAL that did not fit into its cache",

@@ -122,6 +122,14 @@ export const BACKLOG_RULES: readonly Mutant[] = [
     tests: SCRIPTED_TESTS,
   },
   {
+    name: "backlog-wave-left-out",
+    harm: "a takeover never moves the partitions of a backlog",
+    file: "src/recovery/evacuation-waves.ts",
+    find: "  if (backlog.length > 0) waves.push(backlog);\n",
+    replace: "",
+    tests: ["test/unit/recovery/evacuation-waves.test.ts"],
+  },
+  {
     name: "long-takeover-is-silent",
     harm: "the takeover of a long WAL is killed, and begins again",
     file: PROGRESS,
