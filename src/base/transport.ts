@@ -150,11 +150,8 @@ export interface AcceptEvents {
   /** Called when new connections must wait in the backlog, because the process is short of the resource that `reason` names. */
   paused(reason: string): void;
   resumed(): void;
-  /**
-   * Called when the TLS handshake of an accepted connection has failed. The connection's `ended` event follows. `isOwnFault` is true if the
-   * handshake failed because the broker was too busy.
-   */
-  refused?(remoteAddress: string, failure: HandshakeFailure, isOwnFault?: boolean): void;
+  /** Called when the TLS handshake of an accepted connection has failed. The connection's `ended` event follows. */
+  refused?(remoteAddress: string, failure: HandshakeFailure): void;
 }
 
 export interface TransportListener {
@@ -164,12 +161,6 @@ export interface TransportListener {
    * current connection. The simulator lacks this method, because it does not limit connections.
    */
   hold?(isHeld: boolean): void;
-  /**
-   * Ignores new connections from these hosts until the next call. They are neither accepted nor rejected, so the client waits and retries
-   * by itself. Each call replaces the previous hosts. Returns the number of attempts that were ignored since the last call, or undefined if
-   * this system cannot ignore any.
-   */
-  ignore?(hosts: readonly string[]): number | undefined;
   /**
    * Replaces the listener's TLS certificate and settings. New connections use them, and open connections are not affected. It throws if the
    * settings are invalid, and the old ones then stay in use.

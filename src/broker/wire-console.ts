@@ -43,7 +43,7 @@ export function wireConsole(
   const endedSessions = new EndedSessions(peers, () => listPeers(metadata.image, config.nodeId).map(({ nodeId }) => nodeId));
   const makeLoginParts = (listener: HttpListenerName, maxPending?: number): LoginParts => {
     const { failures, mechanisms } = server;
-    const onLogin = (host: string): void => failures.countSuccess(host);
+    const onLogin = (): void => failures.countSuccess();
     const authenticator = makeAuthenticator(config, listener, { ...world, failures, maxPending, onLogin });
     enableHttpLogins(authenticator, { ...security, config, metadata, mechanisms });
     return { authenticator, credentials: security.credentials, listener, endedSessions };

@@ -64,7 +64,8 @@ export function makeAuthenticator(
   options: Omit<HttpAuthenticatorOptions, "toName">,
 ): HttpAuthenticator {
   const toName = parsePrincipalRules(getHttpListener(config, listener)?.principalRules ?? "DEFAULT");
-  return new HttpAuthenticator({ ...options, toName, takesPasswords: config.getBoolean("http.passwords.enable") });
+  const failureDelayMs = config.getNumber("connection.failed.authentication.delay.ms");
+  return new HttpAuthenticator({ ...options, toName, failureDelayMs, takesPasswords: config.getBoolean("http.passwords.enable") });
 }
 
 /** Starts the broker's HTTP listeners, or returns undefined if it has none. If it throws a `Trouble` error, no listener stays open. */

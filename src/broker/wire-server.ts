@@ -28,6 +28,7 @@ export function makeServer(config: Config, world: World, traffic: ZoneTraffic, c
       maxPendingRequests: config.getNumber("max.pending.requests.per.connection"),
       idleMs: config.getNumber("connections.max.idle.ms"),
       progressTimeoutMs: config.getNumber("request.progress.timeout.ms"),
+      isProgressLenient: !config.isSet("request.progress.timeout.ms"),
     },
     logins: {
       maxFrameBytes: config.getNumber("sasl.server.max.receive.size"),

@@ -424,7 +424,7 @@ export const WEIR_SETTINGS = [
     "request.progress.timeout.ms",
     "int",
     "30000",
-    "A connection is closed when an incomplete request receives less than 16 KiB, or less than a twentieth of its size, in this time.",
+    "A connection is closed when an incomplete request receives less than 16 KiB, or less than a twentieth of its size, in this time. Unless you set it, that happens only while other connections wait for request memory.",
     { min: 100, max: 3_600_000 },
   ),
   ours(

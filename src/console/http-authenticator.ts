@@ -65,14 +65,16 @@ export interface HttpAuthenticatorOptions {
       readonly reason: string;
       readonly user?: string | undefined;
     }): void;
-    isBanned(remote: string, listener: string): boolean;
+    isBanned(remote: string): boolean;
   };
+  /** The delay of the response to a wrong password. */
+  readonly failureDelayMs?: number;
   /** Whether HTTP requests may authenticate with a password. The default is true. */
   readonly takesPasswords?: boolean;
   /** The most distinct passwords that may wait for their check. Requests with the same password share one check. */
   readonly maxPending?: number | undefined;
   /** Called after a password was verified. */
-  readonly onLogin?: (host: string) => void;
+  readonly onLogin?: () => void;
 }
 
 /**
@@ -180,18 +182,20 @@ export class HttpAuthenticator {
     const key = createHmac("sha256", this.#key).update(message).digest("base64");
     const known = this.#remembered.get(key)?.login;
     if (known?.isValid() === true) return { kind: "known", by: "password", principal: known.principal };
-    if (this.#options.failures.isBanned(remote, LISTENER)) return BANNED;
+    if (this.#options.failures.isBanned(remote)) return BANNED;
     const { maxPending = MAX_PENDING } = this.#options;
     if (!this.#pending.has(key) && this.#pending.size >= maxPending) return refuse(503, "too many logins are being checked; try again");
     const pending = this.#pending.get(key) ?? this.#verify(key, remote, message, rules).finally(() => this.#pending.delete(key));
     this.#pending.set(key, pending);
     const login = await pending;
-    return login === undefined ? WRONG : { kind: "known", by: "password", principal: login.principal };
+    if (login !== undefined) return { kind: "known", by: "password", principal: login.principal };
+    if (this.#options.failureDelayMs) await this.#options.clock.sleep(this.#options.failureDelayMs);
+    return WRONG;
   }
 
   /** Checks a Bearer token. Results are not cached, because checking a signature is cheap. So no token is accepted after it has expired. */
   async #checkToken(remote: string, authorization: string, rules: HttpAccessRules): Promise<Identity | Refused> {
-    if (this.#options.failures.isBanned(remote, LISTENER)) return BANNED;
+    if (this.#options.failures.isBanned(remote)) return BANNED;
     const message = Buffer.from(`n,,\x01auth=${authorization}\x01\x01`);
     let refusal: { readonly reason: string; readonly user?: string | undefined } = { reason: "no listener accepts tokens (OAUTHBEARER)" };
     for (const login of rules.startTokenLogins()) {
@@ -212,7 +216,7 @@ export class HttpAuthenticator {
       this.#options.failures.note({ remote, listener: LISTENER, reason, user });
       return undefined;
     }
-    this.#options.onLogin?.(hostOf(remote));
+    this.#options.onLogin?.();
     // The login is not cached if any user has changed during the check, because this password may no longer be valid.
     if (usersToken === rules.getUsersToken() && this.#remembered.size < MAX_REMEMBERED) {
       this.#remembered.set(key, { login: step, endsMs: this.#options.clock.monotonicMs() + REMEMBERED_MS });

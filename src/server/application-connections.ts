@@ -15,7 +15,7 @@ import { type StateClient, type StateOwner, UNKNOWN_OWNER } from "../flow/state/
  * At the broker's connection limit, connections that have not sent a request yet are closed only if they exceed this fraction of the limit.
  * Some must be allowed, because a new client needs time for its handshake.
  */
-const SILENT_SHARE = 1 / 16;
+const SILENT_SHARE = 1 / 32;
 
 export interface ApplicationConnectionsOptions {
   readonly clientState: Pick<ClientState, "identify">;
@@ -62,6 +62,12 @@ export class ApplicationConnections<Connection extends StateClient> {
     this.#owners.set(connection, owner);
     budget.add(owner, 1, 1);
     return undefined;
+  }
+
+  /** True at the limit, or if many connections have sent no request. An unfinished TLS handshake takes more memory than an idle connection. */
+  get isCrowded(): boolean {
+    const { budget } = this.#options;
+    return budget.isFull || this.#silent.size > budget.limitBytes * SILENT_SHARE;
   }
 
   forget(connection: Connection): void {

@@ -9,7 +9,7 @@
 
 import { readFileSync } from "node:fs";
 import type { Socket, TCPSocketListener } from "bun";
-import type { Clock, TimerHandle } from "../base/clock.ts";
+import type { Clock } from "../base/clock.ts";
 import { listenOn } from "../base/listen-on.ts";
 import { descriptorOf, SocketConnection } from "../base/socket-connection.ts";
 import { SystemClock } from "../base/system/system-clock.ts";
@@ -28,8 +28,7 @@ import type {
 } from "../base/transport.ts";
 import { codeOf } from "../base/trouble.ts";
 import { distinguishedName } from "../security/distinguished-name.ts";
-import { buildSourceFilter } from "./bans/source-filter.ts";
-import { attachFilter, closeDescriptor, countDrops, deferAccepting, detachFilter, duplicateDescriptor, setBacklog } from "./libc.ts";
+import { closeDescriptor, deferAccepting, duplicateDescriptor, setBacklog } from "./libc.ts";
 import { AcceptLimiter, canLimitAccepting } from "./limiters/accept-limiter.ts";
 import { CloseLimiter } from "./limiters/close-limiter.ts";
 import { ReadLimiter } from "./limiters/read-limiter.ts";
@@ -58,7 +57,7 @@ interface SocketState {
   readonly events: ConnectionEvents;
   loginChunksLeft: number;
   /** Set while the TLS handshake is in progress. */
-  handshake?: { readonly connection: TlsConnection; readonly timer: TimerHandle } | undefined;
+  handshake?: TlsConnection | undefined;
 }
 type ServerSocket = Socket<SocketState | undefined>;
 
@@ -214,11 +213,6 @@ class BunListener implements TransportListener {
   #isShort = false;
   #isHeld = false;
   #isClosed = false;
-  /**
-   * The listening socket's count of dropped packets at the time when its filter for banned addresses was last set. It is undefined if no
-   * address is banned.
-   */
-  #dropsBefore: number | undefined;
 
   constructor(options: ListenOptions, events: AcceptEvents, transport: BunTransport) {
     this.#options = options;
@@ -266,8 +260,9 @@ class BunListener implements TransportListener {
       this.#limiter?.acceptAll();
       return;
     }
-    this.#accept(socket);
-    if (this.#active !== undefined && !this.#isClosed) this.#limiter?.noteAccepted(descriptorOf(this.#active), this.#reads.isSaturated);
+    const isServed = this.#accept(socket);
+    if (this.#active === undefined || this.#isClosed) return;
+    this.#limiter?.noteAccepted(descriptorOf(this.#active), this.#reads.isSaturated, isServed);
   }
 
   /** The descriptor of the listening socket. */
@@ -276,7 +271,8 @@ class BunListener implements TransportListener {
     return this.#active === undefined ? this.#heldDescriptor : descriptorOf(this.#active);
   }
 
-  #accept(socket: ServerSocket): void {
+  /** Returns false if a TLS connection was closed before its handshake. */
+  #accept(socket: ServerSocket): boolean {
     const shortage = this.#transport.findShortage(descriptorOf(socket));
     if (shortage !== undefined && !this.#isShort) {
       this.#isShort = true;
@@ -287,16 +283,14 @@ class BunListener implements TransportListener {
     socket.setKeepAlive(true, KEEP_ALIVE_DELAY_MS);
     if (this.#tls === undefined) {
       socket.data = { events: this.#events.accept(new SocketConnection(socket)), loginChunksLeft: 0 };
-      return;
+      return true;
     }
     const connection = new TlsConnection(socket);
     const events = this.#events.accept(connection);
     // The `accept` callback has rejected the connection and already closed it, so no TLS handshake is awaited.
-    if (connection.isTerminated) return;
-    const isCrowded = this.#limiter?.hasAcceptedAll === true;
-    const reason = `no TLS handshake within ${HANDSHAKE_MS} ms${isCrowded ? ", because too many clients connected at once" : ""}`;
-    const timer = this.#transport.clock.schedule(HANDSHAKE_MS, () => this.#refuse(socket, { reason }, isCrowded));
-    socket.data = { events, loginChunksLeft: this.#limiter === undefined ? 0 : LOGIN_CHUNKS, handshake: { connection, timer } };
+    if (connection.isTerminated) return false;
+    socket.data = { events, loginChunksLeft: this.#limiter === undefined ? 0 : LOGIN_CHUNKS, handshake: connection };
+    return true;
   }
 
   /** Handles the end of a TLS handshake, successful or not. */
@@ -311,8 +305,7 @@ class BunListener implements TransportListener {
         if (codeOf(error) !== "ECONNRESET") this.#refuse(socket, describeFailure(error));
         return;
       }
-      state.handshake.timer.cancel();
-      const { connection } = state.handshake;
+      const connection = state.handshake;
       state.handshake = undefined;
       // Disables the socket's timeout, which the runtime would otherwise report after two idle minutes.
       socket.timeout(0);
@@ -320,11 +313,10 @@ class BunListener implements TransportListener {
       state.events.secured?.();
     });
 
-  #refuse(socket: ServerSocket, failure: HandshakeFailure, isOwnFault = false): void {
+  #refuse(socket: ServerSocket, failure: HandshakeFailure): void {
     const handshake = socket.data?.handshake;
     if (handshake === undefined) return;
-    handshake.timer.cancel();
-    this.#events.refused?.(handshake.connection.remoteAddress, failure, isOwnFault);
+    this.#events.refused?.(handshake.remoteAddress, failure);
     socket.terminate();
   }
 
@@ -343,7 +335,6 @@ class BunListener implements TransportListener {
   #closed(socket: ServerSocket): void {
     this.#reads.flush(socket);
     const state = socket.data;
-    state?.handshake?.timer.cancel();
     socket.data = undefined;
     state?.events.ended();
     this.#transport.tryAgain();
@@ -378,16 +369,6 @@ class BunListener implements TransportListener {
     this.#isShort = false;
     this.#goOnAccepting();
     this.#events.resumed();
-  }
-
-  ignore(hosts: readonly string[]): number | undefined {
-    const descriptor = this.#getDescriptor();
-    if (this.#isClosed || descriptor < 0) return 0;
-    const drops = countDrops(descriptor);
-    const ignored = (drops - (this.#dropsBefore ?? drops)) >>> 0;
-    const isDone = hosts.length === 0 ? detachFilter(descriptor) : attachFilter(descriptor, buildSourceFilter(hosts));
-    this.#dropsBefore = isDone && hosts.length > 0 ? drops : undefined;
-    return isDone ? ignored : undefined;
   }
 
   /**

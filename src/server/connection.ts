@@ -11,6 +11,9 @@
  * If the client's tenant has limits, a request is copied out of its chunk only when the tenant's rate limiter admits it. Until then the
  * rest of the chunk waits, and does not count against the request memory either.
  *
+ * If the client closes the connection, the requests that have arrived whole and have an effect are still finished, without responses. Until
+ * then the connection counts against all limits. If the broker terminates it, they are dropped.
+ *
  * Related files: `frame-cutter` (bytes to frames), `memory-gate` (memory for frames), `request-queue` (order of requests), `output-queue`
  * (bytes to send).
  */
@@ -51,6 +54,9 @@ const OUTPUT_HIGH_WATER_BYTES = 1024 * 1024;
  */
 const CLOSED = new Error("the connection was closed");
 
+/** The requests of a client that has closed its connection are dropped if they take longer than this together. */
+export const FINISH_MS = 60_000;
+
 /** The reasons why the socket is not read, as bit flags. */
 const PAUSE_PARKED = 1;
 const PAUSE_PRESSURE = 2;
@@ -78,11 +84,6 @@ export class Connection implements ConnectionEvents, ConnectionView {
   groups: readonly string[] | undefined;
   readonly login: Login | undefined;
   readonly activity: ClientActivity;
-  /**
-   * Tells `LoginFailures` that this connection's first authentication has ended, successfully or not. It then no longer counts as in
-   * progress for the client's address.
-   */
-  private readonly endAttempt: (() => void) | undefined;
   clientSoftwareName = "unknown";
   clientSoftwareVersion = "unknown";
   /** The client id of the latest request that had one. */
@@ -144,6 +145,12 @@ export class Connection implements ConnectionEvents, ConnectionView {
   private isEnding = false;
   private isDrained = false;
   private endTimer: TimerHandle | undefined;
+  /** True during the TLS handshake of a listener without SASL. */
+  private isShakingHands: boolean;
+  /** The monotonic time at which the socket has closed. Requests that had arrived may still be running then. */
+  private goneMs: number | undefined;
+  private isTerminated = false;
+  /** True once the socket has closed, and no request is left to finish. */
   isClosed = false;
   private servedSinceMs: number;
   private lastActivityMs: number;
@@ -178,7 +185,6 @@ export class Connection implements ConnectionEvents, ConnectionView {
         ? undefined
         : new Login(asked, place, logins, {
             done: (principal) => {
-              this.endAttempt?.();
               this.loggedIn(principal);
               shared.admit?.(this);
             },
@@ -187,12 +193,11 @@ export class Connection implements ConnectionEvents, ConnectionView {
             findObjection: (principal) => (this.usesStoredNames ? shared.findCrowding?.(principal, listenerName) : undefined),
             setGroups: (groups) => (this.groups = groups),
             failed: ({ reason, fault, user, advice }) => {
-              this.endAttempt?.();
               this.activity.noteFailedLogin({ reason, fault, remedy: advice?.remedy }, user);
               logins.failures.note({ remote: this.remoteAddress, listener: listenerName, reason, user, ...advice });
             },
           });
-    if (asked !== undefined || identity.isTls === true) this.endAttempt = logins.failures.begin(this.host);
+    this.isShakingHands = identity.isTls === true;
     this.gate = asked === undefined ? shared.gate : logins.gate;
     this.gate.connections.add(this);
     this.cutter = new FrameCutter(asked === undefined ? limits.maxFrameBytes : logins.maxFrameBytes, shared.frameBuffers);
@@ -242,22 +247,21 @@ export class Connection implements ConnectionEvents, ConnectionView {
 
   /** Sets the principal from the client's certificate, after the TLS handshake. */
   secured(): void {
+    this.isShakingHands = false;
+    this.lastActivityMs = this.shared.clock.monotonicMs();
     if (this.login !== undefined) return;
-    const { failures } = this.shared.logins;
-    this.endAttempt?.();
     const subject = this.transport.peerSubject;
     const name = subject === undefined ? undefined : this.toName?.(subject);
     if (name !== undefined) this.setPrincipal(`User:${name}`);
     const objection = this.shared.logins.findObjection?.(this.principal);
     if (objection === undefined && (name !== undefined || subject === undefined)) {
-      failures.rememberSuccess(this.host);
       this.shared.admit?.(this);
       return;
     }
-    failures.remember(this.remoteAddress, this.listenerName);
+    this.shared.logins.failures.remember(this.remoteAddress, this.listenerName);
     const message = objection?.reason ?? `no rule of ssl.principal.mapping.rules matches the client's certificate: ${subject}`;
     this.shared.logClosed(this, { reason: "tls", message, clientId: null });
-    this.transport.terminate();
+    this.terminate();
   }
 
   data(chunk: Uint8Array): void {
@@ -324,7 +328,9 @@ export class Connection implements ConnectionEvents, ConnectionView {
   }
 
   terminate(): void {
-    if (!this.isClosed) this.transport.terminate();
+    this.isTerminated = true;
+    if (this.goneMs === undefined) this.transport.terminate();
+    else this.release();
   }
 
   /**
@@ -336,28 +342,39 @@ export class Connection implements ConnectionEvents, ConnectionView {
   }
 
   /**
-   * Closes the connection if it has not authenticated in time, has been idle for too long, or sends a request too slowly. It is called
-   * periodically.
+   * Closes the connection if it has been idle for too long. It also closes one that authenticates or sends a request slowly, if other clients
+   * need what it holds. `isCrowded` says that the broker is short of connections. It is called periodically.
    */
-  checkDeadlines(nowMs: number): void {
+  checkDeadlines(nowMs: number, isCrowded = false): void {
     if (this.isClosed) return;
-    if (this.login?.isDone === false && this.shared.isServing && nowMs - this.servedSinceMs > LOGIN_MS) {
-      this.endBecause({ reason: "login", message: `the client did not authenticate within ${LOGIN_MS} ms`, clientId: null });
-      this.transport.terminate();
+    if (this.goneMs !== undefined) {
+      if (nowMs - this.goneMs <= FINISH_MS) return;
+      const message = `the client has closed the connection, and its last requests were dropped because they took over ${FINISH_MS} ms`;
+      this.shared.logClosed(this, { reason: "slow", message, clientId: this.clientId });
+      this.release();
       return;
     }
-    const { idleMs, progressTimeoutMs } = this.shared.limits;
+    const isMemoryShort = this.gate.budget.waitingCount > 0;
+    const isStranger = this.login === undefined ? this.isShakingHands : !this.login.isDone;
+    if (isStranger && (isCrowded || isMemoryShort) && this.shared.isServing && nowMs - this.servedSinceMs > LOGIN_MS) {
+      const message = `the client did not authenticate within ${LOGIN_MS} ms, and the broker is short of connections or memory`;
+      this.endBecause({ reason: this.login === undefined ? "tls" : "login", message, clientId: null });
+      this.terminate();
+      return;
+    }
+    const { idleMs, progressTimeoutMs, isProgressLenient } = this.shared.limits;
     const isWaitingForClient = (this.queue.length === 0 && !this.throttle.isWaiting) || !this.output.isEmpty;
     if (idleMs >= 0 && nowMs - this.lastActivityMs > idleMs && isWaitingForClient) {
       this.shared.metrics.countClose("idle");
-      this.transport.terminate();
+      this.terminate();
       return;
     }
     const isReceiving = this.cutter.isInsideFrame && this.pauses === 0;
     if (this.progress.isTooSlow(isReceiving ? this.cutter.expectedBytes : undefined, progressTimeoutMs, nowMs)) {
+      if (isProgressLenient === true && !isMemoryShort) return;
       const message = `an incomplete request received only ${this.progress.bytes} bytes in ${progressTimeoutMs} ms`;
       this.endBecause({ reason: "slow", message, clientId: null });
-      this.transport.terminate();
+      this.terminate();
     }
   }
 
@@ -372,6 +389,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
       this.isCutting = false;
     }
     this.settleParking();
+    if (this.goneMs !== undefined) this.endIfSent();
   }
 
   /** Runs one step of splitting chunks into frames. Returns false if no progress is possible now. */
@@ -533,7 +551,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
 
   private setPause(bit: number, isPaused: boolean): void {
     const pauses = isPaused ? this.pauses | bit : this.pauses & ~bit;
-    if (pauses === this.pauses || this.isClosed) return;
+    if (pauses === this.pauses || this.goneMs !== undefined) return;
     const wasPaused = this.pauses !== 0;
     this.pauses = pauses;
     if (!wasPaused) this.transport.pause();
@@ -571,7 +589,10 @@ export class Connection implements ConnectionEvents, ConnectionView {
   }
 
   private flush(): void {
-    if (this.isClosed) return;
+    if (this.goneMs !== undefined) {
+      this.endIfSent();
+      return;
+    }
     const { outcome, writtenBytes } = this.output.flush(findSliceBytes(this.shared.clock.monotonicMs() - this.lastActivityMs));
     if (outcome === "paused") this.flushLater();
     this.noteSent(writtenBytes);
@@ -587,6 +608,10 @@ export class Connection implements ConnectionEvents, ConnectionView {
   }
 
   private endIfSent(): void {
+    if (this.goneMs !== undefined) {
+      if (!this.hasRequestsLeft()) this.release();
+      return;
+    }
     if (!this.isEnding || this.isClosed || !this.output.isEmpty || this.queue.length > 0) return;
     if (this.isDrained && this.transport.closeAndReset !== undefined) this.transport.closeAndReset();
     else this.transport.close();
@@ -600,14 +625,14 @@ export class Connection implements ConnectionEvents, ConnectionView {
         message: `the records of a response could not be read: ${messageOf(error)}`,
         clientId: null,
       });
-      this.transport.terminate();
+      this.terminate();
     }
   }
 
   private failed(request: RoutedRequest, error: unknown): void {
     this.shared.handlerFailed(this, request, error);
     this.isEnding = true;
-    this.transport.terminate();
+    this.terminate();
   }
 
   private findRefusal({ handler, clientId }: RoutedRequest): Rejection | undefined {
@@ -658,20 +683,35 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.shared.clock.defer(() => this.flush());
   }
 
-  /** Releases everything that the connection holds, after the transport has reported its end. */
+  /** Is called when the transport has reported the end of the socket. */
   ended(): void {
+    if (this.goneMs !== undefined) return;
+    this.goneMs = this.shared.clock.monotonicMs();
+    this.meter?.ended();
+    this.output.dispose();
+    // A user of the HTTP API closes its connection to cancel its requests.
+    if (this.isTerminated || this.isHttpUser || this.login?.isDone === false || !this.hasRequestsLeft()) this.release();
+    else {
+      this.queue.finish();
+      this.cut();
+    }
+  }
+
+  private hasRequestsLeft(): boolean {
+    return this.queue.hasEffectsLeft || (this.chunks.length > 0 && !this.isEnding);
+  }
+
+  /** Releases everything that the connection holds. */
+  private release(): void {
     if (this.isClosed) return;
     this.isClosed = true;
-    this.meter?.ended();
     this.activity.end();
     this.login?.close();
-    this.endAttempt?.();
     this.throttle.close();
     this.endTimer?.cancel();
     this.budgetWait?.cancel();
     this.budgetWait = undefined;
     this.queue.close();
-    this.output.dispose();
     this.chunks.length = 0;
     this.chunkLease?.release();
     this.chunkLease = undefined;

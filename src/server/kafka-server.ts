@@ -31,14 +31,12 @@ import type { LoginRefusal, Mechanisms } from "../security/sasl/exchange.ts";
 import type { Counter, Logger, Metrics } from "../telemetry/telemetry.ts";
 import { AcceptControl } from "./accept-control.ts";
 import { ApplicationConnections, type ApplicationConnectionsOptions } from "./application-connections.ts";
-import { BanFilter } from "./bans/ban-filter.ts";
-import { StrangerWatch } from "./bans/stranger-watch.ts";
 import { CertificateWatch } from "./certificate-watch.ts";
 import { ChunkPool } from "./chunk-pool.ts";
 import { Connection, type ListenerIdentity } from "./connection.ts";
 import { Dispatcher, type RoutedRequest } from "./dispatcher.ts";
 import { IterationFlusher } from "./iteration-flusher.ts";
-import { LoginFailures } from "./login-failures.ts";
+import { LoginFailures, type LoginFailuresOptions } from "./login-failures.ts";
 import { MEMORY_WARNING, MemoryGate, watchMemoryWaits } from "./memory-gate.ts";
 import { STAGING_BYTES } from "./output-queue.ts";
 import { ReachedListeners } from "./reached-listeners.ts";
@@ -58,6 +56,7 @@ export interface KafkaServerOptions {
   readonly transport: Transport;
   readonly logger: Logger;
   readonly metrics: Metrics;
+  readonly processor?: NonNullable<LoginFailuresOptions["processor"]>;
   /** Counts the network bytes of connections by the client's availability zone. */
   readonly traffic?: ServerShared<Connection>["traffic"];
   readonly limits: ConnectionLimits;
@@ -72,8 +71,6 @@ export interface KafkaServerOptions {
   readonly onBug: (error: unknown) => void;
 }
 
-/** The reasons for closing a connection which show that its client does not speak the Kafka protocol. */
-const NO_REQUEST: ReadonlySet<CloseReason> = new Set(["frame-size", "malformed"]);
 /** The interval at which connections are checked for idleness and stalled frames. */
 const SWEEP_MS = 1000;
 /**
@@ -101,13 +98,8 @@ export class KafkaServer {
   /** Reloads the certificates of all TLS listeners when their files change. The HTTP listener may add its certificate too. */
   readonly certificates: CertificateWatch;
   readonly applications: Applications;
-  /** Counts failed authentications by client address, including those at the HTTP API, and bans addresses that fail too often. */
+  /** Counts failed authentications by client address, including those at the HTTP API, and bans addresses that use up the CPU. */
   readonly failures: LoginFailures;
-  /** Drops connection attempts from banned client addresses, on the listeners with TLS or SASL. */
-  private readonly bans: BanFilter;
-  /** Drops connection attempts from banned client addresses, on the listeners without TLS and SASL. */
-  private readonly openBans: BanFilter;
-  private readonly strangers: StrangerWatch;
   /** The SASL mechanisms for listeners that require authentication. Set it before `startServing`. */
   mechanisms: Mechanisms = new Map();
   /** Returns why an authenticated principal may not connect, for example because its tenant is closed. Set it before `startServing`. */
@@ -175,10 +167,7 @@ export class KafkaServer {
       () => this.shared.frameBuffers.freeBytes,
     );
     metrics.observedGauge("weir_request_memory_waiting", "Connections that wait for request memory.", () => this.gate.budget.waitingCount);
-    this.bans = new BanFilter(options);
-    this.openBans = new BanFilter(options);
-    this.strangers = new StrangerWatch(options.clock, (host, untilMs) => this.openBans.ban(host, untilMs));
-    this.failures = new LoginFailures({ ...options, onBan: (host, untilMs) => this.bans.ban(host, untilMs) });
+    this.failures = new LoginFailures(options);
     const getMechanisms = (): Mechanisms => this.mechanisms;
     this.shared = {
       logins: {
@@ -430,14 +419,13 @@ export class KafkaServer {
       { host, port, backlog, tls: loaded?.tls },
       {
         accept: (socket) =>
-          isGuarded && this.failures.isBanned(socket.remoteAddress, name) ? this.ban(name, socket) : this.accept(name, socket, identity),
+          isGuarded && this.failures.isBanned(socket.remoteAddress) ? this.ban(socket) : this.accept(name, socket, identity),
         paused: (reason) => this.noteAccepting(`descriptors ${name}`, name, reason),
         resumed: () => this.noteAccepting(`descriptors ${name}`, name, undefined),
-        refused: (remote, failure, isOwnFault) => this.refusedByTls(name, remote, failure, isOwnFault),
+        refused: (remote, failure) => this.refusedByTls(name, remote, failure),
       },
     );
     this.listeners.set(name, opened);
-    (isGuarded ? this.bans : this.openBans).addListener(opened);
     if (loaded !== undefined) this.certificates.watch(name, loaded, opened);
     this.accepting.addListener(name);
     return opened;
@@ -490,9 +478,8 @@ export class KafkaServer {
     closed.terminate();
   }
 
-  private ban(listener: string, socket: TransportConnection): ConnectionEvents {
+  private ban(socket: TransportConnection): ConnectionEvents {
     this.closes.get("failed-logins")?.add(1);
-    this.failures.logBan({ remote: socket.remoteAddress, listener });
     return refuse(socket);
   }
 
@@ -508,9 +495,9 @@ export class KafkaServer {
     return { data: () => {}, drained: () => {}, ended: () => timer.cancel() };
   }
 
-  private refusedByTls(listener: string, remote: string, failure: HandshakeFailure, isOwnFault = false): void {
+  private refusedByTls(listener: string, remote: string, failure: HandshakeFailure): void {
     this.closes.get("tls")?.add(1);
-    if (!isOwnFault) this.failures.remember(remote, listener);
+    this.failures.remember(remote, listener);
     this.applications.noteRefused("TLS_HANDSHAKE_FAILED", failure, listener, remote);
     this.options.logger.warn("connection.tls-refused", "the TLS handshake with a client has failed", {
       reason: failure.reason,
@@ -546,8 +533,6 @@ export class KafkaServer {
     this.closing.abort();
     this.certificates.close();
     this.accepting.close();
-    this.bans.close();
-    this.openBans.close();
     for (const listener of this.listeners.values()) listener.close();
     this.listeners.clear();
   }
@@ -578,7 +563,8 @@ export class KafkaServer {
   async #checkDeadlines(nowMs: number): Promise<void> {
     this.#isCheckingDeadlines = true;
     const slices = new TimeSlices(this.options.clock, "the deadlines of connections");
-    await forEachInSlices(slices, [...this.connections], (connection) => connection.checkDeadlines(nowMs));
+    const isCrowded = this.pausedListeners.size > 0 || this.#charged?.isCrowded === true;
+    await forEachInSlices(slices, [...this.connections], (connection) => connection.checkDeadlines(nowMs, isCrowded));
     this.#isCheckingDeadlines = false;
   }
 
@@ -597,11 +583,6 @@ export class KafkaServer {
       const failure = { remote: connection.remoteAddress, listener: connection.listenerName, reason, message };
       if (!connection.login.isFailureTold) this.failures.note(failure);
       return;
-    }
-    if (clientId === null && NO_REQUEST.has(reason) && this.strangers.note(hostOf(connection.remoteAddress))) {
-      const ignored =
-        "a client's address sends no Kafka requests, and connects a hundred times a second; its new connections are ignored for a second";
-      this.options.logger.warn("connection.ignored", ignored, { remote: connection.remoteAddress, listener: connection.listenerName });
     }
     this.options.logger.warn("connection.closed-by-broker", message, {
       reason,

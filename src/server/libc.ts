@@ -6,7 +6,6 @@ const { symbols } = dlopen("libc.so.6", {
   dup3: { args: [FFIType.i32, FFIType.i32, FFIType.i32], returns: FFIType.i32 },
   close: { args: [FFIType.i32], returns: FFIType.i32 },
   setsockopt: { args: [FFIType.i32, FFIType.i32, FFIType.i32, FFIType.ptr, FFIType.u32], returns: FFIType.i32 },
-  getsockopt: { args: [FFIType.i32, FFIType.i32, FFIType.i32, FFIType.ptr, FFIType.ptr], returns: FFIType.i32 },
   listen: { args: [FFIType.i32, FFIType.i32], returns: FFIType.i32 },
   socket: { args: [FFIType.i32, FFIType.i32, FFIType.i32], returns: FFIType.i32 },
   bind: { args: [FFIType.i32, FFIType.ptr, FFIType.u32], returns: FFIType.i32 },
@@ -60,38 +59,6 @@ const TCP_DEFER_ACCEPT = 9;
 export function deferAccepting(descriptor: number, seconds: number): boolean {
   const value = Int32Array.of(seconds);
   return symbols.setsockopt(descriptor, IPPROTO_TCP, TCP_DEFER_ACCEPT, ptr(value), value.byteLength) === 0;
-}
-
-const SOL_SOCKET = 1;
-const SO_ATTACH_FILTER = 26;
-const SO_DETACH_FILTER = 27;
-const SO_MEMINFO = 55;
-/** The index of the count of dropped packets in the result of SO_MEMINFO (SK_MEMINFO_DROPS). */
-const DROPS_INDEX = 8;
-
-/**
- * Attaches a classic BPF program (8 bytes an instruction), which replaces any former one. The kernel runs it for each packet that arrives
- * at the socket. Returns false if the kernel rejects it.
- */
-export function attachFilter(descriptor: number, program: Uint8Array): boolean {
-  // This is Linux's `struct sock_fprog`: the number of instructions, and a pointer to them.
-  const description = new BigUint64Array([BigInt(program.length / 8), BigInt(ptr(program))]);
-  return symbols.setsockopt(descriptor, SOL_SOCKET, SO_ATTACH_FILTER, ptr(description), description.byteLength) === 0;
-}
-
-export function detachFilter(descriptor: number): boolean {
-  const unused = new Int32Array(1);
-  return symbols.setsockopt(descriptor, SOL_SOCKET, SO_DETACH_FILTER, ptr(unused), unused.byteLength) === 0;
-}
-
-/**
- * Returns the number of packets that the socket has dropped since it was opened, modulo 2^32. Returns 0 if the kernel does not report it.
- */
-export function countDrops(descriptor: number): number {
-  const numbers = new Uint32Array(DROPS_INDEX + 1);
-  const length = new Uint32Array([numbers.byteLength]);
-  symbols.getsockopt(descriptor, SOL_SOCKET, SO_MEMINFO, ptr(numbers), ptr(length));
-  return numbers[DROPS_INDEX] ?? 0;
 }
 
 const PR_SET_PDEATHSIG = 1;

@@ -1,6 +1,6 @@
 /**
- * The SASL authentication state of one connection. A client must authenticate within `LOGIN_MS`, and until then may send only small
- * ApiVersions and SASL requests. Later it may re-authenticate as the same user and with the same mechanism (KIP-368).
+ * The SASL authentication state of one connection. Until a client has authenticated, it may send only small ApiVersions and SASL
+ * requests. Later it may re-authenticate as the same user and with the same mechanism (KIP-368).
  *
  * The mechanisms are in `security/sasl`. `api/handlers/17-sasl-handshake.ts` and `api/handlers/36-sasl-authenticate.ts` build the
  * responses.
@@ -11,7 +11,10 @@ import type { LoginAdvice, LoginPlace, LoginRefusal, Mechanisms, SaslExchange, S
 import type { LoginFailures } from "./login-failures.ts";
 import type { MemoryGate } from "./memory-gate.ts";
 
-/** The timeout of the whole authentication, from the moment at which the connection is served. */
+/**
+ * The timeout of the TLS handshake and the authentication together, from the moment at which the connection is served. It applies only while
+ * the broker is short of connections or of memory for logins. A Java consumer that is busy takes one step in each `poll`.
+ */
 export const LOGIN_MS = 10_000;
 /** The minimum time between the starts of two re-authentications, as in Kafka. The first one may follow the authentication at once. */
 const REAUTHENTICATION_PAUSE_MS = 1000;
@@ -209,7 +212,7 @@ export class Login implements LoginPort {
     const sessionMs = Math.min(longestMs, expiresAtMs === undefined ? longestMs : expiresAtMs - clock.wallMs());
     const isFirst = this.#session === undefined;
     this.#session = { mechanism, principal, isValid, isByToken, endsMs: clock.monotonicMs() + sessionMs };
-    failures.countSuccess(this.#place.host);
+    failures.countSuccess();
     this.#events.setGroups(step.groups);
     if (isFirst) this.#events.done(principal);
     return { kind: "done", message, sessionMs: sessionMs === Number.POSITIVE_INFINITY ? 0 : Math.max(1, Math.floor(sessionMs)) };

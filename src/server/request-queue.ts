@@ -25,6 +25,7 @@ import { type FetchRequest, fetchApi } from "../protocol/messages/fetch.ts";
 import { findCoordinatorApi } from "../protocol/messages/find-coordinator.ts";
 import type { Output } from "../protocol/writer.ts";
 import type { Dispatcher, Rejection, RoutedRequest } from "./dispatcher.ts";
+import { hasLastingEffect } from "./lasting-effects.ts";
 import type { MemoryLease } from "./memory-gate.ts";
 import { releasePiece } from "./output-queue.ts";
 
@@ -63,6 +64,8 @@ export class RequestQueue {
   #unapplied: Entry | undefined;
   #isAdmissionPending = false;
   #isClosed = false;
+  #isFinishing = false;
+  #isDecoding = false;
   #isAdvancing = false;
   /** The signal that ends the long poll of a Fetch early. The connection's fetches share it until it has fired. */
   #stopWaiting: PlainSignal | undefined;
@@ -89,6 +92,20 @@ export class RequestQueue {
   get mayEndOwnLogin(): boolean {
     const request = this.#unapplied?.request;
     return request?.kind === "routed" && request.handler.kind === "serial" && request.handler.mayEndOwnLogin === true;
+  }
+
+  /** True if a request with a lasting effect has not begun, or if it is a Produce without its response. Other requests finish by themselves. */
+  get hasEffectsLeft(): boolean {
+    return this.#entries.some(({ request, state }) => {
+      if (request.kind === "rejected" || state === "answered" || !hasLastingEffect(request)) return false;
+      return state === "waiting" || this.#isDecoding || request.handler.kind === "pipelined";
+    });
+  }
+
+  /** Goes on without a client. No response is sent any more, and only requests with a lasting effect begin. */
+  finish(): void {
+    this.#isFinishing = true;
+    this.#endLongPoll();
   }
 
   /** Queues a request. `lease` is its reservation of request memory, which is released when the request is done. */
@@ -138,7 +155,8 @@ export class RequestQueue {
     if (head?.state !== "answered") return false;
     this.#entries.shift();
     this.#nextToBegin--;
-    if (head.output !== undefined) this.#events.send(head.output);
+    if (this.#isFinishing) for (const piece of head.output?.pieces ?? []) releasePiece(piece);
+    else if (head.output !== undefined) this.#events.send(head.output);
     if (!this.#isClosed) this.#events.shortened();
     return true;
   }
@@ -163,8 +181,13 @@ export class RequestQueue {
       if (isAlone) this.#events.rejected(rejection);
       return false;
     }
-    entry.state = "running";
     this.#nextToBegin++;
+    if (this.#isFinishing && !hasLastingEffect(request)) {
+      entry.state = "answered";
+      entry.lease.release();
+      return true;
+    }
+    entry.state = "running";
     if (isSerial) this.#unapplied = entry;
     const isFetch = handler.api.key === fetchApi.key;
     if (isFetch) this.#view.rack = (request.message as FetchRequest).rackId;
@@ -180,7 +203,9 @@ export class RequestQueue {
    * request begins meanwhile.
    */
   async #beginLarge(entry: Entry, request: RoutedRequest, context: RequestContext): Promise<void> {
+    this.#isDecoding = true;
     const rejection = await this.#dispatcher.decodeInSlices(request, context);
+    this.#isDecoding = false;
     if (this.#isClosed) entry.lease.release();
     else if (rejection === undefined) this.#begin(entry, request, context);
     else {

@@ -23,6 +23,8 @@ export interface ConnectionLimits {
   /** connections.max.idle.ms. With a negative value, idle connections are never closed. */
   readonly idleMs: number;
   readonly progressTimeoutMs: number;
+  /** If true, a request that arrives too slowly is tolerated while no other connection waits for request memory. */
+  readonly isProgressLenient?: boolean;
 }
 
 /**

@@ -13,6 +13,7 @@ import { SocketConnection } from "../base/socket-connection.ts";
 import type { HandshakeFailure } from "../base/transport.ts";
 import { codeOf, messageOf } from "../base/trouble.ts";
 
+/** The timeout of an outgoing handshake. Most clients have a similar one. */
 export const HANDSHAKE_MS = 10_000;
 
 /**

@@ -72,20 +72,11 @@ export class AcceptLimiter {
    * are not.
    */
   #backloggedUntilMs = 0;
-  #acceptedAllMs = Number.NEGATIVE_INFINITY;
   #hidden: { readonly descriptor: number; readonly duplicate: number } | undefined;
 
   constructor(clock: Clock, isTls: boolean) {
     this.#clock = clock;
     this.#isTls = isTls;
-  }
-
-  /**
-   * True if all waiting connections were recently accepted at once (`acceptAll`). A TLS handshake may then time out through no fault of its
-   * client.
-   */
-  get hasAcceptedAll(): boolean {
-    return this.#clock.monotonicMs() < this.#acceptedAllMs + HANDSHAKE_MS;
   }
 
   /** True if TLS connections wait because event-loop iterations are long (`read-limiter.ts`). */
@@ -96,10 +87,12 @@ export class AcceptLimiter {
 
   /**
    * Counts a connection that the listener with this descriptor has accepted. `isSaturated` is true if the broker is overloaded, and its
-   * event-loop iterations are short only because `read-limiter.ts` delays requests.
+   * event-loop iterations are short only because `read-limiter.ts` delays requests. A TLS connection that was closed before its
+   * handshake is not served, and costs as little as one without TLS.
    */
-  noteAccepted(descriptor: number, isSaturated = false): void {
-    if (this.#count++ === 0) this.#beginIteration(isSaturated);
+  noteAccepted(descriptor: number, isSaturated = false, isServed = true): void {
+    if (this.#count === 0) this.#beginIteration(isSaturated);
+    this.#count += isServed ? 1 : 1 / PLAIN_PER_HANDSHAKE;
     if (this.#count < this.#limit || this.#hidden !== undefined) return;
     const duplicate = duplicateDescriptor(descriptor);
     if (duplicate < 0) return;
@@ -115,7 +108,6 @@ export class AcceptLimiter {
   acceptAll(): void {
     if (this.#count++ === 0) this.#beginIteration();
     this.#limit = Number.POSITIVE_INFINITY;
-    this.#acceptedAllMs = this.#beganMs;
     this.#backloggedUntilMs = this.#beganMs + HANDSHAKE_MS;
   }
 

@@ -13,4 +13,17 @@ export interface Excuse {
   readonly failure: RegExp;
 }
 
-export const EXCUSED: { readonly release: string; readonly tests: readonly Excuse[] } = { release: "0.5.0", tests: [] };
+const BANS = {
+  file: "test/conformance/product/security/bans.test.ts",
+  wrongResult:
+    "The kernel ignores an address after a few failures, although the broker is idle. That locks out working clients behind a proxy.",
+  failure: /timed out|"closed"/,
+};
+
+export const EXCUSED: { readonly release: string; readonly tests: readonly Excuse[] } = {
+  release: "0.5.0",
+  tests: [
+    { ...BANS, title: "a banned address waits, others do not" },
+    { ...BANS, title: "an address that sends no Kafka requests waits, too, where no login is asked for" },
+  ],
+};

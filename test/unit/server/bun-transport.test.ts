@@ -1,6 +1,5 @@
 /** Real sockets: descriptors running out (in a child process with few of them), listening mistakes, bugs in events. */
 import { describe, expect, test } from "bun:test";
-import { connect as connectFrom, type Socket as NodeSocket } from "node:net";
 import { join } from "node:path";
 import type { Socket, Subprocess } from "bun";
 import { BunTransport } from "../../../src/server/bun-transport.ts";
@@ -182,51 +181,6 @@ describe("listening", () => {
     const client = await transport.connect("127.0.0.1", listener.port, { data: () => {}, drained: () => {}, ended: () => {} });
     expect(await accepted.promise).toMatch(/127\.0\.0\.1/);
     client.terminate();
-    listener.close();
-  });
-});
-
-describe("ignored hosts", () => {
-  /** From an address of this machine; `greeted` resolves when the listener has accepted and answered. */
-  const reach = (port: number, host: string, localAddress: string) => {
-    const greeted = Promise.withResolvers<string>();
-    const socket: NodeSocket = connectFrom({ host, port, localAddress });
-    socket.on("error", greeted.reject).on("data", (chunk) => greeted.resolve(String(chunk)));
-    return { socket, greeted: greeted.promise };
-  };
-
-  test.each([
-    ["127.0.0.1", "127.0.0.1", "127.0.0.9", "127.0.0.1"],
-    ["", "127.0.0.1", "127.0.0.9", "127.0.0.1"],
-    ["", "::1", "::1", undefined],
-  ])("of a listener on %j wait until they are ignored no more, and nobody else does", async (host, server, ignored, other) => {
-    const accepted: string[] = [];
-    const listener = new BunTransport(failOnBug).listen(
-      { host, port: 0, backlog: 50 },
-      {
-        accept: (connection) => {
-          accepted.push(connection.remoteAddress);
-          connection.write(Buffer.from("hello"));
-          return { data: () => connection.write(Buffer.from("again")), drained: () => {}, ended: () => {} };
-        },
-        paused: () => {},
-        resumed: () => {},
-      },
-    );
-    const early = reach(listener.port, server, ignored);
-    expect(await early.greeted).toBe("hello");
-    expect(listener.ignore?.([ignored, "10.0.0.1", "2001:db8::1"])).toBe(0);
-    const late = reach(listener.port, server, ignored);
-    const welcome = reach(listener.port, "127.0.0.1", other ?? "127.0.0.1");
-    expect(await welcome.greeted).toBe("hello");
-    // Who was there before stays.
-    const answered = new Promise((resolve) => early.socket.once("data", (chunk) => resolve(String(chunk))));
-    early.socket.write("?");
-    expect(await answered).toBe("again");
-    expect(accepted.length).toBe(2);
-    expect(listener.ignore?.([])).toBeGreaterThan(0);
-    expect(await late.greeted).toBe("hello");
-    for (const { socket } of [early, late, welcome]) socket.destroy();
     listener.close();
   });
 });

@@ -300,9 +300,9 @@ describe("byte sources", () => {
     await server.clock.settle();
     connection.ended();
     expect(before.released).toBe(1);
-    expect(connection.closed.aborted).toBe(true);
     late.resolve({ records: lateSource });
     await server.clock.settle();
+    expect(connection.closed.aborted).toBe(true);
     expect(lateSource.released).toBe(1);
     expect(server.gate.budget.usedBytes).toBe(0);
   });
@@ -381,6 +381,7 @@ describe("memory", () => {
     large.connection.data(frameOf(PIPELINED_KEY, 1, 1, bytesOf(8000, 1)));
     small.connection.data(frameOf(PIPELINED_KEY, 1, 1, bytesOf(10, 1)));
     expect(server.gate.budget.waitingCount).toBe(2);
+    large.connection.terminate();
     large.connection.ended();
     expect(server.gate.budget.waitingCount).toBe(0);
     expect(small.socket.isPaused).toBe(false);

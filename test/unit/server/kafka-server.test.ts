@@ -4,14 +4,25 @@ import type { ApiHandler } from "../../../src/api/handler.ts";
 import { SystemClock } from "../../../src/base/system/system-clock.ts";
 import type { AcceptEvents, ConnectionEvents, ListenOptions, TransportConnection, TransportListener } from "../../../src/base/transport.ts";
 import { type AcceptLimits, readAcceptLimits } from "../../../src/config/accept-limits.ts";
-import type { ApplicationConnectionsOptions } from "../../../src/server/application-connections.ts";
+import { ApplicationConnections, type ApplicationConnectionsOptions } from "../../../src/server/application-connections.ts";
 import { BunTransport } from "../../../src/server/bun-transport.ts";
 import { KafkaServer } from "../../../src/server/kafka-server.ts";
 import { PrometheusMetrics } from "../../../src/telemetry/prometheus-metrics.ts";
 import type { LogFields, Logger } from "../../../src/telemetry/telemetry.ts";
 import { makeClientState } from "../support/client-state.ts";
 import { fakeConfig } from "../support/fake-config.ts";
-import { answersIn, frameOf, makeDeferred, SERIAL_KEY, serialHandler, TEST_LIMITS, TEST_LOGINS, type TestResponse } from "./fakes.ts";
+import {
+  answersIn,
+  frameOf,
+  makeDeferred,
+  PIPELINED_KEY,
+  pipelinedHandler,
+  SERIAL_KEY,
+  serialHandler,
+  TEST_LIMITS,
+  TEST_LOGINS,
+  type TestResponse,
+} from "./fakes.ts";
 
 const failOnBug = (error: unknown): never => {
   throw error;
@@ -124,7 +135,7 @@ async function connect(port: number) {
 const echo = serialHandler((request) => ({ records: new Uint8Array(request.payload) }));
 
 describe("at the limit of connections that follows from the memory", () => {
-  const LIMIT = 32;
+  const LIMIT = 160;
 
   function start(isEnforced = true) {
     const clientState = makeClientState(new SystemClock());
@@ -162,6 +173,20 @@ describe("at the limit of connections that follows from the memory", () => {
     await server.drain(1000);
   });
 
+  test("connections without a request make the broker crowded long before its limit", () => {
+    const clientState = makeClientState(new SystemClock());
+    const connections = new ApplicationConnections({
+      clientState,
+      budget: clientState.count("connections", LIMIT),
+      isEnforced: () => true,
+    });
+    const silent = Array.from({ length: LIMIT / 32 + 1 }, () => ({ principal: "User:a", host: "10.0.0.1" }));
+    for (const connection of silent) connections.add(connection);
+    expect(connections.isCrowded).toBe(true);
+    connections.charge(silent[0]!, "app");
+    expect(connections.isCrowded).toBe(false);
+  });
+
   test("with max.connections set, no application is rejected below it", async () => {
     const { server, flood } = start(false);
     expect(await flood()).toBe(3 * LIMIT);
@@ -170,6 +195,30 @@ describe("at the limit of connections that follows from the memory", () => {
 });
 
 describe("over real sockets", () => {
+  test("requests that wait in the paused socket of a client that has closed are served in order", async () => {
+    const [room, all] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    const served: number[] = [];
+    const produce = pipelinedHandler((_, { correlationId, connection }) => {
+      const admitted = room.promise.then(() => {
+        if (!connection.closed.aborted && served.push(correlationId) === 20) all.resolve();
+      });
+      return { admitted, answer: admitted.then(() => undefined) };
+    });
+    const { server, port } = makeServer([produce, echo]);
+    const [job, other] = [await connect(port), await connect(port)];
+    for (let id = 0; id < 20; id++) {
+      await job.send(frameOf(PIPELINED_KEY, 1, id, Buffer.alloc(1_000)));
+      if (id === 19) job.socket.end();
+      // The response shows that the broker has read whatever it reads of the job's socket.
+      await other.send(frameOf(SERIAL_KEY, 1, id, Buffer.alloc(1)));
+      await other.wait(id + 1);
+    }
+    room.resolve();
+    await all.promise;
+    expect(served).toEqual(Array.from({ length: 20 }, (_, id) => id));
+    await server.drain(1000);
+  });
+
   test("large and small frames come back whole and in order", async () => {
     const { server, port } = makeServer([echo]);
     const client = await connect(port);

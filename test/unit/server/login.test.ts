@@ -142,14 +142,15 @@ describe("a listener with a login", () => {
     expect(server.logins.gate.budget.usedBytes).toBe(0);
   });
 
-  test("who has not logged in after ten seconds is closed, and nobody else", async () => {
+  test("who has not logged in after ten seconds is closed if the broker is crowded, and nobody else", async () => {
     const server = makeSecured();
     const [stranger, known] = [server.connect(), server.connect()];
     await known.ask([17, "NAME"], [36, "alice"]);
     const startedMs = server.clock.monotonicMs();
-    for (const { connection } of [stranger, known]) connection.checkDeadlines(startedMs + LOGIN_MS);
+    for (const { connection } of [stranger, known]) connection.checkDeadlines(startedMs + LOGIN_MS, true);
+    for (const { connection } of [stranger, known]) connection.checkDeadlines(startedMs + 5 * LOGIN_MS, false);
     expect(stranger.socket.state).toBe("open");
-    for (const { connection } of [stranger, known]) connection.checkDeadlines(startedMs + LOGIN_MS + 1);
+    for (const { connection } of [stranger, known]) connection.checkDeadlines(startedMs + LOGIN_MS + 1, true);
     expect([stranger.socket.state, known.socket.state]).toEqual(["terminated", "open"]);
   });
 
@@ -272,16 +273,17 @@ describe("a login with a token", () => {
   });
 });
 
-test("TLS handshakes count as logins where no login follows", async () => {
-  const { connect, clock, logins } = makeServer([], {}, undefined, { isTls: true });
-  const isBanned = (): boolean => logins.failures.isBanned("127.0.0.1:1", "L");
-  for (let time = 0; time < 20; time++) logins.failures.remember("127.0.0.1:1", "L");
-  await clock.advance(1000);
-  const connections = Array.from({ length: 3 }, () => connect().connection);
-  expect(isBanned()).toBe(true);
-  await clock.advance(100);
-  expect(isBanned()).toBe(true);
-  for (const connection of connections) connection.secured();
-  await clock.advance(100);
-  expect(isBanned()).toBe(false);
+test("a TLS handshake has the same deadline where no login follows", () => {
+  const { connect } = makeServer([], {}, undefined, { isTls: true });
+  const both = [connect(), connect()];
+  const check = (isCrowded: boolean) =>
+    both.map(({ connection, socket }) => {
+      connection.checkDeadlines(connection.lastActiveMs + LOGIN_MS + 1, isCrowded);
+      return socket.state;
+    });
+  both[1]!.connection.secured();
+  expect([check(false), check(true)]).toEqual([
+    ["open", "open"],
+    ["terminated", "open"],
+  ]);
 });

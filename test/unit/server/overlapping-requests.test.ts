@@ -103,9 +103,10 @@ test("a request that fails ends the connection, nothing begins behind it, and al
   expect(server.gate.budget.usedBytes).toBe(0);
 });
 
-test("after its connection has closed, a request that is applied begins no other", async () => {
+test("after the broker has ended its connection, a request that is applied begins no other", async () => {
   const { send, apply, answer, server, connection } = setUp();
   send(OVERLAPPING_KEY, OVERLAPPING_KEY);
+  connection.terminate();
   connection.ended();
   await apply(1);
   expect({ ...(await answer(1)), usedBytes: server.gate.budget.usedBytes }).toEqual({ begun: [1], sent: [], usedBytes: 0 });

@@ -95,7 +95,7 @@ test.each([1, 20])(
   },
 );
 
-test("a new connection for each request, as over HTTP, gains nothing; those that close while they wait cost nothing", async () => {
+test("a new connection for each request, as over HTTP, gains nothing; those that are cancelled while they wait cost nothing", async () => {
   const { served, connect, run, clock } = await startBroker({ produceBytesPerSecond: RATE });
   const clients: ReturnType<typeof connect>[] = [];
   await run(1_000, () => {
@@ -103,7 +103,10 @@ test("a new connection for each request, as over HTTP, gains nothing; those that
     clients.at(-1)!.send(PRODUCE);
   });
   expect(sumBytes(served)).toBeWithin(1.09 * RATE, 1.12 * RATE);
-  for (const { connection } of clients) connection.ended();
+  for (const { connection } of clients) {
+    connection.terminate();
+    connection.ended();
+  }
   served.length = 0;
   await clock.advance(100);
   connect("shop.alice").send(PRODUCE);

@@ -10,6 +10,7 @@ import { readAcceptLimits } from "../../../src/config/accept-limits.ts";
 import { type ConfigInput, loadConfig } from "../../../src/config/load-config.ts";
 import { BunTransport } from "../../../src/server/bun-transport.ts";
 import { KafkaServer } from "../../../src/server/kafka-server.ts";
+import { MAX_FAILURES } from "../../../src/server/login-failures.ts";
 import { PrometheusMetrics } from "../../../src/telemetry/prometheus-metrics.ts";
 import type { LogFields, Logger } from "../../../src/telemetry/telemetry.ts";
 import { type Identity, TestAuthority } from "../../support/certificates.ts";
@@ -43,6 +44,13 @@ class HurriedClock extends SystemClock {
   }
 }
 
+/** Its time stands still, so no second ends and no ban expires. */
+class StoppedClock extends SystemClock {
+  override monotonicMs(): number {
+    return 0;
+  }
+}
+
 /** A server that answers each request with the principal of its connection. */
 function serve(name: string, settings: Readonly<Record<string, string>> = {}) {
   const location = write(`${name}.pem`, keystore(identity));
@@ -69,7 +77,8 @@ function serve(name: string, settings: Readonly<Record<string, string>> = {}) {
   const logger: Logger = { debug: log, info: log, warn: log, error: log };
   const metrics = new PrometheusMetrics();
   const server = new KafkaServer({
-    clock: new HurriedClock(),
+    clock: name === "failing" ? new StoppedClock() : new HurriedClock(),
+    processor: { readBusyMs: () => 0 },
     transport: new BunTransport(failOnBug),
     logger,
     metrics,
@@ -160,7 +169,7 @@ test("a client without TLS is refused with the reason", async () => {
   expect((await server.waitFor("connection.tls-refused")).reason).toBe("the client does not speak TLS, and this listener does");
 });
 
-test("an address whose handshakes fail too often is banned", async () => {
+test("an address whose failed handshakes use up the CPU is banned", async () => {
   using server = serve("failing");
   const fail = async (): Promise<void> => {
     const closed = Promise.withResolvers<void>();
@@ -169,36 +178,9 @@ test("an address whose handshakes fail too often is banned", async () => {
     connection.write(frameOf(SERIAL_KEY, 0, 1, Buffer.alloc(0)));
     await closed.promise;
   };
-  await Promise.all(Array.from({ length: 20 }, fail));
+  for (let count = 0; count < MAX_FAILURES; count++) await fail();
   expect((await server.waitFor("login.failed")).reason).toBe("failed-logins");
-});
-
-test("a client that begins no handshake is closed; one that was turned away before is not told of again", async () => {
-  const closed = Promise.withResolvers<void>();
-  const accepted: string[] = [];
-  const refused: string[] = [];
-  const transport = new BunTransport(failOnBug, undefined, new HurriedClock());
-  const listener = transport.listen(
-    { host: "127.0.0.1", port: 0, backlog: 1, tls: { ...identity, clientAuth: "none", minVersion: "TLSv1.2", maxVersion: "TLSv1.3" } },
-    {
-      accept: (connection) => {
-        accepted.push(connection.remoteAddress);
-        if (accepted.length === 1) connection.terminate();
-        return { data: () => {}, drained: () => {}, ended: () => {} };
-      },
-      paused: () => {},
-      resumed: () => {},
-      refused: (remote) => refused.push(remote),
-    },
-  );
-  const turnedAway = Promise.withResolvers<void>();
-  await transport.connect("127.0.0.1", listener.port, { data: () => {}, drained: () => {}, ended: () => turnedAway.resolve() });
-  await turnedAway.promise;
-  await transport.connect("127.0.0.1", listener.port, { data: () => {}, drained: () => {}, ended: () => closed.resolve() });
-  await closed.promise;
-  expect(accepted.length).toBe(2);
-  expect(refused).toEqual(accepted.slice(1));
-  listener.close();
+  expect(await ask(server.port).catch(() => "closed")).toBe("closed");
 });
 
 test("a connection ends when its client has closed its side and reads no more", async () => {

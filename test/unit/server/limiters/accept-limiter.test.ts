@@ -3,7 +3,6 @@ import { expect, test } from "bun:test";
 import type { TlsSettings } from "../../../../src/base/transport.ts";
 import { BunTransport } from "../../../../src/server/bun-transport.ts";
 import { AcceptLimiter } from "../../../../src/server/limiters/accept-limiter.ts";
-import { HANDSHAKE_MS } from "../../../../src/server/tls-sockets.ts";
 import { TestAuthority } from "../../../support/certificates.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
@@ -61,17 +60,6 @@ test("a listener with TLS accepts a client that has spoken after each idle turn,
     await crowd.clock.endTurn();
   }
   expect(counts).toEqual([1, 1, 1, 1, 2, 4, 6]);
-});
-
-test("clients answer for their own timeouts again when those of a whole backlog are over", async () => {
-  const clock = new ManualClock();
-  const pace = new AcceptLimiter(clock, true);
-  pace.acceptAll();
-  await clock.endTurn();
-  expect(pace.hasAcceptedAll).toBe(true);
-  clock.standStill(HANDSHAKE_MS);
-  expect(pace.hasAcceptedAll).toBe(false);
-  pace.close();
 });
 
 test("a listener is backlogged from its third long and full turn on, until a second after its last full one", async () => {

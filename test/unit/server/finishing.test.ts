@@ -1,0 +1,92 @@
+/** What becomes of the requests of a connection that its client has closed. */
+import { expect, test } from "bun:test";
+import { FINISH_MS } from "../../../src/server/connection.ts";
+import { hasLastingEffect } from "../../../src/server/lasting-effects.ts";
+import { ApiHarness } from "../support/api-harness.ts";
+import { frameOf, makeServer, PIPELINED_KEY, pipelinedHandler, SERIAL_KEY, serialHandler, testApi } from "./fakes.ts";
+
+const READ_KEY = 102;
+
+/** The first Produce waits until `admit` is called. Behind it come another one, a read, a commit, and half of a request. */
+async function sendAndWait() {
+  const done: string[] = [];
+  const room = Promise.withResolvers<void>();
+  const produce = pipelinedHandler(({ payload }, { connection }) => {
+    const admitted = room.promise.then(() => void (connection.closed.aborted || done.push(`${Buffer.from(payload)}`)));
+    return { admitted, answer: admitted.then(() => ({ records: payload })) };
+  });
+  const serial = serialHandler(({ payload }) => {
+    done.push(`${Buffer.from(payload)}`);
+    return { records: payload };
+  });
+  const server = makeServer([produce, serial, { ...serial, api: testApi(READ_KEY, "DescribeGroups") } as never]);
+  const { socket, connection } = server.connect();
+  const requests = [
+    [PIPELINED_KEY, "first"],
+    [PIPELINED_KEY, "second"],
+    [READ_KEY, "read"],
+    [SERIAL_KEY, "commit"],
+    [SERIAL_KEY, "half"],
+  ] as const;
+  connection.data(Buffer.concat(requests.map(([key, text], id) => frameOf(key, 1, id, Buffer.from(text)))).subarray(0, -2));
+  await server.clock.settle();
+  const admit = async () => {
+    room.resolve();
+    await server.clock.settle();
+    return {
+      done,
+      isClosed: connection.isClosed,
+      usedBytes: server.gate.budget.usedBytes + server.gate.heldBytes,
+      sent: socket.sent.length,
+    };
+  };
+  return { server, connection, admit };
+}
+
+const RELEASED = { isClosed: true, usedBytes: 0, sent: 0 };
+
+test("whole requests with an effect are finished in order, and then everything is released", async () => {
+  const { server, connection, admit } = await sendAndWait();
+  connection.ended();
+  connection.checkDeadlines(server.clock.monotonicMs() + FINISH_MS);
+  expect([connection.isClosed, server.gate.budget.usedBytes > 0]).toEqual([false, true]);
+  expect(await admit()).toEqual({ done: ["first", "second", "commit"], ...RELEASED });
+  expect(server.closes).toEqual([]);
+});
+
+test("they are dropped after the deadline, with a log line", async () => {
+  const { server, connection, admit } = await sendAndWait();
+  connection.ended();
+  connection.checkDeadlines(server.clock.monotonicMs() + FINISH_MS + 1);
+  expect(await admit()).toEqual({ done: [], ...RELEASED });
+  expect(server.closes).toMatchObject([{ reason: "slow", message: expect.stringContaining("dropped") }]);
+});
+
+test.each([
+  ["terminate", "ended"],
+  ["ended", "terminate"],
+] as const)("they are dropped if the broker ends the connection: %s, %s", async (first, second) => {
+  const { connection, admit } = await sendAndWait();
+  for (const step of [first, second]) connection[step]();
+  expect(await admit()).toEqual({ done: [], ...RELEASED });
+});
+
+test("the APIs that change something are finished, but no step of a transaction", () => {
+  const handlers = [...new ApiHarness().handlers.values()];
+  const isFinished = (name: string, message?: object) =>
+    hasLastingEffect({ handler: handlers.find(({ api }) => api.name === name), message } as never);
+  const changes = ["Produce", "OffsetCommit", "LeaveGroup", "ConsumerGroupHeartbeat", "ShareAcknowledge", "CreateTopics", "DeleteGroups"];
+  const others = [
+    "Fetch",
+    "ShareFetch",
+    "OffsetFetch",
+    "Metadata",
+    "ListOffsets",
+    "ConsumerGroupDescribe",
+    "JoinGroup",
+    "SaslAuthenticate",
+  ];
+  expect([...changes, ...others].filter((name) => isFinished(name))).toEqual(changes);
+  expect([null, "id"].map((transactionalId) => isFinished("Produce", { transactionalId }))).toEqual([true, false]);
+  expect(isFinished("EndTxn", { transactionalId: "id" })).toBe(false);
+});
