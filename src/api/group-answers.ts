@@ -30,7 +30,7 @@ const GROUP_ERROR_CODES: Readonly<Record<GroupError, number>> = {
   "groups-full": ErrorCodes.GROUP_MAX_SIZE_REACHED,
   "members-full": ErrorCodes.GROUP_MAX_SIZE_REACHED,
   "share_state-full": ErrorCodes.GROUP_MAX_SIZE_REACHED,
-  "offsets-full": ErrorCodes.POLICY_VIOLATION,
+  "offsets-full": ErrorCodes.GROUP_MAX_SIZE_REACHED,
   "member-id-required": ErrorCodes.MEMBER_ID_REQUIRED,
   "group-not-found": ErrorCodes.GROUP_ID_NOT_FOUND,
   "non-empty-group": ErrorCodes.NON_EMPTY_GROUP,
@@ -54,12 +54,12 @@ export function groupErrorCode(error: GroupError | undefined): number {
 }
 
 /**
- * Returns the error code for OffsetCommit and TxnOffsetCommit. Kafka has a separate code for an offset commit that is too large for its
- * log.
+ * Returns the error code for OffsetCommit, TxnOffsetCommit and OffsetFetch. Kafka has a separate code for an offset commit that is too
+ * large for its log.
  */
 export function commitErrorCode(error: GroupError | undefined): number {
   if (error === "record-too-large") return ErrorCodes.INVALID_COMMIT_OFFSET_SIZE;
-  return groupErrorCode(error === "groups-full" ? "offsets-full" : error);
+  return error === "groups-full" || error === "offsets-full" ? ErrorCodes.POLICY_VIOLATION : groupErrorCode(error);
 }
 
 const FULL_KINDS: Readonly<Partial<Record<GroupError, BudgetedKind>>> = {

@@ -103,7 +103,7 @@ export function createApiHandlers(services: ApiServices): readonly ApiHandler[] 
   };
   const produce = new ProduceHandler(services);
   const handlers: ApiHandler[] = [
-    new RejectedPipelines(relay === undefined ? produce : new RelayedProduce(services, relay, produce)),
+    new RejectedPipelines(relay === undefined ? produce : new RelayedProduce(services, relay, produce), produce.order),
     new FetchHandler(services),
     new ListOffsetsHandler(services),
     new MetadataHandler(services),

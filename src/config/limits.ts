@@ -175,8 +175,8 @@ const CONNECTION_BYTES = { plain: 6 * 1024, tls: 14 * 1024 };
 
 /**
  * Returns the broker's connection limit, which is derived from the memory and from 90 % of the file descriptors. Above this limit, the
- * broker restricts how many more connections each client application may open. One application can exceed the limit by 5 %, which still
- * leaves descriptors free.
+ * broker restricts how many more connections each client application may open. The reserve, and the connections that have sent no
+ * request, can add a tenth to the limit. That still fits both resources.
  */
 export function deriveConnectionLimit(limitBytes: number, hasTls: boolean, descriptorCount = Number.POSITIVE_INFINITY): number {
   const byDescriptors = descriptorCount < FEWEST_SHARED_DESCRIPTORS ? Number.POSITIVE_INFINITY : descriptorCount * 0.9;

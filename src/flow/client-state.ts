@@ -11,6 +11,7 @@ import type { Clock } from "../base/clock.ts";
 import { getStateNoun } from "../telemetry/state-nouns.ts";
 import type { Logger, Metrics } from "../telemetry/telemetry.ts";
 import { StateBudget } from "./state/state-budget.ts";
+import { StateLimit } from "./state/state-limit.ts";
 import { joinNames, MAX_OWNERS, type OwnerName, type StateClient, type StateOwner, StateOwners, toFamily } from "./state/state-owners.ts";
 
 /** The kinds of client state that have a memory budget. Each maps to the advice that an application gets when it is rejected. */
@@ -106,15 +107,17 @@ export class ClientState {
   readonly #options: ClientStateOptions;
   readonly #owners: StateOwners;
   readonly #all: readonly StateBudget[];
+  readonly #total: StateLimit;
   readonly #counted = new Map<string, StateBudget>();
   readonly #rejections = new Map<string, Rejections>();
   readonly #observed = new Map<string, ObservedKind>();
 
   constructor(options: ClientStateOptions) {
     this.#options = options;
+    this.#total = new StateLimit(options.limits.total);
     const open = (kind: BudgetedKind): StateBudget =>
       new StateBudget(options.limits[kind], {
-        isFull: () => this.#sumBytes() >= options.limits.total,
+        total: this.#total,
         onRejected: (owner) => this.#noteRejected(kind, owner),
         explain: (owner) => this.#explain(kind, owner),
       });
@@ -141,7 +144,8 @@ export class ClientState {
    */
   count(kind: CountedKind, limitItems: number, tryGetSetLimit?: () => number | undefined): StateBudget {
     const budget = new StateBudget(limitItems, {
-      isFull: () => false,
+      // Sessions take a small part of the memory, so they can have a larger reserve.
+      reserveShare: kind === "connections" ? undefined : 1 / 4,
       onRejected: (owner) => this.#noteRejected(kind, owner),
       explain: (owner) => this.#explain(kind, owner),
     });
@@ -178,18 +182,12 @@ export class ClientState {
     return this.#rejections.values().some(({ lastMs }) => (lastMs.get(owner) ?? sinceMs) > sinceMs);
   }
 
-  #sumBytes(): number {
-    let bytes = 0;
-    for (const budget of this.#all) bytes += budget.bytes;
-    return bytes;
-  }
-
   #measure(): KindUsage[] {
     const budgeted = Object.entries(this.budgets).map(([kind, { items, bytes, limitBytes }]) => {
       return { kind, items, bytes, limitBytes, rejections: this.#rejections.get(kind)?.count ?? 0 };
     });
     const items = budgeted.reduce((sum, usage) => sum + usage.items, 0);
-    const total = { kind: "total", items, bytes: this.#sumBytes(), limitBytes: this.#options.limits.total };
+    const total = { kind: "total", items, bytes: this.#total.bytes, limitBytes: this.#options.limits.total };
     return [...budgeted, total, ...Array.from(this.#observed, ([kind, source]) => ({ kind, ...source.read() }))];
   }
 

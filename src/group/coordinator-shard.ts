@@ -77,7 +77,7 @@ import { tryBuildOffsetBatch } from "./offsets/offset-batch.ts";
 import { findExpiredOffsets, findRetention } from "./offsets/offset-expiry.ts";
 import { OffsetStore } from "./offsets/offset-store.ts";
 import { PendingOffsets } from "./offsets/pending-offsets.ts";
-import { sortOffsets, toCommitted } from "./offsets/sort-offsets.ts";
+import { addRejected, sortOffsets, toCommitted } from "./offsets/sort-offsets.ts";
 import { type TransactionalCommitResult, TransactionalCommits } from "./offsets/transactional-commits.ts";
 import type { ShardOptions } from "./shard-options.ts";
 
@@ -369,9 +369,11 @@ export class CoordinatorShard implements GroupHost, LogShard {
     // Batches would otherwise pile up in memory. The request is left to time out.
     if (this.#log.isOverdue(this.#options.settings.commitTimeoutMs)) return this.#answers.create<never>().promise;
     const full = this.memory.admitOffsets(request);
-    if (full !== undefined) return Promise.resolve(full);
-    this.history.noteCommit(groupId, known?.getMembership(request.memberId), request.offsets);
-    return this.putOffsets(groupId, request.offsets, request.retentionMs, request.memberId);
+    if (typeof full === "string") return Promise.resolve(full);
+    const offsets = full === undefined ? request.offsets : request.offsets.filter((_, index) => full[index] === undefined);
+    this.history.noteCommit(groupId, known?.getMembership(request.memberId), offsets);
+    const answer = this.putOffsets(groupId, offsets, request.retentionMs, request.memberId);
+    return full === undefined ? answer : answer.then((results) => addRejected(results, full));
   }
 
   /**
@@ -458,8 +460,10 @@ export class CoordinatorShard implements GroupHost, LogShard {
     const known = this.#groups.get(request.groupId);
     const { isNewClient, generation } = request;
     if (known === undefined && generation >= 0) return isNewClient ? "group-not-found" : "illegal-generation";
-    const error =
+    const errors =
       (known && this.#findCommitError(known, request, { isTransactional: true, isNewClient })) ?? this.memory.admitOffsets(request);
+    // A transaction is aborted if any of its offsets is rejected, so the others need not be stored.
+    const error = typeof errors === "string" ? errors : errors?.find((each) => each !== undefined);
     if (error === undefined) this.history.noteCommit(request.groupId, known?.getMembership(request.memberId), request.offsets);
     return error === "stale-member-epoch" && !isNewClient ? "illegal-generation" : error;
   }

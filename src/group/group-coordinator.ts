@@ -487,11 +487,13 @@ export class GroupCoordinator {
     wanted: readonly TopicOffsetsWanted[] | undefined,
     requireStable: boolean,
     fetcher?: OffsetFetcher,
+    owner?: StateOwner,
   ): Promise<GroupError | readonly TopicOffsets[]> {
     const listTopics = () => wanted?.map(({ topic }) => topic) ?? [];
     const shard = await (fetcher === undefined ? this.#shards.shardOf(groupId) : this.#admit(groupId, "member", listTopics));
     if (!(shard instanceof CoordinatorShard)) return shard;
-    const refusal = shard.findFetchError(groupId, fetcher);
+    const refusal =
+      shard.findFetchError(groupId, fetcher) ?? (owner === undefined ? undefined : shard.memory.findGroupError(groupId, owner));
     if (refusal !== undefined) return refusal;
     if (wanted !== undefined) this.history.noteFetch(groupId, wanted);
     let found = runSteps(

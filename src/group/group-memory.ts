@@ -2,6 +2,10 @@
  * Charges the memory of the groups in one partition of __consumer_offsets to the broker's memory budgets for client state
  * (`flow/client-state.ts`). It also decides whether a request may make a group larger.
  *
+ * A new group must find room in every budget that it will need. After that, its application's part of the reserve no longer matters. The
+ * offsets of its members are never rejected, because clients hide the errors of automatic commits. Other growth stops only when the room
+ * for it is gone too (`flow/state/state-limit.ts`).
+ *
  * The budgets count memory per client application. The first application that makes a group grow at this coordinator becomes the group's
  * owner, and is charged for it. No application is charged for what the group held before, such as state loaded from the log. `update`
  * charges the difference between a group's size and what was last charged, so a missed call is corrected by the next one.
@@ -9,6 +13,7 @@
 
 import { isSameList } from "../base/collections/lists.ts";
 import type { ClientState } from "../flow/client-state.ts";
+import type { Growth } from "../flow/state/state-limit.ts";
 import { type StateOwner, UNKNOWN_OWNER } from "../flow/state/state-owners.ts";
 import type { AnyGroup } from "./any-group.ts";
 import type { StoredGroups } from "./classic/stored-groups.ts";
@@ -32,7 +37,14 @@ type Kind = (typeof KINDS)[number];
 
 /** Two numbers for each entry of `KINDS`, in that order: the count of items, and their bytes. */
 type Size = readonly number[];
+const NEW_GROUP = { groups: GROUP_BYTES.classic, offsets: OFFSET_BYTES };
 const NOTHING: Size = KINDS.flatMap(() => [0, 0]);
+
+/**
+ * A group may always have this many members again, so that its application can restart. Further members count as new state, because an
+ * application that leaks consumers adds them without end.
+ */
+const USUAL_MEMBERS = 8;
 
 interface Account {
   owner: StateOwner;
@@ -80,7 +92,9 @@ export class GroupMemory {
       const { initialized, initializing } = group?.kind === "share" ? group.index : {};
       if (initialized?.has(topicId) !== true && initializing?.has(topicId) !== true) states += count;
     }
-    return this.#admit(groupId, owner, { members: isNew ? MEMBER_BYTES : 0, share_state: states * estimateShareStateBytes(groupId) });
+    const [members, share_state] = [isNew ? MEMBER_BYTES : 0, states * estimateShareStateBytes(groupId)];
+    if (group === undefined) return this.#admit(groupId, owner, { ...NEW_GROUP, members, share_state });
+    return this.#admit(groupId, owner, { members, share_state }, isNew && group.size >= USUAL_MEMBERS ? undefined : "usual");
   }
 
   /**
@@ -88,7 +102,7 @@ export class GroupMemory {
    * subscriptions or assignments.
    */
   admitGrowth(groupId: string, bytes: number): FullError | undefined {
-    return bytes === 0 ? undefined : this.#admit(groupId, UNKNOWN_OWNER, { members: bytes });
+    return bytes === 0 ? undefined : this.#admit(groupId, UNKNOWN_OWNER, { members: bytes }, "unusual");
   }
 
   /**
@@ -101,26 +115,51 @@ export class GroupMemory {
   }
 
   /**
-   * Returns an error if the memory budgets have no room for the new offsets of an OffsetCommit, or for longer metadata. Call `update` when
-   * the request has ended.
+   * Returns an error if a group does not exist, and could not be created now. A consumer that assigns its partitions itself never joins. Its
+   * first request is an OffsetFetch, whose error it shows.
    */
-  admitOffsets({ groupId, offsets, owner = UNKNOWN_OWNER }: Pick<CommitRequest, "groupId" | "offsets" | "owner">): FullError | undefined {
-    let bytes = 0;
-    for (const at of offsets) {
-      const before = this.#sources.offsets.get(groupId, at);
-      const { length } = at.metadata;
-      bytes += before === undefined ? OFFSET_BYTES + length : countGrowth(before.metadata.length, length, FREE_METADATA_CHARS);
-    }
-    return bytes === 0 ? undefined : this.#admit(groupId, owner, { offsets: bytes });
+  findGroupError(groupId: string, owner: StateOwner): FullError | undefined {
+    return this.#sources.groups.has(groupId) ? undefined : this.#findFull(owner, NEW_GROUP);
   }
 
-  #admit(groupId: string, asking: StateOwner, wanted: Partial<Record<Kind, number>>): FullError | undefined {
-    const { groups, clientState } = this.#sources;
-    const owner = this.#accounts.get(groupId)?.owner || asking;
-    for (const kind of KINDS) {
-      const bytes = kind === "groups" && !groups.has(groupId) ? GROUP_BYTES.classic : (wanted[kind] ?? 0);
-      if (bytes > 0 && !clientState.budgets[kind].admit(owner, bytes)) return `${kind}-full`;
+  /**
+   * Checks whether the memory budgets have room for a commit. Returns one error if the group is new, and otherwise an error or undefined for
+   * each offset. Returns undefined if all fit. Call `update` when the request has ended.
+   */
+  admitOffsets(request: Pick<CommitRequest, "groupId" | "offsets" | "owner">): FullError | readonly (FullError | undefined)[] | undefined {
+    const { groupId, offsets, owner = UNKNOWN_OWNER } = request;
+    const group = this.#sources.groups.get(groupId);
+    if (group === undefined) {
+      const bytes = offsets.reduce((sum, { metadata }) => sum + OFFSET_BYTES + metadata.length, 0);
+      return this.#admit(groupId, owner, { ...NEW_GROUP, offsets: bytes });
     }
+    let errors: (FullError | undefined)[] | undefined;
+    let grownBytes = 0;
+    for (let index = 0; index < offsets.length; index++) {
+      const at = offsets[index]!;
+      const before = this.#sources.offsets.get(groupId, at);
+      const longerBytes = countGrowth(before?.metadata.length ?? 0, at.metadata.length, FREE_METADATA_CHARS);
+      if (before !== undefined && longerBytes === 0) continue;
+      const bytes = longerBytes + (before === undefined && group.size === 0 ? OFFSET_BYTES : 0);
+      const error = this.#admit(groupId, owner, { offsets: bytes && grownBytes + bytes }, longerBytes > 0 ? "unusual" : "usual");
+      if (error === undefined) grownBytes += bytes;
+      else {
+        errors ??= offsets.map(() => undefined);
+        errors[index] = error;
+      }
+    }
+    return errors;
+  }
+
+  #findFull(owner: StateOwner, wanted: Partial<Record<Kind, number>>, growth?: Growth): FullError | undefined {
+    const kind = KINDS.find((each) => !this.#sources.clientState.budgets[each].admit(owner, wanted[each] ?? 0, growth));
+    return kind && `${kind}-full`;
+  }
+
+  #admit(groupId: string, asking: StateOwner, wanted: Partial<Record<Kind, number>>, growth?: Growth): FullError | undefined {
+    const owner = this.#accounts.get(groupId)?.owner || asking;
+    const error = this.#findFull(owner, wanted, growth);
+    if (error !== undefined) return error;
     this.#accounts.getOrInsert(groupId, { owner, size: NOTHING, unowned: NOTHING });
     this.claim(groupId, owner);
     return undefined;

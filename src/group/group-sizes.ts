@@ -26,7 +26,7 @@ export function estimateShareStateBytes(groupId: string): number {
  * The sizes up to which an offset's metadata, and a member's subscription or assignment, may grow even if the broker's memory budget is
  * full. These sizes vary in normal use, and existing groups must keep working when the budget is full.
  */
-export const FREE_METADATA_CHARS = 32;
+export const FREE_METADATA_CHARS = 128;
 export const FREE_MEMBER_BYTES = 1_024;
 
 /**

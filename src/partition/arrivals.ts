@@ -13,13 +13,13 @@ import { type StreamId, type StreamKey, streamKey } from "../storage/types.ts";
 import type { Ownership, OwnershipChange } from "./ownership.ts";
 
 /**
- * For this long after a partition has moved here, an unknown producer's batch is rejected if the producer may have sent an earlier batch
- * that has not arrived. The earlier batch may have gone to the former leader. This is enough time for the producer to retry it here.
+ * For this long after a partition has moved here, an unknown producer's batch must be retried if the producer may have sent an earlier
+ * batch that has not arrived. That batch may have gone to the former leader. This is enough time for the producer to retry it here.
  */
 const AFTER_MOVE_MS = 30_000;
 /**
- * For this long after a failover, an unknown producer's batch is rejected if the producer may have sent an earlier batch that has not
- * arrived. The earlier batch may have gone to the dead machine, which sends no TCP reset. librdkafka waits 60 s for a response, and may
+ * For this long after a failover, an unknown producer's batch must be retried if the producer may have sent an earlier batch that has
+ * not arrived. The earlier batch may have gone to the dead machine, which sends no TCP reset. librdkafka waits 60 s for a response, and may
  * then spend 30 s trying to reconnect to that machine.
  */
 const AFTER_TAKEOVER_MS = 120_000;

@@ -211,7 +211,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
 
   /**
    * Returns true if the partition has just moved here from another broker. The previous leader may have rejected a new producer's first
-   * batches. The producer retries them here, and its later batches must not overtake them. See `api/produce/first-batch-guard.ts`.
+   * batches. The producer retries them here, and its later batches must not overtake them. See `api/produce/batch-order.ts`.
    */
   expectsFirstBatches(monotonicMs: number): boolean {
     return this.#guardEndMs !== undefined && monotonicMs < this.#guardEndMs;

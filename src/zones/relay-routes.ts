@@ -3,7 +3,7 @@
  *
  * It also remembers when a route has changed, because that can reorder a producer's batches. Its first batch may still be on the old route
  * when its second arrives on the new one. A partition that does not know the producer yet would accept the second batch first.
- * `api/produce/first-batch-guard.ts` prevents that.
+ * `api/produce/batch-order.ts` prevents that.
  */
 import type { Clock } from "../base/clock.ts";
 import type { Config } from "../config/config.ts";
@@ -34,7 +34,7 @@ export interface RelayRoutesOptions {
 const HAND_OVER_MS = 5_000;
 /**
  * How long after a change of route a producer's first batch may still be under way on the old route. During this time,
- * `api/produce/first-batch-guard.ts` keeps a later batch from overtaking it. A zone proxy whose machine is lost sends no TCP reset, and
+ * `api/produce/batch-order.ts` keeps a later batch from overtaking it. A zone proxy whose machine is lost sends no TCP reset, and
  * librdkafka may wait 90 s for its response.
  */
 export const FIRST_BATCHES_MS = 120_000;

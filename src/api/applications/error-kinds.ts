@@ -2,7 +2,7 @@
 
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { WrittenError } from "../../protocol/writer.ts";
-import { findCause } from "./error-notes.ts";
+import { findCause, isBudgetRejection } from "./error-notes.ts";
 
 /**
  * Who has to act on an error code in a response:
@@ -93,6 +93,7 @@ function findUnderlyingCode({ code, part }: WrittenError): number {
 }
 
 export function getErrorKind(apiName: string, error: WrittenError): ErrorKind {
+  if (isBudgetRejection(error.part)) return "client";
   const code = findUnderlyingCode(error);
   if (ROUTINE.has(code) || ROUTINE_IN[apiName]?.has(code) === true) return "routine";
   return BROKER.has(code) ? "broker" : "client";

@@ -91,13 +91,17 @@ const EXPLAINERS: Partial<Record<keyof typeof ErrorCodes, Explain>> = {
     "a batch arrived without the batch before it, usually because that one was invalid or the producer has given it up",
     "Look for an earlier error of this producer. If there is none, raise its `delivery.timeout.ms`.",
   ),
-  THROTTLING_QUOTA_EXCEEDED: (each) =>
-    each.apiName === "Produce" || each.apiName === "InitProducerId"
-      ? { reason: describeByMessage(each) }
-      : {
-          reason: "the client is above a quota, such as `controller_mutation_rate`",
-          remedy: "Send such requests more slowly, or raise the quota.",
-        },
+  THROTTLING_QUOTA_EXCEEDED: fixed(
+    "the client is above a quota, such as `controller_mutation_rate`",
+    "Send such requests more slowly, or raise the quota.",
+  ),
+  POLICY_VIOLATION: (each) =>
+    each.apiName === "OffsetFetch"
+      ? {
+          reason: "the broker's memory for groups is full, so this new group could not commit",
+          remedy: "Delete the groups that are no longer used, or give the broker more memory.",
+        }
+      : { reason: describeByMessage(each) },
   REQUEST_TIMED_OUT: (each) => ({ reason: describeByMessage(each), remedy: LOOK_AT_CLUSTER }),
   KAFKA_STORAGE_ERROR: fixed("the broker could not read or write its WAL or its bucket", LOOK_AT_CLUSTER),
   NOT_LEADER_OR_FOLLOWER: fixed("the partition has moved, or its leader could not serve it at that moment"),

@@ -9,12 +9,9 @@
  * - Error codes: if a batch was certainly not appended because of the broker, the code is NOT_LEADER_OR_FOLLOWER. Every client then
  *   refreshes its metadata and retries. If the batch may have been appended, it is REQUEST_TIMED_OUT, which is retriable and "possibly
  *   persisted" for librdkafka. UNKNOWN_SERVER_ERROR is never returned.
- * - New producers: if a new producer's batch is rejected for a temporary reason, later batches are rejected too until it is retried. This
- *   keeps their order (`produce/first-batch-guard.ts`).
- * - Memory: if the memory for producer state is full, an application that keeps creating producers gets THROTTLING_QUOTA_EXCEEDED for the
- *   new ones (`produce/new-producers.ts`).
- * - Sequence gaps: a batch that is out of order only because of a temporary rejection or a leader change gets NOT_LEADER_OR_FOLLOWER
- *   (`produce/rejected-pipelines.ts`, `produce/other-routes.ts`).
+ * - Sequences: a batch that may be ahead of its predecessor only because of a temporary rejection or a leader change gets
+ *   NOT_LEADER_OR_FOLLOWER (`produce/batch-order.ts`).
+ * - Memory: if the memory for producer state is full, a new producer may get NOT_ENOUGH_REPLICAS (`produce/new-producers.ts`).
  * - Transactions: the transaction coordinator is asked before a transaction's first batch in a partition
  *   (`produce/produce-verification.ts`). A transactional batch without a transactional id gets TRANSACTIONAL_ID_AUTHORIZATION_FAILED, as in
  *   Kafka. Bytes that are not a batch are rejected before the coordinator is asked. A batch with invalid content is rejected afterwards.
@@ -60,11 +57,10 @@ import {
 import type { Reservation } from "../../storage/types.ts";
 import { beginAfter, type PipelinedHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, mayUseRecords, PERMISSIONS } from "../permissions.ts";
+import { BatchOrder, type BatchOrderServices } from "../produce/batch-order.ts";
 import { makeContentCodecs } from "../produce/content-codecs.ts";
-import { FirstBatchGuard } from "../produce/first-batch-guard.ts";
 import { LinkedProduce } from "../produce/linked-produce.ts";
-import { admitProducer } from "../produce/new-producers.ts";
-import { type OtherRouteServices, OtherRoutes } from "../produce/other-routes.ts";
+import { NewProducers } from "../produce/new-producers.ts";
 import {
   answerNotAppended,
   describeRefusal,
@@ -83,7 +79,7 @@ import type { ApiServices } from "../services.ts";
 import { type RecordCountServices, RecordCounts } from "../topics/record-counts.ts";
 import { findPolicyError } from "../topics/registry-topic.ts";
 
-type Services = OtherRouteServices &
+type Services = BatchOrderServices &
   ProduceWaitServices &
   RecordCountServices &
   SchemaDemandServices &
@@ -109,10 +105,10 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
   readonly api = produceApi;
   readonly minVersion = 3;
   readonly maxVersion = 13;
+  readonly order: BatchOrder;
   readonly #services: Services;
   readonly #content: Pick<ValidationContext, "scanRecords" | "compress">;
-  readonly #routes: OtherRoutes;
-  readonly #order: FirstBatchGuard;
+  readonly #newProducers: NewProducers;
   readonly #schemas: SchemaDemands;
   readonly #counts: RecordCounts;
   readonly #waits: ProduceWaits;
@@ -122,11 +118,11 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
   constructor(services: Services) {
     this.#services = services;
     this.#content = makeContentCodecs(services.blockCodecs);
-    this.#routes = new OtherRoutes(services);
-    this.#order = new FirstBatchGuard(services, this.#routes);
+    this.order = new BatchOrder(services);
+    this.#newProducers = new NewProducers(services);
     this.#schemas = new SchemaDemands(services);
     this.#counts = new RecordCounts(services);
-    this.#waits = new ProduceWaits(services, this.#order, this.#schemas, this.#appendAll.bind(this));
+    this.#waits = new ProduceWaits(services, this.order, this.#schemas, this.#appendAll.bind(this));
   }
 
   begin(request: ProduceRequest, context: RequestContext): Begun {
@@ -149,7 +145,7 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
   #begin(request: ProduceRequest, context: RequestContext): Begun {
     const { forwarder } = this.#services.links;
     if (!forwarder.isInUse) return this.#beginNow(request, context);
-    this.#linked ??= new LinkedProduce(this.#services, forwarder, this.#order, this.#counts);
+    this.#linked ??= new LinkedProduce(this.#services, forwarder, this.order, this.#counts);
     const wait = this.#linked.findWait(request, context);
     return wait === undefined ? this.#beginNow(request, context) : this.#beginHeld(request, context, this.#linked, wait);
   }
@@ -221,7 +217,7 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
         else if (topic === undefined) answer.errorCode = unknownTopicCode(context.apiVersion);
         else if (topic.isInternal && context.clientId !== ADMIN_CLIENT_ID) answer.errorCode = ErrorCodes.INVALID_TOPIC_EXCEPTION;
         else this.#preparePartition(produce, topic, answer, records, image);
-        if (answer.errorCode !== ErrorCodes.NONE) this.#order.noteEarly(topicData, answer, records);
+        if (answer.errorCode !== ErrorCodes.NONE) this.order.noteEarly(topicData, answer, records);
       }
     }
     return produce;
@@ -309,21 +305,21 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
       const { log, batch, answer, guard } = append;
       if (log === undefined || answer.errorCode !== ErrorCodes.NONE) continue;
       if (batch.linked === "forward") continue;
-      const owner = log.isNewProducer(batch.producerId) ? admitProducer(this.#services, produce, append) : UNKNOWN_OWNER;
+      const owner = log.isNewProducer(batch.producerId) ? this.#newProducers.admit(produce, append) : UNKNOWN_OWNER;
       if (owner === undefined) {
-        this.#order.noteRefused([append]);
+        this.order.noteRefused([append]);
         continue;
       }
-      const outcome = this.#order.holdsBack(append, log, produce.context) ? NOT_OWNER : log.append(batch, reservation, nowMs, guard, owner);
+      const outcome = this.order.holdsBack(append, log, produce.context) ? NOT_OWNER : log.append(batch, reservation, nowMs, guard, owner);
       if (outcome.kind === "appended") {
         produce.needsDurability = true;
-        this.#order.noteAppended(append);
+        this.order.noteAppended(append);
         answer.baseOffset = BigInt(outcome.baseOffset);
         answer.logAppendTimeMs = batch.logAppendTimeMs === -1 ? -1n : BigInt(batch.logAppendTimeMs);
         answer.logStartOffset = BigInt(log.logStartOffset);
         this.#counts.countProduced(produce.context, append.topic, batch.bytes.length, batch.hasKeys);
       } else {
-        const isEarly = outcome.kind === "out-of-order" && this.#routes.isEarly(append, log, produce.context);
+        const isEarly = outcome.kind === "out-of-order" && this.order.isEarly(append, log, produce.context);
         answerNotAppended(produce, append, log, isEarly ? NOT_OWNER : outcome, this.#services.metadata.image);
       }
     }

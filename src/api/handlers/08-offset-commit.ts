@@ -52,8 +52,9 @@ export class OffsetCommitHandler extends BaseHandler<Services, OffsetCommitReque
         context.onApplied,
       );
       answers.forEach((answer, index) => {
-        answer.errorCode = commitErrorCode(typeof results === "string" ? results : results[index]);
-        if (typeof results === "string" && results !== "record-too-large") explainGroupError(this.services, context, results, answer);
+        const error = typeof results === "string" ? results : results[index];
+        answer.errorCode = commitErrorCode(error);
+        if (error !== "record-too-large") explainGroupError(this.services, context, error, answer);
       });
     }
     return newOffsetCommitResponse({ topics });

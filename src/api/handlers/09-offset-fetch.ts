@@ -5,6 +5,9 @@
  * change gets UNSTABLE_OFFSET_COMMIT. The offset is -1, and never 0, if none was committed, or if it was committed for a deleted topic of
  * the same name.
  *
+ * If the broker has no memory for a new group, a request that names partitions of an unknown group gets POLICY_VIOLATION. So a consumer
+ * that never joins learns at its start that it cannot commit.
+ *
  * A request can have several groups from v8, and topic ids from v10. From v9, a member of a consumer group receives offsets only with a
  * valid member epoch (KIP-848).
  */
@@ -26,13 +29,13 @@ import {
   offsetFetchApi,
 } from "../../protocol/messages/offset-fetch.ts";
 import { ZERO_UUID } from "../../protocol/reader.ts";
-import { groupErrorCode } from "../group-answers.ts";
+import { commitErrorCode, identifyOwner } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { visitAll } from "../listings/split-work.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 
-type Services = Pick<ApiServices, "authorizer" | "clock" | "groups" | "metadata">;
+type Services = Pick<ApiServices, "authorizer" | "clientState" | "clock" | "groups" | "metadata">;
 
 /** The first version that has a group's error at the top level, instead of in each partition. */
 const FIRST_WITH_TOP_LEVEL_ERROR = 2;
@@ -97,6 +100,7 @@ export class OffsetFetchHandler extends BaseHandler<Services, OffsetFetchRequest
       topics === null ? undefined : wanted,
       requireStable,
       fetcherOf(memberId, memberEpoch),
+      topics === null ? undefined : identifyOwner(services, context),
     );
     if (typeof found === "string") return fetchErrorCode(found);
     return lazyList([...found, ...refused], (each): TopicAnswer | undefined => {
@@ -116,8 +120,12 @@ export function refuseOffsetFetch(
   apiVersion: number,
   errorCode: number,
 ): Lazy<OffsetFetchResponse> {
-  if (apiVersion < FIRST_WITH_TOP_LEVEL_ERROR)
-    return { ...newOffsetFetchResponse(), topics: lazyList(topics ?? [], (topic) => refuseTopic(topic, errorCode)) };
+  // aiokafka ignores the top-level error. Without one in each partition, it would begin to read.
+  if (apiVersion < (errorCode === ErrorCodes.POLICY_VIOLATION ? FIRST_WITH_GROUPS : FIRST_WITH_TOP_LEVEL_ERROR))
+    return {
+      ...newOffsetFetchResponse(apiVersion < FIRST_WITH_TOP_LEVEL_ERROR ? {} : { errorCode }),
+      topics: lazyList(topics ?? [], (topic) => refuseTopic(topic, errorCode)),
+    };
   if (apiVersion < FIRST_WITH_GROUPS) return newOffsetFetchResponse({ errorCode });
   return { ...newOffsetFetchResponse(), groups: lazyList(groups, ({ groupId }) => newOffsetFetchResponseGroup({ groupId, errorCode })) };
 }
@@ -158,5 +166,5 @@ function refuseTopic({ name, topicId = ZERO_UUID, partitionIndexes }: AskedTopic
  * consumers before 3.9 treat that code as fatal in this API.
  */
 function fetchErrorCode(error: GroupError): number {
-  return error === "not-available" ? ErrorCodes.NOT_COORDINATOR : groupErrorCode(error);
+  return error === "not-available" ? ErrorCodes.NOT_COORDINATOR : commitErrorCode(error);
 }

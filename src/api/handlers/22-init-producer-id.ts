@@ -8,8 +8,8 @@
  * Two-phase commit (KIP-939) is supported as far as in Kafka 4.4. It needs `transaction.two.phase.commit.enable`, and its transactions have
  * no timeout. A request to keep a prepared transaction gets UNSUPPORTED_VERSION.
  *
- * A new transactional id gets THROTTLING_QUOTA_EXCEEDED if the broker's memory for ids or producers is full, and the client's application
- * keeps adding them (decision 0072).
+ * A new transactional id gets COORDINATOR_LOAD_IN_PROGRESS, which every client retries, if the broker's memory for ids or producers is
+ * full, and the client's application keeps adding them (decision 0072).
  *
  * With the tagged field `ONLY_TRANSACTION`, the request only aborts one transaction.
  */
@@ -25,7 +25,7 @@ import {
   newInitProducerIdResponse,
 } from "../../protocol/messages/init-producer-id.ts";
 import { ONLY_TRANSACTION } from "../../protocol/transaction-abort.ts";
-import { attachReasonText } from "../applications/error-notes.ts";
+import { attachReasonText, markAsBudgetRejection } from "../applications/error-notes.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, isAllowedOnCluster, PERMISSIONS } from "../permissions.ts";
 import { NEW_PRODUCER_THROTTLE_MS } from "../produce/new-producers.ts";
@@ -98,8 +98,9 @@ export class InitProducerIdHandler extends BaseHandler<Services, InitProducerIdR
 }
 
 function throttle(budget: StateBudget, owner: StateOwner): InitProducerIdResponse {
-  const response = { ...refuse(ErrorCodes.THROTTLING_QUOTA_EXCEEDED), throttleTimeMs: NEW_PRODUCER_THROTTLE_MS };
+  const response = { ...refuse(ErrorCodes.COORDINATOR_LOAD_IN_PROGRESS), throttleTimeMs: NEW_PRODUCER_THROTTLE_MS };
   attachReasonText(response, budget.explain(owner));
+  markAsBudgetRejection(response);
   return response;
 }
 

@@ -36,7 +36,7 @@ import { findProducedTopic } from "../served-log.ts";
 import type { ApiServices } from "../services.ts";
 import { CopyChecks } from "../topics/copy-check.ts";
 import type { RecordCounts } from "../topics/record-counts.ts";
-import type { FirstBatchGuard } from "./first-batch-guard.ts";
+import type { BatchOrder } from "./batch-order.ts";
 import type { PendingAppend, Produce } from "./produce-answers.ts";
 import type { ProducedBatch } from "./schema-demands.ts";
 
@@ -83,13 +83,13 @@ interface Queue {
 export class LinkedProduce {
   readonly #services: Services;
   readonly #forwarder: Forwarder;
-  readonly #order: FirstBatchGuard;
+  readonly #order: BatchOrder;
   readonly #counts: RecordCounts;
   readonly #checks: CopyChecks;
   readonly #queues = new WeakMap<ConnectionView, Map<StreamKey, Queue>>();
   readonly #behindSinceMs = new WeakMap<PartitionLog, number>();
 
-  constructor(services: Services, forwarder: Forwarder, order: FirstBatchGuard, counts: RecordCounts) {
+  constructor(services: Services, forwarder: Forwarder, order: BatchOrder, counts: RecordCounts) {
     this.#services = services;
     this.#forwarder = forwarder;
     this.#order = order;

@@ -7,7 +7,7 @@ import type { Reservation } from "../../storage/types.ts";
 import { clampDeadline, troubleCode } from "../answers.ts";
 import { findServedLog } from "../served-log.ts";
 import type { ApiServices } from "../services.ts";
-import type { FirstBatchGuard } from "./first-batch-guard.ts";
+import type { BatchOrder } from "./batch-order.ts";
 import {
   describeRefusal,
   noteFromMemory,
@@ -35,11 +35,11 @@ type AppendAll = (produce: Produce, reservation: Reservation, nowMs: number) => 
 
 export class ProduceWaits {
   readonly #services: ProduceWaitServices;
-  readonly #order: FirstBatchGuard;
+  readonly #order: BatchOrder;
   readonly #schemas: SchemaDemands;
   readonly #appendAll: AppendAll;
 
-  constructor(services: ProduceWaitServices, order: FirstBatchGuard, schemas: SchemaDemands, appendAll: AppendAll) {
+  constructor(services: ProduceWaitServices, order: BatchOrder, schemas: SchemaDemands, appendAll: AppendAll) {
     this.#services = services;
     this.#order = order;
     this.#schemas = schemas;

@@ -1,5 +1,5 @@
 /**
- * Replaces OUT_OF_ORDER_SEQUENCE_NUMBER by a retriable error, if the connection's previous batch for the partition got a retriable error.
+ * Shows `BatchOrder.review` the Produce responses of each connection that have errors, in the order of their requests.
  *
  * Example: a producer has the sequences 10 and 11 in flight. Batch 10 arrives during a partition move, and gets NOT_LEADER_OR_FOLLOWER.
  * Batch 11 reaches the new leader through this broker, and the leader expects 10. If librdkafka gets OUT_OF_ORDER_SEQUENCE_NUMBER for 11,
@@ -8,35 +8,16 @@
  *
  * This class wraps all other Produce handlers, at the broker that has the client's connection. So it sees the rejections of this broker, of
  * leaders that it forwards to as a zone proxy, and of a link's source cluster.
- *
- * The error is replaced only once for each rejection. If the client has given up 10 and sends 11 again, it learns of the gap.
- * `other-routes.ts` covers a batch whose predecessor was sent on another connection.
  */
 
-import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import { findTopicNameError } from "../../config/topics/topic-names.ts";
-import { addToSequence } from "../../partition/batch/batch-layout.ts";
-import { tryReadIdempotentProducer } from "../../partition/batch/batch-validation.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
-import {
-  newPartitionProduceResponse,
-  type PartitionProduceResponse,
-  type ProduceRequest,
-  type ProduceResponse,
-  produceApi,
-} from "../../protocol/messages/produce.ts";
-import { batchRecordCount } from "../../protocol/record-batch.ts";
+import { type ProduceRequest, type ProduceResponse, produceApi } from "../../protocol/messages/produce.ts";
 import type { ConnectionView, PipelinedHandler, RequestContext } from "../handler.ts";
-import { isTemporaryRejection } from "./produce-answers.ts";
+import type { BatchOrder } from "./batch-order.ts";
 
 type Handler = PipelinedHandler<ProduceRequest, ProduceResponse>;
 type Answer = Promise<ProduceResponse | undefined>;
-
-/**
- * The maximum number of remembered rejections. An entry is needed until the next batch of its partition has arrived. This is enough for
- * 1,000 producers that are rejected at once with 100 partitions each.
- */
-const MAX_REJECTED = 100_000;
 
 export class RejectedPipelines implements Handler {
   readonly kind = "pipelined";
@@ -47,13 +28,10 @@ export class RejectedPipelines implements Handler {
   readonly #inner: Handler;
   /** The pending responses of each connection, in the order of their requests. */
   readonly #open = new WeakMap<ConnectionView, Set<Answer>>();
-  /**
-   * Identifies the batches whose predecessor got a retriable error. A key consists of the connection, the partition, the producer epoch and
-   * the batch's first sequence number. It has no producer id, because a cluster link may replace that id in the request's bytes.
-   */
-  readonly #behindRejected = new BoundedMap<string, true>(MAX_REJECTED);
+  readonly #order: BatchOrder;
 
-  constructor(inner: Handler) {
+  constructor(inner: Handler, order: BatchOrder) {
+    this.#order = order;
     this.#inner = inner;
     this.isFrameFreeAfterAnswer = inner.isFrameFreeAfterAnswer === true;
     this.minVersion = inner.minVersion;
@@ -87,29 +65,11 @@ export class RejectedPipelines implements Handler {
       if (name !== "" && findTopicNameError(name) !== undefined) continue;
       const answers = response.responses[topicAt]!.partitionResponses;
       for (const [at, { index, records }] of partitionData.entries()) {
-        if (records instanceof Uint8Array) this.#reviewBatch(`${connection.id}/${name || topicId}/${index}`, records, answers[at]!);
+        if (records instanceof Uint8Array) this.#order.review(`${connection.id}/${name || topicId}/${index}`, records, answers[at]!);
       }
     }
     open.delete(own);
     return response;
-  }
-
-  /**
-   * Replaces this batch's OUT_OF_ORDER_SEQUENCE_NUMBER by a retriable error, if the previous batch got a retriable error. If this batch
-   * ends up with a retriable error, that is remembered for the next batch. `records` may not have been validated.
-   */
-  #reviewBatch(place: string, records: Uint8Array, answer: PartitionProduceResponse): void {
-    const producer = answer.errorCode === ErrorCodes.NONE ? undefined : tryReadIdempotentProducer(records);
-    if (producer === undefined) return;
-    const { producerEpoch, baseSequence } = producer;
-    const isBehindRejected = this.#behindRejected.delete(`${place}/${producerEpoch}/${baseSequence}`);
-    if (isBehindRejected && answer.errorCode === ErrorCodes.OUT_OF_ORDER_SEQUENCE_NUMBER) {
-      const errorCode = ErrorCodes.NOT_LEADER_OR_FOLLOWER;
-      Object.assign(answer, newPartitionProduceResponse({ index: answer.index, baseOffset: -1n, errorCode }));
-    }
-    if (!isTemporaryRejection(answer.errorCode)) return;
-    const nextSequence = addToSequence(baseSequence, batchRecordCount(records, 0));
-    this.#behindRejected.set(`${place}/${producerEpoch}/${nextSequence}`, true);
   }
 }
 

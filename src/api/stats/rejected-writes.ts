@@ -11,6 +11,7 @@ import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { ProduceResponse } from "../../protocol/messages/produce.ts";
 import { type StreamId, type StreamKey, streamKey } from "../../storage/types.ts";
+import { isBudgetRejection } from "../applications/error-notes.ts";
 
 export interface RejectingPartition extends StreamId {
   /** The error message of the last rejection. */
@@ -43,8 +44,10 @@ export class RejectedWrites {
   note({ responses }: ProduceResponse): void {
     if (this.#series.size > 0 && this.#clock.monotonicMs() - this.#lastMs >= FORGET_MS) this.#series.clear();
     for (const { name, topicId, partitionResponses } of responses) {
-      for (const { index, errorCode, errorMessage } of partitionResponses) {
-        if (errorCode === ErrorCodes.NOT_ENOUGH_REPLICAS) this.#noteRejection(this.#resolve(name, topicId), index, errorMessage);
+      for (const answer of partitionResponses) {
+        const { index, errorCode, errorMessage } = answer;
+        if (errorCode === ErrorCodes.NOT_ENOUGH_REPLICAS && !isBudgetRejection(answer))
+          this.#noteRejection(this.#resolve(name, topicId), index, errorMessage);
         else if (errorCode === ErrorCodes.NONE && this.#series.size > 0)
           this.#series.delete(streamKey({ topicId: this.#resolve(name, topicId), partition: index }));
       }

@@ -13,6 +13,12 @@ export function sortOffsets(offsets: readonly OffsetToCommit[], metadataMaxBytes
   return { results, accepted: isAllAccepted ? offsets : offsets.filter((_, index) => results[index] === undefined) };
 }
 
+/** Merges the errors of a commit's rejected offsets with the `results` of the others, in the order of the request. */
+export function addRejected(results: GroupError | SortedOffsets["results"], rejected: SortedOffsets["results"]): SortedOffsets["results"] {
+  let next = 0;
+  return rejected.map((error) => error ?? (typeof results === "string" ? results : results[next++]));
+}
+
 export function toCommitted(accepted: OffsetToCommit, commitTimestampMs: number, expireTimestampMs?: bigint): CommittedOffset {
   const { topicId, offset, leaderEpoch, metadata } = accepted;
   return { topicId, offset, leaderEpoch, metadata, commitTimestampMs, expireTimestampMs };

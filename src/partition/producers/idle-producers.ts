@@ -34,6 +34,8 @@ const IDLE_MINUTES = [640, 320, 160, 80, 40, 20, RETRY_MINUTES];
  * that steadily creates new producers is not rejected.
  */
 const CROWDED_SHARE = 7 / 8;
+/** If all kinds of client state together are at their limit, this fraction is enough. Forgetting less would free little memory. */
+const LARGE_SHARE = 1 / 2;
 /**
  * When memory for producer state is short, only large applications lose their idle producers early. An application is spared if it uses
  * less than this fraction of what the largest one uses.
@@ -93,7 +95,7 @@ export class IdleProducers implements PartitionMemory {
 
   #isCrowded(): boolean {
     const { bytes, limitBytes, isFull } = this.budget;
-    return isFull || bytes >= limitBytes * CROWDED_SHARE;
+    return bytes >= limitBytes * (isFull ? LARGE_SHARE : CROWDED_SHARE);
   }
 
   #expire(): Promise<void> {

@@ -15,7 +15,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     find: "= this.#services.metadata.readOn();",
     replace: "= undefined as Promise<void> | undefined;",
     also: [
-      { find: "if (answer.errorCode !== ErrorCodes.NONE) this.#order.noteEarly(", replace: "if (index < 0) this.#order.noteEarly(" },
+      { find: "if (answer.errorCode !== ErrorCodes.NONE) this.order.noteEarly(", replace: "if (index < 0) this.order.noteEarly(" },
       // So that it is met often, brokers learn of a new topic only by their polls.
       {
         file: "src/cluster/membership.ts",

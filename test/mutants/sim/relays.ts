@@ -3,8 +3,8 @@ import type { Mutant } from "../mutant.ts";
 
 const POLL_CLIENT = "src/api/relay/poll-client.ts";
 const EARLY_BATCH_CALLED_GAP = {
-  file: "src/api/produce/other-routes.ts",
-  find: "if (this.#earlyBatches.has(key)) return false;",
+  file: "src/api/produce/batch-order.ts",
+  find: "if (this.#early.has(key)) return false;",
   replace: 'if (key !== "") return false;',
 };
 
@@ -46,7 +46,7 @@ export const RELAY_MUTANTS: readonly Mutant[] = [
   {
     name: "own-gap-reported",
     harm: "librdkafka hears of a gap behind a rejected batch, raises its epoch, and stores open batches twice",
-    file: "src/api/produce/rejected-pipelines.ts",
+    file: "src/api/produce/batch-order.ts",
     find: "if (isBehindRejected && answer.errorCode",
     replace: "if (isBehindRejected && baseSequence < 0 && answer.errorCode",
     // After a move, the leader rejects the first arrival of such a batch by itself.

@@ -73,7 +73,7 @@ export const RELAY_RULES: readonly Mutant[] = [
   {
     name: "real-gap-hidden",
     harm: "a producer that has given a batch up retries the next one for ever",
-    file: "src/api/produce/rejected-pipelines.ts",
+    file: "src/api/produce/batch-order.ts",
     find: "this.#behindRejected.delete(",
     replace: "this.#behindRejected.has(",
     tests: ["test/unit/api/produce-gaps.test.ts"],
@@ -81,7 +81,7 @@ export const RELAY_RULES: readonly Mutant[] = [
   {
     name: "transaction-first-batch-unguarded",
     harm: "a transaction's second batch overtakes its rejected first one, and librdkafka commits without it",
-    file: "src/api/produce/first-batch-guard.ts",
+    file: "src/api/produce/batch-order.ts",
     find: "if (producerId < 0 || !isTemporaryRejection(",
     replace: "if (producerId < 0 || append.batch.isTransactional || !isTemporaryRejection(",
     tests: ["test/unit/api/produce-gaps.test.ts"],

@@ -340,8 +340,8 @@ describe("Produce", () => {
     api.metadata.topics.set("t", topic);
     expect(await send(7n, 1)).toBe(ErrorCodes.NOT_LEADER_OR_FOLLOWER);
     expect([await send(7n, 0), await send(7n, 1), await send(9n, 4)]).toEqual([0, 0, 0]);
-    await api.clock.advance(30_000);
-    expect(await send(8n, 1)).toBe(ErrorCodes.NONE);
+    // The other producer has given up its first batch.
+    expect([await send(8n, 1), await send(8n, 1), await send(8n, 1)]).toEqual([6, 6, 0]);
   });
 
   test("a new producer whose batch waited in vain for room keeps its order; a new epoch begins anew", async () => {

@@ -4,7 +4,7 @@ import { makeClientState } from "../support/client-state.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 import { RecordingLogger } from "../support/recording-telemetry.ts";
 
-const LIMIT = 100_000;
+const LIMIT = 400_000;
 const ITEM = 10;
 
 function setUp(total = 10 * LIMIT) {
@@ -30,9 +30,9 @@ const toLetters = (at: number): string => [...String(at)].map((digit) => "ghijkl
 describe("client state", () => {
   test("stops the application that keeps growing, names it, and lets a neighbour grow", () => {
     const { create, getNamed, logger } = setUp();
-    expect(create(20_000, (at) => `producer-${at}`)).toBe(10_500);
+    expect(create(50_000, (at) => `producer-${at}`)).toBe(40_500);
     expect(create(300, () => "neighbour")).toBe(300);
-    expect(getNamed()).toEqual({ principal: "User:a", clientId: "producer-*", host: "10.0.0.1", items: 10_500, isRejected: true });
+    expect(getNamed()).toEqual({ principal: "User:a", clientId: "producer-*", host: "10.0.0.1", items: 40_500, isRejected: true });
     expect(logger.events.filter(({ event }) => event === "client-state.rejected")).toHaveLength(1);
   });
 
@@ -41,7 +41,7 @@ describe("client state", () => {
     ["a new host each time", () => "function", (at: number) => `10.1.${at >> 8}.${at & 255}`],
   ])("an application with %s does not escape", (_, name, host) => {
     const { create, getNamed } = setUp();
-    expect(create(20_000, name, host)).toBe(10_500);
+    expect(create(50_000, name, host)).toBe(40_500);
     expect(
       create(
         300,
@@ -54,15 +54,15 @@ describe("client state", () => {
 
   test("a large application may replace its state while another is rejected", () => {
     const { create, groups, identify } = setUp();
-    create(6_000, () => "large");
-    create(10_000, () => "careless");
+    create(24_000, () => "large");
+    create(20_000, () => "careless");
     groups.add(identify("large"), -400, -400 * ITEM);
     expect(create(700, () => "large")).toBe(700);
   });
 
   test("loaded state blames nobody, and leaves a smaller reserve after a takeover", () => {
     const { create, groups, getNamed } = setUp();
-    groups.add(UNKNOWN_OWNER, 20_000, 2 * LIMIT);
+    groups.add(UNKNOWN_OWNER, 80_000, 2 * LIMIT);
     expect(create(20, () => "neighbour")).toBe(20);
     expect(getNamed()).toBeUndefined();
     expect(create(10_000, () => "careless")).toBe(121);
@@ -72,9 +72,29 @@ describe("client state", () => {
 
   test("many careless applications leave room for one more", () => {
     const { create, groups } = setUp();
-    create(30_000, (at) => toLetters(at % 50));
-    expect(groups.bytes).toBeLessThan(1.25 * LIMIT);
+    create(60_000, (at) => toLetters(at % 50));
+    expect(groups.bytes).toBeLessThan((17 / 16) * LIMIT);
     expect(create(30, () => "neighbour")).toBe(30);
+  });
+
+  test("any number of addresses and kinds stay within one reserve, and admitted state then still grows", () => {
+    const { state, identify } = setUp(LIMIT);
+    const { offsets, members } = state.budgets;
+    const sum = () => state.report().find(({ kind }) => kind === "total")!.bytes!;
+    offsets.add(UNKNOWN_OWNER, 1, LIMIT);
+    for (let host = 0; host < 100; host++) {
+      const owner = identify("careless", `10.2.0.${host}`);
+      for (const budget of Object.values(state.budgets)) while (budget.admit(owner, ITEM)) budget.add(owner, 1, ITEM);
+    }
+    expect(sum()).toBeWithin(1.06 * LIMIT, (17 / 16) * LIMIT);
+    const owner = identify("careless", "10.2.0.1");
+    for (const [growth, sixteenths] of [
+      ["unusual", 18],
+      ["usual", 19],
+    ] as const) {
+      while (members.admit(owner, ITEM, growth)) members.add(owner, 1, ITEM);
+      expect(sum()).toBe((sixteenths / 16) * LIMIT);
+    }
   });
 
   test("all kinds together have a limit, and deleted state ends the rejections", () => {

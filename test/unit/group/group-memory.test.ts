@@ -2,11 +2,14 @@ import { expect, test } from "bun:test";
 import { findExplanation } from "../../../src/api/applications/error-notes.ts";
 import { GROUPS_TOPIC } from "../../../src/config/topics/topic-names.ts";
 import type { ClientStateLimits } from "../../../src/flow/client-state.ts";
+import type { Growth } from "../../../src/flow/state/state-limit.ts";
+import type { TopicOffsets } from "../../../src/group/group-coordinator.ts";
 import type { ApiDefinition } from "../../../src/protocol/api-definition.ts";
 import { ErrorCodes } from "../../../src/protocol/error-codes.ts";
 import { consumerGroupHeartbeatApi, newConsumerGroupHeartbeatRequest } from "../../../src/protocol/messages/consumer-group-heartbeat.ts";
 import { joinGroupApi, newJoinGroupRequest } from "../../../src/protocol/messages/join-group.ts";
 import { offsetCommitApi } from "../../../src/protocol/messages/offset-commit.ts";
+import { newOffsetFetchRequest, offsetFetchApi } from "../../../src/protocol/messages/offset-fetch.ts";
 import { newShareGroupHeartbeatRequest, shareGroupHeartbeatApi } from "../../../src/protocol/messages/share-group-heartbeat.ts";
 import { newSyncGroupRequest, syncGroupApi } from "../../../src/protocol/messages/sync-group.ts";
 import { commitRequest, crash, SETTINGS } from "../api/groups-harness.ts";
@@ -126,7 +129,7 @@ test.each([
   ["classic subscription", "members", GROUP_MAX_SIZE_REACHED],
   ["classic assignment", "members", GROUP_MAX_SIZE_REACHED],
   ["consumer subscription", "members", GROUP_MAX_SIZE_REACHED],
-] as const)("a growing %s stops at the limit of %s, but may still vary a little", async (name, kind, code) => {
+] as const)("a growing %s stops above the reserve of %s, but may still vary a little", async (name, kind, code) => {
   const h = await setUp({ [kind]: LIMIT });
   const resizes = [];
   for (let count = 0; count < 90 && h.services.clientState.budgets[kind].bytes < LIMIT / 2; count++)
@@ -134,9 +137,72 @@ test.each([
   const codes = [];
   for (const resize of resizes) codes.push((await resize(4_000)).errorCode);
   expect([codes[0], codes.at(-1)]).toEqual([0, code]);
-  expect(h.services.clientState.budgets[kind].bytes).toBeLessThan(1.1 * LIMIT);
+  expect(h.services.clientState.budgets[kind].bytes).toBeWithin(1.1 * LIMIT, 1.14 * LIMIT);
   expect((await resizes.at(-1)!(30)).errorCode).toBe(0);
-  expect((await (await GROWTHS[name](h, "neighbour", "billing"))(4_000)).errorCode).toBe(0);
+});
+
+/** Each round is a deployment with a new address, until the reserve is gone. The last one has the address of the test's other requests. */
+async function flood(h: ApiHarness, create: Create): Promise<void> {
+  const { host } = h.connection;
+  let count = 0;
+  for (let pod = 100; pod >= 0; pod--) {
+    Object.assign(h.connection, { host: pod === 0 ? host : `10.0.0.${pod}`, principal: `User:pod-${pod}` });
+    while ((await create(h, "app", `job-${count++}`)).errorCode === 0);
+  }
+}
+
+const commitTo = async (h: ApiHarness, groupId: string, metadata: readonly string[], member = {}) => {
+  const request = commitRequest(7n, { groupId, ...member });
+  const [topic] = request.topics;
+  topic!.partitions = metadata.map((committedMetadata, partitionIndex) => ({
+    ...topic!.partitions[0]!,
+    partitionIndex,
+    committedMetadata,
+  }));
+  return (await ask(h, "app", offsetCommitApi, 9, request)).topics[0]!.partitions.map(({ errorCode }) => errorCode);
+};
+
+test("after a flood from many addresses, admitted groups commit to new partitions and restart", async () => {
+  const h = await setUp({ total: LIMIT });
+  await beatConsumer(h, "app", "billing");
+  await commit(h, "app", "assigned");
+  await flood(h, commit);
+  expect(await commitTo(h, "billing", ["", "", "", ""], { memberId: "m", generationIdOrMemberEpoch: 2 })).toEqual([0, 0, 0, 0]);
+  expect(await commitTo(h, "assigned", ["", "", "", "x".repeat(1_000)])).toEqual([0, 0, 0, 0]);
+  expect((await join(h, "app", "assigned")).errorCode).toBe(0);
+});
+
+test("a group that could not commit is rejected at its join, or at its first OffsetFetch", async () => {
+  const h = await setUp({ offsets: LIMIT });
+  await commit(h, "app", "old");
+  await flood(h, commit);
+  for (const create of [join, beatConsumer]) expect((await create(h, "app", "new")).errorCode).toBe(GROUP_MAX_SIZE_REACHED);
+  const fetch = async (groupId: string, topics: object[] | null) =>
+    (await ask(h, "app", offsetFetchApi, 7, newOffsetFetchRequest({ groupId, topics } as never))).errorCode;
+  const named = [{ name: "t", partitionIndexes: [0] }];
+  expect([await fetch("new", named), await fetch("new", null), await fetch("old", named)]).toEqual([POLICY_VIOLATION, 0, 0]);
+});
+
+test("when long metadata has no room, only its own partition fails, and a member's offsets never do", async () => {
+  const h = await setUp({ offsets: LIMIT });
+  await beatConsumer(h, "app", "billing");
+  await commit(h, "app", "assigned");
+  const { clientState } = h.services;
+  const fill = (growth: Growth) => {
+    const owner = clientState.identify(h.connection, "app");
+    while (clientState.budgets.offsets.hasRoom(owner, 100, growth)) clientState.budgets.offsets.add(owner, 1, 100);
+  };
+  fill("unusual");
+  expect(await commitTo(h, "assigned", ["", "x".repeat(1_000), ""])).toEqual([0, POLICY_VIOLATION, 0]);
+  const [stored] = (await h.services.groups.fetch("assigned", undefined, false)) as readonly TopicOffsets[];
+  expect(stored!.partitions.map(({ partition, committed }) => [partition, committed?.offset])).toEqual([
+    [1, 1n],
+    [0, 7n],
+    [2, 7n],
+  ]);
+  fill("usual");
+  expect(await commitTo(h, "assigned", ["", "", "", ""])).toEqual([0, 0, 0, POLICY_VIOLATION]);
+  expect(await commitTo(h, "billing", ["", "", "", ""], { memberId: "m", generationIdOrMemberEpoch: 2 })).toEqual([0, 0, 0, 0]);
 });
 
 test("the state of a share group is charged with its id, which each partition repeats", async () => {

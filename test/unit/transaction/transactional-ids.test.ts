@@ -1,5 +1,7 @@
 import { heapStats } from "bun:jsc";
 import { expect, test } from "bun:test";
+import { getErrorKind } from "../../../src/api/applications/error-kinds.ts";
+import { findReasonText } from "../../../src/api/applications/error-notes.ts";
 import { PRODUCER_ENTRY_BYTES } from "../../../src/partition/producers/producer-table.ts";
 import { ErrorCodes } from "../../../src/protocol/error-codes.ts";
 import { initProducerIdApi, newInitProducerIdRequest } from "../../../src/protocol/messages/init-producer-id.ts";
@@ -116,7 +118,12 @@ test("at the limit the careless application gets no new id, and keeps its old on
   const { init, clientState } = await start({ transactional_ids: 300 * measureIdleId("id-1000") });
   for (let index = 1_000; index < 2_000; index++) await init("careless", `id-${index}`);
   expect(clientState.budgets.transactional_ids.items).toBeWithin(300, 330);
-  expect(await init("careless", "id-2000")).toMatchObject({ errorCode: ErrorCodes.THROTTLING_QUOTA_EXCEEDED, throttleTimeMs: 1_000 });
+  expect(await init("careless", "id-2000")).toMatchObject({ errorCode: ErrorCodes.COORDINATOR_LOAD_IN_PROGRESS, throttleTimeMs: 1_000 });
+  const part = await init("careless", "id-2001");
+  expect([getErrorKind("InitProducerId", { code: part.errorCode, part } as never), findReasonText(part)]).toEqual([
+    "client",
+    expect.stringContaining("is full"),
+  ]);
   expect(await init("careless", "id-1000")).toMatchObject({ errorCode: 0, producerEpoch: 1 });
   expect(await init("neighbour", "own")).toMatchObject({ errorCode: 0, producerEpoch: 0 });
 });
@@ -126,6 +133,6 @@ test("an application that has used up its producer entries gets no new id, whose
   const { producers } = clientState.budgets;
   const owner = clientState.identify({ principal: "User:careless", host: "127.0.0.1" }, "test");
   while (producers.hasRoom(owner, PRODUCER_ENTRY_BYTES)) producers.add(owner, 1, PRODUCER_ENTRY_BYTES);
-  expect((await init("careless", "a")).errorCode).toBe(ErrorCodes.THROTTLING_QUOTA_EXCEEDED);
+  expect((await init("careless", "a")).errorCode).toBe(ErrorCodes.COORDINATOR_LOAD_IN_PROGRESS);
   expect((await init("neighbour", "b")).errorCode).toBe(0);
 });

@@ -383,19 +383,18 @@ test("after a failover, a producer does not wait for a refused batch that anothe
   expect([codeOf(first), codeOf(next)]).toEqual([NOT_ENOUGH_REPLICAS, NONE]);
 });
 
-test("after a gap, a producer waits only 30 s for a refused batch that may be lost", async () => {
+test("after a gap, a producer waits only two retries for a refused batch that may be lost", async () => {
   const broker = await ForwardingBroker.start();
   await broker.produce({ t: numbered(0) });
   await broker.requests[0]!.answer({ errorCode: NOT_ENOUGH_REPLICAS });
   await broker.copy(makeEmptyBatch({ baseOffset: 0, offsets: MAX_EMPTY_OFFSETS, leaderEpoch: 0 }, tableCrc32c));
   broker.setTopic({ state: "failed-over" });
   const codes = [];
-  for (const waitMs of [29_000, 2_000]) {
-    await broker.advance(waitMs);
+  while (codes.length < 3) {
     const next = await broker.produce({ t: numbered(1) }, {}, reconnect(broker));
     broker.storage.release();
     await broker.runPromises();
     codes.push(codeOf(next));
   }
-  expect(codes).toEqual([ErrorCodes.NOT_LEADER_OR_FOLLOWER, NONE]);
+  expect(codes).toEqual([ErrorCodes.NOT_LEADER_OR_FOLLOWER, ErrorCodes.NOT_LEADER_OR_FOLLOWER, NONE]);
 });

@@ -1,5 +1,7 @@
 /** A broker whose memory for producer entries is small, through its Produce handler. */
 import { expect, test } from "bun:test";
+import { NEW_PRODUCER_WAIT_MS } from "../../../../src/api/produce/new-producers.ts";
+import { UNKNOWN_OWNER } from "../../../../src/flow/state/state-owners.ts";
 import { PartitionLog } from "../../../../src/partition/partition-log.ts";
 import { MAX_PRODUCERS_PER_PARTITION } from "../../../../src/partition/producer-state.ts";
 import { RETRY_MINUTES } from "../../../../src/partition/producers/idle-producers.ts";
@@ -18,7 +20,7 @@ const MINUTE_MS = 60_000;
 const DAY_MS = 86_400_000;
 /** librdkafka's default, which is longer than Java's. */
 const DELIVERY_TIMEOUT_MS = 300_000;
-const THROTTLED = ErrorCodes.THROTTLING_QUOTA_EXCEEDED;
+const THROTTLED = ErrorCodes.NOT_ENOUGH_REPLICAS;
 
 interface Sent {
   readonly user: string;
@@ -112,6 +114,39 @@ test("at the limit the careless application's new producers are throttled, and e
   expect(broker.api.services.clientState.report()[0]).toMatchObject({ kind: "producers", application: { principal: "User:careless" } });
 });
 
+test("a running producer of the careless application itself writes to a new partition, and a new one after it has waited", async () => {
+  const broker = new Broker();
+  await broker.send({ user: "careless", producerId: 1 });
+  await broker.flood(2 * LIMIT);
+  const send = async (producerId: number, sequence = 0) =>
+    (await broker.send({ user: "careless", producerId, partition: 1, sequence })).errorCode;
+  // The partition has forgotten the second one.
+  expect([await send(1), await send(2, 40), await send(3)]).toEqual([0, 0, THROTTLED]);
+  await broker.api.clock.advance(NEW_PRODUCER_WAIT_MS - 1);
+  expect([await send(3), await send(3, 1)]).toEqual([THROTTLED, THROTTLED]);
+  await broker.api.clock.advance(1);
+  expect([await send(3), await send(3, 1)]).toEqual([0, 0]);
+});
+
+test("producers that all retry stay within the memory, and leave room for a running one", async () => {
+  const broker = new Broker();
+  await broker.send({ user: "careless", producerId: 1 });
+  for (let round = 0; round < 2; round++) {
+    for (let producerId = 2; producerId < 3 * LIMIT; producerId++) await broker.send({ user: "careless", producerId });
+    await broker.api.clock.advance(NEW_PRODUCER_WAIT_MS);
+  }
+  expect(broker.entryCount).toBe((18 / 16) * LIMIT);
+  expect((await broker.send({ user: "careless", producerId: 1, partition: 1 })).errorCode).toBe(0);
+});
+
+test("a few producers are not forgotten because other state has filled the total", async () => {
+  const broker = new Broker();
+  const { baseOffset } = await broker.send({ user: "shop", producerId: 1 });
+  broker.api.services.clientState.budgets.offsets.add(UNKNOWN_OWNER, 1, 2 ** 40);
+  await broker.api.clock.advance(6 * RETRY_MINUTES * MINUTE_MS);
+  expect(await broker.send({ user: "shop", producerId: 1 })).toMatchObject({ errorCode: 0, baseOffset });
+});
+
 test("idle producers make room, the oldest first, and those of a small application stay", async () => {
   const broker = new Broker();
   await broker.send({ user: "neighbour", producerId: 2 });
@@ -130,16 +165,17 @@ test("a new leader does not keep the forgotten producers of any number of checkp
   const broker = new Broker();
   const log = await broker.open(0);
   const open = await broker.send({ user: "careless", producerId: 1, isTransactional: true });
+  const recent = { user: "neighbour", producerId: 2 };
+  await broker.send({ ...recent, partition: 1 });
   const producers = Array.from({ length: 3 * LIMIT }, (_, index) => ({
     ...newProducerEntry(1e6 + index, 0),
     lastUsedMs: broker.api.clock.earliestWallMs() - DAY_MS / 2,
   }));
   log.restoreCheckpoint({ endOffset: 1, leaderEpochs: [], producers, aborted: packAborted() }, 1);
-  const recent = { user: "neighbour", producerId: 2 };
   const { baseOffset } = await broker.send(recent);
   await broker.upload(0, true);
   await broker.replace(DELIVERY_TIMEOUT_MS);
-  expect(broker.entryCount).toBe(2);
+  expect((await broker.open(0)).producerCount).toBe(2);
   expect(await broker.send(recent)).toMatchObject({ errorCode: 0, baseOffset });
   expect((await broker.open(0)).listOpenTransactions()).toMatchObject([{ firstOffset: Number(open.baseOffset) }]);
 });
@@ -152,6 +188,15 @@ test("a batch does not overtake the throttled one before it when there is room a
   expect(await send(0)).toBe(THROTTLED);
   await broker.api.clock.advance(MINUTE_MS);
   expect([await send(1), await send(0), await send(1)]).toEqual([ErrorCodes.NOT_LEADER_OR_FOLLOWER, 0, 0]);
+});
+
+test("a producer that has given up its throttled batch goes on with the next one", async () => {
+  const broker = new Broker();
+  await broker.flood(2 * LIMIT);
+  const send = async (sequence: number) => (await broker.send({ user: "careless", producerId: 1, sequence })).errorCode;
+  expect(await send(0)).toBe(THROTTLED);
+  await broker.api.clock.advance(NEW_PRODUCER_WAIT_MS);
+  expect([await send(1), await send(1), await send(1)]).toEqual([ErrorCodes.NOT_LEADER_OR_FOLLOWER, ErrorCodes.NOT_LEADER_OR_FOLLOWER, 0]);
 });
 
 test("a partition with too many producers forgets none that may still retry", async () => {
