@@ -1,6 +1,7 @@
 /**
  * One careless application against two brokers with 1 GiB each: it fills both, asks one for ten times its limit, and goes on when the other is killed. A
- * neighbour with the same user and host must work throughout, and `weir cluster` must name the application.
+ * new neighbour with the same user and host must work throughout, and `weir cluster` must name the application. With `addresses`, it comes
+ * from that many addresses and uses up the reserve. Then a neighbour that is already running, with the same address and client id, must work.
  *
  * Each broker has a memory cgroup of its own, so the kernel kills one that needs more.
  */
@@ -18,8 +19,9 @@ import { createTopicRaw } from "../../support/raw-client.ts";
 import { runTool } from "../../support/tools.ts";
 import { type WeirProcess, weirExecutable } from "../../support/weir-process.ts";
 import { type Flood, WIDE } from "./floods.ts";
-import { NEIGHBOUR_TOPIC, runNeighbour } from "./neighbour.ts";
+import { NEIGHBOUR_TOPIC, RunningNeighbour, runNeighbour } from "./neighbour.ts";
 
+const HOST = "127.0.0.1";
 const GIBIBYTE = 1024 ** 3;
 const CONNECTIONS = 100;
 /** The steps that each connection has in flight. */
@@ -73,13 +75,21 @@ class CarelessApplication {
   readonly #connections = new Map<WeirProcess, KafkaConnection[]>();
   #nextName = 1_000_000;
 
-  constructor(flood: Flood) {
+  readonly #addresses: number;
+
+  constructor(flood: Flood, addresses = 1) {
+    this.#addresses = addresses;
     this.#flood = flood;
   }
 
   /** Makes at least `count` steps that the broker accepts or rejects. Each connection has another client id. */
   async send(broker: WeirProcess, count: number, nameChars = this.#flood.nameChars ?? 0): Promise<void> {
-    const open = () => Promise.all(Array.from({ length: CONNECTIONS }, () => KafkaConnection.open(broker.kafkaPort)));
+    const open = () =>
+      Promise.all(
+        Array.from({ length: CONNECTIONS }, (_, at) =>
+          KafkaConnection.open(broker.kafkaPort, HOST, `127.0.0.${1 + (at % this.#addresses)}`),
+        ),
+      );
     const connections = this.#connections.get(broker) ?? (await open());
     this.#connections.set(broker, connections);
     let left = count;
@@ -151,7 +161,7 @@ export async function floodLoneBroker(flood: Flood): Promise<FloodResult> {
   return { kills: memory.countKills(), peakBytes: [peak.bytes], items: [(await readUsage(broker, flood.kind)).items], shown: [stdout] };
 }
 
-export async function floodCluster(flood: Flood): Promise<FloodResult> {
+export async function floodCluster(flood: Flood, addresses = 1): Promise<FloodResult> {
   const settings = { ...SETTINGS, ...flood.settings };
   using survivorMemory = new LimitedMemory(GIBIBYTE);
   using victimMemory = new LimitedMemory(GIBIBYTE);
@@ -164,22 +174,24 @@ export async function floodCluster(flood: Flood): Promise<FloodResult> {
   using victimPeak = watchPeak(victim);
   const show = async () => (await runTool([weirExecutable, "cluster", "--bootstrap-server", survivor.bootstrap])).stdout;
   await prepare(survivor);
-  using careless = new CarelessApplication(flood);
+  using careless = new CarelessApplication(flood, addresses);
+  await using running = addresses > 1 ? await RunningNeighbour.start(survivor.bootstrap, `careless-${crypto.randomUUID()}`) : undefined;
+  const checkNeighbour = (name: string) => running?.useNewPartition() ?? runNeighbour(survivor.bootstrap, name);
 
   const steps = await careless.fill(survivor);
   await careless.exceed(survivor, steps, TIMES_THE_LIMIT - 1);
   await careless.send(victim, Math.ceil((await careless.fill(victim)) / 10));
-  await runNeighbour(survivor.bootstrap, "before");
+  await checkNeighbour("before");
   const shown = [await show()];
   const items = [(await readUsage(survivor, flood.kind)).items, (await readUsage(victim, flood.kind)).items];
 
   await victim.kill();
-  await runNeighbour(survivor.bootstrap, "during");
+  await checkNeighbour("during");
   const isLoading = async () =>
     (await survivor.readMetric("weir_group_partitions_loading"))! + (await survivor.readMetric("weir_offline_partitions"))!;
   await askUntil(isLoading, (count) => count === 0, 120_000);
   await careless.exceed(survivor, steps, 1 / 4);
-  await runNeighbour(survivor.bootstrap, "after");
+  await checkNeighbour("after");
   shown.push(await show());
   items.push((await readUsage(survivor, flood.kind)).items);
   return {

@@ -37,9 +37,9 @@ export interface Flood {
   readonly descriptors?: number;
 }
 
-export async function commitOffsets(connection: KafkaConnection, groupId: string, count: number): Promise<number> {
+export async function commitOffsets(connection: KafkaConnection, groupId: string, count: number, committedMetadata = ""): Promise<number> {
   const partitions = Array.from({ length: count }, (_, partitionIndex) => {
-    return { partitionIndex, committedOffset: 0n, committedLeaderEpoch: -1, committedMetadata: "" };
+    return { partitionIndex, committedOffset: 0n, committedLeaderEpoch: -1, committedMetadata };
   });
   const request = newOffsetCommitRequest({ groupId, topics: [{ name: WIDE.name, topicId: ZERO_UUID, partitions }] });
   return (await connection.request(offsetCommitApi, 8, request)).topics[0]!.partitions[0]!.errorCode;

@@ -8,11 +8,17 @@ import { testIf } from "../../support/tools.ts";
 
 const take = testIf(canLimitMemory, noLimitedMemory);
 
-for (const [name, flood] of Object.entries(FLOODS))
+/** These leave state in the bucket, which a takeover doubles. With many addresses, they also use up the reserve. */
+const FROM_MANY_ADDRESSES = ["producers", "transactional-ids", "offsets", "classic-members", "share-state"];
+const RUNS = Object.entries(FLOODS).flatMap(([name, flood]) =>
+  (FROM_MANY_ADDRESSES.includes(name) ? [1, 100] : [1]).map((addresses) => ({ name, flood, addresses })),
+);
+
+for (const { name, flood, addresses } of RUNS)
   take(
-    `${name}: no broker exceeds its memory, a neighbour works, and the application is named`,
+    `${name} from ${addresses} addresses: no broker exceeds its memory, a neighbour works, and the application is named`,
     async () => {
-      const { kills, peakBytes, items, shown } = await floodCluster(flood);
+      const { kills, peakBytes, items, shown } = await floodCluster(flood, addresses);
       console.log(`${name}: ${items.join(", ")} items; peaks of ${peakBytes.map((bytes) => Math.round(bytes / 2 ** 20)).join(", ")} MiB`);
       expect(kills).toBe(0);
       for (const text of shown) expect(text.replace(/\s+/g, " ")).toContain('The application "careless-');

@@ -7,6 +7,7 @@
 //	clients franz-go|sarama kerberos ...   (kerberos.go)
 //	clients franz-go|sarama|kafka-go read BOOTSTRAP READ...   (read.go)
 //	clients franz-go|sarama echo ...   (echo.go)
+//	clients franz-go|sarama rejected ...   (rejected.go)
 //	clients franz-go share ...   (share.go)
 //
 // SARAMA_VERSION names the protocol version that Sarama speaks; empty is its default.
@@ -56,6 +57,8 @@ func main() {
 		t.print()
 	case "echo":
 		runEcho(os.Args[1], os.Args[3:])
+	case "rejected":
+		runRejected(os.Args[1], os.Args[3:])
 	case "share":
 		runShare(os.Args[3:])
 	case "login":
