@@ -67,6 +67,8 @@ export interface ConnectionView extends Who, Reader {
    */
   readonly closed: AbortSignal;
   readonly isClosed?: boolean;
+  /** True once the socket has closed. `closed` aborts later if requests that had arrived are still being finished. */
+  readonly isGone?: boolean;
   /** Stops reading from the connection for `delayMs`. Requests that still arrive are served. */
   pauseReading(delayMs: number): void;
   /**

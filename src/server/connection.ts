@@ -239,6 +239,10 @@ export class Connection implements ConnectionEvents, ConnectionView {
     return this.usesStoredNames ? "" : this.tenantPrefix;
   }
 
+  get isGone(): boolean {
+    return this.goneMs !== undefined;
+  }
+
   get closed(): AbortSignal {
     this.closing ??= new AbortController();
     if (this.isClosed) this.closing.abort(CLOSED);
@@ -317,6 +321,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
    * a reset its write fails, and it reconnects at once. After a plain close only its read fails, and it backs off for up to a second.
    */
   drain(): void {
+    if (this.isGone) return;
     this.isDrained = true;
     this.isEnding = true;
     this.setPause(PAUSE_ENDING, true);
@@ -389,7 +394,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
       this.isCutting = false;
     }
     this.settleParking();
-    if (this.goneMs !== undefined) this.endIfSent();
+    if (this.isGone) this.endIfSent();
   }
 
   /** Runs one step of splitting chunks into frames. Returns false if no progress is possible now. */
@@ -551,7 +556,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
 
   private setPause(bit: number, isPaused: boolean): void {
     const pauses = isPaused ? this.pauses | bit : this.pauses & ~bit;
-    if (pauses === this.pauses || this.goneMs !== undefined) return;
+    if (pauses === this.pauses || this.isGone) return;
     const wasPaused = this.pauses !== 0;
     this.pauses = pauses;
     if (!wasPaused) this.transport.pause();
@@ -589,7 +594,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
   }
 
   private flush(): void {
-    if (this.goneMs !== undefined) {
+    if (this.isGone) {
       this.endIfSent();
       return;
     }
@@ -608,7 +613,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
   }
 
   private endIfSent(): void {
-    if (this.goneMs !== undefined) {
+    if (this.isGone) {
       if (!this.hasRequestsLeft()) this.release();
       return;
     }
@@ -631,6 +636,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
 
   private failed(request: RoutedRequest, error: unknown): void {
     this.shared.handlerFailed(this, request, error);
+    if (this.isGone) return;
     this.isEnding = true;
     this.terminate();
   }
@@ -685,12 +691,13 @@ export class Connection implements ConnectionEvents, ConnectionView {
 
   /** Is called when the transport has reported the end of the socket. */
   ended(): void {
-    if (this.goneMs !== undefined) return;
+    if (this.isGone) return;
     this.goneMs = this.shared.clock.monotonicMs();
     this.meter?.ended();
     this.output.dispose();
     // A user of the HTTP API closes its connection to cancel its requests.
-    if (this.isTerminated || this.isHttpUser || this.login?.isDone === false || !this.hasRequestsLeft()) this.release();
+    const isCancelled = this.isTerminated || this.isHttpUser || this.login?.isDone === false;
+    if (isCancelled || !this.hasRequestsLeft() || this.queue.isGivenUp(this.goneMs)) this.release();
     else {
       this.queue.finish();
       this.cut();

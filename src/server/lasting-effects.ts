@@ -4,12 +4,24 @@ import type { RoutedRequest } from "./dispatcher.ts";
 const READS = /^(?:Describe|List|Get|Read|Sasl)|(?:Describe|Fetch)$|^(?:ApiVersions|Metadata|FindCoordinator|OffsetForLeaderEpoch)$/;
 /** These only prepare what the client does next. A member that joins and is gone would hold up its group's rebalance. */
 const PREPARATIONS: ReadonlySet<string> = new Set(["JoinGroup", "SyncGroup", "Heartbeat", "InitProducerId"]);
+/** The client retries these on a new connection, and a late one could become a part of its next transaction. */
+const TRANSACTION_STEPS: ReadonlySet<string> = new Set(["AddPartitionsToTxn", "AddOffsetsToTxn", "TxnOffsetCommit", "EndTxn"]);
+/** A producer that closes after it has waited this long for an acknowledgement has given up. One that does not wait closes sooner. */
+export const GIVEN_UP_MS = 5_000;
+
+type Fields = { readonly transactionalId?: unknown; readonly memberEpoch?: number; readonly acks?: number } | undefined;
+
+/** A request that is not decoded yet is judged by its API alone. */
+export function hasLastingEffect({ handler: { api }, message }: RoutedRequest): boolean {
+  if (READS.test(api.name) || PREPARATIONS.has(api.name) || TRANSACTION_STEPS.has(api.name)) return false;
+  // These are a Produce in a transaction, and the heartbeat with which a member joins.
+  return typeof (message as Fields)?.transactionalId !== "string" && (message as Fields)?.memberEpoch !== 0;
+}
 
 /**
- * The steps of a transaction are left out, which are the requests with a transactional id. Their client retries them on a new connection,
- * and a late one could become a part of its next transaction. A request that is not decoded yet is judged by its API alone.
+ * Returns whether the client has closed the connection because this Produce took too long. It then sends all its requests again on a new
+ * connection. If the old ones were finished too, they could be appended behind newer records.
  */
-export function hasLastingEffect({ handler: { api }, message }: RoutedRequest): boolean {
-  if (READS.test(api.name) || PREPARATIONS.has(api.name)) return false;
-  return typeof (message as { readonly transactionalId?: unknown } | undefined)?.transactionalId !== "string";
+export function isGivenUp({ message, receivedMs }: RoutedRequest, nowMs: number): boolean {
+  return ((message as Fields)?.acks ?? 0) !== 0 && nowMs - receivedMs >= GIVEN_UP_MS;
 }

@@ -2,8 +2,8 @@
  * Logs failed authentications and TLS handshakes, once a minute for each client address and reason.
  *
  * A failure only delays its own connection, as in Kafka, because working clients may share an address with a broken one (NAT, a proxy). An
- * address is banned for a second only while its handshakes use up the CPU. It must have failed 200 times within a second in which the event
- * loop was 90 % busy. Its new connections are then closed before their handshake.
+ * address is banned for a second only while its handshakes use up the CPU. It must have failed 200 times within a second, while the event
+ * loop was 90 % busy for at least half of that second. Its new connections are then closed before their handshake.
  */
 import type { Clock } from "../base/clock.ts";
 import { hostOf } from "../base/ip-address.ts";
@@ -14,6 +14,8 @@ import type { Counter, Logger, Metrics } from "../telemetry/telemetry.ts";
 const BAN_MS = 1000;
 /** With TLS and SCRAM, this many attempts take more than a quarter of a second of the event loop. */
 export const MAX_FAILURES = 200;
+/** Reading the event loop's time costs a system call, so only one in this many failures does it. */
+const CHECKED_EVERY = 20;
 /** The maximum number of client addresses whose failures are counted in a second. Further addresses are not banned. */
 const MAX_REMEMBERED = 10_000;
 
@@ -91,11 +93,14 @@ export class LoginFailures {
     const host = hostOf(remote);
     const count = (this.#counts.get(host) ?? 0) + 1;
     if (count > 1 || this.#counts.size < MAX_REMEMBERED) this.#counts.set(host, count);
-    if (count % MAX_FAILURES === 0 && wasLoopBusy(this.#began, this.#readLoop())) this.#ban({ remote, listener });
+    const isDue =
+      count >= MAX_FAILURES && count % CHECKED_EVERY === 0 && this.#options.clock.monotonicMs() - this.#began.atMs >= BAN_MS / 2;
+    if (isDue && wasLoopBusy(this.#began, this.#readLoop())) this.#ban({ remote, listener });
   }
 
   #ban(place: { readonly remote: string; readonly listener: string }): void {
     const { clock, logger } = this.#options;
+    this.#counts.delete(hostOf(place.remote));
     this.#bans.set(hostOf(place.remote), clock.monotonicMs() + BAN_MS);
     this.#log({ ...place, reason: "failed-logins", message: "a client's address has failed authentication or TLS handshakes too often" });
     logger.warn("connection.ignored", "the failed logins of an address use up the CPU; its new connections are closed for a second", place);

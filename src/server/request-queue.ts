@@ -25,7 +25,7 @@ import { type FetchRequest, fetchApi } from "../protocol/messages/fetch.ts";
 import { findCoordinatorApi } from "../protocol/messages/find-coordinator.ts";
 import type { Output } from "../protocol/writer.ts";
 import type { Dispatcher, Rejection, RoutedRequest } from "./dispatcher.ts";
-import { hasLastingEffect } from "./lasting-effects.ts";
+import { hasLastingEffect, isGivenUp } from "./lasting-effects.ts";
 import type { MemoryLease } from "./memory-gate.ts";
 import { releasePiece } from "./output-queue.ts";
 
@@ -44,7 +44,7 @@ export interface RequestQueueEvents {
   send(output: Output): void;
   /** Ends the connection because of a rejected request. All earlier responses have been sent. */
   rejected(rejection: Rejection): void;
-  /** Ends the connection because a handler has failed. */
+  /** Ends the connection because a handler has failed. After `finish`, the later requests go on instead. */
   failed(request: RoutedRequest, error: unknown): void;
   /** Called when a request has left the queue, or no longer blocks later ones, so that the connection may read more requests. */
   shortened(): void;
@@ -100,6 +100,11 @@ export class RequestQueue {
       if (request.kind === "rejected" || state === "answered" || !hasLastingEffect(request)) return false;
       return state === "waiting" || this.#isDecoding || request.handler.kind === "pipelined";
     });
+  }
+
+  /** Returns whether a client that closes the connection now has given up waiting for a Produce. */
+  isGivenUp(nowMs: number): boolean {
+    return this.#entries.some(({ request, state }) => state === "running" && request.kind === "routed" && isGivenUp(request, nowMs));
   }
 
   /** Goes on without a client. No response is sent any more, and only requests with a lasting effect begin. */
@@ -287,6 +292,9 @@ export class RequestQueue {
     if (entry.state === "running") entry.lease.release();
     entry.state = "answered";
     if (!this.#isClosed) this.#events.failed(request, error);
+    if (!this.#isFinishing) return;
+    if (this.#unapplied === entry) this.#unapplied = undefined;
+    this.#advance();
   }
 }
 

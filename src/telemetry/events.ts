@@ -184,7 +184,7 @@ export const EVENTS = {
   "connection.bans-unfiltered":
     "The connections of a banned address are accepted and closed, which costs some CPU. Only a firewall can spare that. Logged once, with the first `connection.ignored`.",
   "connection.ignored":
-    "An address has failed 200 logins or TLS handshakes within a second in which the event loop was 90 % busy. For a second, its new connections to listeners with TLS or SASL are closed.",
+    "An address has failed 200 logins or TLS handshakes within a second, while the event loop was 90 % busy. For a second, its new connections to listeners with TLS or SASL are closed.",
   "login.failed":
     "A client could not authenticate, or sent something else first. One line a minute for each address and reason, with a count. `user` is named only if it exists, or if the issuer of its token or ticket has signed it. For Kerberos, `remedy` says what to do, and `detail` has the library's message.",
   "login.groups-unknown":

@@ -363,4 +363,4 @@ const timeoutOf = ({ acks, timeoutMs }: Pick<Produce, "acks" | "timeoutMs">): nu
 
 /** Returns whether the client has disconnected and will retry on another connection. A producer with acks=0 does not retry. */
 const isAbandoned = ({ acks }: { readonly acks: number }, { connection }: RequestContext): boolean =>
-  acks !== 0 && connection.closed.aborted;
+  acks !== 0 && (connection.isGone ?? connection.closed.aborted);

@@ -1,19 +1,23 @@
 /** What becomes of the requests of a connection that its client has closed. */
 import { expect, test } from "bun:test";
 import { FINISH_MS } from "../../../src/server/connection.ts";
-import { hasLastingEffect } from "../../../src/server/lasting-effects.ts";
+import { GIVEN_UP_MS, hasLastingEffect } from "../../../src/server/lasting-effects.ts";
 import { ApiHarness } from "../support/api-harness.ts";
 import { frameOf, makeServer, PIPELINED_KEY, pipelinedHandler, SERIAL_KEY, serialHandler, testApi } from "./fakes.ts";
 
 const READ_KEY = 102;
 
 /** The first Produce waits until `admit` is called. Behind it come another one, a read, a commit, and half of a request. */
-async function sendAndWait() {
+async function sendAndWait({ acks = 0, failing = "" } = {}) {
   const done: string[] = [];
   const room = Promise.withResolvers<void>();
-  const produce = pipelinedHandler(({ payload }, { connection }) => {
+  const produce = pipelinedHandler((request, { connection }) => {
+    const { payload } = Object.assign(request, { acks });
     const admitted = room.promise.then(() => void (connection.closed.aborted || done.push(`${Buffer.from(payload)}`)));
-    return { admitted, answer: admitted.then(() => ({ records: payload })) };
+    return {
+      admitted,
+      answer: admitted.then(() => (`${Buffer.from(payload)}` === failing ? Promise.reject(new Error("moved")) : { records: payload })),
+    };
   });
   const serial = serialHandler(({ payload }) => {
     done.push(`${Buffer.from(payload)}`);
@@ -54,6 +58,25 @@ test("whole requests with an effect are finished in order, and then everything i
   expect(server.closes).toEqual([]);
 });
 
+test("neither a drain nor the failure of one of them drops the others", async () => {
+  const { server, connection, admit } = await sendAndWait({ failing: "first" });
+  connection.ended();
+  connection.drain();
+  expect(await admit()).toEqual({ done: ["first", "second", "commit"], ...RELEASED });
+  expect(server.failures).toHaveLength(1);
+});
+
+test.each([
+  [0, GIVEN_UP_MS, 3],
+  [-1, GIVEN_UP_MS - 1, 3],
+  [-1, GIVEN_UP_MS, 0],
+])("a producer with acks=%d that closes after %d ms has %d of them finished", async (acks, waitMs, count) => {
+  const { server, connection, admit } = await sendAndWait({ acks });
+  await server.clock.advance(waitMs);
+  connection.ended();
+  expect((await admit()).done).toHaveLength(count);
+});
+
 test("they are dropped after the deadline, with a log line", async () => {
   const { server, connection, admit } = await sendAndWait();
   connection.ended();
@@ -88,5 +111,6 @@ test("the APIs that change something are finished, but no step of a transaction"
   ];
   expect([...changes, ...others].filter((name) => isFinished(name))).toEqual(changes);
   expect([null, "id"].map((transactionalId) => isFinished("Produce", { transactionalId }))).toEqual([true, false]);
-  expect(isFinished("EndTxn", { transactionalId: "id" })).toBe(false);
+  expect(["AddPartitionsToTxn", "AddOffsetsToTxn", "TxnOffsetCommit", "EndTxn"].filter((name) => isFinished(name))).toEqual([]);
+  expect([-1, 0].map((memberEpoch) => isFinished("ConsumerGroupHeartbeat", { memberEpoch }))).toEqual([true, false]);
 });

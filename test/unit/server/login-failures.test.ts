@@ -21,7 +21,7 @@ function make(busyShare: number) {
 test("an address whose failures keep the event loop busy is banned for a second, and no other", () => {
   const { clock, logger, failures, isBanned, fail } = make(1);
   const areBanned = () => [isBanned("10.0.0.1"), isBanned("10.0.0.2")];
-  fail(MAX_FAILURES - 1, 1);
+  fail(MAX_FAILURES - 1, 3);
   fail(10, 1, "10.0.0.2");
   expect(areBanned()).toEqual([false, false]);
   fail(1, 1);
@@ -33,6 +33,12 @@ test("an address whose failures keep the event loop busy is banned for a second,
   expect(areBanned()).toEqual([false, false]);
   expect(logger.events.filter(({ fields }) => fields.reason === "failed-logins").map(({ fields }) => fields.listener)).toEqual(["L"]);
   expect(logger.names()).toContain("connection.ignored");
+});
+
+test("a burst of failures bans nobody, although the event loop is busy while it lasts", () => {
+  const { isBanned, fail } = make(1);
+  fail(2 * MAX_FAILURES, 0.01);
+  expect(isBanned()).toBe(false);
 });
 
 test.each([

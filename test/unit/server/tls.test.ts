@@ -46,13 +46,15 @@ class HurriedClock extends SystemClock {
 
 /** Its time stands still, so no second ends and no ban expires. */
 class StoppedClock extends SystemClock {
+  nowMs = 0;
+
   override monotonicMs(): number {
-    return 0;
+    return this.nowMs;
   }
 }
 
 /** A server that answers each request with the principal of its connection. */
-function serve(name: string, settings: Readonly<Record<string, string>> = {}) {
+function serve(name: string, settings: Readonly<Record<string, string>> = {}, clock: SystemClock = new HurriedClock()) {
   const location = write(`${name}.pem`, keystore(identity));
   const all = {
     listeners: "SSL://127.0.0.1:0",
@@ -77,8 +79,8 @@ function serve(name: string, settings: Readonly<Record<string, string>> = {}) {
   const logger: Logger = { debug: log, info: log, warn: log, error: log };
   const metrics = new PrometheusMetrics();
   const server = new KafkaServer({
-    clock: name === "failing" ? new StoppedClock() : new HurriedClock(),
-    processor: { readBusyMs: () => 0 },
+    clock,
+    processor: { readBusyMs: () => clock.monotonicMs() },
     transport: new BunTransport(failOnBug),
     logger,
     metrics,
@@ -170,7 +172,8 @@ test("a client without TLS is refused with the reason", async () => {
 });
 
 test("an address whose failed handshakes use up the CPU is banned", async () => {
-  using server = serve("failing");
+  const clock = new StoppedClock();
+  using server = serve("failing", {}, clock);
   const fail = async (): Promise<void> => {
     const closed = Promise.withResolvers<void>();
     const events = { data: () => {}, drained: () => {}, ended: () => closed.resolve() };
@@ -178,7 +181,10 @@ test("an address whose failed handshakes use up the CPU is banned", async () => 
     connection.write(frameOf(SERIAL_KEY, 0, 1, Buffer.alloc(0)));
     await closed.promise;
   };
-  for (let count = 0; count < MAX_FAILURES; count++) await fail();
+  for (let count = 0; count < MAX_FAILURES; count++) {
+    await fail();
+    clock.nowMs += 3;
+  }
   expect((await server.waitFor("login.failed")).reason).toBe("failed-logins");
   expect(await ask(server.port).catch(() => "closed")).toBe("closed");
 });
