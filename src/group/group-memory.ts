@@ -3,8 +3,8 @@
  * (`flow/client-state.ts`). It also decides whether a request may make a group larger.
  *
  * A new group must find room in every budget that it will need. After that, its application's part of the reserve no longer matters. The
- * offsets of its members are never rejected, because clients hide the errors of automatic commits. Other growth stops only when the room
- * for it is gone too (`flow/state/state-limit.ts`).
+ * offsets of its members are rejected last of all, because clients hide the errors of automatic commits. Any growth stops only when the
+ * room for it is gone too (`flow/state/state-limit.ts`).
  *
  * The budgets count memory per client application. The first application that makes a group grow at this coordinator becomes the group's
  * owner, and is charged for it. No application is charged for what the group held before, such as state loaded from the log. `update`
@@ -41,8 +41,8 @@ const NEW_GROUP = { groups: GROUP_BYTES.classic, offsets: OFFSET_BYTES };
 const NOTHING: Size = KINDS.flatMap(() => [0, 0]);
 
 /**
- * A group may always have this many members again, so that its application can restart. Further members count as new state, because an
- * application that leaks consumers adds them without end.
+ * A group may have this many members, or twice as many as it had before the memory was full. So its application can restart, and old and
+ * new instances can overlap. Further members count as new state, because an application that leaks consumers adds them without end.
  */
 const USUAL_MEMBERS = 8;
 
@@ -51,6 +51,8 @@ interface Account {
   size: Size;
   /** The size that the group had before an application became its owner. That application is not charged for this part. */
   unowned: Size;
+  /** The most members that the group had when it was loaded, or while there was room. */
+  mostMembers: number;
 }
 
 export interface GroupMemorySources {
@@ -94,7 +96,8 @@ export class GroupMemory {
     }
     const [members, share_state] = [isNew ? MEMBER_BYTES : 0, states * estimateShareStateBytes(groupId)];
     if (group === undefined) return this.#admit(groupId, owner, { ...NEW_GROUP, members, share_state });
-    return this.#admit(groupId, owner, { members, share_state }, isNew && group.size >= USUAL_MEMBERS ? undefined : "usual");
+    const usualCount = Math.max(USUAL_MEMBERS, 2 * (this.#accounts.get(groupId)?.mostMembers ?? 0));
+    return this.#admit(groupId, owner, { members, share_state }, isNew && group.size >= usualCount ? undefined : "usual");
   }
 
   /**
@@ -140,8 +143,9 @@ export class GroupMemory {
       const before = this.#sources.offsets.get(groupId, at);
       const longerBytes = countGrowth(before?.metadata.length ?? 0, at.metadata.length, FREE_METADATA_CHARS);
       if (before !== undefined && longerBytes === 0) continue;
-      const bytes = longerBytes + (before === undefined && group.size === 0 ? OFFSET_BYTES : 0);
-      const error = this.#admit(groupId, owner, { offsets: bytes && grownBytes + bytes }, longerBytes > 0 ? "unusual" : "usual");
+      const bytes = longerBytes + (before === undefined ? OFFSET_BYTES : 0);
+      const growth = longerBytes > 0 ? "unusual" : group.size > 0 ? "vital" : "usual";
+      const error = this.#admit(groupId, owner, { offsets: grownBytes + bytes }, growth);
       if (error === undefined) grownBytes += bytes;
       else {
         errors ??= offsets.map(() => undefined);
@@ -160,7 +164,7 @@ export class GroupMemory {
     const owner = this.#accounts.get(groupId)?.owner || asking;
     const error = this.#findFull(owner, wanted, growth);
     if (error !== undefined) return error;
-    this.#accounts.getOrInsert(groupId, { owner, size: NOTHING, unowned: NOTHING });
+    this.#accounts.getOrInsert(groupId, { owner, size: NOTHING, unowned: NOTHING, mostMembers: 0 });
     this.claim(groupId, owner);
     return undefined;
   }
@@ -173,8 +177,10 @@ export class GroupMemory {
     if (this.#isClosed) return;
     const group = this.#sources.groups.get(groupId);
     if (group !== undefined) {
-      const account = this.#accounts.get(groupId) ?? { owner: UNKNOWN_OWNER, size: NOTHING, unowned: NOTHING };
+      const account = this.#accounts.get(groupId) ?? { owner: UNKNOWN_OWNER, size: NOTHING, unowned: NOTHING, mostMembers: 0 };
       if (account.size === NOTHING) this.#accounts.set(groupId, account);
+      if (account.owner === UNKNOWN_OWNER || !this.#sources.clientState.budgets.members.isFull)
+        account.mostMembers = Math.max(account.mostMembers, group.size);
       this.#charge(account, this.#measure(group));
       return;
     }

@@ -33,7 +33,7 @@ import type { VerifiedAppend } from "./produce-verification.ts";
 export type BatchOrderServices = Pick<ApiServices, "clock" | "config" | "relay">;
 
 /**
- * An unknown producer's batch is rejected this often in a row without its predecessor, and then accepted. A wrong guess loses the
+ * An unknown producer's batch is rejected this often in a row without any earlier batch, and then accepted. A wrong guess loses the
  * predecessor, so once is too little: a zone proxy could reject the predecessor's retry, and forward the batch behind it. Sarama makes only
  * four attempts by default.
  */
@@ -42,6 +42,8 @@ export const HELD_TIMES = 2;
 const REMEMBERED_MS = 300_000;
 /** The limit of each table. It is enough for 1,000 producers that are rejected at once with 100 partitions each. */
 const MAX_ENTRIES = 100_000;
+/** A producer has at most five batches of a partition in flight. */
+const MAX_HELD = 8;
 const SEQUENCE_MASK = 0x7fffffff;
 
 /** The batch for which an unknown producer's later batches wait. */
@@ -51,9 +53,8 @@ interface Awaited {
   /** True if this broker has not seen it, and only assumes that it took another route. */
   readonly isGuess: boolean;
   readonly untilMs: number;
-  /** The lowest sequence that has arrived behind it since it was last rejected, and how often. */
-  heldSequence: number | undefined;
-  heldTimes: number;
+  /** The batches that have arrived behind it since it was last rejected, the lowest first. */
+  readonly held: { readonly sequence: number; times: number }[];
 }
 
 type Sequenced = Pick<VerifiedAppend["batch"], "producerEpoch" | "baseSequence">;
@@ -90,11 +91,11 @@ export class BatchOrder {
     if (hasOtherRoute) this.#await(key, batch, true);
     const awaited = this.#findAwaited(key, batch);
     if (awaited === undefined || (awaited.isGuess && !hasOtherRoute && baseSequence === awaited.sequence + 1)) return false;
-    if (awaited.heldSequence === undefined || isAfter(awaited.heldSequence, baseSequence)) {
-      awaited.heldSequence = baseSequence;
-      awaited.heldTimes = 0;
-    }
-    return baseSequence !== awaited.heldSequence || ++awaited.heldTimes <= HELD_TIMES;
+    // The batch's arrival restarts the counts of all later ones.
+    const { held } = awaited;
+    while (held.length > 0 && isAfter(held.at(-1)!.sequence, baseSequence)) held.pop();
+    if (held.at(-1)?.sequence !== baseSequence) held.splice(MAX_HELD - 1, 1, { sequence: baseSequence, times: 0 });
+    return ++held.at(-1)!.times <= HELD_TIMES;
   }
 
   /** Remembers a batch that was rejected because its topic or partition is unknown. `records` has not been validated. */
@@ -137,7 +138,7 @@ export class BatchOrder {
     const epoch = batch.producerEpoch;
     if ((this.#awaited.get(key)?.epoch ?? -1) > epoch || this.#findAwaited(key, batch) !== undefined) return;
     const [sequence, untilMs] = [batch.baseSequence - Number(isGuess), this.#services.clock.monotonicMs() + REMEMBERED_MS];
-    this.#awaited.set(key, { epoch, sequence, isGuess, untilMs, heldSequence: undefined, heldTimes: 0 });
+    this.#awaited.set(key, { epoch, sequence, isGuess, untilMs, held: [] });
   }
 
   /** Returns the earlier batch for which this one must wait. */

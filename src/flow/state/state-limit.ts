@@ -18,8 +18,9 @@ const OWNER_SHARE = 1 / 4;
 /**
  * State that was admitted may grow beyond the reserve, whichever application it belongs to. These are the further reserves that it may
  * take. So `unusual` growth, such as long metadata, stops while there is still room for `usual` growth, such as a new partition.
+ * `vital` growth, whose rejection clients would hide, stops only where the broker would run out of memory.
  */
-const OVERDRAFTS = { unusual: 1, usual: 2 } as const;
+const OVERDRAFTS = { unusual: 1, usual: 2, vital: 6 } as const;
 export type Growth = keyof typeof OVERDRAFTS;
 
 export class StateLimit {

@@ -51,9 +51,10 @@ test("a batch that returns twice without its predecessor goes ahead, but not whi
   expect(send(1)).toEqual([1]);
 });
 
-test("after a move, only the lowest batch goes ahead, however often later ones return", () => {
-  const { send } = make(true);
-  expect(send(6, 6, 5, 6, 6, 6, 5, 5)).toEqual([...Array(7).fill("held"), 5]);
+test("after a move, an earlier batch restarts the wait of later ones, and one that was given up blocks none", () => {
+  expect(make(true).send(6, 6, 5, 6, 6, 5, 6, 5)).toEqual([...Array(7).fill("held"), 5]);
+  const givenUp = Array.from({ length: 20 }, (_, at) => 1 + at);
+  expect(make(true).send(...givenUp, 21, 21, 21)).toEqual([...Array(22).fill("held"), 21]);
 });
 
 test("sequences wrap", () => {

@@ -54,8 +54,8 @@ function join(h: ApiHarness, clientId: string, groupId: string, metadataBytes = 
   return ask(h, clientId, joinGroupApi, 3, newJoinGroupRequest({ groupId, memberId, protocolType: "other", protocols, ...timeouts }));
 }
 
-const beatConsumer: Create = (h, clientId, groupId) => {
-  const joining = { memberId: "m", rebalanceTimeoutMs: 60_000, subscribedTopicNames: ["t"], topicPartitions: [] };
+const beatConsumer = (h: ApiHarness, clientId: string, groupId: string, memberId = "m") => {
+  const joining = { memberId, rebalanceTimeoutMs: 60_000, subscribedTopicNames: ["t"], topicPartitions: [] };
   return ask(h, clientId, consumerGroupHeartbeatApi, 1, newConsumerGroupHeartbeatRequest({ groupId, ...joining }));
 };
 
@@ -172,6 +172,28 @@ test("after a flood from many addresses, admitted groups commit to new partition
   expect((await join(h, "app", "assigned")).errorCode).toBe(0);
 });
 
+test("members' offsets stop where the memory would run out, and those that a group has still change", async () => {
+  const h = await setUp({ offsets: LIMIT });
+  await beatConsumer(h, "app", "billing");
+  const member = { memberId: "m", generationIdOrMemberEpoch: 2 };
+  await commitTo(h, "billing", [""], member);
+  const { clientState } = h.services;
+  const [{ offsets }, owner] = [clientState.budgets, clientState.identify(h.connection, "app")];
+  while (offsets.hasRoom(owner, 100, "vital")) offsets.add(owner, 1, 100);
+  expect(offsets.bytes).toBeWithin(1.43 * LIMIT, 1.44 * LIMIT);
+  expect(await commitTo(h, "billing", ["", ""], member)).toEqual([0, POLICY_VIOLATION]);
+});
+
+test("after a flood, a large group can double for a deployment, but cannot grow for ever", async () => {
+  const h = await setUp({ total: 4 * LIMIT });
+  let count = 0;
+  const add = async () => (await beatConsumer(h, "app", "billing", `pod-${count++}`)).errorCode;
+  while (count < 10) await add();
+  await flood(h, commit);
+  while ((await add()) === 0);
+  expect(count).toBe(21);
+});
+
 test("a group that could not commit is rejected at its join, or at its first OffsetFetch", async () => {
   const h = await setUp({ offsets: LIMIT });
   await commit(h, "app", "old");
@@ -183,7 +205,7 @@ test("a group that could not commit is rejected at its join, or at its first Off
   expect([await fetch("new", named), await fetch("new", null), await fetch("old", named)]).toEqual([POLICY_VIOLATION, 0, 0]);
 });
 
-test("when long metadata has no room, only its own partition fails, and a member's offsets never do", async () => {
+test("when long metadata has no room, only its own partition fails, and a member's offsets go on longest", async () => {
   const h = await setUp({ offsets: LIMIT });
   await beatConsumer(h, "app", "billing");
   await commit(h, "app", "assigned");
@@ -200,6 +222,7 @@ test("when long metadata has no room, only its own partition fails, and a member
     [0, 7n],
     [2, 7n],
   ]);
+  await beatConsumer(h, "app", "late").then(({ errorCode }) => expect(errorCode).toBe(GROUP_MAX_SIZE_REACHED));
   fill("usual");
   expect(await commitTo(h, "assigned", ["", "", "", ""])).toEqual([0, 0, 0, POLICY_VIOLATION]);
   expect(await commitTo(h, "billing", ["", "", "", ""], { memberId: "m", generationIdOrMemberEpoch: 2 })).toEqual([0, 0, 0, 0]);
