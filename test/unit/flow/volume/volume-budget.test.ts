@@ -6,6 +6,8 @@ const SMALL: Load = { bytes: 1000, perSecond: 10_000 };
 const BATCHES: Load = { bytes: 16_000, perSecond: 3125 };
 const ONE_AT_A_TIME: Load = { bytes: 1000, inFlight: 1 };
 const catchUp = (every: number) => ({ purpose: "catch-up", every }) as const;
+/** Its batches lie so far apart that the WAL reads each by itself, and no whole chunks. */
+const SCATTERED = catchUp(200);
 const volumeEvents = (rig: VolumeRig): string[] => rig.logger.names().filter((name) => name.startsWith("wal.volume"));
 
 describe("without any setting", () => {
@@ -127,7 +129,7 @@ describe("reads share the budget", () => {
   }
 
   test("small reads count as operations", async () => {
-    const { p99, peakIops } = await (await VolumeRig.open(GP3)).run(2, { ...SMALL, reader: catchUp(50) });
+    const { p99, peakIops } = await (await VolumeRig.open(GP3)).run(2, { ...SMALL, reader: SCATTERED });
     expect(p99).toBeLessThan(5);
     expect(peakIops).toBeWithin(2300, 3000);
   });
@@ -148,7 +150,7 @@ describe("reads share the budget", () => {
 describe("stated limits", () => {
   test("are kept by reads and writes together, on a volume that would take more", async () => {
     const rig = await VolumeRig.open({}, { iops: 1200, bytesPerSecond: 40e6 });
-    expect((await rig.run(2, { ...SMALL, reader: catchUp(50) })).peakIops).toBeWithin(1050, 1200);
+    expect((await rig.run(2, { ...SMALL, reader: SCATTERED })).peakIops).toBeWithin(1050, 1200);
     expect((await rig.run(2, { bytes: 16_000, perSecond: 1000, reader: catchUp(1) })).peakBytes).toBeWithin(35e6, 40e6);
     expect((await rig.run(2, ONE_AT_A_TIME)).peakIops).toBeWithin(1050, 1200);
     expect((await rig.run(2, { bytes: 300_000, inFlight: 2 })).peakBytes).toBeWithin(35e6, 40e6);
