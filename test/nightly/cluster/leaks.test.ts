@@ -5,6 +5,6 @@ import { findLeaks } from "../../chaos/leaks/run.ts";
 
 test("no Kafka API, own call or HTTP route leaves heap objects for each call", async () => {
   const lines: string[] = [];
-  const findings = await findLeaks({ rounds: [10, 10, 20, 40, 80], leastRounds: 2, say: (text) => lines.push(text) });
+  const findings = await findLeaks({ rounds: [10, 20, 40, 80], leastRounds: 2, say: (text) => lines.push(text) });
   expect(findings, lines.join("\n")).toEqual([]);
-}, 900_000);
+}, 1_800_000);

@@ -31,6 +31,14 @@ function findOwner(graph: HeapGraph, timer: number): string {
   return "a function";
 }
 
+/** A snapshot has two edges for a variable of a module. The one without a name would hide which variable holds the value. */
+function listNamedTargets(graph: HeapGraph, node: number): ReadonlySet<number> {
+  const targets = new Set<number>();
+  for (let edge = graph.firstEdges[node]!; edge < graph.firstEdges[node + 1]!; edge++)
+    if (graph.tryGetName(edge) !== undefined) targets.add(graph.getTarget(edge));
+  return targets;
+}
+
 /** Returns by node whether its type matches. */
 function matchTypes({ types }: HeapGraph, pattern: RegExp): readonly boolean[] {
   const known: Record<string, boolean> = Object.create(null);
@@ -52,9 +60,12 @@ export function takeCensus(bounded: readonly string[]): Census {
     const queue = starts.filter((node) => holders[node] === undefined);
     for (const node of queue) holders[node] = firstHolder;
     for (const node of queue) {
+      if (types[node] === "WeakRef") continue;
+      const variables = types[node] === "Module" ? listNamedTargets(graph, node) : undefined;
       for (let edge = firstEdges[node]!; edge < firstEdges[node + 1]!; edge++) {
         const to = graph.getTarget(edge);
         if (holders[to] !== undefined || (!isWhole && isOfCompiler[to])) continue;
+        if (variables?.has(to) && graph.tryGetName(edge) === undefined) continue;
         const field = isWhole || isContainer[node] ? undefined : graph.tryGetName(edge);
         const isTimer = !isWhole && types[to] === "Timeout";
         const holder = isTimer ? `a timer of ${findOwner(graph, to)}` : field === undefined ? holders[node]! : `${types[node]}.${field}`;
