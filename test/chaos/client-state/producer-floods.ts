@@ -28,5 +28,7 @@ export async function writeWithNewProducer(connection: KafkaConnection, topic: {
 
 export async function takeTransactionalId(connection: KafkaConnection, transactionalId: string): Promise<number> {
   const request = newInitProducerIdRequest({ transactionalId, transactionTimeoutMs: 60_000 });
-  return (await connection.request(initProducerIdApi, 4, request)).errorCode;
+  const { errorCode, throttleTimeMs } = await connection.request(initProducerIdApi, 4, request);
+  // A rejection for lack of memory has the same code as a coordinator that is loading. Only its throttle time differs.
+  return throttleTimeMs > 0 ? ErrorCodes.THROTTLING_QUOTA_EXCEEDED : errorCode;
 }

@@ -15,6 +15,7 @@ export const BOUNDED_HOLDERS: Readonly<Record<string, string>> = {
   "BatchIndex.#pages": "the batches that are still in the WAL",
   "a timer of StructuredLogger": "maxKinds for each event",
   "StructuredLogger.#repetitions": "maxKinds for each event",
+  "Module.listEvents": "the events in the metadata log",
   "Module.uuids": "CELLS of known-names.ts",
   "Module.names": "CELLS of known-names.ts",
   "ClientSeriesTable.#clients": "MAX_INSTANCES",
