@@ -334,8 +334,8 @@ export class Connection implements ConnectionEvents, ConnectionView {
 
   terminate(): void {
     this.isTerminated = true;
-    if (this.goneMs === undefined) this.transport.terminate();
-    else this.release();
+    if (this.isGone) this.release();
+    else this.transport.terminate();
   }
 
   /**
@@ -617,7 +617,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
       if (!this.hasRequestsLeft()) this.release();
       return;
     }
-    if (!this.isEnding || this.isClosed || !this.output.isEmpty || this.queue.length > 0) return;
+    if (!this.isEnding || !this.output.isEmpty || this.queue.length > 0) return;
     if (this.isDrained && this.transport.closeAndReset !== undefined) this.transport.closeAndReset();
     else this.transport.close();
   }

@@ -120,12 +120,11 @@ export function refuseOffsetFetch(
   apiVersion: number,
   errorCode: number,
 ): Lazy<OffsetFetchResponse> {
+  const refuseTopics = () => lazyList(topics ?? [], (topic) => refuseTopic(topic, errorCode));
+  if (apiVersion < FIRST_WITH_TOP_LEVEL_ERROR) return { ...newOffsetFetchResponse(), topics: refuseTopics() };
   // aiokafka ignores the top-level error. Without one in each partition, it would begin to read.
-  if (apiVersion < (errorCode === ErrorCodes.POLICY_VIOLATION ? FIRST_WITH_GROUPS : FIRST_WITH_TOP_LEVEL_ERROR))
-    return {
-      ...newOffsetFetchResponse(apiVersion < FIRST_WITH_TOP_LEVEL_ERROR ? {} : { errorCode }),
-      topics: lazyList(topics ?? [], (topic) => refuseTopic(topic, errorCode)),
-    };
+  if (apiVersion < FIRST_WITH_GROUPS && errorCode === ErrorCodes.POLICY_VIOLATION)
+    return { ...newOffsetFetchResponse({ errorCode }), topics: refuseTopics() };
   if (apiVersion < FIRST_WITH_GROUPS) return newOffsetFetchResponse({ errorCode });
   return { ...newOffsetFetchResponse(), groups: lazyList(groups, ({ groupId }) => newOffsetFetchResponseGroup({ groupId, errorCode })) };
 }
