@@ -411,21 +411,26 @@ for (const kind of S3_SERVERS) {
 
 /** Passes requests on as they are (the Host header too, so that signatures hold), but writes without the condition. */
 function startUnconditionalProxy({ endpoint, bucket }: S3Server, store: S3Store) {
-  // versitygw may answer simultaneous writes of one key with a conflict.
-  let written: Promise<unknown> = Promise.resolve();
+  async function forward(request: Request): Promise<Response> {
+    const { pathname, search } = new URL(request.url);
+    if (request.method === "PUT") {
+      await store.put(pathname.slice(`/${bucket}/`.length), new Uint8Array(await request.arrayBuffer()));
+      return new Response(null, { headers: { etag: '"0"' } });
+    }
+    const answer = await fetch(endpoint + pathname + search, { method: request.method, headers: request.headers });
+    return new Response(await answer.arrayBuffer(), { status: answer.status, headers: answer.headers });
+  }
+
+  // versitygw may answer a write with a conflict while the same key is written, or while a delete removes the key's empty folder. So
+  // requests pass one at a time.
+  let previous: Promise<unknown> = Promise.resolve();
   return Bun.serve({
     hostname: "127.0.0.1",
     port: 0,
-    async fetch(request) {
-      const { pathname, search } = new URL(request.url);
-      if (request.method === "PUT") {
-        const bytes = new Uint8Array(await request.arrayBuffer());
-        written = written.then(() => store.put(pathname.slice(`/${bucket}/`.length), bytes));
-        await written;
-        return new Response(null, { headers: { etag: '"0"' } });
-      }
-      const answer = await fetch(endpoint + pathname + search, { method: request.method, headers: request.headers });
-      return new Response(await answer.arrayBuffer(), { status: answer.status, headers: answer.headers });
+    fetch(request) {
+      const answer = previous.then(() => forward(request));
+      previous = answer.catch(() => {});
+      return answer;
     },
   });
 }
