@@ -115,17 +115,19 @@ Parameters:
     MinValue: 0.1
     MaxValue: 0.9
     Description: The value of weir_cluster_use that the groups aim at.
+  # The defaults of these two must stay, so that an update redirects no client. Known zones alone change what groups assign to their
+  # members, and start relays for topics that have weir.zone.relay.
   ZoneRelay:
     Type: String
     Default: none
     AllowedValues: [none, reads, all]
-    Description: The setting zone.relay. With reads, consumers use a broker in their own zone. With all, producers do too.
+    Description: The setting zone.relay. all is recommended, with ZoneSubnets. With reads, consumers use a broker in their own zone. With all, producers do too.
   ZoneSubnets:
     Type: String
     Default: ""
-    Description: The setting zone.subnets, which gives the zones of clients, such as eu-central-1a=10.0.1.0/24,eu-central-1b=10.0.2.0/24.
-    AllowedPattern: "([a-z0-9-]+=[0-9a-f.:]+/[0-9]{1,3}(,[a-z0-9-]+=[0-9a-f.:]+/[0-9]{1,3})*)?"
-    ConstraintDescription: must be ZONE=NETWORK, separated by commas, or empty
+    Description: The subnets of clients, which give their zones. auto is recommended, and stands for SubnetA, SubnetB and SubnetC. Add others as in auto,subnet-0123abcd,eu-central-1a=10.8.1.0/24.
+    AllowedPattern: "((auto|subnet-[0-9a-f]+|[a-z0-9-]+=[0-9a-f.:]+/[0-9]{1,3})(,(auto|subnet-[0-9a-f]+|[a-z0-9-]+=[0-9a-f.:]+/[0-9]{1,3}))*)?"
+    ConstraintDescription: must be auto, ids of subnets or ZONE=NETWORK, separated by commas, or empty
 
 Mappings:
   # The key is BrokersPerInstance.
@@ -309,6 +311,10 @@ Resources:
               - Sid: FindOwnBandwidth
                 Effect: Allow
                 Action: ec2:DescribeInstanceTypes
+                Resource: "*"
+              - Sid: FindSubnets
+                Effect: Allow
+                Action: ec2:DescribeSubnets
                 Resource: "*"
               - Sid: ReportStart
                 Effect: Allow
@@ -538,6 +544,31 @@ Resources:
                     echo "machine.volume.bytes.per.second=$((megabytes * 1000000))"
                   fi
                 }
+                # A filter finds nothing for a deleted subnet. With --subnet-ids, that would be an error, and no instance could start.
+                print_subnet() {
+                  local found
+                  until found=$(aws ec2 describe-subnets --filters "Name=subnet-id,Values=$1" \
+                    --query 'Subnets[?CidrBlock].[AvailabilityZone,CidrBlock]' --output text); do
+                    # All brokers must agree on the zone of a client, so none starts with a part of the list.
+                    if [ $SECONDS -gt 300 ]; then echo "EC2 has not described $1" >&2; exit 1; fi
+                    sleep 5
+                  done
+                  if [ -z "$found" ]; then
+                    echo "$1 does not exist, or has no IPv4 network. It is left out of zone.subnets." >&2
+                  else
+                    tr '\t' = <<< "$found"
+                  fi
+                }
+                print_subnets() {
+                  local entry id
+                  for entry in $(tr , ' ' <<< '${ZoneSubnets}'); do
+                    case $entry in
+                      *=*) echo "$entry" ;;
+                      auto) for id in ${SubnetA} ${SubnetB} ${SubnetC}; do print_subnet "$id"; done ;;
+                      *) print_subnet "$entry" ;;
+                    esac
+                  done
+                }
                 trap give_up EXIT
 
                 folder=$(mktemp -d)
@@ -574,6 +605,7 @@ Resources:
                 touch own-settings
                 if [ -n '${SettingsKey}' ]; then aws s3 cp --only-show-errors s3://${PackageBucket}/${SettingsKey} - > own-settings; fi
                 zone=$(cloud-init query v1.availability_zone)
+                subnets=$(print_subnets | paste -s -d ,)
                 cat > settings <<END
                 object.store=s3://${Bucket}/weir?region=${AWS::Region}
                 wal=$wal
@@ -583,7 +615,7 @@ Resources:
                 http.listener=0.0.0.0:8080
                 broker.rack=$zone
                 zone.relay=${ZoneRelay}
-                zone.subnets=${ZoneSubnets}
+                zone.subnets=$subnets
                 cloud=aws
                 END
                 if [ -n '${ZoneBuckets}' ]; then echo 'zone.buckets=${ZoneBuckets}${ThirdBucket}' >> settings; fi

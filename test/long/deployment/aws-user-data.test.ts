@@ -29,6 +29,7 @@ const listStandIns = (host: Host): Record<string, string> => ({
   aws: `case "$1 $2" in
     "s3 cp") if [ "$5" = - ]; then cat "${DISK}/\${4#s3://}"; else cp "${DISK}/\${4#s3://}" "$5"; fi ;;
     "ec2 describe-tags") echo GroupB ;;
+    "ec2 describe-subnets") printf 'zone-%s\\t10.0.%d.0/24\\n' "\${4##*-}" "0x\${4##*-}" ;;
     "ec2 describe-instance-types") [ "$4" = m6i.xlarge ] && case $6 in *InGbps) echo 1.562 ;; *InMBps) echo 156.25 ;; esac ;;
   esac`,
   "cloud-init": `case $2 in v1.instance_id) echo i-0123 ;; v1.availability_zone) echo ${host.zone} ;;
@@ -70,7 +71,8 @@ async function launch(hosts: Hosts, { references = {}, volumes = [], settings = 
   for (const [index, { path }] of volumes.entries()) await runOn(host, `mknod -m 0600 ${VOLUMES[index]} b $(stat -c '0x%t 0x%T' ${path})`);
   const userData = renderUserData({
     ...{ "AWS::Region": "eu-central-1", "AWS::StackName": "streams", Bucket: "data", PackageBucket: "packages", SettingsKey: "settings" },
-    ...{ PackageKey: `${PACKAGE}.tar.gz`, PackageSha256: checksum, ZoneRelay: "reads", ZoneSubnets: "", ...references },
+    ...{ PackageKey: `${PACKAGE}.tar.gz`, PackageSha256: checksum, ZoneRelay: "reads", ZoneSubnets: "auto" },
+    ...{ SubnetA: "subnet-a", SubnetB: "subnet-b", SubnetC: "subnet-c", ...references },
   });
   writeFileSync(join(host.diskPath, "user-data"), userData.replace("/dev/sd", "/run/sd"), { mode: 0o755 });
   // No test may ask a cloud's metadata service, whatever becomes of the settings.
@@ -99,6 +101,7 @@ machineTest(
     );
     const written = (await runOn(second.host, "cat /etc/weir/weir.properties")).stdout;
     expect(written).toContain(`\nwal=mirror:block:${VOLUMES[0]},express:\n`);
+    expect(written).toContain("\nzone.subnets=zone-a=10.0.10.0/24,zone-b=10.0.11.0/24,zone-c=10.0.12.0/24\n");
     expect(written).toContain("\nzone.buckets=zone-a=s3://one/weir?region=eu-central-1,zone-b=s3://two/weir?region=eu-central-1\n");
     expect((await runOn(host, "cat /etc/weir/weir.properties")).stdout).toStartWith("object.store=s3://data/weir?region=eu-central-1\n");
     expect((await runOn(host, "grep ^wal= /etc/weir/weir.properties")).stdout).toBe("wal=s3:\n");

@@ -3,11 +3,13 @@ import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseZoneBuckets } from "../../../../src/config/zones/zone-buckets.ts";
+import { parseZoneSubnets } from "../../../../src/config/zones/zone-settings.ts";
 import { evaluate, renderUserData, template } from "../../../chaos/deployment/aws-template.ts";
 import type { Manifest } from "../../../chaos/deployment/helm.ts";
-import { mustRunTool, repositoryRoot } from "../../../support/tools.ts";
+import { mustRunTool, repositoryRoot, runTool } from "../../../support/tools.ts";
 
 const { Resources, Parameters } = template;
+const SUBNETS = { SubnetA: "subnet-a", SubnetB: "subnet-b", SubnetC: "subnet-c" };
 
 test("the groups differ only in their subnet, and an update takes them one after the other", () => {
   const describeZone = (zone: string): string =>
@@ -104,7 +106,7 @@ describe("BrokersPerInstance", () => {
   async function deploy(parameters: Record<string, string>) {
     const references = {
       ...{ "AWS::Region": "us-east-1", "AWS::StackName": "s", Bucket: "data", PackageBucket: "p", PackageKey: "k", PackageSha256: "0" },
-      ...{ Wal: "auto", ClientCidr: "clients", BrokerSecurityGroup: "brokers", ...parameters },
+      ...{ Wal: "auto", ClientCidr: "clients", BrokerSecurityGroup: "brokers", ...SUBNETS, ...parameters },
     };
     const of = (expression: Manifest) => evaluate(expression, references) as Manifest;
     const rules = FURTHER.filter((name) => of({ Condition: Resources[name].Condition })).map((name) => of(Resources[name].Properties));
@@ -152,6 +154,76 @@ describe("BrokersPerInstance", () => {
   });
 });
 
+describe("the zones of clients", () => {
+  const OF_BROKERS = "us-east-1a=10.0.1.0/24,us-east-1b=10.0.2.0/24,us-east-1c=10.0.3.0/24";
+  /** The stand-in for the AWS CLI. It prints nothing for a subnet that does not exist. */
+  const EC2 = `[ "$1 $2 $3" = "ec2 describe-subnets --filters" ] && case \${4#Name=subnet-id,Values=} in
+    subnet-a) printf 'us-east-1a\\t10.0.1.0/24\\n' ;; subnet-b) printf 'us-east-1b\\t10.0.2.0/24\\n' ;;
+    subnet-c) printf 'us-east-1c\\t10.0.3.0/24\\n' ;; subnet-d) printf 'us-east-1a\\t10.0.64.0/20\\n' ;; esac`;
+
+  /** Runs the lines of the user data that write the two settings. Each pause counts as 200 s. */
+  async function start(parameters: Record<string, string>, answer = EC2) {
+    for (const [name, value] of Object.entries(parameters)) {
+      const { AllowedPattern, AllowedValues } = Parameters[name];
+      expect(value).toMatch(new RegExp(`^(?:${AllowedPattern ?? AllowedValues.join("|")})$`));
+    }
+    const userData = renderUserData({
+      ...{ "AWS::Region": "us-east-1", "AWS::StackName": "s", Bucket: "data", PackageBucket: "p", PackageKey: "k", PackageSha256: "0" },
+      ...{ ...SUBNETS, ...parameters },
+    });
+    const script = [
+      "set -euo pipefail",
+      `aws() { ${answer}; }`,
+      "sleep() { SECONDS=$((SECONDS + 200)); }",
+      ...(userData.match(/^\w+\(\) \{$.*?^\}$/gms) ?? []),
+      ...(userData.match(/^subnets=.*/m) ?? []),
+      ...["cat <<END", ...(userData.match(/^zone\.(?:relay|subnets)=.*/gm) ?? []), "END"],
+    ];
+    const { exitCode, stdout, stderr } = await runTool(["bash", "--norc", "-c", script.join("\n")]);
+    const [, relay, subnets] = /^zone\.relay=(.*)\nzone\.subnets=(.*)\n$/.exec(stdout) ?? [];
+    expect(parseZoneSubnets(subnets ?? "")).toHaveProperty("subnets");
+    return { exitCode, relay, subnets, stderr };
+  }
+
+  test.each<Record<string, string>>([
+    {},
+    { ZoneRelay: "reads" },
+    { ZoneRelay: "all", ZoneSubnets: "us-east-1a=10.9.0.0/16,subnet-a=fd00:2::/64" },
+  ])("an update of a stack with %j changes neither setting, and does not need EC2 for them", async (previous) => {
+    const kept = { relay: previous.ZoneRelay ?? "none", subnets: previous.ZoneSubnets ?? "" };
+    expect(await start(previous, "false")).toEqual({ exitCode: 0, ...kept, stderr: "" });
+  });
+
+  test("a stack that is created as the README says relays the clients in the brokers' subnets", async () => {
+    const readme = readFileSync(join(repositoryRoot, "packaging", "aws", "README.md"), "utf8");
+    const words = /Create a stack with `(.*?)`/.exec(readme)?.[1]?.split(" ") ?? [];
+    const parameters = Object.fromEntries(words.map((word) => word.split("=")));
+    expect(await start(parameters)).toEqual({ exitCode: 0, relay: "all", subnets: OF_BROKERS, stderr: "" });
+    expect(Resources.Role.Properties.Policies[0].PolicyDocument.Statement).toContainEqual(
+      expect.objectContaining({ Effect: "Allow", Action: "ec2:DescribeSubnets" }),
+    );
+  });
+
+  test("further subnets are named by their id, or by their zone and network", async () => {
+    const { subnets } = await start({ ZoneSubnets: "auto,subnet-d,us-east-1b=10.8.1.0/24" });
+    expect(subnets).toBe(`${OF_BROKERS},us-east-1a=10.0.64.0/20,us-east-1b=10.8.1.0/24`);
+  });
+
+  test("a deleted subnet does not keep an instance from starting", async () => {
+    const warning = expect.stringContaining("subnet-e does not exist");
+    expect(await start({ ZoneSubnets: "subnet-e,auto" })).toMatchObject({ exitCode: 0, subnets: OF_BROKERS, stderr: warning });
+  });
+
+  test("a failed request is repeated, and no broker starts with a part of the list", async () => {
+    expect(await start({ ZoneSubnets: "auto" }, `((SECONDS >= 200)) && ${EC2}`)).toMatchObject({ exitCode: 0, subnets: OF_BROKERS });
+    expect(await start({ ZoneSubnets: "auto" }, `[[ $4 != *subnet-b ]] && ${EC2}`)).toMatchObject({
+      exitCode: 1,
+      subnets: undefined,
+      stderr: "EC2 has not described subnet-b\n",
+    });
+  });
+});
+
 describe("zone buckets", () => {
   const BASE = {
     ...{ "AWS::Region": "us-east-1", "AWS::StackName": "s", "AWS::StackId": `arn:stack/s/${"0".repeat(36)}`, VpcId: "vpc-1" },
@@ -162,7 +234,7 @@ describe("zone buckets", () => {
 
   /** A reference to a bucket that the stack does not have throws. */
   function deploy(parameters: Record<string, string>) {
-    const references: Record<string, string> = { ...BASE, ...parameters };
+    const references: Record<string, string> = { ...BASE, ...SUBNETS, ...parameters };
     const of = (expression: Manifest) => evaluate(expression, references) as Manifest;
     const create = (name: string) => (of({ Condition: Resources[name].Condition }) ? of(Resources[name].Properties) : undefined);
     const { RuleCondition, Assertions } = template.Rules.ZoneBuckets;

@@ -25,7 +25,7 @@ describe("the template", () => {
   const defaultTypes: string[] = Parameters.InstanceTypes.Default.split(",");
   const userData = renderUserData({
     ...{ "AWS::Region": "us-east-1", "AWS::StackName": "s", Bucket: "data" },
-    ...{ PackageBucket: "p", PackageKey: "k", PackageSha256: "0" },
+    ...{ PackageBucket: "p", PackageKey: "k", PackageSha256: "0", SubnetA: "a", SubnetB: "b", SubnetC: "c" },
   });
 
   /** Runs a function of the user data. `answer` is the body of the stand-in for the AWS CLI. */
