@@ -24,9 +24,10 @@ objectStore:
 zones: []
 zoneLabel: topology.kubernetes.io/zone
 # A zone bucket for each of the zones, such as us-east-1a: s3://NAME--use1-az4--x-s3/weir?region=us-east-1.
-# wal.kind=express needs at least two. wal.kind=auto uses them while they are cheaper. Relayed records go through them too.
+# wal.kind=express needs at least two. wal.kind=auto uses them while they are cheaper. So do relays.
 zoneBuckets: {}
 # The setting zone.relay: none, reads or all. With reads, consumers use a broker in their own zone. With all, producers do too.
+# A client's zone must be known for that, for example from zone.subnets in settings. See docs/scaling.md.
 zoneRelay: none
 # Brokers in each zone. Not used with autoscaling. A node should get one for every two vCPUs.
 replicas: 1

@@ -5,6 +5,7 @@
  * | The page has | The test has |
  * | --- | --- |
  * | addresses, zones, buckets, keys, and a WAL of 16 GiB | `toTyped` |
+ * | a subnet for each zone | one network, so a zone's subnet is the addresses of its machines |
  * | `broker.cores=2` | a value that gives each machine at least two brokers, whatever its cores |
  * | `apt-get`, `scp` and `systemctl` | the stand-ins of `empty-machine.ts` |
  * | a power-off, and a start in the cloud's console | a crash of the host, and a boot with its disk |
@@ -15,6 +16,7 @@ import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { tryReadFile } from "../../../src/base/system/try-read-file.ts";
 import type { Check } from "../../../src/cli/doctor/doctor-rows.ts";
+import type { ZoneCosts } from "../../../src/client/admin/zones/zone-costs.ts";
 import { readCoreLimit } from "../../../src/config/memory-limit.ts";
 import { BUCKET_ENVIRONMENT } from "../../chaos/hosts/bucket.ts";
 import { Host } from "../../chaos/hosts/host.ts";
@@ -131,10 +133,15 @@ class Reader implements Disposable {
   }
 
   #toTyped(script: string, machine: Machine): string {
-    const { all, bucket, fastBuckets } = this.#hosts;
+    const { all, clients, bucket, fastBuckets } = this.#hosts;
     const [vault] = fastBuckets.values();
     return all
       .reduce((text, { address }, index) => text.replaceAll(toPageAddress(index), address), script)
+      .replace(/(zone-\w)=10\.0\.(\d)\.0\/24/g, (_, zone: string, subnet: string) => {
+        // The admin machine is in the first subnet.
+        const members = subnet === "1" ? [all[0]!, clients] : [all[Number(subnet) - 1]!];
+        return members.map(({ address }) => `${zone}=${address}/32`).join(",");
+      })
       .replace(/s3:\/\/([A-Z-]+)(\S+region=us-east-1)/g, (_, name: string, rest: string) => {
         // A server has one bucket under all names, and the checklist notices that.
         const { endpoint } = name === "BACKUP-BUCKET" ? vault! : bucket;
@@ -162,6 +169,15 @@ async function expectSeveralBrokers(reader: Reader, { all, clients }: Hosts): Pr
   );
   // The brokers of a machine choose their ids in any order.
   for (const row of rows) await reader.type(clients, "weir cluster brokers --command-config admin.properties", [row]);
+}
+
+/** The brokers know the zone of the admin machine from its address, and the topic has relays without a setting of its own. */
+async function expectRelayedClient(reader: Reader, { clients }: Hosts): Promise<void> {
+  const output = await reader.type(clients, "weir cluster cost --output json --command-config admin.properties");
+  const { zones }: { zones: ZoneCosts } = JSON.parse(output);
+  const { relay, produced, fetched } = zones.topics.find(({ name }) => name === "orders")!;
+  expect([relay, produced.unknown, fetched.unknown]).toEqual(["all", 0, 0]);
+  for (const { local, crossed, relayed } of [produced, fetched]) expect(local + crossed + relayed).toBeGreaterThan(0);
 }
 
 /** The admin machine runs Prometheus with the page's configuration. */
@@ -214,6 +230,7 @@ testIf(whyNot === undefined, whyNot ?? "")(
     for (const step of steps) {
       await reader.follow(step);
       if (step.script.startsWith("weir cluster brokers ")) await expectSeveralBrokers(reader, hosts);
+      if (step.script.startsWith("weir cluster cost ")) await expectRelayedClient(reader, hosts);
     }
     // The third machine has got all its brokers back.
     await expectSeveralBrokers(reader, hosts);
