@@ -2,14 +2,14 @@
  * Prints the table of docs/cost.md: what a month costs with each kind of WAL, and with Kafka. The arithmetic is in `lib/monthly-cost.ts`.
  *
  *   bun scripts/cost-model.ts [--rates 1,10,100,1000,10000] (MB/s) [--INPUT NUMBER]...
- *   bun scripts/cost-model.ts --short         only the set-ups whose clients are rack-aware
+ *   bun scripts/cost-model.ts --short         only `auto:`, and Kafka with tiered storage
+ *   bun scripts/cost-model.ts --summary       the table of the README, with several kinds of clients
  *   bun scripts/cost-model.ts --chart > docs/images/cost.svg
  *   bun scripts/cost-model.ts --inputs        lists the inputs with their defaults
  */
 import { parseArgs } from "node:util";
 import { type Comparison, drawChart, LOADS, listComparisons, listKafkaRanges } from "./lib/cost-chart.ts";
 import {
-  type Clients,
   chooseMachines,
   DEFAULT_INPUTS,
   EXPRESS_MIRROR,
@@ -25,6 +25,7 @@ import {
   WAL_KINDS,
 } from "./lib/monthly-cost.ts";
 import { runMain, ScriptFailure } from "./lib/process.ts";
+import type { Clients } from "./lib/zone-traffic.ts";
 
 const DEFAULT_RATES = "1,10,100,1000,10000";
 const KINDS = { ...WAL_KINDS, "mirror with `express:`": EXPRESS_MIRROR };
@@ -38,10 +39,26 @@ const LOCAL_ROWS: readonly (readonly [keyof typeof KINDS, Clients])[] = [
   ["mirror with `express:`", "rack-aware"],
 ];
 /** The model divides by these. */
-const ABOVE_ZERO = new Set(["rates", "machine-cores", "brokers-per-machine", "machine-network", "optimized-network"]);
+const ABOVE_ZERO = new Set([
+  ...["rates", "machine-cores", "brokers-per-machine", "machine-network", "optimized-network"],
+  ...["batch-kb", "batch-ratio", "stream-ratio", "stored-ratio", "express-wal-ms", "express-parcel-ms"],
+]);
+
+const LARGER_BATCHES = { "batch-kb": 16, "batch-ratio": 4 };
+/** The rows of the summary. Kafka compresses on the topic only where the title says so. */
+const SUMMARY_ROWS: readonly (readonly [title: string, inputs: Partial<Inputs>, compressesTopic?: boolean])[] = [
+  ["1 kB, not compressed", { "fan-out": 1 }],
+  ["1 kB, not compressed", { "fan-out": 3 }],
+  ["1 kB, compressed by producers", { "fan-out": 1, "producers-compress": 1 }],
+  ["1 kB, compressed by producers", { "fan-out": 3, "producers-compress": 1 }],
+  ["16 kB, compressed by producers", { ...LARGER_BATCHES, "fan-out": 1, "producers-compress": 1 }],
+  ["16 kB, compressed by producers", { ...LARGER_BATCHES, "fan-out": 3, "producers-compress": 1 }],
+  ["16 kB, compressed on Kafka's topic", { ...LARGER_BATCHES, "fan-out": 3 }, true],
+];
 
 const formatRow = (cells: readonly string[]): string => `| ${cells.join(" | ")} |`;
 const formatWhole = (value: number): string => Math.round(value).toLocaleString("en-US");
+const formatRate = (mbPerSecond: number): string => (mbPerSecond < 1000 ? `${mbPerSecond} MB/s` : `${mbPerSecond / 1000} GB/s`);
 
 function formatTable(header: readonly string[], rows: readonly (readonly string[])[]): string {
   return [header, header.map(() => "---"), ...rows].map(formatRow).join("\n");
@@ -50,25 +67,40 @@ function formatTable(header: readonly string[], rows: readonly (readonly string[
 type System = readonly [name: string, getUsage: (mbPerSecond: number, inputs: Inputs) => Usage];
 
 const SYSTEMS: readonly System[] = [
+  ["Weir, mirror with `auto:`, relayed", (rate, inputs) => getAutoUsage(rate, inputs, "relayed")],
   ["Weir, mirror with `auto:`", (rate, inputs) => getAutoUsage(rate, inputs)],
   ["Weir, mirror with `auto:`, rack-aware", (rate, inputs) => getAutoUsage(rate, inputs, "rack-aware")],
   ...Object.entries(KINDS).map(([name, wal]): System => [`Weir, ${name}`, (rate, inputs) => getWeirUsage(wal, rate, inputs)]),
   ...LOCAL_ROWS.map(
     ([name, clients]): System => [`Weir, ${name}, ${clients}`, (rate, inputs) => getWeirUsage(KINDS[name], rate, inputs, clients)],
   ),
-  ["Kafka", (rate, inputs) => getKafkaUsage(false, rate, inputs)],
-  ["Kafka, tiered storage", (rate, inputs) => getKafkaUsage(true, rate, inputs)],
-  ["Kafka, tiered storage, rack-aware", (rate, inputs) => getKafkaUsage(true, rate, inputs, true)],
+  ["Kafka", (rate, inputs) => getKafkaUsage({}, rate, inputs)],
+  ["Kafka, tiered storage", (rate, inputs) => getKafkaUsage({ isTiered: true }, rate, inputs)],
+  ["Kafka, tiered storage, `compression.type`", (rate, inputs) => getKafkaUsage({ isTiered: true, compressesTopic: true }, rate, inputs)],
+  ["Kafka, tiered storage, rack-aware", (rate, inputs) => getKafkaUsage({ isTiered: true, hasRackAwareProducers: true }, rate, inputs)],
 ];
 
 function listRows(systems: readonly System[], mbPerSecond: number, inputs: Inputs, types: readonly MachineType[]): string[][] {
-  const rate = mbPerSecond < 1000 ? `${mbPerSecond} MB/s` : `${mbPerSecond / 1000} GB/s`;
   return systems.map(([name, getUsage], index) => {
     const { type, usage, dollars, totalDollars } = chooseMachines((ofType) => getUsage(mbPerSecond, ofType), inputs, types);
     const { machines, volumes, bucket, requests, traffic } = dollars;
     const figures = [usage.machines, machines, volumes, bucket, requests, traffic, totalDollars];
-    return [index === 0 ? `**${rate}**` : "", name, ...figures.map(formatWhole), type];
+    return [index === 0 ? `**${formatRate(mbPerSecond)}**` : "", name, ...figures.map(formatWhole), type];
   });
+}
+
+/** Each cell has the totals of Weir with `auto:` and relays, and of Kafka with tiered storage. Kafka's is bold if it is lower. */
+function renderSummary(rates: readonly number[], inputs: Inputs, types: readonly MachineType[]): string {
+  const rows = SUMMARY_ROWS.map(([title, ofRow, compressesTopic = false]) => {
+    const rowInputs = { ...inputs, "batch-kb": 1, "producers-compress": 0, ...ofRow };
+    const cells = rates.map((rate) => {
+      const weir = chooseMachines((each) => getAutoUsage(rate, each, "relayed"), rowInputs, types).totalDollars;
+      const kafka = chooseMachines((each) => getKafkaUsage({ isTiered: true, compressesTopic }, rate, each), rowInputs, types).totalDollars;
+      return `${formatWhole(weir)} / ${kafka < weir ? `**${formatWhole(kafka)}**` : formatWhole(kafka)}`;
+    });
+    return [title, `${rowInputs["fan-out"]}`, ...cells];
+  });
+  return formatTable(["Batches", "Groups", ...rates.map(formatRate)], rows);
 }
 
 /** A user's own machine is not compared with a default, whose price is from another list. */
@@ -79,8 +111,10 @@ function listTypes(givenNames: readonly string[]): readonly MachineType[] {
 
 function describeKafkaRanges(comparison: Comparison): string {
   const [show, ranges] = [(rate: number): number => Number(rate.toPrecision(2)), listKafkaRanges(comparison)];
-  const loads = ranges.map(([from, to]) => `${from === LOADS.least ? "up to" : `from ${show(from)} to`} ${show(to)} MB/s`).join(" and ");
-  return `With ${comparison.title}, Kafka with tiered storage costs less than \`auto:\` ${loads || "at no load"}.`;
+  const isEveryLoad = ranges[0]?.[0] === LOADS.least && ranges[0][1] === LOADS.most;
+  const parts = ranges.map(([from, to]) => `${from === LOADS.least ? "up to" : `from ${show(from)} to`} ${show(to)} MB/s`);
+  const loads = isEveryLoad ? "at every load" : parts.join(" and ") || "at no load";
+  return `${comparison.title}, Kafka with tiered storage costs less than \`auto:\` ${loads}.`;
 }
 
 function parseNumber(name: string, text: string): number {
@@ -92,7 +126,8 @@ function parseNumber(name: string, text: string): number {
 /** What the program prints for these arguments. */
 export function renderCostModel(args: readonly string[]): string {
   const numbers = Object.fromEntries(["rates", ...Object.keys(INPUTS)].map((name) => [name, { type: "string" } as const]));
-  const options = { ...numbers, inputs: { type: "boolean" }, short: { type: "boolean" }, chart: { type: "boolean" } } as const;
+  const flags = Object.fromEntries(["inputs", "short", "summary", "chart"].map((name) => [name, { type: "boolean" } as const]));
+  const options = { ...numbers, ...flags };
   const values: Record<string, unknown> = parseArgs({ args: [...args], options }).values;
   if (values.inputs === true) {
     const rows = Object.entries(INPUTS).map(([name, { value, about }]) => [`\`--${name}\``, `${value}`, about]);
@@ -104,9 +139,10 @@ export function renderCostModel(args: readonly string[]): string {
   const comparisons = listComparisons(inputs, types);
   if (values.chart === true) return drawChart(comparisons).trimEnd();
   const rates = `${values.rates ?? DEFAULT_RATES}`.split(",").map((text) => parseNumber("rates", text));
+  if (values.summary === true) return renderSummary(rates, inputs, types);
   const dollars = ["Machines", "Volumes", "Bucket", "Requests", "Traffic", "Total"].map((part) => `${part}, $`);
   const header = ["Produced", "System", "Machines", ...dollars, "Machine type"];
-  const systems = SYSTEMS.filter(([name]) => values.short !== true || name.endsWith("rack-aware"));
+  const systems = SYSTEMS.filter(([name]) => values.short !== true || /`auto:`|tiered/.test(name));
   const rows = rates.flatMap((rate) => listRows(systems, rate, inputs, types));
   const breakEven = getExpressBreakEven(inputs);
   const from = Number.isFinite(breakEven) ? `from ${breakEven.toFixed(1)} MB/s on a broker` : "at no rate";

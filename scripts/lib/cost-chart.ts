@@ -1,5 +1,6 @@
 /** Draws what Weir and Kafka cost at each load, as SVG. It is docs/images/cost.svg. */
 import { chooseMachines, getAutoUsage, getKafkaUsage, type Inputs, type MachineType } from "./monthly-cost.ts";
+import type { Clients } from "./zone-traffic.ts";
 
 /** In MB/s. */
 export const LOADS = { least: 0.1, most: 10_000 };
@@ -15,14 +16,14 @@ export interface Comparison {
   kafka(mbPerSecond: number): number;
 }
 
-/** Weir has `auto:` and no relays. Kafka has tiered storage, and its consumers fetch from the replica in their zone. */
+/** Producers have keys, and Weir has `auto:`. Kafka has tiered storage, and its consumers fetch from the replica in their zone. */
 export function listComparisons(inputs: Inputs, types?: readonly MachineType[]): readonly Comparison[] {
-  const compare = (title: string, isRackAware: boolean): Comparison => ({
+  const compare = (title: string, clients: Clients): Comparison => ({
     title,
-    weir: (rate) => chooseMachines((each) => getAutoUsage(rate, each, isRackAware ? "rack-aware" : "anywhere"), inputs, types).totalDollars,
-    kafka: (rate) => chooseMachines((each) => getKafkaUsage(true, rate, each, isRackAware), inputs, types).totalDollars,
+    weir: (rate) => chooseMachines((each) => getAutoUsage(rate, each, clients), inputs, types).totalDollars,
+    kafka: (rate) => chooseMachines((each) => getKafkaUsage({ isTiered: true }, rate, each), inputs, types).totalDollars,
   });
-  return [compare("rack-aware clients, without keys", true), compare("default clients, or with keys", false)];
+  return [compare("With relays", "relayed"), compare("Without relays", "anywhere")];
 }
 
 /** Evenly spaced on the logarithmic axis. */
@@ -66,7 +67,7 @@ function drawPanel({ title, weir, kafka }: Comparison, index: number): string[] 
   };
   const drawGrid = (path: string): string => `<path d="${path}" stroke="${COLORS.grid}"/>`;
   return [
-    drawText(left + PANEL.width / 2, PANEL.top - 12, `With ${title}`, "middle"),
+    drawText(left + PANEL.width / 2, PANEL.top - 12, title, "middle"),
     ...listPowers(LOADS).flatMap((rate) => [
       drawGrid(`M${toX(rate).toFixed(1)} ${PANEL.top}v${PANEL.height}`),
       drawText(toX(rate), bottom + 16, rate.toLocaleString("en-US"), "middle"),

@@ -4,14 +4,34 @@ import { LEAST_SAVING } from "../../src/cluster/sides/replica-choice.ts";
 import { ZONE_BUCKET_TIMING } from "../../src/config/zones/zone-buckets.ts";
 import { EXPRESS_PRICES, S3_PRICES } from "../../src/objectstore/store-usage.ts";
 import { priceReplica, type ZoneBucketPriceFields } from "../../src/protocol/cost-report.ts";
+import {
+  type BucketUsage,
+  type Clients,
+  countObjects,
+  getClientTraffic,
+  getLaneTraffic,
+  getParcelUsage,
+  getRelayShares,
+  getReplicaTraffic,
+  getSentShare,
+  isStreamCompressed,
+  type Load,
+  type Timing,
+  ZONES,
+} from "./zone-traffic.ts";
 
 /** Prices are in dollars. A GB is 10^9 bytes. The machines are m6i.xlarge and m6in.xlarge of "Size the network" in docs/scaling.md. */
 export const INPUTS = {
   "retention-hours": { value: 168, about: "how long records are kept" },
-  "fan-out": { value: 1, about: "how often each record is read" },
+  "fan-out": { value: 1, about: "the groups that read each record" },
+  "batch-kb": { value: 1, about: "the size of a batch before compression" },
+  "batch-ratio": { value: 1.25, about: "how many times one batch shrinks alone; take about 4 for JSON in batches of 16 kB" },
+  "stream-ratio": { value: 4, about: "how many times batches shrink as one stream" },
+  "stored-ratio": { value: 3, about: "how many times batches shrink in the blocks that Weir uploads" },
+  "producers-compress": { value: 0, about: "1 if producers compress their batches, which then shrink no further" },
   "machine-price": { value: 0.192, about: "of an ordinary machine, for an hour" },
   "machine-cores": { value: 4, about: "of a machine of either type" },
-  "brokers-per-machine": { value: 1, about: "Weir's brokers on each machine, whose WAL files share a volume" },
+  "brokers-per-machine": { value: 2, about: "Weir's brokers on each machine, whose WAL files share a volume" },
   "machine-network": { value: 195, about: "MB/s that an ordinary machine can send without a burst" },
   "optimized-price": { value: 0.27846, about: "of a network-optimized machine, for an hour" },
   "optimized-network": { value: 781, about: "MB/s that a network-optimized machine can send without a burst" },
@@ -26,6 +46,8 @@ export const INPUTS = {
   "express-upload-price": { value: EXPRESS_PRICES.writtenGb, about: "of a GB that is written to a zone bucket" },
   "express-retrieval-price": { value: EXPRESS_PRICES.readGb, about: "of a GB that is read from a zone bucket" },
   "express-traffic-price": { value: EXPRESS_PRICES.crossedGb, about: "of a GB between a zone bucket and another zone; 0 is not verified" },
+  "express-wal-ms": { value: ZONE_BUCKET_TIMING.intervalMs, about: "the interval of a WAL in a zone bucket" },
+  "express-parcel-ms": { value: 25, about: "the interval of parcels in a zone bucket" },
   "tiered-local-hours": { value: 6, about: "how long Kafka with tiered storage keeps records on its volumes" },
 } as const;
 
@@ -35,9 +57,6 @@ export const DEFAULT_INPUTS = Object.fromEntries(Object.entries(INPUTS).map(([na
 
 const HOURS_A_MONTH = 730;
 const SECONDS_A_MONTH = HOURS_A_MONTH * 3600;
-const ZONES = 3;
-/** Clients are spread evenly over the zones, and so are the leaders. */
-const CROSSING_SHARE = (ZONES - 1) / ZONES;
 /** The use at which `weir_cluster_brokers_wanted` aims. The model applies it to every resource but the size of volumes. */
 const TARGET_USE = 0.6;
 const INCLUDED_VOLUME_MB_PER_SECOND = 125;
@@ -51,11 +70,10 @@ const REPLACED_HOURS = 24;
 /** A broker of a cluster uploads at 16 MiB, at most once a second. The object and its entry in the metadata log are a PUT each. */
 const EARLY_UPLOAD = { mb: (16 * 2 ** 20) / 1e6, mostPerSecond: 1, puts: 2 };
 
-/** The default of `zone.parcel.ms`, and the size at which a parcel is closed earlier. */
-const PARCELS_PER_SECOND = 10;
-const PARCEL_MB = (8 * 2 ** 20) / 1e6;
-/** Of clients that stay in their zone: what they send to coordinators, and relayed requests without their records. */
-const STRAY_SHARE = 0.005;
+/** Parcels in the cluster's bucket: the default of `zone.parcel.ms`, and the size at which one is closed earlier. */
+const SLOW_PARCELS: Timing = { intervalMs: 100, sendBytes: 8 * 2 ** 20 };
+/** A broker begins to send parcels if they save this share of the lane's fee. It stops when they cost more than the lane. */
+const LEAST_PARCEL_SAVING = 1 / 5;
 
 /** docs/cost.md: a broker with 1,000 partitions at 1 MB/s. Time drives these requests, so a broker with less load is taken to make as many. */
 export const QUIET_BROKER = { writesPerGb: 232, readsPerGb: 6373, gbPerSecond: 0.001, sentPerUploadedByte: 2 };
@@ -63,6 +81,12 @@ export const QUIET_BROKER = { writesPerGb: 232, readsPerGb: 6373, gbPerSecond: 0
 export const FETCH_CPU_SECONDS_PER_GB = { weir: 6.4, kafka: 0.28 };
 /** "Measured inputs" in ../README.md: three replicas, with batches of 1 MB. */
 export const KAFKA_CPU_SECONDS_PER_GB = 8.7;
+/** "Measured inputs" in ../README.md: the part of Weir's times that its event loop has. */
+export const LOOP_SECONDS_PER_GB = { produced: 2.4, fetched: 2.1 };
+/** "Measured inputs" in ../README.md: what a batch costs beside its bytes. Kafka gets the same times. */
+export const BATCH_MICROSECONDS = { produced: 38, producedOnLoop: 30, fetched: 14 };
+/** To compress and decompress. Weir's event loops do that for streams, and Kafka's leaders for a topic with `compression.type`. */
+const ZSTD_SECONDS_PER_GB = 5;
 const KAFKA_REPLICAS = 3;
 const KAFKA_VOLUME_FILL = 0.8;
 
@@ -90,21 +114,6 @@ export const EXPRESS_MIRROR: WalKind = {
   remoteSide: "express",
 };
 
-/**
- * `anywhere`: they talk to the owners in all zones. `relayed`: `zone.relay=all`, and each names its zone. `rack-aware`: producers without
- * keys, and groups that the server assigns, use the partitions of their own zone.
- */
-export type Clients = "anywhere" | "relayed" | "rack-aware";
-
-export interface ZoneBucketUsage {
-  readonly putsPerSecond: number;
-  readonly getsPerSecond: number;
-  readonly writtenMbPerSecond: number;
-  readonly readMbPerSecond: number;
-  /** All reads, and the writes of WALs. */
-  readonly crossingMbPerSecond: number;
-}
-
 /** What a cluster uses. */
 export interface Usage {
   readonly machines: number;
@@ -115,8 +124,8 @@ export interface Usage {
   readonly putsPerSecond: number;
   readonly getsPerSecond: number;
   readonly crossingMbPerSecond: number;
-  /** Only with `express:`. */
-  readonly zoneBuckets?: ZoneBucketUsage;
+  /** Only with `express:` and `auto:`. */
+  readonly zoneBuckets?: BucketUsage;
 }
 
 export type Dollars = Readonly<Record<"machines" | "volumes" | "bucket" | "requests" | "traffic", number>>;
@@ -129,110 +138,208 @@ function countMachines(...needs: readonly number[]): number {
   return Math.max(ZONES, Math.ceil(Math.max(...needs) / TARGET_USE - 1e-9));
 }
 
-/** For each produced byte, with `zone.relay=all`. An owner puts a record into one parcel for the readers of all other zones. */
-function getRelayShares(fanOut: number): { readonly relayed: number; readonly inParcels: number } {
-  return { relayed: CROSSING_SHARE * (1 + fanOut), inParcels: CROSSING_SHARE + 1 - (1 / ZONES) ** fanOut };
+/** `mbPerSecond` is the rate before any compression, here and in all functions below. */
+function getLoad(mbPerSecond: number, inputs: Inputs): Load {
+  const isCompressed = inputs["producers-compress"] > 0;
+  return {
+    mbPerSecond: isCompressed ? mbPerSecond / inputs["batch-ratio"] : mbPerSecond,
+    batchesPerSecond: (mbPerSecond * 1000) / inputs["batch-kb"],
+    groups: inputs["fan-out"],
+    streamRatio: isCompressed ? 1 : inputs["stream-ratio"],
+  };
 }
 
-/** Objects a second that busy brokers write to zone buckets. */
-function countFastObjects(brokers: number, mbPerSecond: number): number {
-  return Math.max((brokers * 1000) / ZONE_BUCKET_TIMING.intervalMs, (mbPerSecond * 1e6) / ZONE_BUCKET_TIMING.sendBytes);
+const getStoredRatio = (inputs: Inputs): number => (inputs["producers-compress"] > 0 ? 1 : inputs["stored-ratio"]);
+const getFastTiming = (intervalMs: number): Timing => ({ intervalMs, sendBytes: ZONE_BUCKET_TIMING.sendBytes });
+
+const NO_REQUESTS: BucketUsage = { putsPerSecond: 0, getsPerSecond: 0, writtenMbPerSecond: 0, readMbPerSecond: 0, crossingMbPerSecond: 0 };
+
+/** A Weir cluster whose brokers have made their choices. */
+interface SetUp {
+  readonly wal: WalKind;
+  readonly clients: Clients;
+  /** Parcels go through the zone buckets if there are any. */
+  readonly hasZoneBuckets: boolean;
+  readonly sendsParcels: boolean;
 }
 
 /**
- * Each broker makes its own requests and has its own WAL. A machine and the speed of its volume are paid once. With `express:`, parcels go through the zone buckets too.
+ * The event loops need so much time for compressed bytes that a broker stays below its limit of 80 MB/s for compression. A relay spends
+ * as much on a batch as its owner does, and as much on a byte as a read does.
  */
-export function getWeirUsage(wal: WalKind, mbPerSecond: number, inputs: Inputs, clients: Clients = "anywhere"): Usage {
-  const [isRelayed, isExpress] = [clients === "relayed", wal.remoteSide === "express"];
-  const fanOut = inputs["fan-out"];
-  const { relayed, inParcels } = isRelayed ? getRelayShares(fanOut) : { relayed: 0, inParcels: 0 };
-  const gbPerSecond = mbPerSecond / 1000;
-  const peerCopies = wal.remoteSide === "peer" ? 1 : 0;
-  const sentPerByte = fanOut + inParcels + QUIET_BROKER.sentPerUploadedByte + (wal.remoteSide === "none" ? 0 : 1);
-  const machines = countMachines(
-    (mbPerSecond * (1 + fanOut / 2 + relayed)) / (BROKER_CAPACITY_MB_PER_SECOND * inputs["brokers-per-machine"]),
-    (gbPerSecond * (wal.cpuSecondsPerGb + fanOut * FETCH_CPU_SECONDS_PER_GB.weir)) / inputs["machine-cores"],
-    (mbPerSecond * sentPerByte) / inputs["machine-network"],
+function countWeirMachines({ wal, clients, sendsParcels }: SetUp, mbPerSecond: number, inputs: Inputs): number {
+  const load = getLoad(mbPerSecond, inputs);
+  const { groups } = load;
+  const { served, entering, inParcels } = getRelayShares(load, clients);
+  const [inLanes, toPeers] = [sendsParcels ? 0 : entering, wal.remoteSide === "peer" ? 1 : 0];
+  const deviceSecondsPerGb = WAL_KINDS["device alone"].cpuSecondsPerGb;
+  const zstdSecondsPerGb = isStreamCompressed(load) ? (inLanes + toPeers) * ZSTD_SECONDS_PER_GB : 0;
+  const betweenZones = wal.cpuSecondsPerGb - deviceSecondsPerGb + zstdSecondsPerGb + served * LOOP_SECONDS_PER_GB.fetched;
+  const countBusy = (producedPerGb: number, fetchedPerGb: number, batchMicroseconds: number): number => {
+    // A broker decompresses a producer's batch to validate it, so that time follows the uncompressed bytes.
+    const ofBytes = (mbPerSecond * producedPerGb + load.mbPerSecond * (groups * fetchedPerGb + betweenZones)) / 1000;
+    const ofBatches = (load.batchesPerSecond * (batchMicroseconds + groups * BATCH_MICROSECONDS.fetched)) / 1e6;
+    return ofBytes + ofBatches * (1 + served / (1 + groups));
+  };
+  const toRemoteSide = { none: 0, peer: getSentShare(load), bucket: 1, express: 1 }[wal.remoteSide];
+  const toRelays = sendsParcels ? inParcels : inLanes * getSentShare(load);
+  const sentPerByte = groups + toRelays + toRemoteSide + QUIET_BROKER.sentPerUploadedByte / getStoredRatio(inputs);
+  return countMachines(
+    (load.mbPerSecond * (1 + groups / 2 + served)) / (BROKER_CAPACITY_MB_PER_SECOND * inputs["brokers-per-machine"]),
+    countBusy(LOOP_SECONDS_PER_GB.produced, LOOP_SECONDS_PER_GB.fetched, BATCH_MICROSECONDS.producedOnLoop) / inputs["brokers-per-machine"],
+    countBusy(deviceSecondsPerGb, FETCH_CPU_SECONDS_PER_GB.weir, BATCH_MICROSECONDS.produced) / inputs["machine-cores"],
+    (load.mbPerSecond * sentPerByte) / inputs["machine-network"],
   );
+}
+
+function getParcels({ clients, hasZoneBuckets }: SetUp, load: Load, brokers: number, inputs: Inputs): BucketUsage {
+  const timing = hasZoneBuckets ? getFastTiming(inputs["express-parcel-ms"]) : SLOW_PARCELS;
+  return getParcelUsage(load, getRelayShares(load, clients), brokers, timing);
+}
+
+/** Each broker makes its own requests and has its own WAL. A machine and the speed of its volume are paid once. */
+function getSetUpUsage(setUp: SetUp, mbPerSecond: number, inputs: Inputs): Usage {
+  const { wal, clients, hasZoneBuckets, sendsParcels } = setUp;
+  const load = getLoad(mbPerSecond, inputs);
+  const machines = countWeirMachines(setUp, mbPerSecond, inputs);
   const brokers = machines * inputs["brokers-per-machine"];
-  const uploadPuts = EARLY_UPLOAD.puts * Math.min(EARLY_UPLOAD.mostPerSecond, mbPerSecond / brokers / EARLY_UPLOAD.mb);
+  const uploadPuts = EARLY_UPLOAD.puts * Math.min(EARLY_UPLOAD.mostPerSecond, load.mbPerSecond / brokers / EARLY_UPLOAD.mb);
   const leastPuts =
     Math.max(QUIET_BROKER.writesPerGb * QUIET_BROKER.gbPerSecond, uploadPuts) + (wal.remoteSide === "bucket" ? WAL_PUTS_PER_SECOND : 0);
   const leastGets = QUIET_BROKER.readsPerGb * QUIET_BROKER.gbPerSecond;
-  const parcels = isRelayed && !isExpress ? Math.max(brokers * PARCELS_PER_SECOND, (mbPerSecond * inParcels) / PARCEL_MB) : 0;
-  // A broker relays for one owner in each other zone, and has one relay there. Each of them reads its section.
-  const getsPerParcel = (ZONES - 1) * (fanOut > 0 ? 2 : 1);
-  const fastParcels = isRelayed ? countFastObjects(brokers, mbPerSecond * inParcels) : 0;
+  const parcels = sendsParcels ? getParcels(setUp, load, brokers, inputs) : NO_REQUESTS;
+  const [fast, slow] = hasZoneBuckets ? [parcels, NO_REQUESTS] : [NO_REQUESTS, parcels];
+  const [isOnPeers, isExpress] = [wal.remoteSide === "peer", wal.remoteSide === "express"];
+  const expressMbPerSecond = isExpress ? load.mbPerSecond : 0;
   const zoneBuckets = {
-    putsPerSecond: countFastObjects(brokers, mbPerSecond) + fastParcels,
-    getsPerSecond: fastParcels * getsPerParcel,
-    writtenMbPerSecond: mbPerSecond * (1 + inParcels),
-    readMbPerSecond: mbPerSecond * relayed,
-    crossingMbPerSecond: mbPerSecond * (1 + relayed),
+    ...fast,
+    putsPerSecond: fast.putsPerSecond + (isExpress ? countObjects(brokers, load.mbPerSecond, getFastTiming(inputs["express-wal-ms"])) : 0),
+    writtenMbPerSecond: fast.writtenMbPerSecond + expressMbPerSecond,
+    crossingMbPerSecond: fast.crossingMbPerSecond + expressMbPerSecond,
   };
+  const { producers, consumers } = getClientTraffic(load, clients);
+  const lanes = getLaneTraffic(load, getRelayShares(load, clients), !sendsParcels);
   return {
     machines,
     volumeGb: brokers * wal.deviceGib * GB_PER_GIB,
-    volumeMbPerSecond: wal.deviceGib === 0 ? 0 : mbPerSecond * (1 + peerCopies),
-    bucketGb: gbIn(inputs["retention-hours"] + REPLACED_HOURS, mbPerSecond),
-    putsPerSecond: Math.max(brokers * leastPuts, gbPerSecond * wal.putsPerGb) + parcels,
-    getsPerSecond: Math.max(brokers * leastGets, gbPerSecond * wal.getsPerGb) + parcels * getsPerParcel,
-    crossingMbPerSecond: mbPerSecond * ((clients === "anywhere" ? CROSSING_SHARE : STRAY_SHARE) * (1 + fanOut) + peerCopies),
-    ...(isExpress && { zoneBuckets }),
+    volumeMbPerSecond: wal.deviceGib === 0 ? 0 : load.mbPerSecond * (isOnPeers ? 2 : 1),
+    bucketGb: gbIn(inputs["retention-hours"] + REPLACED_HOURS, load.mbPerSecond / getStoredRatio(inputs)),
+    putsPerSecond: Math.max(brokers * leastPuts, (load.mbPerSecond / 1000) * wal.putsPerGb) + slow.putsPerSecond,
+    getsPerSecond: Math.max(brokers * leastGets, (load.mbPerSecond / 1000) * wal.getsPerGb) + slow.getsPerSecond,
+    crossingMbPerSecond: producers + consumers + lanes + (isOnPeers ? getReplicaTraffic(load, brokers) : 0),
+    ...(hasZoneBuckets && { zoneBuckets }),
   };
 }
 
-/**
- * `auto:` with zone buckets. A broker leaves a place only if the other one saves 5 % of the replica's cost, so near the break-even it may
- * be in either. The model then takes the dearer one.
- */
+/** One of two things that brokers choose between, and whether brokers that have it would keep it. */
+type Option = readonly [usage: Usage, isKept: boolean];
+
+/** Near a break-even, brokers keep whichever option they have. The model then takes the dearer one. */
+function settle([first, keepsFirst]: Option, [second, keepsSecond]: Option, inputs: Inputs): Usage {
+  if (keepsFirst !== keepsSecond) return keepsFirst ? first : second;
+  return sumDollars(getDollars(first, inputs)) > sumDollars(getDollars(second, inputs)) ? first : second;
+}
+
+const NO_USAGE: Usage = {
+  machines: 0,
+  volumeGb: 0,
+  volumeMbPerSecond: 0,
+  bucketGb: 0,
+  putsPerSecond: 0,
+  getsPerSecond: 0,
+  crossingMbPerSecond: 0,
+};
+
+/** Relays send their records over the lanes or in parcels, as a broker would choose. */
+function chooseWay(given: Omit<SetUp, "sendsParcels">, mbPerSecond: number, inputs: Inputs): Usage {
+  const overLanes = getSetUpUsage({ ...given, sendsParcels: false }, mbPerSecond, inputs);
+  if (given.clients !== "relayed") return overLanes;
+  const setUp = { ...given, sendsParcels: true };
+  const inParcels = getSetUpUsage(setUp, mbPerSecond, inputs);
+  const load = getLoad(mbPerSecond, inputs);
+  const price = (part: Partial<Usage>): number => sumDollars(getDollars({ ...NO_USAGE, ...part }, inputs));
+  const priceParcels = ({ machines }: Usage): number => {
+    const parcels = getParcels(setUp, load, machines * inputs["brokers-per-machine"], inputs);
+    const { putsPerSecond, getsPerSecond } = parcels;
+    return price(given.hasZoneBuckets ? { zoneBuckets: parcels } : { putsPerSecond, getsPerSecond });
+  };
+  const ofLanes = price({ crossingMbPerSecond: getLaneTraffic(load, getRelayShares(load, given.clients), true) });
+  const keepsLanes = priceParcels(overLanes) >= (1 - LEAST_PARCEL_SAVING) * ofLanes;
+  return settle([overLanes, keepsLanes], [inParcels, priceParcels(inParcels) <= ofLanes], inputs);
+}
+
+/** A fixed kind of WAL. Only `express:` has zone buckets. */
+export function getWeirUsage(wal: WalKind, mbPerSecond: number, inputs: Inputs, clients: Clients = "anywhere"): Usage {
+  return chooseWay({ wal, clients, hasZoneBuckets: wal.remoteSide === "express" }, mbPerSecond, inputs);
+}
+
+/** `auto:` with zone buckets. A broker leaves a place only if the other one saves 5 % of the replica's cost. */
 export function getAutoUsage(mbPerSecond: number, inputs: Inputs, clients: Clients = "anywhere"): Usage {
-  const onPeers = getWeirUsage(WAL_KINDS["mirror with `peer:`"], mbPerSecond, inputs, clients);
+  const load = getLoad(mbPerSecond, inputs);
+  const onPeers = chooseWay({ wal: WAL_KINDS["mirror with `peer:`"], clients, hasZoneBuckets: true }, mbPerSecond, inputs);
   const inBuckets = getWeirUsage(EXPRESS_MIRROR, mbPerSecond, inputs, clients);
   const priceSecond = ({ machines }: Usage) => {
-    const load = { puts: countFastObjects(machines * inputs["brokers-per-machine"], mbPerSecond), bytes: mbPerSecond * 1e6 };
-    return priceReplica({ ...load, prices: getZoneBucketPrices(inputs) }, inputs["traffic-price"]);
+    const brokers = machines * inputs["brokers-per-machine"];
+    const puts = countObjects(brokers, load.mbPerSecond, getFastTiming(inputs["express-wal-ms"]));
+    const sentShare = getReplicaTraffic(load, brokers) / load.mbPerSecond;
+    return priceReplica({ puts, bytes: load.mbPerSecond * 1e6, prices: getZoneBucketPrices(inputs) }, inputs["traffic-price"] * sentShare);
   };
   const [fromPeers, fromBuckets] = [priceSecond(onPeers), priceSecond(inBuckets)];
   const staysOnPeers = fromPeers.express >= (1 - LEAST_SAVING) * fromPeers.peer;
   const staysInBuckets = fromBuckets.peer >= (1 - LEAST_SAVING) * fromBuckets.express;
-  if (staysOnPeers !== staysInBuckets) return staysOnPeers ? onPeers : inBuckets;
-  const [ofPeers, ofBuckets] = [onPeers, inBuckets].map((usage) => sumDollars(getDollars(usage, inputs)));
-  return ofPeers! > ofBuckets! ? onPeers : inBuckets;
+  return settle([onPeers, staysOnPeers], [inBuckets, staysInBuckets], inputs);
+}
+
+export type Crossing = Readonly<Record<"producers" | "brokers" | "consumers" | "total", number>>;
+
+/** The bytes that cross zones for each byte that producers send to three brokers with `auto:`. Compare it with a measurement. */
+export function getCrossingPerByte(clients: Clients, groups: number, inputs: Inputs, mbPerSecond = 1): Crossing {
+  const small = { ...inputs, "fan-out": groups, "brokers-per-machine": 1 };
+  const load = getLoad(mbPerSecond, small);
+  const ofClients = getClientTraffic(load, clients);
+  const [producers, consumers] = [ofClients.producers / load.mbPerSecond, ofClients.consumers / load.mbPerSecond];
+  const total = getAutoUsage(mbPerSecond, small, clients).crossingMbPerSecond / load.mbPerSecond;
+  return { producers, brokers: total - producers - consumers, consumers, total };
+}
+
+export interface KafkaSetUp {
+  readonly isTiered?: boolean;
+  readonly hasRackAwareProducers?: boolean;
+  /** `compression.type` is set on the topic, so the leader compresses each batch alone. */
+  readonly compressesTopic?: boolean;
 }
 
 /** Consumers fetch from the replica in their own zone. Tiered storage uploads large segments, so its requests are left out. */
-export function getKafkaUsage(isTiered: boolean, mbPerSecond: number, inputs: Inputs, hasRackAwareProducers = false): Usage {
-  const fanOut = inputs["fan-out"];
+export function getKafkaUsage(setUp: KafkaSetUp, mbPerSecond: number, inputs: Inputs): Usage {
+  const { isTiered = false, hasRackAwareProducers = false } = setUp;
+  const load = getLoad(mbPerSecond, inputs);
+  const compresses = setUp.compressesTopic === true && inputs["producers-compress"] === 0;
+  const storedMbPerSecond = compresses ? mbPerSecond / inputs["batch-ratio"] : load.mbPerSecond;
   const hours = inputs["retention-hours"];
   const localHours = isTiered ? Math.min(hours, inputs["tiered-local-hours"]) : hours;
   const followers = KAFKA_REPLICAS - 1;
+  const ofBytes = (storedMbPerSecond / 1000) * (KAFKA_CPU_SECONDS_PER_GB + load.groups * FETCH_CPU_SECONDS_PER_GB.kafka);
+  const ofBatches = (load.batchesPerSecond * (BATCH_MICROSECONDS.produced + (load.groups + followers) * BATCH_MICROSECONDS.fetched)) / 1e6;
+  const ofCompression = compresses ? (mbPerSecond / 1000) * ZSTD_SECONDS_PER_GB : 0;
+  const { producers } = getClientTraffic(load, hasRackAwareProducers ? "rack-aware" : "anywhere");
   return {
     machines: countMachines(
-      ((mbPerSecond / 1000) * (KAFKA_CPU_SECONDS_PER_GB + fanOut * FETCH_CPU_SECONDS_PER_GB.kafka)) / inputs["machine-cores"],
-      (mbPerSecond * (fanOut + followers + (isTiered ? 1 : 0))) / inputs["machine-network"],
+      (ofBytes + ofBatches + ofCompression) / inputs["machine-cores"],
+      (storedMbPerSecond * (load.groups + followers + (isTiered ? 1 : 0))) / inputs["machine-network"],
     ),
-    volumeGb: (KAFKA_REPLICAS * gbIn(localHours, mbPerSecond)) / KAFKA_VOLUME_FILL,
-    volumeMbPerSecond: KAFKA_REPLICAS * mbPerSecond,
-    bucketGb: isTiered ? gbIn(hours, mbPerSecond) : 0,
+    volumeGb: (KAFKA_REPLICAS * gbIn(localHours, storedMbPerSecond)) / KAFKA_VOLUME_FILL,
+    volumeMbPerSecond: KAFKA_REPLICAS * storedMbPerSecond,
+    bucketGb: isTiered ? gbIn(hours, storedMbPerSecond) : 0,
     putsPerSecond: 0,
     getsPerSecond: 0,
-    crossingMbPerSecond: mbPerSecond * ((hasRackAwareProducers ? STRAY_SHARE : CROSSING_SHARE) + followers),
+    crossingMbPerSecond: producers + followers * storedMbPerSecond,
   };
 }
-
-const NO_ZONE_BUCKETS: ZoneBucketUsage = {
-  putsPerSecond: 0,
-  getsPerSecond: 0,
-  writtenMbPerSecond: 0,
-  readMbPerSecond: 0,
-  crossingMbPerSecond: 0,
-};
 
 /** For a month. The requests include what zone buckets bill for their bytes. */
 export function getDollars(usage: Usage, inputs: Inputs): Dollars {
   const extraSpeed = Math.max(0, usage.volumeMbPerSecond / TARGET_USE - usage.machines * INCLUDED_VOLUME_MB_PER_SECOND);
-  const fast = usage.zoneBuckets ?? NO_ZONE_BUCKETS;
+  const fast = usage.zoneBuckets ?? NO_REQUESTS;
   const monthly = (mbPerSecond: number, price: keyof Inputs): number => gbIn(HOURS_A_MONTH, mbPerSecond) * inputs[price];
   const ofRequests = (perSecond: number, price: keyof Inputs): number => (SECONDS_A_MONTH / 1000) * perSecond * inputs[price];
   return {
@@ -281,7 +388,8 @@ function getZoneBucketPrices(inputs: Inputs): ZoneBucketPriceFields {
   };
 }
 
-/** The MB/s on a broker from which `express:` costs less than `peer:`. Infinity: from none. */
+/** The MB/s that a broker receives from which `express:` costs less than `peer:`. Infinity: from none. */
 export function getExpressBreakEven(inputs: Inputs): number {
-  return findExpressBreakEven(getZoneBucketPrices(inputs), inputs["traffic-price"], ZONE_BUCKET_TIMING.intervalMs) / 1e6;
+  const peerPrice = inputs["traffic-price"] * getSentShare(getLoad(1, inputs));
+  return findExpressBreakEven(getZoneBucketPrices(inputs), peerPrice, inputs["express-wal-ms"]) / 1e6;
 }

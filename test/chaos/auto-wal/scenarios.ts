@@ -100,7 +100,8 @@ async function readCounted({ hosts }: OverloadStage) {
 
 async function model({ rates, seconds, zonePrice, say }: Options): Promise<readonly string[]> {
   const findings: string[] = [];
-  const inputs = { ...DEFAULT_INPUTS, "fan-out": 0, "traffic-price": zonePrice };
+  const randomRecords = { "batch-kb": 4, "stream-ratio": 1, "stored-ratio": 1 };
+  const inputs = { ...DEFAULT_INPUTS, ...randomRecords, "brokers-per-machine": 1, "fan-out": 0, "traffic-price": zonePrice };
   for (const rate of rates) {
     await using stage = await open("auto", { "wal.auto.window.ms": "5000", "zone.price": `${zonePrice}` }, true);
     await stage.tell("run", "steady", 6, rate * 1e6, 4_000);
