@@ -107,7 +107,7 @@ const counts = ({ windowMs, leastOperations, faults, relayedBytes = {}, tallies 
   (kind.reached === undefined || kind.reached in tallies) &&
   leastOperations >= (kind.minOperationsPerSecond * windowMs) / 1000 &&
   faults >= windowMs / 60_000 &&
-  (kind.ways ?? []).every((way) => (relayedBytes[way] ?? 0) > 0);
+  (kind.ways ?? []).every((ways) => ways.some((way) => (relayedBytes[way] ?? 0) > 0));
 
 const sumOf = (lines: readonly SoakLine[], pick: (line: SoakLine) => number): number => lines.reduce((sum, line) => sum + pick(line), 0);
 const hoursOf = (lines: readonly SoakLine[]): number => sumOf(lines, ({ windowMs }) => windowMs) / HOUR_MS;

@@ -15,6 +15,7 @@ mod records;
 mod ring;
 pub mod span_copy;
 pub mod zstd_blocks;
+pub mod zstd_stream;
 
 /// A bug must not leave a job without its completion, so a panic on any thread ends the process.
 #[cfg(not(test))]

@@ -4,6 +4,8 @@ import { LEAST_SAVING } from "../../src/cluster/sides/replica-choice.ts";
 import { ZONE_BUCKET_TIMING } from "../../src/config/zones/zone-buckets.ts";
 import { EXPRESS_PRICES, S3_PRICES } from "../../src/objectstore/store-usage.ts";
 import { priceReplica, type ZoneBucketPriceFields } from "../../src/protocol/cost-report.ts";
+import { ZONE_TIMING } from "../../src/zones/parcels/parcel-timing.ts";
+import { LEAST_PARCEL_SAVING } from "../../src/zones/way-choice.ts";
 import {
   type BucketUsage,
   type Clients,
@@ -47,7 +49,7 @@ export const INPUTS = {
   "express-retrieval-price": { value: EXPRESS_PRICES.readGb, about: "of a GB that is read from a zone bucket" },
   "express-traffic-price": { value: EXPRESS_PRICES.crossedGb, about: "of a GB between a zone bucket and another zone; 0 is not verified" },
   "express-wal-ms": { value: ZONE_BUCKET_TIMING.intervalMs, about: "the interval of a WAL in a zone bucket" },
-  "express-parcel-ms": { value: 25, about: "the interval of parcels in a zone bucket" },
+  "express-parcel-ms": { value: ZONE_TIMING.intervalMs, about: "the interval of parcels in a zone bucket" },
   "tiered-local-hours": { value: 6, about: "how long Kafka with tiered storage keeps records on its volumes" },
 } as const;
 
@@ -72,8 +74,6 @@ const EARLY_UPLOAD = { mb: (16 * 2 ** 20) / 1e6, mostPerSecond: 1, puts: 2 };
 
 /** Parcels in the cluster's bucket: the default of `zone.parcel.ms`, and the size at which one is closed earlier. */
 const SLOW_PARCELS: Timing = { intervalMs: 100, sendBytes: 8 * 2 ** 20 };
-/** A broker begins to send parcels if they save this share of the lane's fee. It stops when they cost more than the lane. */
-const LEAST_PARCEL_SAVING = 1 / 5;
 
 /** docs/cost.md: a broker with 1,000 partitions at 1 MB/s. Time drives these requests, so a broker with less load is taken to make as many. */
 export const QUIET_BROKER = { writesPerGb: 232, readsPerGb: 6373, gbPerSecond: 0.001, sentPerUploadedByte: 2 };

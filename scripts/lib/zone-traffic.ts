@@ -1,12 +1,11 @@
 /** The bytes that a load sends between three zones, and the parcels that can replace them. `monthly-cost.ts` prices both. */
+import { LEAST_STREAM_RATIO } from "../../src/peer/compression/compressed-connection.ts";
 
 export const ZONES = 3;
 /** Clients are spread evenly over the zones, and so are the leaders. */
 const CROSSING_SHARE = (ZONES - 1) / ZONES;
 /** Of clients that stay in their zone: what they send to coordinators. */
 const STRAY_SHARE = 0.005;
-/** A stream that shrinks less is sent uncompressed. */
-const LEAST_STREAM_RATIO = 1.3;
 /** Decision 16. At a higher rate of batches, several of them share a write. */
 const WAL_WRITES_PER_SECOND = 800;
 

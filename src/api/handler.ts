@@ -99,8 +99,9 @@ export interface RequestContext {
   /**
    * Set if another broker, acting as a zone proxy (relay), has forwarded the request. `mayOvertake` is true if this request may arrive
    * ahead of an earlier batch of the same client. The proxy may have rejected that batch, or the batch may have gone to another broker.
+   * `isOnLane` is true if the records cross zones over the network, and not through the bucket.
    */
-  readonly relayed?: { readonly mayOvertake: boolean };
+  readonly relayed?: { readonly mayOvertake: boolean; readonly isOnLane?: boolean };
   /**
    * A signal that ends the request's wait for records. For a Fetch, it fires when a FindCoordinator request is queued behind the Fetch, or
    * when the connection closes. A ShareFetch is split into parts that run concurrently, and one part's signal fires when another part has a

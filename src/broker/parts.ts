@@ -12,6 +12,7 @@ import type { ClientState } from "../flow/client-state.ts";
 import type { GuardedStore } from "../objectstore/guarded-store.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
 import type { Decompress } from "../partition/batch/batch-validation.ts";
+import type { ZoneStreams } from "../peer/compression/zone-streams.ts";
 import type { PeerNetwork } from "../peer/peer-network.ts";
 import type { KafkaServer } from "../server/kafka-server.ts";
 import type { HangWatch } from "../storage/wal/hang-watch.ts";
@@ -54,6 +55,7 @@ export interface StoreParts {
 export interface RegisteredParts extends FirstParts, StoreParts {
   readonly metadata: BrokerMetadata;
   readonly peers: PeerNetwork;
+  readonly zoneStreams: ZoneStreams;
   readonly predecessor: Predecessor;
 }
 

@@ -150,6 +150,7 @@ export function makeSystemWorld(
     secrets: { environment: readProcessEnvironment(), files: SYSTEM_FILES },
     crc32c: addon.crc32c,
     blockCodecs: addon,
+    streamCodec: addon,
     allocateRing: (capacityBytes) => addon.mapRing(capacityBytes),
     populateRing: addon.populateRing,
     openObjectStore: () => openObjectStore(config.objectStore, { ...storeParts, onStoreTime: clock.noteStoreTime }),

@@ -16,6 +16,7 @@ export function wireRelay(parts: ServingParts, cluster: Cluster): Relay | undefi
     config,
     metadata,
     peers,
+    streams: parts.zoneStreams.relay,
     store: parts.clusterStore,
     brokerEpoch: metadata.brokerEpoch,
     topicRules: owned.topicRules,

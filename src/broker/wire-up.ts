@@ -34,6 +34,7 @@ import type { Decompress } from "../partition/batch/batch-validation.ts";
 import { BackgroundOpening } from "../partition/opening/background-opening.ts";
 import { RecoveredOpening } from "../partition/opening/recovered-opening.ts";
 import { FetchWaiters } from "../partition/waiters/fetch-waiters.ts";
+import { ZoneStreams } from "../peer/compression/zone-streams.ts";
 import { NoPeers } from "../peer/no-peers.ts";
 import { getPeerHost } from "../peer/open-peers.ts";
 import type { Condition } from "../protocol/causes/conditions.ts";
@@ -318,7 +319,10 @@ async function register(
   traffic.follow(metadata);
   undo.push(() => metadata.close({ signOff: true, isWalEmpty: !wasKnown }));
   const missingWalIds = reportOtherWals(orphaned, cluster.getOrphanedWals(walId), world);
-  const parts: RegisteredParts = { ...found, metadata, peers, predecessor };
+  const zoneStreams = new ZoneStreams({ ...world, config, metadata, peers });
+  world.bandwidth.getWalSentShare = zoneStreams.wal.getSentShare;
+  traffic.walStreams = zoneStreams.wal;
+  const parts: RegisteredParts = { ...found, metadata, peers, zoneStreams, predecessor };
   return { parts, listeners, advertised, missingWalIds };
 }
 

@@ -5,6 +5,7 @@ import type { Crc32c } from "../base/crc32c.ts";
 import type { Gssapi } from "../base/gssapi.ts";
 import type { Jobs } from "../base/jobs.ts";
 import type { Random } from "../base/random.ts";
+import type { StreamCodec } from "../base/stream-codec.ts";
 import type { Transport } from "../base/transport.ts";
 import type { AskWeb, SendHttp } from "../base/web.ts";
 import type { Profiler } from "../base/work/profiler.ts";
@@ -58,6 +59,7 @@ export interface World {
   /** CRC32C of bytes[start, end), continuing from `seed`. */
   readonly crc32c: Crc32c;
   readonly blockCodecs: BlockCodecs;
+  readonly streamCodec: StreamCodec;
   /** For tests: the size above which the internal logs of coordinators are rewritten. It is smaller than the default. */
   readonly rewriteAboveBytes?: number | undefined;
   /**

@@ -114,6 +114,11 @@ export const FORMAT_LEVELS = {
   topicRestores: 17,
   /** Cluster format 17 allows a cluster link into a tenant. An older release would copy the source's topics without the tenant's prefix. */
   tenantLinks: 17,
+  /**
+   * Cluster format 18 lets brokers compress their streams between zones, and choose such a stream instead of parcels. A record then enters
+   * a zone once. An older release could not read those streams. Nothing new is stored.
+   */
+  cheapStreams: 18,
 } as const;
 export type FormatFeature = keyof typeof FORMAT_LEVELS;
 export const NEWEST_FORMAT = Math.max(...Object.values(FORMAT_LEVELS));

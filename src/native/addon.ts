@@ -7,8 +7,9 @@
  * ring buffer is mapped once, and lives as long as the process.
  */
 import type { BlockJobs } from "../base/jobs.ts";
+import type { StreamCodec } from "../base/stream-codec.ts";
 
-export interface Addon extends BlockJobs {
+export interface Addon extends BlockJobs, StreamCodec {
   readonly version: string;
 
   /**

@@ -27,8 +27,8 @@ export interface ZonePairFields {
 }
 
 /**
- * The bytes of record batches at a partition's leader, by where the client is: in the same zone (`local`), in another zone (`crossed`),
- * behind a relay broker (`relayed`), or in an unknown zone.
+ * The bytes of record batches at a partition's leader, by their way: within the zone (`local`), over the network between zones
+ * (`crossed`), to or from a relay through the bucket (`relayed`), or to or from an unknown zone.
  */
 export interface RecordPathFields {
   readonly local: number;
@@ -46,6 +46,8 @@ export interface ParcelCountFields {
   readonly all: number;
 }
 
+export type LaneByteFields = Readonly<Record<"produced" | "fetched", number>>;
+
 export interface TopicZoneFields {
   readonly name: string;
   /** The topic's `weir.zone.relay`. It is null in a row that sums up several topics. */
@@ -59,7 +61,9 @@ export interface TopicZoneFields {
   readonly shareFetched?: RecordPathFields;
   /** The part of `produced` that is in batches with a key. Brokers of earlier releases do not send it. */
   readonly keyedBytes?: number;
-  /** How many relay objects (parcels) the topic would need if no object held records of other topics too. */
+  /** The parts of `produced.crossed` and `fetched.crossed` that went over the lanes of relays. Absent if there are none. */
+  readonly onLanes?: LaneByteFields;
+  /** The topic's part of `ZoneCostFields.parcels`, by its bytes. */
   readonly parcels: ParcelCountFields;
 }
 
@@ -90,6 +94,25 @@ export interface ExpressWalFields {
   readonly bytes: number;
   readonly intervalMs: number;
   readonly prices: ZoneBucketPriceFields;
+  /** The share of `bytes` that a replica on a peer sends, or would send. Brokers of earlier releases omit it, and send all. */
+  readonly sentShare?: number;
+}
+
+/** The bytes that a broker has written to its streams to other zones, before and after compression. */
+export interface StreamCountFields {
+  readonly bytes: number;
+  readonly sentBytes: number;
+}
+
+/** What relaying has really taken at one broker. `bytes` and `sentBytes` are those of its lanes. */
+export interface RelayCostFields extends StreamCountFields {
+  /** Fetched bytes that were not sent again, because their relay had them. */
+  readonly repeatedBytes: number;
+  /** Bytes that took a lane because parcels had failed. */
+  readonly failedBytes: number;
+  readonly parcelDollars: number;
+  /** The share of their bytes that lanes send now, or would send. It is absent if the cluster format allows only parcels. */
+  readonly laneShare?: number;
 }
 
 export interface ZoneCostFields {
@@ -104,6 +127,9 @@ export interface ZoneCostFields {
   readonly parcels: ParcelCountFields;
   /** The estimated usage of an `express:` WAL. It is absent if the broker is of an earlier release, or its cloud has no zone buckets. */
   readonly expressWal?: ExpressWalFields;
+  /** Brokers of earlier releases omit these two. */
+  readonly walStream?: StreamCountFields;
+  readonly relay?: RelayCostFields;
 }
 
 /** The costs of one broker since it started. */
@@ -136,8 +162,8 @@ export function perMonth(dollars: number, { elapsedMs }: Pick<CostReportFields, 
 }
 
 /**
- * Returns what a WAL replica costs in dollars, in a zone bucket (`express`) and on a broker in another zone (`peer`). `zonePrice` is the
- * price of a GB between zones.
+ * Returns what a WAL replica costs in dollars, in a zone bucket (`express`) and on a broker in another zone (`peer`). `zonePrice` is what
+ * a GB of the WAL costs between zones, which is the fee for its compressed bytes.
  */
 export function priceReplica({ puts, bytes, prices }: Omit<ExpressWalFields, "intervalMs">, zonePrice: number) {
   const gigabytes = bytes / GIGABYTE;
@@ -147,6 +173,13 @@ export function priceReplica({ puts, bytes, prices }: Omit<ExpressWalFields, "in
 export function addPaths(left: RecordPathFields, right: RecordPathFields | undefined): RecordPathFields {
   const sum = (path: keyof RecordPathFields): number => left[path] + (right?.[path] ?? 0);
   return { local: sum("local"), crossed: sum("crossed"), relayed: sum("relayed"), unknown: sum("unknown") };
+}
+
+export const getRemoteBytes = ({ crossed, relayed }: RecordPathFields): number => crossed + relayed;
+
+/** Returns the bytes of clients in other zones that this value of `weir.zone.relay` applies to. */
+export function getRelayableBytes(topic: Pick<TopicZoneFields, "produced" | "fetched">, mode: keyof ParcelCountFields): number {
+  return getRemoteBytes(topic.fetched) + (mode === "all" ? getRemoteBytes(topic.produced) : 0);
 }
 
 export const COSTS_CALL = ownCall(10_101, EMPTY, json<CostReportFields>());

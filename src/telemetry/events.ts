@@ -65,6 +65,8 @@ export const EVENTS = {
   "parcels.unreadable": "Another broker's parcel (relay object) is missing, damaged or late. That broker sends the records directly.",
   "relay.read-failed":
     "This broker, as a zone proxy, could not read the segment objects that the leader named. The leader reads them instead.",
+  "relay.way-changed":
+    "This broker now sends relayed records in parcels, or over the network, because that is cheaper at its load. The line has both prices.",
   "relay.gone":
     "A zone proxy to which this leader sent consumers has stopped or is down. Their partitions get a new leader epoch, and keep their leader.",
   "relay.unreached": "This broker has not reached these brokers in other zones for 5 s. It no longer acts as their zone proxy.",
@@ -336,6 +338,8 @@ export const EVENTS = {
   "peer.lost": "The connection to another broker was lost, and the broker cannot be reached again at once. It has probably stopped.",
   "peer.unreachable":
     "Another broker of the cluster cannot be reached at its `peer.listener`. The line gives the reason. The connection is retried.",
+  "peer.stream-damaged":
+    "A compressed stream from a broker in another zone has delivered damaged bytes, and was closed. None of them were used. If it recurs, suspect the memory of one of the two machines.",
   "peer.refused":
     "A connection to `peer.listener` was rejected, because it did not come from a broker of this cluster. A takeover on another machine causes one when it checks whether this broker is alive.",
   "store.unavailable": "The object store does not respond or rejects requests. Requests are retried. Logged once a minute while it lasts.",

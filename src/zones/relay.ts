@@ -6,14 +6,20 @@
 import { PeriodicTasks } from "../base/periodic.ts";
 import { withDeadline } from "../base/waits/deadline.ts";
 import type { Config } from "../config/config.ts";
+import { getZonePrice } from "../config/zones/zone-bucket-prices.ts";
+import { allows } from "../metadata/cluster-format.ts";
+import type { StoreUsage } from "../objectstore/store-usage.ts";
+import type { CompressedStreams } from "../peer/compression/zone-streams.ts";
 import type { PeerNetwork } from "../peer/peer-network.ts";
 import type { Condition } from "../protocol/causes/conditions.ts";
+import type { RelayCostFields } from "../protocol/cost-report.ts";
 import { MemoryBudget } from "../storage/cache/memory-budget.ts";
 import type { Counter } from "../telemetry/telemetry.ts";
 import { InboundRelays } from "./lanes/inbound-relays.ts";
 import { STREAM_BYTE } from "./lanes/lane-messages.ts";
 import { OwnerChannels } from "./lanes/owner-channels.ts";
 import type { OpenLaneHandler } from "./lanes/owner-lane.ts";
+import { ParcelBill } from "./parcels/parcel-bill.ts";
 import { ParcelReader } from "./parcels/parcel-reader.ts";
 import { chooseTimings } from "./parcels/parcel-timing.ts";
 import { ParcelWriter, type ParcelWriterOptions } from "./parcels/parcel-writer.ts";
@@ -23,15 +29,18 @@ import { RelayBuffers } from "./relay-buffers.ts";
 import { RelayRoutes, type RelayRoutesOptions } from "./relay-routes.ts";
 import { RelayedSlices } from "./relayed-slices.ts";
 import { StrandedReaders, type StrandedReadersOptions } from "./stranded-readers.ts";
+import { WayChoice } from "./way-choice.ts";
 
 export interface RelayOptions
-  extends Omit<ParcelWriterOptions, "timings" | "buffers">,
+  extends Omit<ParcelWriterOptions, "timings" | "buffers" | "bill">,
     Pick<ZoneStoresOptions, "openSideStore">,
     Pick<RelayRoutesOptions, "topicRules" | "isDown">,
     Pick<StrandedReadersOptions, "renewLeaderEpochs"> {
   readonly config: Config;
   readonly metadata: RelayRoutesOptions["metadata"] & ReachWatchOptions["metadata"] & ZoneStoresOptions["metadata"];
   readonly peers: PeerNetwork;
+  readonly streams: CompressedStreams;
+  readonly storeUsage: Pick<StoreUsage, "prices">;
   /** Called with the bytes of records that this broker has relayed for one request, so that they count towards its load. */
   readonly countWork: (bytes: number) => void;
   /** If true, buffers are overwritten when they return to the pool, so that the simulator detects their use after that. */
@@ -39,10 +48,10 @@ export interface RelayOptions
 }
 
 /**
- * How relayed records travelled between this zone proxy and the leader: in a temporary object (`parcel`), in a segment object, or directly
- * over the network (`peer`). Only `peer` causes cross-zone traffic.
+ * How relayed records travelled between this relay and the leader. They avoid the fee between zones in a `parcel` or in a `segment` object.
+ * They take the `lane` if that is cheaper, and `peer` is the lane for records that had no other way.
  */
-export type RelayWay = "parcel" | "segment" | "peer";
+export type RelayWay = "parcel" | "segment" | "lane" | "peer";
 
 /** The memory budgets of relaying. Each purpose has its own, because two brokers that relay for each other could otherwise deadlock. */
 export interface RelayBudgets {
@@ -55,10 +64,21 @@ export interface RelayBudgets {
 }
 
 const CHECK_EVERY_MS = 250;
+const COUNTED_WAYS = [
+  "Produce parcel",
+  "Produce lane",
+  "Produce peer",
+  "Fetch parcel",
+  "Fetch segment",
+  "Fetch lane",
+  "Fetch peer",
+  "ShareFetch peer",
+];
 
 export class Relay {
   readonly routes: RelayRoutes;
   readonly channels: OwnerChannels;
+  readonly way: WayChoice;
   readonly writer: ParcelWriter;
   readonly reader: ParcelReader;
   /**
@@ -76,30 +96,42 @@ export class Relay {
   readonly #bytes = new Map<string, Counter>();
   /** The forwarded requests that still await the leader's response. A shutdown waits for them, so that their clients learn the outcome. */
   readonly #forwarded = new Set<Promise<unknown>>();
+  readonly #bill: ParcelBill;
+  readonly #repeated: Counter;
+  readonly #totals = { repeatedBytes: 0, failedBytes: 0 };
   #inbound: InboundRelays | undefined;
   #isDraining = false;
 
   constructor(options: RelayOptions) {
-    const { config, metadata, metrics } = options;
+    const { config, metadata, metrics, streams } = options;
     this.#options = options;
     this.onBug = options.onBug;
     this.routes = new RelayRoutes(options);
-    this.channels = new OwnerChannels(options);
+    this.channels = new OwnerChannels({ ...options, peers: streams });
     const buffers = new RelayBuffers(options.clock, options.poisonReused);
     this.buffers = buffers;
     const zoneStores = new ZoneStores(options);
     this.zoneStores = zoneStores;
-    this.writer = new ParcelWriter({ ...options, buffers, timings: chooseTimings(config, zoneStores.hasOwn) });
+    const bill = new ParcelBill(config, options.storeUsage.prices);
+    this.#bill = bill;
+    this.writer = new ParcelWriter({ ...options, buffers, bill, timings: chooseTimings(config, zoneStores.hasOwn) });
+    const prices = { zonePrice: getZonePrice(config), bill, getSentShare: streams.getSentShare };
+    this.way = new WayChoice({ ...options, ...prices, writer: this.writer, mayChoose: () => this.#mayChoose() });
+    streams.carriesRecords = () => !this.way.usesParcels;
     this.stranded = new StrandedReaders(options);
-    this.reader = new ParcelReader({ ...options, buffers, zoneStores });
+    this.reader = new ParcelReader({ ...options, buffers, bill, zoneStores });
     this.budgets = { outgoing: this.#makeBudget(), shipping: this.#makeBudget() };
     this.fetched = new RelayedSlices(this.#makeBudget(), buffers, options.clock);
     const help =
-      "Bytes of records that this broker has relayed. Those by way of `peer` have crossed zones: those of share groups always do, and the others when the bucket fails.";
-    for (const name of ["Produce parcel", "Produce peer", "Fetch parcel", "Fetch segment", "Fetch peer", "ShareFetch peer"]) {
+      "Bytes of records that this broker has relayed. Those by way of `lane` have crossed zones, because that was cheaper than a parcel. Those by way of `peer` have crossed too: those of share groups always do, and the others when the bucket fails.";
+    for (const name of COUNTED_WAYS) {
       const [api = "", way = ""] = name.split(" ");
       this.#bytes.set(name, metrics.counter("weir_relay_bytes_total", help, { api, way }));
     }
+    this.#repeated = metrics.counter(
+      "weir_relay_repeated_bytes_total",
+      "Bytes of fetched records that this leader did not send to a relay again, because that relay had them from another consumer.",
+    );
     this.#tasks = new PeriodicTasks(options, "relaying");
     const reach = new ReachWatch(options);
     const getPauseMs = (): number | undefined =>
@@ -129,14 +161,25 @@ export class Relay {
       parcels: this.reader,
       buffers: this.buffers,
       incoming: this.#makeBudget(),
+      onRepeated: (bytes) => {
+        this.#repeated.add(bytes);
+        this.#totals.repeatedBytes += bytes;
+      },
     });
     this.#inbound = inbound;
-    this.#options.peers.onStream((relay, connection) => inbound.accept(relay, connection), STREAM_BYTE);
+    this.#options.streams.onStream((relay, connection) => inbound.accept(relay, connection), STREAM_BYTE);
   }
 
   count(api: "Produce" | "Fetch" | "ShareFetch", way: RelayWay, bytes: number): void {
     this.#bytes.get(`${api} ${way}`)?.add(bytes);
+    if (way === "peer" && api !== "ShareFetch") this.#totals.failedBytes += bytes;
     this.#options.countWork(bytes);
+  }
+
+  reportCosts(): RelayCostFields {
+    const { counts, getSentShare } = this.#options.streams;
+    const choice = this.#mayChoose() && { laneShare: getSentShare() };
+    return { ...counts, ...this.#totals, parcelDollars: this.#bill.dollars, ...choice };
   }
 
   /** Tracks a forwarded request, so that `drain` waits for its outcome. */
@@ -166,6 +209,10 @@ export class Relay {
     this.channels.close();
     this.#inbound?.close();
     this.writer.stop();
+  }
+
+  #mayChoose(): boolean {
+    return allows(this.#options.metadata.image, "cheapStreams");
   }
 
   #check(): void {

@@ -1,23 +1,17 @@
 /**
- * Counts, for each topic, how many bytes stay in a zone and how many cross zones. A topic can instead be relayed between zones through
- * temporary objects (parcels) in a bucket. This file also counts how many parcels that takes, or would take. `weir cluster cost` compares
- * the two prices.
+ * Counts, for each topic, how many bytes stay in a zone, cross zones, or pass between zones through the bucket. It also counts how many
+ * parcels the bytes of other zones would take, from which `weir cluster cost` estimates what relays would save.
  *
  * Records for share groups are counted separately, because they cross zones even if the topic is relayed. The file also estimates how many
  * PUTs a WAL in S3 Express One Zone (`wal=express:`) takes, or would take.
  */
 import type { Clock } from "../base/clock.ts";
 import { ZONE_BUCKET_TIMING } from "../config/zones/zone-buckets.ts";
-import {
-  type ExpressWalFields,
-  type ParcelCountFields,
-  type RecordPathFields,
-  type TopicZoneFields,
-  UNKNOWN_ZONE,
-} from "../protocol/cost-report.ts";
+import { type ExpressWalFields, type ParcelCountFields, type RecordPathFields, UNKNOWN_ZONE } from "../protocol/cost-report.ts";
 import { WalObjectCount } from "../storage/wal/sides/object-count.ts";
 import type { ClientZones, ZoneClient } from "./client-zones.ts";
 import type { KnownZones } from "./known-zones.ts";
+import { ParcelCount } from "./parcels/parcel-count.ts";
 import type { ParcelTiming } from "./parcels/parcel-timing.ts";
 
 /**
@@ -31,7 +25,7 @@ type RecordPaths = { -readonly [Path in keyof RecordPathFields]: number };
 /** The part of a request's context that says where its client is. */
 export interface CountedRequest extends ZoneClient {
   readonly connection: ZoneClient["connection"] & { readonly rack?: string | undefined };
-  readonly relayed?: object | undefined;
+  readonly relayed?: { readonly isOnLane?: boolean } | undefined;
 }
 
 interface CountedTopic {
@@ -52,45 +46,13 @@ export interface TopicTrafficParts {
   exists(topicId: string): boolean;
 }
 
-/**
- * Counts how many temporary objects (parcels) it takes to relay a sequence of records between zones. Each parcel collects records for one
- * interval, or until it is full.
- */
-class ParcelCount {
-  count = 0;
-  #closesMs = Number.NEGATIVE_INFINITY;
-  #bytes = 0;
-
-  add(bytes: number, nowMs: number, { intervalMs, fullBytes }: ParcelTiming): void {
-    if (nowMs >= this.#closesMs || this.#bytes >= fullBytes) {
-      this.count++;
-      this.#closesMs = nowMs + intervalMs;
-      this.#bytes = 0;
-    }
-    this.#bytes += bytes;
-  }
-}
-
-class Parcels {
-  readonly #reads = new ParcelCount();
-  readonly #all = new ParcelCount();
-
-  add(isFetch: boolean, bytes: number, nowMs: number, parcelTiming: ParcelTiming): void {
-    if (isFetch) this.#reads.add(bytes, nowMs, parcelTiming);
-    this.#all.add(bytes, nowMs, parcelTiming);
-  }
-
-  get fields(): ParcelCountFields {
-    return { reads: this.#reads.count, all: this.#all.count };
-  }
-}
-
 const newPaths = (): RecordPaths => ({ local: 0, crossed: 0, relayed: 0, unknown: 0 });
 
-interface TopicCounts {
+export interface TopicCounts {
   readonly produced: RecordPaths;
   readonly fetched: RecordPaths;
-  readonly parcels: Parcels;
+  /** The part of the crossed bytes that went between a relay and this broker. */
+  readonly onLanes: { produced: number; fetched: number };
   keyedBytes: number;
   shareFetched?: RecordPaths;
 }
@@ -98,7 +60,7 @@ interface TopicCounts {
 export class TopicTraffic {
   readonly #parts: TopicTrafficParts;
   readonly #topics = new Map<string, TopicCounts>();
-  readonly #shared = new Parcels();
+  readonly #parcels = { reads: new ParcelCount(), all: new ParcelCount() };
   readonly #walObjects: WalObjectCount;
   #sweepEntries = FIRST_SWEEP_ENTRIES;
 
@@ -120,12 +82,15 @@ export class TopicTraffic {
     else this.#count(request, topic, bytes, true);
   }
 
-  /**
-   * The number of temporary objects (parcels) that relaying all topics would need. Topics share parcels, so it is not the sum of their
-   * counts.
-   */
+  /** Takes back fetched bytes that were counted as relayed, because the relay could not read them from the bucket. */
+  takeBackFetched({ topicId }: CountedTopic, bytes: number): void {
+    const fetched = this.#topics.get(topicId)?.fetched;
+    if (fetched !== undefined) fetched.relayed = Math.max(0, fetched.relayed - bytes);
+  }
+
+  /** The number of parcels that the bytes of all topics would take. */
   get sharedParcels(): ParcelCountFields {
-    return this.#shared.fields;
+    return { reads: this.#parcels.reads.count, all: this.#parcels.all.count };
   }
 
   get expressWal(): Omit<ExpressWalFields, "prices"> {
@@ -138,17 +103,8 @@ export class TopicTraffic {
   }
 
   /** Returns a topic's byte counts within and across zones, or undefined if nothing was counted for it. */
-  find(topicId: string): (Omit<TopicZoneFields, "name" | "relay"> & { readonly keyedBytes: number }) | undefined {
-    const counts = this.#topics.get(topicId);
-    if (counts === undefined) return undefined;
-    const { produced, fetched, shareFetched, keyedBytes, parcels } = counts;
-    return {
-      produced: { ...produced },
-      fetched: { ...fetched },
-      ...(shareFetched && { shareFetched: { ...shareFetched } }),
-      keyedBytes,
-      parcels: parcels.fields,
-    };
+  find(topicId: string): Readonly<TopicCounts> | undefined {
+    return structuredClone(this.#topics.get(topicId));
   }
 
   #count(request: CountedRequest, { topicId, isInternal }: CountedTopic, bytes: number, isFetch: boolean, hasKeys = false): void {
@@ -159,10 +115,11 @@ export class TopicTraffic {
     (isFetch ? counts.fetched : counts.produced)[path] += bytes;
     if (hasKeys) counts.keyedBytes += bytes;
     if (path === "local" || path === "unknown") return;
+    if (request.relayed?.isOnLane === true) counts.onLanes[isFetch ? "fetched" : "produced"] += bytes;
     const { clock, parcelTiming } = this.#parts;
     const nowMs = clock.monotonicMs();
-    counts.parcels.add(isFetch, bytes, nowMs, parcelTiming);
-    this.#shared.add(isFetch, bytes, nowMs, parcelTiming);
+    if (isFetch) this.#parcels.reads.add(bytes, nowMs, parcelTiming);
+    this.#parcels.all.add(bytes, nowMs, parcelTiming);
   }
 
   #countShared(request: CountedRequest, { topicId, isInternal }: CountedTopic, bytes: number): void {
@@ -176,7 +133,7 @@ export class TopicTraffic {
   }
 
   #findPath(request: CountedRequest): keyof RecordPaths {
-    if (request.relayed !== undefined) return "relayed";
+    if (request.relayed !== undefined) return request.relayed.isOnLane === true ? "crossed" : "relayed";
     const { zones, clientZones } = this.#parts;
     const zone = zones.labelOf(clientZones.find(request, request.connection.rack));
     if (zone === zones.own) return "local";
@@ -188,7 +145,7 @@ export class TopicTraffic {
       for (const id of this.#topics.keys()) if (!this.#parts.exists(id)) this.#topics.delete(id);
       this.#sweepEntries = Math.max(FIRST_SWEEP_ENTRIES, 2 * this.#topics.size);
     }
-    const counts = { produced: newPaths(), fetched: newPaths(), keyedBytes: 0, parcels: new Parcels() };
+    const counts = { produced: newPaths(), fetched: newPaths(), keyedBytes: 0, onLanes: { produced: 0, fetched: 0 } };
     this.#topics.set(topicId, counts);
     return counts;
   }

@@ -10,6 +10,7 @@ import type { ConnectionMeter, TransportConnection } from "../base/transport.ts"
 import type { Config } from "../config/config.ts";
 import { findOwnBucket, getExpressIntervalMs } from "../config/zones/zone-buckets.ts";
 import type { ImageView } from "../metadata/cluster-metadata.ts";
+import type { CompressedStreams } from "../peer/compression/zone-streams.ts";
 import type { ZonePairFields } from "../protocol/cost-report.ts";
 import type { Metrics } from "../telemetry/telemetry.ts";
 import { ClientZones } from "./client-zones.ts";
@@ -36,6 +37,8 @@ interface OtherEnd {
 export class ZoneTraffic {
   readonly clientZones: ClientZones;
   readonly topics: TopicTraffic;
+  /** The streams of this broker's WAL replica. They exist once the broker has registered. */
+  walStreams: Pick<CompressedStreams, "counts" | "getSentShare"> | undefined;
   readonly #zones: KnownZones;
   readonly #open = new Map<WireMeter, OtherEnd>();
   /** The bytes sent and received, by the kind of connection and then by the zone of its other end. */

@@ -31,8 +31,8 @@ export interface SoakKind {
   /** What must have struck often. */
   readonly faults: readonly string[];
   readonly crashPoints: readonly string[];
-  /** In a run that counts, records were relayed in each of these ways. */
-  readonly ways?: readonly string[];
+  /** In a run that counts, records were relayed in one way of each of these lists. */
+  readonly ways?: readonly (readonly string[])[];
   /** What the checkers must have counted often. */
   readonly tallies?: readonly string[];
   /** What they have counted in each run that counts. */
@@ -106,7 +106,10 @@ export const SOAK_KINDS: Readonly<Record<string, SoakKind>> = {
     minOperationsPerSecond: 0.5,
     faults: REQUIRED_STRIKES.map(describeStrike),
     crashPoints: ["fenced", "host lost"],
-    ways: ["Produce parcel", "Fetch parcel"],
+    ways: [
+      ["Produce parcel", "Produce lane"],
+      ["Fetch parcel", "Fetch lane"],
+    ],
   },
   // Share groups.
   queues: {

@@ -9,6 +9,9 @@ import {
   addPaths,
   COSTS_CALL,
   type CostReportFields,
+  getRelayableBytes,
+  type LaneByteFields,
+  type ParcelCountFields,
   type TopicZoneFields,
   type ZoneBucketFields,
   type ZoneCostFields,
@@ -20,7 +23,17 @@ import { addUsage, measureTopics, newUsage, readTableSizes, type TableSizes, typ
 
 type Services = Pick<
   ApiServices,
-  "authorizer" | "clock" | "config" | "metadata" | "partitions" | "ranges" | "storeUsage" | "tables" | "topicRules" | "zoneTraffic"
+  | "authorizer"
+  | "clock"
+  | "config"
+  | "metadata"
+  | "partitions"
+  | "ranges"
+  | "relay"
+  | "storeUsage"
+  | "tables"
+  | "topicRules"
+  | "zoneTraffic"
 >;
 
 export const COSTS_SERVICE: OwnService<Services, null, CostReportFields> = {
@@ -83,21 +96,21 @@ function reportZoneBuckets({ storeUsage, config }: Pick<ApiServices, "config" | 
 }
 
 async function reportZones(
-  { zoneTraffic, metadata, topicRules, config }: Services,
+  { zoneTraffic, metadata, topicRules, config, relay: relaying }: Services,
   isVisible: (name: string) => boolean,
   slices: TimeSlices,
 ): Promise<ZoneCostFields | undefined> {
   const zone = zoneTraffic.ownZone;
   if (zone === undefined) return undefined;
-  const shared = zoneTraffic.topics.sharedParcels;
-  const topics = new Map<string, TopicZoneFields>();
+  const topics = new Map<string, Omit<TopicZoneFields, "parcels">>();
   for (const topic of metadata.image.topics()) {
     if (slices.isOver) await slices.next();
     const counts = zoneTraffic.topics.find(topic.topicId);
     if (counts === undefined) continue;
     const [name, relay] = isVisible(topic.name) ? [topic.name, topicRules.get(topic).relay] : [HIDDEN_TOPICS, null];
     const before = topics.get(name);
-    const parcelsOf = (mode: "reads" | "all"): number => Math.min(shared[mode], counts.parcels[mode] + (before?.parcels[mode] ?? 0));
+    const laneBytes = (direction: keyof LaneByteFields): number => counts.onLanes[direction] + (before?.onLanes?.[direction] ?? 0);
+    const onLanes = { produced: laneBytes("produced"), fetched: laneBytes("fetched") };
     const shareFetched = counts.shareFetched === undefined ? before?.shareFetched : addPaths(counts.shareFetched, before?.shareFetched);
     topics.set(name, {
       name,
@@ -106,12 +119,25 @@ async function reportZones(
       fetched: addPaths(counts.fetched, before?.fetched),
       ...(shareFetched && { shareFetched }),
       keyedBytes: counts.keyedBytes + (before?.keyedBytes ?? 0),
-      parcels: { reads: parcelsOf("reads"), all: parcelsOf("all") },
+      ...(onLanes.produced + onLanes.fetched > 0 && { onLanes }),
     });
   }
-  const expressWal = { ...zoneTraffic.topics.expressWal, prices: getZoneBucketPrices(config) };
+  const { walStreams } = zoneTraffic;
+  const expressWal = { ...zoneTraffic.topics.expressWal, prices: getZoneBucketPrices(config), sentShare: walStreams?.getSentShare() ?? 1 };
   const { vendor } = config.objectStore;
   const ofExpress = vendor.zoneBucketPrices === undefined && config.zoneBuckets.length === 0 ? {} : { expressWal };
   const price = getZonePrice(config);
-  return { zone, price, pairs: zoneTraffic.listPairs(), topics: [...topics.values()], parcels: shared, ...ofExpress };
+  const parcels = zoneTraffic.topics.sharedParcels;
+  const ofStreams = { ...(walStreams && { walStream: { ...walStreams.counts } }), ...(relaying && { relay: relaying.reportCosts() }) };
+  const rows = divideParcels([...topics.values()], parcels);
+  return { zone, price, pairs: zoneTraffic.listPairs(), topics: rows, parcels, ...ofExpress, ...ofStreams };
+}
+
+function divideParcels(topics: readonly Omit<TopicZoneFields, "parcels">[], parcels: ParcelCountFields): readonly TopicZoneFields[] {
+  const dividerFor = (mode: keyof ParcelCountFields) => {
+    const allBytes = topics.reduce((sum, topic) => sum + getRelayableBytes(topic, mode), 0);
+    return (topic: (typeof topics)[number]): number => Math.round((parcels[mode] * getRelayableBytes(topic, mode)) / (allBytes || 1));
+  };
+  const [reads, all] = [dividerFor("reads"), dividerFor("all")];
+  return topics.map((topic) => ({ ...topic, parcels: { reads: reads(topic), all: all(topic) } }));
 }

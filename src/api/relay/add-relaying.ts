@@ -7,6 +7,7 @@ import { shareFetchApi } from "../../protocol/messages/share-fetch.ts";
 import type { Relay } from "../../zones/relay.ts";
 import type { ApiHandler, SerialHandler } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
+import { FetchedEnds } from "./fetched-ends.ts";
 import { forwardRequests, isForwarded } from "./forwarded-requests.ts";
 import { LaneServer, type LaneServerParts } from "./lane-server.ts";
 import type { PollServices } from "./poll-server.ts";
@@ -38,7 +39,7 @@ export function addRelaying(
     if (relaying !== handler) others.set(handler.api.key, handler);
     return relaying;
   });
-  const parts = { services, relay, produce, others, shipper: new TailShipper(services, relay) };
-  relay.serve((client, ended) => new LaneServer(parts, client, ended));
+  const parts = { services, relay, produce, others, shipper: new TailShipper(services, relay), fetchedEnds: new FetchedEnds() };
+  relay.serve((client, ended, relayId) => new LaneServer(parts, client, ended, relayId));
   return wrapped;
 }

@@ -10,9 +10,8 @@ import { type ProduceRequest, type ProduceResponse, produceApi } from "../../pro
 import { Reader } from "../../protocol/reader.ts";
 import { Writer } from "../../protocol/writer.ts";
 import { resolveUser } from "../../security/authorizer.ts";
-import type { LaneClient, LaneRequest } from "../../zones/lanes/lane-messages.ts";
-import type { LaneHandler } from "../../zones/lanes/owner-lane.ts";
-import type { Relay } from "../../zones/relay.ts";
+import type { LaneClient } from "../../zones/lanes/lane-messages.ts";
+import type { ArrivedRequest, LaneHandler } from "../../zones/lanes/owner-lane.ts";
 import {
   type ApiHandler,
   beginAfter,
@@ -25,20 +24,17 @@ import { encodeResponse, isListing } from "../listings/encoded-response.ts";
 import { readSplit } from "../listings/split-work.ts";
 import { findProducedTopic } from "../served-log.ts";
 import { decodeProduceHead, encodeProduceAnswer, joinProduce, refuseProduce, splitProduce } from "./forwarded-produce.ts";
-import { PollServer, type PollServices } from "./poll-server.ts";
+import { PollServer, type PollServerParts } from "./poll-server.ts";
 import { notForwarded, tooLate } from "./relay-troubles.ts";
-import type { TailShipper } from "./tail-shipper.ts";
 
-export interface LaneServerParts {
-  readonly services: PollServices;
-  readonly relay: Relay;
-  readonly shipper: TailShipper;
+export interface LaneServerParts extends PollServerParts {
   /** This broker's own request handlers. They never forward a request, so a request passes through at most one zone proxy. */
   readonly produce: PipelinedHandler<ProduceRequest, ProduceResponse>;
   readonly others: ReadonlyMap<number, SerialHandler<unknown, unknown>>;
 }
 
 type Begun = ReturnType<LaneHandler["begin"]>;
+type Relayed = NonNullable<RequestContext["relayed"]>;
 
 const NO_ANSWER = new Uint8Array(0);
 
@@ -49,7 +45,7 @@ export class LaneServer implements LaneHandler {
   readonly #polls: PollServer;
   #stopWaiting = new AbortController();
 
-  constructor(parts: LaneServerParts, { principal, host, listenerName, clientId }: LaneClient, closed: AbortSignal) {
+  constructor(parts: LaneServerParts, { principal, host, listenerName, clientId }: LaneClient, closed: AbortSignal, relayId: number) {
     this.#parts = parts;
     this.#clientId = clientId;
     const software = { clientSoftwareName: "unknown", clientSoftwareVersion: "unknown" };
@@ -63,7 +59,7 @@ export class LaneServer implements LaneHandler {
       closed,
       pauseReading: () => {},
     };
-    this.#polls = new PollServer(parts.services, parts.relay, parts.shipper);
+    this.#polls = new PollServer(parts, relayId);
     closed.addEventListener("abort", () => this.endWait());
   }
 
@@ -72,7 +68,7 @@ export class LaneServer implements LaneHandler {
     this.#stopWaiting.abort();
   }
 
-  begin(request: LaneRequest, body: Uint8Array): Begun {
+  begin(request: ArrivedRequest, body: Uint8Array): Begun {
     const { apiKey, apiVersion, leftMs, groups } = request;
     if (groups !== undefined) this.#connection.groups = groups.length === 0 ? undefined : groups;
     if (apiKey === fetchApi.key) {
@@ -96,16 +92,16 @@ export class LaneServer implements LaneHandler {
     return { admitted: message instanceof Promise ? message : undefined, answer };
   }
 
-  #makeContext(apiName: string, apiVersion: number, body: Uint8Array, mayOvertake = false): RequestContext {
+  #makeContext(apiName: string, apiVersion: number, body: Uint8Array, relayed: Relayed = { mayOvertake: false }): RequestContext {
     const client = { clientId: this.#clientId, connection: this.#connection };
-    return { apiName, apiVersion, correlationId: 0, requestBytes: body.length, ...client, relayed: { mayOvertake } };
+    return { apiName, apiVersion, correlationId: 0, requestBytes: body.length, ...client, relayed };
   }
 
-  #beginProduce({ apiVersion, head, leftMs }: LaneRequest, body: Uint8Array): Begun {
+  #beginProduce({ apiVersion, head, leftMs, isFromParcel }: ArrivedRequest, body: Uint8Array): Begun {
     const { services } = this.#parts;
     const { mayOvertake, leaderEpochs } = decodeProduceHead(head);
     const request = { ...produceApi.readRequest(new Reader(body), apiVersion), timeoutMs: leftMs };
-    const context = this.#makeContext(produceApi.name, apiVersion, body, mayOvertake);
+    const context = this.#makeContext(produceApi.name, apiVersion, body, { mayOvertake, isOnLane: !isFromParcel });
     const listLeads = (): number[] => {
       const { image } = services.metadata;
       const views = request.topicData.flatMap((data) => {

@@ -7,6 +7,8 @@ import { ByteReader, ByteWriter, DamagedBytes } from "../../metadata/byte-codec.
 import { readList } from "../../metadata/layout.ts";
 import type { CommittedRange } from "../../storage/ports.ts";
 import type { StreamId } from "../../storage/types.ts";
+import type { RecordsAnswer } from "../../zones/lanes/owner-lane.ts";
+import type { BatchSpan } from "../../zones/lanes/repeated-batches.ts";
 import { type ParcelPlace, readPlace, writePlace } from "../../zones/parcels/parcel-place.ts";
 import type { NamedRanges } from "../fetch/fetch-ranges.ts";
 import type { AbortedStart, FetchTarget, LogEnds, TargetRead } from "../fetch/fetch-read.ts";
@@ -48,6 +50,8 @@ export interface SentRecords {
   readonly firstOffset: number;
   readonly nextOffset: number;
   readonly content: Uint8Array | readonly ParcelPlace[];
+  /** Set if the bytes are sent because that is cheaper than a parcel, and not after a failure. It needs the format `cheapStreams`. */
+  readonly isChosen?: true;
 }
 
 export interface PollNews {
@@ -60,7 +64,8 @@ export interface PollNews {
   readonly records: SentRecords | NamedRanges | undefined;
 }
 
-const RECORDS = { none: 0, bytes: 1, parcels: 2, ranges: 3 } as const;
+const RECORDS = { none: 0, bytes: 1, parcels: 2, ranges: 3, chosenBytes: 4 } as const;
+const USUAL_NEWS_BYTES = 64;
 
 export function encodePoll(poll: Poll): Uint8Array {
   const w = new ByteWriter();
@@ -98,8 +103,9 @@ export function decodePoll(bytes: Uint8Array): Poll {
   return { ...limits, changes };
 }
 
-export function encodePollAnswer(answer: readonly PollNews[]): Uint8Array {
-  const w = new ByteWriter();
+export function encodePollAnswer(answer: readonly PollNews[]): RecordsAnswer {
+  const w = new ByteWriter(answer.reduce((sum, { records }) => sum + (findBytes(records)?.length ?? 0) + USUAL_NEWS_BYTES, 1));
+  const batches: BatchSpan[] = [];
   writeList(w, answer, ({ handle, errorCode, ends, divergingEpoch, aborted, records }) => {
     w.varint(handle);
     writeFromMinusOne(w, errorCode);
@@ -115,8 +121,15 @@ export function encodePollAnswer(answer: readonly PollNews[]): Uint8Array {
       w.varint(firstOffset);
     });
     writeRecords(w, records);
+    const bytes = findBytes(records);
+    if (bytes !== undefined) batches.push({ start: w.length - bytes.length, end: w.length });
   });
-  return w.view();
+  return { bytes: w.view(), batches };
+}
+
+/** Returns the batches if they travel in the response itself. */
+export function findBytes(records: PollNews["records"]): Uint8Array | undefined {
+  return records !== undefined && "content" in records && records.content instanceof Uint8Array ? records.content : undefined;
 }
 
 /** Decodes a leader's response to a zone proxy's fetch. Throws DamagedBytes if it is malformed. */
@@ -149,8 +162,8 @@ function writeRecords(w: ByteWriter, records: PollNews["records"]): void {
       writeOptional(w, storedAs, (id) => writeStream(w, id));
     });
   } else {
-    const { firstOffset, nextOffset, content } = records;
-    w.u8(content instanceof Uint8Array ? RECORDS.bytes : RECORDS.parcels);
+    const { firstOffset, nextOffset, content, isChosen } = records;
+    w.u8(RECORDS[isChosen ? "chosenBytes" : content instanceof Uint8Array ? "bytes" : "parcels"]);
     w.varint(firstOffset);
     w.varint(nextOffset - firstOffset);
     if (content instanceof Uint8Array) w.bytes(content);
@@ -165,9 +178,11 @@ function readRecords(r: ByteReader): PollNews["records"] {
     const limits = { fromOffset: r.varint(), endOffset: r.varint(), maxBytes: r.varint(), atLeastOneBatch: r.boolean() };
     return { ...limits, ranges: readList(r, 4, readRange) };
   }
-  if (kind !== RECORDS.bytes && kind !== RECORDS.parcels) throw new DamagedBytes(`unknown kind of records ${kind}`);
+  if (kind > RECORDS.chosenBytes) throw new DamagedBytes(`unknown kind of records ${kind}`);
   const firstOffset = r.varint();
-  return { firstOffset, nextOffset: firstOffset + r.varint(), content: kind === RECORDS.bytes ? r.bytes() : readList(r, 10, readPlace) };
+  const offsets = { firstOffset, nextOffset: firstOffset + r.varint() };
+  if (kind === RECORDS.parcels) return { ...offsets, content: readList(r, 10, readPlace) };
+  return { ...offsets, content: r.bytes(), ...(kind === RECORDS.chosenBytes && { isChosen: true }) };
 }
 
 /** Decodes an object range. Its timestamp and size are not transmitted, because reading the records needs neither. */

@@ -29,7 +29,7 @@ export async function loadSent(relay: Relay, records: SentRecords): Promise<Reco
   const read = isDirect ? makeSingleRead(content, offsets) : (target: Uint8Array) => readPlaces(relay, content, offsets, target);
   const slice = await relay.fetched.load({ ...offsets, sizeBytes, read, canReadAgain: !isDirect });
   if (typeof slice === "string") return slice === "no-room" ? "later" : "direct";
-  relay.count("Fetch", isDirect ? "peer" : "parcel", sizeBytes);
+  relay.count("Fetch", records.isChosen ? "lane" : isDirect ? "peer" : "parcel", sizeBytes);
   return slice;
 }
 

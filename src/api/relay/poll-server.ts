@@ -1,20 +1,33 @@
 /**
- * Serves, at the leader, the fetches of a zone proxy (relay). It checks them like a consumer's, and returns where the records are stored.
+ * Serves, at the leader, the fetches of a zone proxy (relay). It checks them like a consumer's, and returns the records, or where they are stored.
  */
 
 import { messageOf, Trouble } from "../../base/trouble.ts";
 import { DamagedBytes } from "../../metadata/byte-codec.ts";
+import { allows } from "../../metadata/cluster-format.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { StreamId } from "../../storage/types.ts";
+import type { RecordsAnswer } from "../../zones/lanes/owner-lane.ts";
 import type { Relay } from "../../zones/relay.ts";
 import { type FetchRead, type FetchTarget, type LogEnds, releaseRead, type TargetRead } from "../fetch/fetch-read.ts";
 import { type FetchWaitOptions, type FetchWaitServices, readWhenEnough } from "../fetch/fetch-wait.ts";
 import type { RequestContext } from "../handler.ts";
 import { measureRead, type RecordCountServices, RecordCounts } from "../topics/record-counts.ts";
-import { decodePoll, encodePollAnswer, type Poll, type PollNews, type PollPosition } from "./poll-messages.ts";
+import type { FetchedEnds } from "./fetched-ends.ts";
+import { decodePoll, encodePollAnswer, findBytes, type Poll, type PollNews, type PollPosition } from "./poll-messages.ts";
 import type { TailShipper } from "./tail-shipper.ts";
 
 export type PollServices = FetchWaitServices & RecordCountServices;
+
+export interface PollServerParts {
+  readonly services: PollServices;
+  readonly relay: Relay;
+  readonly shipper: TailShipper;
+  readonly fetchedEnds: FetchedEnds;
+}
+
+/** How the records of one response are sent. `direct` is the lane too, at the request of a relay that cannot read the bucket. */
+type Way = "parcel" | "lane" | "direct";
 
 interface PolledTarget extends FetchTarget, PollPosition {
   readonly handle: number;
@@ -33,7 +46,11 @@ export class PollServer {
   readonly #counts: RecordCounts;
   readonly #relay: Relay;
   readonly #shipper: TailShipper;
+  readonly #fetchedEnds: FetchedEnds;
+  readonly #relayId: number;
   readonly #streams = new Map<number, StreamId>();
+  /** The last records that the relay was told to read from the bucket, by partition handle. */
+  readonly #relayed = new Map<number, { readonly fetchOffset: number; readonly bytes: number }>();
   /**
    * The zone proxy's fetch positions by partition handle, in the order in which they are served. The order matters, because only the first
    * partition may exceed its size limit (KIP-74).
@@ -43,18 +60,20 @@ export class PollServer {
   readonly #targets = new Map<number, PolledTarget>();
   #stopWaiting = new AbortController();
 
-  constructor(services: PollServices, relay: Relay, shipper: TailShipper) {
+  constructor({ services, relay, shipper, fetchedEnds }: PollServerParts, relayId: number) {
     this.#services = services;
     this.#counts = new RecordCounts(services);
     this.#relay = relay;
     this.#shipper = shipper;
+    this.#fetchedEnds = fetchedEnds;
+    this.#relayId = relayId;
   }
 
   endWait(): void {
     this.#stopWaiting.abort();
   }
 
-  async answer(body: Uint8Array, maxWaitMs: number, context: RequestContext): Promise<Uint8Array> {
+  async answer(body: Uint8Array, maxWaitMs: number, context: RequestContext): Promise<Uint8Array | RecordsAnswer> {
     const poll = decodePoll(body);
     this.#apply(poll);
     this.#stopWaiting = new AbortController();
@@ -70,7 +89,8 @@ export class PollServer {
       namesRanges: (target) => !isDirect && !(target as PolledTarget).ownerReads,
     });
     try {
-      return encodePollAnswer(await this.#describe(read, isDirect, context));
+      const answer = encodePollAnswer(await this.#describe(read, this.#chooseWay(read, isDirect), context));
+      return answer.batches.length > 0 && allows(this.#services.metadata.image, "cheapStreams") ? answer : answer.bytes;
     } finally {
       releaseRead(read);
     }
@@ -93,46 +113,73 @@ export class PollServer {
     if (targets.some(({ topicId, partition }) => services.partitions.find(topicId, partition) === "not-owner"))
       await services.metadata.readOn();
     const read = await readWhenEnough(services, targets, options);
+    if (isDirect || read.isUrgent || !this.#relay.way.usesParcels) return read;
     const needsParcel = read.reads.some(
       ({ log, slice }) => log !== undefined && slice !== undefined && !this.#shipper.isShipped(log, slice),
     );
-    const closing = needsParcel && !isDirect && !read.isUrgent && this.#relay.writer.whenClosing(read.bytes);
+    const closing = needsParcel && this.#relay.writer.whenClosing(read.bytes);
     if (!closing) return read;
     releaseRead(read);
     await closing;
     return readWhenEnough(services, targets, { ...options, maxWaitMs: 0 });
   }
 
-  async #describe(read: FetchRead, isDirect: boolean, context: RequestContext): Promise<readonly PollNews[]> {
+  #chooseWay({ reads }: FetchRead, isDirect: boolean): Way {
+    const { way } = this.#relay;
+    for (const { log, slice } of reads) {
+      if (log === undefined || slice === undefined) continue;
+      const { bytes, firstBytes } = this.#fetchedEnds.advance(log, this.#relayId, slice);
+      way.noteFetched(this.#relayId, bytes, firstBytes);
+    }
+    return isDirect ? "direct" : way.usesParcels ? "parcel" : "lane";
+  }
+
+  async #describe(read: FetchRead, way: Way, context: RequestContext): Promise<readonly PollNews[]> {
     // Capture the log's start and end offsets before any wait, so that they match the records that were read.
-    const news = read.reads.flatMap((one) => this.#takeNews(one, context) ?? []);
+    const news = read.reads.flatMap((one) => this.#takeNews(one) ?? []);
     const bytes = read.reads.reduce((sum, { slice }) => sum + (slice?.sizeBytes ?? 0), 0);
     const lease = bytes === 0 ? undefined : await this.#relay.budgets.shipping.acquire(bytes, context.connection.closed);
     try {
-      return await Promise.all(news.map(([one, said]) => this.#addRecords(one, said, isDirect)));
+      const answer = await Promise.all(news.map(([one, said]) => this.#addRecords(one, said, way)));
+      for (const [at, [one]] of news.entries()) this.#count(one, answer[at]!.records, context);
+      return answer;
     } finally {
       lease?.release();
     }
   }
 
-  #takeNews(one: TargetRead, context: RequestContext): [[TargetRead, PollNews]] | undefined {
-    const { log, topic, errorCode, divergingEpoch, aborted, slice, named } = one;
+  #count({ log, topic, slice, named, target }: TargetRead, records: PollNews["records"], context: RequestContext): void {
+    const bytes = slice?.sizeBytes ?? named?.sizeBytes ?? 0;
+    if (records === undefined || bytes === 0) return;
+    const { handle, fetchOffset } = target as PolledTarget;
+    const isOnLane = findBytes(records) !== undefined;
+    // A relay asks for the same offset again if it could not read the bucket. Those records have not come that way after all.
+    const before = this.#relayed.get(handle);
+    if (isOnLane && topic !== undefined && before?.fetchOffset === fetchOffset)
+      this.#services.zoneTraffic.topics.takeBackFetched(topic, before.bytes);
+    if (isOnLane) this.#relayed.delete(handle);
+    else this.#relayed.set(handle, { fetchOffset, bytes });
+    const fetched = slice === undefined ? { bytes, records: 0, readBytes: 0 } : measureRead(slice);
+    this.#counts.countFetched({ ...context, relayed: { mayOvertake: false, isOnLane } }, topic, log, fetched);
+  }
+
+  #takeNews(one: TargetRead): [[TargetRead, PollNews]] | undefined {
+    const { log, errorCode, divergingEpoch, aborted, slice, named } = one;
     const target = one.target as PolledTarget;
     const { handle, told } = target;
     const isAnswered = errorCode === ErrorCodes.NONE && log !== undefined;
     const ends = isAnswered ? copyEnds(log) : undefined;
     const bytes = slice?.sizeBytes ?? named?.sizeBytes ?? 0;
     target.told = ends;
-    if (bytes > 0)
-      this.#counts.countFetched(context, topic, log, slice === undefined ? { bytes, records: 0, readBytes: 0 } : measureRead(slice));
     if (bytes === 0 && divergingEpoch === undefined && ends !== undefined && isSame(ends, told)) return undefined;
     return [[one, { handle, errorCode, ends, divergingEpoch, aborted, records: named?.records }]];
   }
 
-  async #addRecords({ log, slice, target }: TargetRead, news: PollNews, isDirect: boolean): Promise<PollNews> {
+  async #addRecords({ log, slice, target }: TargetRead, news: PollNews, way: Way): Promise<PollNews> {
     if (log === undefined || slice === undefined) return news;
     try {
-      return { ...news, records: await this.#shipper.ship(log, slice, isDirect) };
+      const records = await this.#shipper.ship(log, slice, way !== "parcel");
+      return { ...news, records: way === "lane" ? { ...records, isChosen: true } : records };
     } catch (error) {
       if (!(error instanceof Trouble)) throw error;
       const { topicName: topic, partition, fetchOffset: offset } = target;

@@ -1,5 +1,5 @@
 /**
- * Serves a Produce at a zone proxy (relay). Batches for leaders in other zones travel through temporary objects (parcels). All other
+ * Serves a Produce at a zone proxy (relay). Batches for leaders in other zones travel over a lane or through parcels. All other
  * batches go to the ordinary handler, which also counts the whole request against the client's quota. The client gets one response.
  *
  * If the outcome of a forwarded request is unknown, the client's connection is closed, and none of its later requests is forwarded.
@@ -11,7 +11,7 @@ import { type ProduceRequest, type ProduceResponse, produceApi, type TopicProduc
 import { Writer } from "../../protocol/writer.ts";
 import type { MemoryLease } from "../../storage/cache/memory-budget.ts";
 import type { AskOutcome } from "../../zones/lanes/relay-lane.ts";
-import type { Relay } from "../../zones/relay.ts";
+import type { Relay, RelayWay } from "../../zones/relay.ts";
 import type { LentBytes, RelayBuffers } from "../../zones/relay-buffers.ts";
 import { FIRST_BATCHES_MS } from "../../zones/relay-routes.ts";
 import { clampDeadline, listNodeEndpoints } from "../answers.ts";
@@ -159,7 +159,7 @@ export class RelayedProduce implements Handler {
    */
   async #ask(owner: number, part: ProduceRequest, body: Uint8Array, context: RequestContext): Promise<AskOutcome> {
     const { metadata, clock } = this.#services;
-    const { routes, channels, writer, isDraining } = this.#relay;
+    const { routes, channels, writer, way: choice, isDraining } = this.#relay;
     const { connection, apiVersion } = context;
     if (this.#broken.has(connection)) return "unknown";
     const streams = part.topicData.flatMap((data) =>
@@ -175,17 +175,19 @@ export class RelayedProduce implements Handler {
     }
     const isAfterRefusal = clock.monotonicMs() - (this.#refusedMs.get(connection) ?? Number.NEGATIVE_INFINITY) < FIRST_BATCHES_MS;
     const mayOvertake = isAfterRefusal || streams.some(({ topic }) => topic !== undefined && routes.hasChangedLately(topic, owner));
-    let way: "parcel" | "peer" = "parcel";
+    choice.noteProduced(owner, body.length);
+    const { usesParcels } = choice;
+    let way: RelayWay = "parcel";
     const outcome = await lane.ask({
       apiKey: produceApi.key,
       apiVersion,
       leftMs: part.acks === 0 ? UNACKNOWLEDGED_MS : clampDeadline(part.timeoutMs),
       head: encodeProduceHead({ mayOvertake, leaderEpochs: listViews().map((view) => view?.leaderEpoch ?? 0) }),
       body,
-      place: channels.sendsDirectly(owner) ? undefined : writer.add(owner, body),
+      place: usesParcels && !channels.sendsDirectly(owner) ? writer.add(owner, body) : undefined,
       isStillWanted,
       onSentDirectly: () => {
-        way = "peer";
+        way = usesParcels ? "peer" : "lane";
       },
       onLaneEnded: (isSent) => (isSent ? this.#broken.add(connection) : noteNotSent()),
     });

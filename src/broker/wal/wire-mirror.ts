@@ -101,7 +101,11 @@ function makePreference(inputs: MirrorInputs, sides: RemoteSides): SidePreferenc
   if (config.walRemote?.kind === "peer") return peer;
   const windowMs = config.getNumber("wal.auto.window.ms");
   const timing = { ...ZONE_BUCKET_TIMING, intervalMs: getExpressIntervalMs(config) };
-  const prices = { prices: getZoneBucketPrices(config), zonePrice: getZonePrice(config) };
+  const prices = {
+    prices: getZoneBucketPrices(config),
+    zonePrice: getZonePrice(config),
+    getSentShare: inputs.zoneStreams.wal.getSentShare,
+  };
   const choice = new ReplicaChoice({ windowMs, timing, ...prices, volumeBytesPerSecond: getVolumeThroughput(config), clock });
   sides.onWrite(({ bytes }) => choice.noteCommit(usedBytesOf(bytes)));
   const preferences = { peer, express: preferBucket() };

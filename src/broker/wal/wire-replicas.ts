@@ -40,7 +40,8 @@ export interface Replicas {
  * own WAL. Rejects with a Trouble if the device fails.
  */
 export async function wireReplicas(parts: RegisteredParts, device: WalDevice, header: WalHeader): Promise<Replicas> {
-  const { config, world, metadata, peers, clusterStore } = parts;
+  const { config, world, metadata, clusterStore } = parts;
+  const peers = parts.zoneStreams.wal;
   const { clock, random, crc32c, logger, metrics, onBug } = world;
   const tools = { clock, random, crc32c, logger, metrics, onBug, store: clusterStore };
   const rescue = new Rescue(tools);

@@ -1,6 +1,7 @@
 /**
- * Decides for `auto:` whether a WAL's replica belongs on another broker (a peer) or in a zone bucket. A peer costs a fee for each byte
- * between zones. A zone bucket costs mostly its PUTs, at most 200 a second. With AWS's prices the bucket is cheaper from about 13.5 MB/s.
+ * Decides for `auto:` whether a WAL's replica belongs on another broker (a peer) or in a zone bucket. A peer costs a fee for each
+ * compressed byte between zones. A zone bucket costs mostly its PUTs, at most 200 a second. With AWS's prices and records that do not
+ * compress, the bucket is cheaper from about 13.5 MB/s. For records that shrink four times, it is never cheaper.
  *
  * The window (`wal.auto.window.ms`) is divided into ten slices. At the end of each, the load of the whole window is priced both ways. The
  * choice changes if the other place would have saved 5 %. For example, 14 MB/s cost $726 a month on a peer and $702 in a bucket. That is
@@ -24,14 +25,21 @@ export interface ReplicaChoiceOptions {
   readonly prices: ZoneBucketPriceFields;
   /** The price of a GB of traffic between zones. */
   readonly zonePrice: number;
+  /** Returns the share of its bytes that a replica on a peer sends, or would send. */
+  readonly getSentShare: () => number;
   /** The throughput of this broker's volume. The volume of the broker that stores the replica is assumed to have the same. */
   readonly volumeBytesPerSecond: number;
   readonly clock: Pick<Clock, "monotonicMs">;
 }
 
-interface Slice {
+interface Load {
   readonly puts: number;
   readonly bytes: number;
+  /** What a replica on a peer would send of `bytes`. */
+  readonly sentBytes: number;
+}
+
+interface Slice extends Load {
   readonly elapsedMs: number;
 }
 
@@ -68,8 +76,9 @@ export class ReplicaChoice {
   readonly #count: WalObjectCount;
   /** The WAL's load in each of the last ten slices of `wal.auto.window.ms`, the oldest first. */
   readonly #slices: Slice[] = [];
-  #open: { sinceMs: number; puts: number; bytes: number; checks: number; fullChecks: number };
-  #period: { readonly sinceMs: number; readonly puts: number; readonly bytes: number };
+  #open: Load & { sinceMs: number; checks: number; fullChecks: number };
+  #period: Load & { readonly sinceMs: number };
+  #total: Load = { puts: 0, bytes: 0, sentBytes: 0 };
   /** The number of 2 s periods in a row whose load was high enough to move the replica to a zone bucket at once (a surge). */
   #surgePeriods = 0;
   #surgeEndMs = Number.NEGATIVE_INFINITY;
@@ -81,7 +90,7 @@ export class ReplicaChoice {
   constructor(options: ReplicaChoiceOptions) {
     this.#options = options;
     this.#count = new WalObjectCount(options.timing);
-    this.#open = { sinceMs: options.clock.monotonicMs(), puts: 0, bytes: 0, checks: 0, fullChecks: 0 };
+    this.#open = { sinceMs: options.clock.monotonicMs(), ...this.#total, checks: 0, fullChecks: 0 };
     this.#period = this.#open;
   }
 
@@ -139,10 +148,10 @@ export class ReplicaChoice {
   }
 
   #endPeriodIfOver(nowMs: number, hasSlowWrites: boolean): void {
-    const [period, { puts, bytes }] = [this.#period, this.#count];
+    const period = this.#period;
     if (nowMs - period.sinceMs < SURGE.periodMs) return;
-    this.#period = { sinceMs: nowMs, puts, bytes };
-    const load = { puts: puts - period.puts, bytes: bytes - period.bytes, elapsedMs: nowMs - period.sinceMs };
+    this.#period = { sinceMs: nowMs, ...this.#readTotal() };
+    const load = toSlice(period, this.#period);
     const { peer, express, text } = this.#price(load);
     const isFarCheaper = peer - express >= Math.max(SURGE.leastSaving * peer, SURGE.leastDollarsAMonth);
     const isHeavy = (1_000 * load.bytes) / load.elapsedMs >= HEAVY_SHARE * this.#options.volumeBytesPerSecond;
@@ -166,21 +175,28 @@ export class ReplicaChoice {
 
   #endSliceIfOver(nowMs: number): void {
     const { windowMs } = this.#options;
-    const [open, { puts, bytes }] = [this.#open, this.#count];
+    const open = this.#open;
     if (nowMs - open.sinceMs < windowMs / SLICES) return;
-    this.#open = { sinceMs: nowMs, puts, bytes, checks: 0, fullChecks: 0 };
+    this.#open = { sinceMs: nowMs, ...this.#readTotal(), checks: 0, fullChecks: 0 };
     // Leave this period out of the cost estimate if `check` was never called in it. That means that the replica had fallen back to the
     // cluster's bucket. Fewer PUTs are sent there, so the period would understate the cost of a zone bucket.
     if (open.checks === 0) return;
     if (open.fullChecks > 0.8 * open.checks) this.#fullUntilMs = nowMs + FULL_WINDOWS * windowMs;
-    this.#slices.push({ puts: puts - open.puts, bytes: bytes - open.bytes, elapsedMs: nowMs - open.sinceMs });
+    this.#slices.push(toSlice(open, this.#open));
     if (this.#slices.length > SLICES) this.#slices.shift();
     if (this.#slices.length >= LEAST_SLICES) this.#compare();
   }
 
+  /** Returns the load since the start. The bytes since the last call get the share that is sent now. */
+  #readTotal(): Load {
+    const { puts, bytes } = this.#count;
+    this.#total = { puts, bytes, sentBytes: this.#total.sentBytes + (bytes - this.#total.bytes) * this.#options.getSentShare() };
+    return this.#total;
+  }
+
   #compare(): void {
     const sum = (key: keyof Slice): number => this.#slices.reduce((total, slice) => total + slice[key], 0);
-    const dollars = this.#price({ puts: sum("puts"), bytes: sum("bytes"), elapsedMs: sum("elapsedMs") });
+    const dollars = this.#price({ puts: sum("puts"), bytes: sum("bytes"), sentBytes: sum("sentBytes"), elapsedMs: sum("elapsedMs") });
     const other = this.#cheaper === "peer" ? "express" : "peer";
     if (dollars[other] < (1 - LEAST_SAVING) * dollars[this.#cheaper]) this.#cheaper = other;
     this.#costs = dollars.text;
@@ -191,11 +207,16 @@ export class ReplicaChoice {
    */
   #price(load: Slice): Readonly<Record<ReplicaKind, number>> & { readonly text: string } {
     const { prices, zonePrice } = this.#options;
-    const dollars = priceReplica({ ...load, prices }, zonePrice);
+    const dollars = priceReplica({ ...load, prices }, (zonePrice * load.sentBytes) / (load.bytes || 1));
     const [peer, express] = [perMonth(dollars.peer, load), perMonth(dollars.express, load)];
     const text = `at ${formatRate(load)}, a peer costs $${peer.toFixed(0)} a month and a zone bucket $${express.toFixed(0)}`;
     return { peer, express, text };
   }
+}
+
+function toSlice(from: Load & { readonly sinceMs: number }, to: typeof from): Slice {
+  const [puts, bytes, sentBytes] = [to.puts - from.puts, to.bytes - from.bytes, to.sentBytes - from.sentBytes];
+  return { puts, bytes, sentBytes, elapsedMs: to.sinceMs - from.sinceMs };
 }
 
 const formatRate = ({ bytes, elapsedMs }: Slice): string => `${(bytes / elapsedMs / 1_000).toFixed(1)} MB/s`;

@@ -56,6 +56,8 @@ export class Bandwidth {
    * it too.
    */
   readonly backgroundLimiter: OptionalRateLimiter;
+  /** The window `wal` counts bytes before compression. This returns the share of them that a replica on a peer sends. */
+  getWalSentShare = (): number => 1;
   readonly #clock: Clock;
   /**
    * When the network last counted as full. The time can be set in the future while producers are throttled, because they then send nothing
@@ -72,17 +74,18 @@ export class Bandwidth {
     };
     const makeQueue = (shape: WindowShape, rules?: Partial<TransferQueueOptions>): TransferQueue =>
       new TransferQueue({ ...shape, clock, onLate, isNetworkFull: () => this.isFull, getLimitBytes: () => Infinity, ...rules });
+    const getWalSentBytes = (): number => this.wal.bytes * this.getWalSentShare();
     this.parcels = makeQueue({ queueMs: 400, firstBytes: 8 * MEBIBYTE });
     // Limit the uploads' bytes in flight further only while the network is delaying writes to the WAL's remote replica. At other times
     // producers may be waiting for the uploads themselves, and fewer parallel uploads would make them wait longer.
-    const getLimitBytes = (): number => (clock.monotonicMs() - this.#sideQueuedMs < FULL_FOR_MS ? this.wal.bytes : Infinity);
+    const getLimitBytes = (): number => (clock.monotonicMs() - this.#sideQueuedMs < FULL_FOR_MS ? getWalSentBytes() : Infinity);
     this.uploads = makeQueue({ queueMs: 4_000, firstBytes: 512 * MEBIBYTE }, { getLimitBytes });
     this.reads = makeQueue({ queueMs: 1_000, firstBytes: 16 * MEBIBYTE });
     // On a full network, background work gets a fraction of the WAL's write rate or of the upload rate, whichever is lower. The WAL's rate
     // alone would not do, because a WAL without a remote replica can be written faster than the network could carry.
     const getBytesPerMs = (): number => BACKGROUND.share * Math.min(this.wal.bytesPerMs, this.uploads.window.bytesPerMs);
     this.backgroundLimiter = new OptionalRateLimiter(clock, BACKGROUND.longestPauseMs, () => (this.wasFull ? getBytesPerMs() : Infinity));
-    const yielding = { limiter: this.backgroundLimiter, getLimitBytes: () => (this.isFull ? this.wal.bytes : Infinity) };
+    const yielding = { limiter: this.backgroundLimiter, getLimitBytes: () => (this.isFull ? getWalSentBytes() : Infinity) };
     this.background = makeQueue({ queueMs: 4_000, firstBytes: 64 * MEBIBYTE }, yielding);
   }
 

@@ -3,17 +3,30 @@
  * which are called lanes.
  */
 import type { ConnectionEvents, TransportConnection } from "../../base/transport.ts";
-import type { LaneContent, LaneMessage } from "./lane-messages.ts";
+import type { LaneMessage } from "./lane-messages.ts";
 import { LaneStream } from "./lane-stream.ts";
-import { type OpenLaneHandler, OwnerLane, type OwnerLaneOptions } from "./owner-lane.ts";
+import { type LaneOutlet, type OpenLaneHandler, OwnerLane, type OwnerLaneOptions } from "./owner-lane.ts";
+import { SentBatches } from "./repeated-batches.ts";
+
+export interface InboundRelaysOptions extends OwnerLaneOptions {
+  /** Is called with the bytes of batches that need not be sent, because the relay has received them before. */
+  readonly onRepeated: (bytes: number) => void;
+}
+
+interface Inbound {
+  readonly relay: number;
+  readonly stream: LaneStream;
+  readonly lanes: Map<number, OwnerLane>;
+  sent?: SentBatches;
+}
 
 export class InboundRelays {
-  readonly #options: OwnerLaneOptions;
+  readonly #options: InboundRelaysOptions;
   readonly #openHandler: OpenLaneHandler;
   /** The open connection from each zone proxy, by the proxy's node id. */
   readonly #streams = new Map<number, LaneStream>();
 
-  constructor(openHandler: OpenLaneHandler, options: OwnerLaneOptions) {
+  constructor(openHandler: OpenLaneHandler, options: InboundRelaysOptions) {
     this.#options = options;
     this.#openHandler = openHandler;
   }
@@ -23,12 +36,13 @@ export class InboundRelays {
     this.#streams.get(relay)?.close("the relay has opened another connection");
     const lanes = new Map<number, OwnerLane>();
     const stream: LaneStream = new LaneStream("owner", this.#options.clock, {
-      message: (message) => this.#receive(stream, lanes, message),
+      message: (message) => this.#receive(inbound, message),
       closed: () => {
         this.#streams.delete(relay);
         for (const lane of [...lanes.values()]) lane.end();
       },
     });
+    const inbound: Inbound = { relay, stream, lanes };
     this.#streams.set(relay, stream);
     stream.attach(connection);
     return stream;
@@ -38,13 +52,25 @@ export class InboundRelays {
     for (const stream of [...this.#streams.values()]) stream.close("this broker stops");
   }
 
-  #receive(stream: LaneStream, lanes: Map<number, OwnerLane>, message: LaneMessage): void {
+  #makeOutlet(inbound: Inbound, lane: number): LaneOutlet {
+    return {
+      send: (content) => inbound.stream.send({ ...content, lane }),
+      pack: ({ bytes, batches }) => {
+        inbound.sent ??= new SentBatches();
+        const packed = inbound.sent.pack(bytes, batches);
+        this.#options.onRepeated(bytes.length - packed.bytes.length);
+        return packed;
+      },
+    };
+  }
+
+  #receive(inbound: Inbound, message: LaneMessage): void {
+    const { relay, stream, lanes } = inbound;
     const id = message.lane;
     const lane = lanes.get(id);
     if (message.type === "open" && lane === undefined) {
-      const open = (ended: AbortSignal) => this.#openHandler(message, ended);
-      const send = (content: LaneContent): void => stream.send({ ...content, lane: id });
-      lanes.set(id, new OwnerLane(open, send, () => lanes.delete(id), this.#options));
+      const open = (ended: AbortSignal) => this.#openHandler(message, ended, relay);
+      lanes.set(id, new OwnerLane(open, this.#makeOutlet(inbound, id), () => lanes.delete(id), this.#options));
     } else if (message.type === "ask") lane?.ask(message);
     else if (message.type === "bytes") lane?.takeBody(message.number, message.bytes);
     else if (message.type === "wake") lane?.endWait();

@@ -14,14 +14,17 @@
  * | 5    | leader | answer | number, bytes                                   | the response to a request                                |
  * | 6    | leader | want   | number                                          | the leader cannot read the body from the bucket          |
  * | 7    | both   | end    | reason                                          | no further request of the lane is started or answered    |
+ * | 8    | leader | packed | number, bytes, repeats (at, distance, length)   | an answer with records (`repeated-batches.ts`)           |
  *
  * The body of an `ask` is either bytes, or a location in a temporary object in a bucket (a parcel). An `ask` ends with the authorization
  * groups of the client's user if they have changed. A lane begins with none.
  *
- * A later release may append fields. A new type needs a new cluster format.
+ * A later release may append fields. A new type needs a new cluster format. Type 8 needs `cheapStreams`.
  */
 import { ByteReader, ByteWriter, DamagedBytes } from "../../metadata/byte-codec.ts";
+import { readList } from "../../metadata/layout.ts";
 import { type ParcelPlace, readPlace, writePlace } from "../parcels/parcel-place.ts";
+import type { PackedAnswer } from "./repeated-batches.ts";
 
 /**
  * The first byte that a zone proxy sends on its connection to a partition leader, "R". It distinguishes the connection from those for WAL
@@ -61,17 +64,19 @@ export type LaneContent =
   | ({ readonly type: "open" } & LaneClient)
   | AskMessage
   | { readonly type: "bytes" | "answer"; readonly number: number; readonly bytes: Uint8Array }
+  | ({ readonly type: "packed"; readonly number: number } & PackedAnswer)
   | { readonly type: "wake" }
   | { readonly type: "want"; readonly number: number }
   | { readonly type: "end"; readonly reason: string };
 
 export type LaneMessage = LaneContent & { readonly lane: number };
 
-const TYPES = ["open", "ask", "bytes", "wake", "answer", "want", "end"] as const;
+const TYPES = ["open", "ask", "bytes", "wake", "answer", "want", "end", "packed"] as const;
 
 /** Encodes a message as a frame with its length prefix. */
 export function encodeLaneMessage(message: LaneMessage): Uint8Array {
-  const w = new ByteWriter(64);
+  const body = "bytes" in message ? message.bytes : "body" in message ? message.body : undefined;
+  const w = new ByteWriter(64 + (body instanceof Uint8Array ? body.length : 0));
   w.u32(0);
   w.u8(TYPES.indexOf(message.type) + 1);
   w.varint(message.lane);
@@ -80,6 +85,10 @@ export function encodeLaneMessage(message: LaneMessage): Uint8Array {
   if (message.type === "open") for (const text of [message.principal, message.host, message.listenerName, message.clientId]) w.string(text);
   if (message.type === "ask") writeAsk(w, message);
   if (message.type === "end") w.string(message.reason);
+  if (message.type === "packed") {
+    w.varint(message.repeats.length);
+    for (const { at, distance, length } of message.repeats) for (const value of [at, distance, length]) w.varint(value);
+  }
   const frame = w.view();
   new DataView(frame.buffer, frame.byteOffset).setUint32(0, frame.length - 4);
   return frame;
@@ -112,6 +121,10 @@ export function decodeLaneMessage(frame: Uint8Array): LaneMessage {
     case "bytes":
     case "answer":
       return { type, lane, number: r.varint(), bytes: r.bytes() };
+    case "packed": {
+      const answer = { type, lane, number: r.varint(), bytes: r.bytes() };
+      return { ...answer, repeats: readList(r, 3, () => ({ at: r.varint(), distance: r.varint(), length: r.varint() })) };
+    }
     case "wake":
       return { type, lane };
     case "want":

@@ -80,10 +80,11 @@ export class OwnerChannels {
     return this.#channels.get(owner)?.sendsDirectly === true;
   }
 
-  /** Closes this broker's relay connections to leaders in other zones that no longer answer pings. Call it several times a second. */
+  /** Closes this broker's relay connections to leaders in other zones that no longer answer pings, and unused ones. Call it several times a second. */
   check(): void {
     for (const [owner, channel] of this.#channels) {
       if (!this.#isReached(owner)) channel.close("it does not respond");
+      else if (channel.isUnused) channel.close("it is not used");
       if (channel.isClosed) this.#channels.delete(owner);
     }
   }

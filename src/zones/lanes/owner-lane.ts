@@ -9,6 +9,18 @@ import type { MemoryBudget, MemoryLease } from "../../storage/cache/memory-budge
 import type { ParcelReader } from "../parcels/parcel-reader.ts";
 import type { LentBytes, RelayBuffers } from "../relay-buffers.ts";
 import type { AskMessage, LaneClient, LaneContent, LaneRequest } from "./lane-messages.ts";
+import type { BatchSpan, PackedAnswer } from "./repeated-batches.ts";
+
+/** A response that has record batches. Those that the relay has received before are not sent again. */
+export interface RecordsAnswer {
+  readonly bytes: Uint8Array;
+  readonly batches: readonly BatchSpan[];
+}
+
+export interface ArrivedRequest extends LaneRequest {
+  /** False if the body has come over the lane. */
+  readonly isFromParcel: boolean;
+}
 
 /** Serves, at the leader, the requests that a zone proxy relays for one client connection. */
 export interface LaneHandler {
@@ -16,12 +28,21 @@ export interface LaneHandler {
    * Starts a relayed request. The connection's next request starts when the returned `admitted` resolves. If the returned `answer` rejects,
    * the relayed connection ends. The memory of `body` is reused once `answer` has settled.
    */
-  begin(request: LaneRequest, body: Uint8Array): { readonly admitted: Promise<unknown> | undefined; readonly answer: Promise<Uint8Array> };
+  begin(
+    request: ArrivedRequest,
+    body: Uint8Array,
+  ): { readonly admitted: Promise<unknown> | undefined; readonly answer: Promise<Uint8Array | RecordsAnswer> };
   endWait(): void;
 }
 
-/** Creates the request handler for one relayed client connection (lane). `ended` aborts when that lane ends. */
-export type OpenLaneHandler = (client: LaneClient, ended: AbortSignal) => LaneHandler;
+/** Creates the request handler for one relayed client connection (lane) of the broker `relay`. `ended` aborts when that lane ends. */
+export type OpenLaneHandler = (client: LaneClient, ended: AbortSignal, relay: number) => LaneHandler;
+
+/** The stream that carries a lane. */
+export interface LaneOutlet {
+  send(content: LaneContent): void;
+  pack(answer: RecordsAnswer): PackedAnswer;
+}
 
 export interface OwnerLaneOptions {
   readonly parcels: Pick<ParcelReader, "read">;
@@ -37,7 +58,7 @@ export interface OwnerLaneOptions {
 
 export class OwnerLane {
   readonly #options: OwnerLaneOptions;
-  readonly #send: (content: LaneContent) => void;
+  readonly #outlet: LaneOutlet;
   readonly #onEnded: () => void;
   readonly #ending = new AbortController();
   readonly #handler: LaneHandler;
@@ -51,14 +72,9 @@ export class OwnerLane {
   #nextNumber = 0;
   #begunCount = 0;
 
-  constructor(
-    open: (ended: AbortSignal) => LaneHandler,
-    send: (content: LaneContent) => void,
-    onEnded: () => void,
-    options: OwnerLaneOptions,
-  ) {
+  constructor(open: (ended: AbortSignal) => LaneHandler, outlet: LaneOutlet, onEnded: () => void, options: OwnerLaneOptions) {
     this.#options = options;
-    this.#send = send;
+    this.#outlet = outlet;
     this.#onEnded = onEnded;
     this.#handler = open(this.#ending.signal);
   }
@@ -109,28 +125,35 @@ export class OwnerLane {
       signal.throwIfAborted();
       assert(message.number === this.#begunCount++, "a request of a lane begins out of turn", message.number);
       const leftMs = Math.floor(dueMs - clock.monotonicMs());
-      const { admitted, answer } = this.#handler.begin({ ...message, leftMs }, body);
+      const { admitted, answer } = this.#handler.begin({ ...message, leftMs, isFromParcel: body === memory?.bytes }, body);
       Promise.resolve(admitted).then(onAdmitted, () => {});
-      const bytes = await answer;
-      if (!signal.aborted) this.#send({ type: "answer", number: message.number, bytes });
+      const response = await answer;
+      if (!signal.aborted) this.#answer(message.number, response);
     } finally {
       memory?.giveBack();
       lease?.release();
     }
   }
 
+  #answer(number: number, answer: Uint8Array | RecordsAnswer): void {
+    const outlet = this.#outlet;
+    outlet.send(
+      answer instanceof Uint8Array ? { type: "answer", number, bytes: answer } : { type: "packed", number, ...outlet.pack(answer) },
+    );
+  }
+
   #want(number: number): Promise<Uint8Array> {
     this.#ending.signal.throwIfAborted();
     const wanted = Promise.withResolvers<Uint8Array>();
     this.#wanted.set(number, wanted);
-    this.#send({ type: "want", number });
+    this.#outlet.send({ type: "want", number });
     return wanted.promise;
   }
 
   #fail(error: unknown): void {
     if (error instanceof AssertionFailure) this.#options.onBug(error);
     if (this.#ending.signal.aborted) return;
-    this.#send({ type: "end", reason: messageOf(error) });
+    this.#outlet.send({ type: "end", reason: messageOf(error) });
     this.end();
   }
 }

@@ -1,6 +1,6 @@
 /**
- * A lane is a zone proxy's path from one client connection to one leader. This file forwards a lane's requests. Their bodies travel through
- * temporary objects in a bucket. The requests keep the client's order, even if a later body is stored first. No request is sent twice.
+ * A lane is a zone proxy's path from one client connection to one leader. This file forwards a lane's requests. Their bodies travel with
+ * them, or through parcels. The requests keep the client's order, even if a later body is ready first. No request is sent twice.
  */
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import { PARCEL_DEADLINE_MS, type ParcelPlace } from "../parcels/parcel-place.ts";

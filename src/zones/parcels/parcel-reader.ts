@@ -12,6 +12,7 @@ import type { ObjectStore } from "../../objectstore/object-store.ts";
 import type { Counter, Logger, Metrics } from "../../telemetry/telemetry.ts";
 import type { LentBytes, RelayBuffers } from "../relay-buffers.ts";
 import { type CallOptions, HedgedCalls } from "./hedged-calls.ts";
+import type { ParcelBill } from "./parcel-bill.ts";
 import type { ParcelPlace } from "./parcel-place.ts";
 import { CLUSTER_TIMING, ZONE_TIMING } from "./parcel-timing.ts";
 import type { ZoneStores } from "./zone-stores.ts";
@@ -21,6 +22,7 @@ export interface ParcelReaderOptions {
   readonly store: Pick<ObjectStore, "get">;
   readonly zoneStores: Pick<ZoneStores, "openOfEpoch">;
   readonly buffers: RelayBuffers;
+  readonly bill: Pick<ParcelBill, "addGet">;
   readonly bandwidth: Bandwidth;
   readonly clock: Clock;
   readonly crc32c: Crc32c;
@@ -110,6 +112,7 @@ export class ParcelReader {
     await settled;
     if (answer instanceof Trouble) return this.#fail(key, answer.message);
     if (answer === undefined) return this.#fail(key, "it does not exist");
+    this.#options.bill.addGet(isInZoneBucket, sectionBytes);
     if (answer.buffer !== into.buffer) into.set(answer);
     return crc32c(into, 0, into.length) === sectionCrc || this.#fail(key, "its checksum is wrong");
   }

@@ -35,7 +35,7 @@ export const CLUSTER_TIMING: ParcelTiming = {
 const ZONE_CALLS: CallTimes = { deadlineMs: PARCEL_DEADLINE_MS / 2, hedgeAfterMs: 12, hedgedShare: 0.1 };
 
 export const ZONE_TIMING: ParcelTiming = {
-  intervalMs: ZONE_BUCKET_TIMING.intervalMs,
+  intervalMs: 25,
   fullBytes: ZONE_BUCKET_TIMING.sendBytes,
   puts: ZONE_CALLS,
   gets: ZONE_CALLS,

@@ -14,6 +14,7 @@ import type { ObjectStore } from "../../objectstore/object-store.ts";
 import type { Condition } from "../../protocol/causes/conditions.ts";
 import type { Counter, Metrics } from "../../telemetry/telemetry.ts";
 import type { LentBytes, RelayBuffers } from "../relay-buffers.ts";
+import type { ParcelBill } from "./parcel-bill.ts";
 import type { ParcelBinOptions } from "./parcel-bin.ts";
 import { ParcelBucket } from "./parcel-bucket.ts";
 import { PARCEL_MAGIC, type ParcelPlace } from "./parcel-place.ts";
@@ -21,6 +22,7 @@ import type { ParcelTiming } from "./parcel-timing.ts";
 
 export interface ParcelWriterOptions extends ParcelBinOptions {
   readonly buffers: RelayBuffers;
+  readonly bill: Pick<ParcelBill, "addPut">;
   readonly brokerEpoch: number;
   readonly timings: Readonly<Record<"cluster" | "zone", ParcelTiming>>;
   readonly bandwidth: Bandwidth;
@@ -90,6 +92,12 @@ export class ParcelWriter {
     return this.#zone?.isAvoided === true
       ? [{ text: "records are relayed through the cluster's bucket, because the zone bucket fails or is slow" }]
       : [];
+  }
+
+  /** The bucket that the next parcel would go to. */
+  get bucketInUse(): { readonly timing: ParcelTiming; readonly isInZone: boolean } {
+    const bucket = this.#getBucket();
+    return { timing: bucket.timing, isInZone: bucket === this.#zone };
   }
 
   get hasZoneBucket(): boolean {
@@ -241,8 +249,10 @@ export class ParcelWriter {
   #count(isStored: boolean, sizeBytes: number, isInZoneBucket: boolean): void {
     const { parcels, inZone, bytes, failures } = this.#counters;
     (isStored ? parcels : failures).add(1);
-    if (isStored) bytes.add(sizeBytes);
-    if (isStored && isInZoneBucket) inZone.add(1);
+    if (!isStored) return;
+    bytes.add(sizeBytes);
+    if (isInZoneBucket) inZone.add(1);
+    this.#options.bill.addPut(isInZoneBucket, sizeBytes);
   }
 
   #warn(event: "parcels.failing" | "parcels.zone-bucket-failing", message: string): void {

@@ -140,6 +140,7 @@ export async function startBroker(
     storeUsage: usage,
     crc32c: addon.crc32c,
     blockCodecs: addon,
+    streamCodec: addon,
     allocateRing: (capacityBytes) => new Uint8Array(capacityBytes),
     openObjectStore: async () => new RetryingStore(new MeteredStore(store, clock, NO_METRICS, usage), clock, random),
     openSideStore: async () => new RetryingStore(new MeteredStore(store, clock, NO_METRICS, usage), clock, random),

@@ -125,8 +125,9 @@ async function checkRelayed({ hosts, options, findings }: Stage): Promise<void> 
   const metrics = (await Promise.all(hosts.present.map((host) => host.get("/metrics")))).map(({ text }) => text).join("\n");
   for (const api of options.relay === "all" ? ["Produce", "Fetch"] : ["Fetch"]) {
     const megabytes = (way: string): string => `${way} ${(sumSamples(metrics, RELAYED, { api, way }) / 1e6).toFixed(1)}`;
-    options.say(`  MB of ${api} that the present brokers have relayed: ${["parcel", "segment", "peer"].map(megabytes).join(", ")}`);
-    if (sumSamples(metrics, RELAYED, { api, way: "parcel" }) === 0) findings.push(`no records of ${api} were relayed in parcels`);
+    options.say(`  MB of ${api} that the present brokers have relayed: ${["parcel", "lane", "segment", "peer"].map(megabytes).join(", ")}`);
+    if (["parcel", "lane"].every((way) => sumSamples(metrics, RELAYED, { api, way }) === 0))
+      findings.push(`no records of ${api} were relayed in parcels or over lanes`);
   }
 }
 

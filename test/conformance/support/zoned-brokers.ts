@@ -25,6 +25,9 @@ export interface ZonedOptions {
   readonly users?: readonly string[];
 }
 
+/** With these settings, even one small record is cheaper in a parcel than over a lane. */
+export const ALWAYS_PARCELS = { "zone.price": "1000", "zone.compression": "off" };
+
 export interface ConnectOptions {
   readonly clientId?: string;
   readonly user?: string;

@@ -14,7 +14,7 @@ import { produceApi } from "../../../src/protocol/messages/produce.ts";
 import { waitUntil } from "../../chaos/cluster/stage.ts";
 import { runTools } from "../../conformance/kafka/admin/kafka-tools/session.ts";
 import { hasKafkaTools, noKafkaTools } from "../../conformance/support/clients.ts";
-import { ZonedBrokers } from "../../conformance/support/zoned-brokers.ts";
+import { ALWAYS_PARCELS, ZonedBrokers } from "../../conformance/support/zoned-brokers.ts";
 import type { KafkaConnection } from "../../support/kafka-connection.ts";
 import { readSection } from "../../support/manual.ts";
 import {
@@ -115,7 +115,7 @@ withWeir(
 );
 
 /** The tools are in zone b by their address. */
-const startForTools = () => ZonedBrokers.start(ZONES, { settings: { "zone.subnets": "b=127.0.0.0/8" } });
+const startForTools = (settings = {}) => ZonedBrokers.start(ZONES, { settings: { "zone.subnets": "b=127.0.0.0/8", ...settings } });
 
 withTools(
   "Kafka's tools list offsets, delete records and describe producers through a relay",
@@ -149,7 +149,7 @@ withTools(
   "small batches need a parcel for each five, and those of the documented batch.size do not",
   async () => {
     const documented = /batch\.size=(\d+)/.exec(readSection("scaling.md", "### How relaying works"))?.[1];
-    await using cluster = await startForTools();
+    await using cluster = await startForTools(ALWAYS_PARCELS);
     await cluster.createTopic(TOPIC, [OWNER], "all");
     const countParcels = async (batchSize: number): Promise<number> => {
       const before = await cluster.sum([RELAY], "weir_parcels_total");

@@ -3,9 +3,34 @@ import type { Mutant } from "../mutant.ts";
 
 const WRITES = ["test/sim/zones/writes.test.ts"];
 const OUTAGES = ["test/sim/zones/outages.test.ts"];
+const WAYS = ["test/sim/zones/ways.test.ts"];
 const RELAYED_PRODUCE = "src/api/relay/relayed-produce.ts";
 
 export const RELAY_RULES: readonly Mutant[] = [
+  {
+    name: "parcels-never-left",
+    harm: "a broker keeps paying for parcels after its load has fallen",
+    file: "src/zones/way-choice.ts",
+    find: "this.#areParcelsCheaper ? parcels <= lanes :",
+    replace: "this.#areParcelsCheaper ? true :",
+    tests: WAYS,
+  },
+  {
+    name: "batches-never-repeated",
+    harm: "a record crosses into a zone once for each group",
+    file: "src/api/relay/poll-server.ts",
+    find: "answer.batches.length > 0 &&",
+    replace: "answer.batches.length < 0 &&",
+    tests: WAYS,
+  },
+  {
+    name: "tenants-share-a-window",
+    harm: "the sizes of packets tell one tenant about another's records",
+    file: "src/peer/compression/zone-streams.ts",
+    find: 'this.#mode === "on" ||',
+    replace: 'this.#mode !== "off" ||',
+    tests: ["test/unit/peer/compression/zone-streams.test.ts"],
+  },
   {
     name: "unknown-outcome-refused",
     harm: "a client is told that a batch was not appended, and it may have been",

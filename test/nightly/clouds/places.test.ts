@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { hasLoadClients, noLoadClients } from "../../chaos/cluster/load-clients.ts";
 import { waitUntil } from "../../chaos/cluster/stage.ts";
 import { runCluster } from "../../chaos/cluster.ts";
-import { ZonedBrokers } from "../../conformance/support/zoned-brokers.ts";
+import { ALWAYS_PARCELS, ZonedBrokers } from "../../conformance/support/zoned-brokers.ts";
 import { KafkaConnection } from "../../support/kafka-connection.ts";
 import { canOwnMachines } from "../../support/own-machine.ts";
 import { createTopicRaw, fetchAll, produceValues } from "../../support/raw-client.ts";
@@ -82,7 +82,7 @@ describe.each([...CLOUD_KINDS])("%s", (kind) => {
     await using cleanup = new AsyncDisposableStack();
     const { store } = await startScene(cleanup);
     const buckets = `a=${beside(store, "zone-a")},b=${beside(store, "zone-b")}`;
-    const settings = { "object.store": store.setting, "zone.buckets": buckets };
+    const settings = { "object.store": store.setting, "zone.buckets": buckets, ...ALWAYS_PARCELS };
     await using cluster = await ZonedBrokers.start(["a", "b"], { settings, environment: store.environment });
     await cluster.createTopic("orders", [1], "all");
     using relay = await cluster.connect(2, { clientId: "zone=b" });

@@ -25,5 +25,11 @@ export const EXCUSED: { readonly release: string; readonly tests: readonly Excus
   tests: [
     { ...BANS, title: "a banned address waits, others do not" },
     { ...BANS, title: "an address that sends no Kafka requests waits, too, where no login is asked for" },
+    {
+      file: "test/long/zones/relayed-requests.test.ts",
+      title: "small batches need a parcel for each five, and those of the documented batch.size do not",
+      wrongResult: "A relay writes parcels although they cost more than the network, so relaying raises the bill.",
+      failure: /Expected: > 10/,
+    },
   ],
 };

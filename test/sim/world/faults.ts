@@ -201,6 +201,8 @@ export class Faults {
   volumeLimit: { readonly iops: number; readonly bytesPerSecond: number } | undefined;
   /** Each read of a volume takes so much longer for each MiB. That delays no other request. */
   readMsPerMebibyte = 0;
+  /** Is asked for each chunk that arrives on a compressed stream. It returns what arrives instead, or "cut". */
+  readonly pieceRules = new Set<(chunk: Uint8Array) => Uint8Array | "cut">();
   readonly limits = new NetworkLimits();
   /** The first rule that has a fate for a request decides. */
   readonly storeRules = new Set<StoreRule>();
@@ -222,6 +224,7 @@ export class Faults {
     this.volumeLimit = undefined;
     this.readMsPerMebibyte = 0;
     this.storeRules.clear();
+    this.pieceRules.clear();
     this.limits.clear();
   }
 }

@@ -26,6 +26,7 @@ import { MemoryWalDevice } from "../../../src/storage/wal/memory-wal-device.ts";
 import { CLUSTER_STORE } from "../../../src/storage/wal/sides/wal-side.ts";
 import type { LogFields, Logger } from "../../../src/telemetry/telemetry.ts";
 import { NO_ROUTES } from "../../support/no-routes.ts";
+import { COPYING_CODEC } from "../../unit/peer/compression/copying-codec.ts";
 import { blockCodecs } from "../../unit/protocol/block-codecs.ts";
 import { makeInProcessDecoder, startInProcessChecker } from "../../unit/support/in-process-decoder.ts";
 import { startInProcessWorker } from "../../unit/support/in-process-worker.ts";
@@ -40,6 +41,7 @@ import type { SimDisk, SimWalDevice } from "./sim-disk.ts";
 import { openForReading } from "./sim-disk-reader.ts";
 import type { SimNetwork } from "./sim-network.ts";
 import { SimPeerTransport } from "./sim-peer-transport.ts";
+import { exposePieces } from "./sim-pieces.ts";
 import { SimStore, TABLES_FOLDER } from "./sim-store.ts";
 
 const POISON = Buffer.alloc(64, POISON_BYTE);
@@ -138,13 +140,13 @@ export interface SimWorld extends World {
 
 const native = tryLoadNative();
 
-function tryLoadNative(): Pick<World, "crc32c" | "blockCodecs"> {
+function tryLoadNative(): Pick<World, "crc32c" | "blockCodecs" | "streamCodec"> {
   try {
     const addon = loadAddon();
     useCrc(addon.crc32c);
-    return { crc32c: addon.crc32c, blockCodecs: addon };
+    return { crc32c: addon.crc32c, blockCodecs: addon, streamCodec: addon };
   } catch {
-    return { crc32c: tableCrc32c, blockCodecs };
+    return { crc32c: tableCrc32c, blockCodecs, streamCodec: COPYING_CODEC };
   }
 }
 
@@ -200,6 +202,7 @@ export function makeSimWorld(parts: WorldParts): SimWorld {
     },
     crc32c: native.crc32c,
     blockCodecs: native.blockCodecs,
+    streamCodec: native.streamCodec,
     // Smaller than configured: the configuration allows no ring that laps within minutes.
     allocateRing: () => makeRing(process, faults, sizes.ringBytes),
     populateRing: () => {},
@@ -251,14 +254,17 @@ export function makeSimWorld(parts: WorldParts): SimWorld {
     findNetworkFileSystem: async () => undefined,
     makePeerTransport,
     openPeers: async (config) =>
-      openPeers(config, {
-        clock: process.clock,
-        random: process.random,
-        logger: new SimLogger(parts.onEvent),
-        metrics: NO_METRICS,
-        onBug: (error) => process.bug(error),
-        transport: makePeerTransport(),
-      }),
+      exposePieces(
+        openPeers(config, {
+          clock: process.clock,
+          random: process.random,
+          logger: new SimLogger(parts.onEvent),
+          metrics: NO_METRICS,
+          onBug: (error) => process.bug(error),
+          transport: makePeerTransport(),
+        }),
+        faults,
+      ),
     startHttpServer: undefined,
     renderMetrics: async () => [],
     metricsContentType: "text/plain",

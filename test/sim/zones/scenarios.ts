@@ -12,6 +12,8 @@ export const AT_RELAYS = {
   "parcels-refused": 3,
   "parcels-lost": 3,
   "parcels-damaged": 3,
+  "pieces-damaged": 3,
+  "streams-cut": 3,
   "cut-relay": 5,
   "cut-zone": 3,
   "lose-zone": 3,
@@ -24,10 +26,14 @@ const AIMED = { "relay-stops": 1, "moves-back": 2 } satisfies HostsPlan["strikes
 /** Each must have struck often in a soak. */
 export const REQUIRED_STRIKES = [...Object.keys({ ...AT_RELAYS, ...AIMED }), "lose", "zombie"] as readonly StrikeName[];
 
-export function pickZoneSizes(random: SeededRandom): Sizes {
+/** Values of `zone.price` with which the simulator's small loads always take lanes, always take parcels, or change their way. */
+export const PRICES = { lanes: [0.02], parcels: [1_000], changing: [10, 20, 40] } as const;
+const ANY_PRICE = [...PRICES.lanes, ...PRICES.lanes, ...PRICES.parcels, ...PRICES.parcels, ...PRICES.changing];
+
+export function pickZoneSizes(random: SeededRandom, prices: readonly number[] = ANY_PRICE): Sizes {
   const sizes = pickHostSizes(random);
   const relaying = [`zone.relay=${random.pick(["all", "all", "reads"])}`, `zone.parcel.ms=${random.pick([0, 20, 100, 100, 300])}`];
-  return { ...sizes, settings: [...(sizes.settings ?? []), ...relaying] };
+  return { ...sizes, settings: [...(sizes.settings ?? []), ...relaying, `zone.price=${random.pick(prices)}`] };
 }
 
 /** Objects are cleaned and merged every few seconds, so the ranges that an owner names are soon replaced. */
@@ -37,6 +43,8 @@ function pickZoneChangelogSizes(random: SeededRandom): Sizes {
   const settings = [...(sizes.settings ?? []).filter((setting) => !setting.startsWith("merge.")), ...cleaning];
   return { ...sizes, uploadIntervalMs: random.pick([1_000, 2_000]), checkpointBatches: random.pick([1, 10]), settings };
 }
+
+const priced = (prices: readonly number[]): Partial<Scenario> => ({ pickSizes: (random) => pickZoneSizes(random, prices) });
 
 const NO_GROUPS = { members: 0, subscribers: 0 };
 const ONLY_LOGS = { ...NO_GROUPS, transactionWorkers: 0 };
@@ -48,9 +56,10 @@ function inZones(name: string, plan: Partial<HostsPlan>, relays: RelaysPlan, cha
 }
 
 /** One strike again and again, with no other faults. It is for planted bugs. */
-function underOneStrike(name: StrikeName): Scenario {
+function underOneStrike(name: StrikeName, prices: readonly number[]): Scenario {
   const plan = { strikes: { [name]: 1 }, takesTurns: true, commandEveryMs: 60_000 };
-  return inZones(name, plan, { clients: 1, soakShare: 0 }, { ...ONLY_LOGS, everyMs: 1_000, pauseMs: 200, rates: { ...CALM } });
+  const changes = { ...ONLY_LOGS, everyMs: 1_000, pauseMs: 200, rates: { ...CALM }, ...priced(prices) };
+  return inZones(name, plan, { clients: 1, soakShare: 0 }, changes);
 }
 
 const CHANGING = { clients: 1, changeEveryMs: 40_000 };
@@ -98,5 +107,13 @@ export const ZONE_SCENARIOS: readonly Scenario[] = [
     { ...PIPELINED, librdkafkaPercent: 100, soakShare: 0 },
     { ...ONLY_LOGS, rates: CALM, pauseMs: 200 },
   ),
-  ...(["parcels-delayed", "relay-stops", "moves-back"] as const).map(underOneStrike),
+  // The load is at the break-even of parcels, and several consumers of a zone read the same records.
+  inZones(
+    "ways",
+    { count: 3, kinds: ["peer", "s3"], strikes: { "parcels-delayed": 2, "pieces-damaged": 1, "streams-cut": 1 } },
+    { clients: 3, soakShare: 3 },
+    { ...ONLY_LOGS, everyMs: 8_000, pauseMs: 300, ...priced(PRICES.changing) },
+  ),
+  ...(["parcels-delayed", "relay-stops", "moves-back"] as const).map((name) => underOneStrike(name, PRICES.parcels)),
+  underOneStrike("pieces-damaged", PRICES.lanes),
 ];

@@ -24,6 +24,8 @@ export const NOT_LEADER = 6;
 /** After it, no broker expects first batches because of the start. */
 export const FIRST_BATCHES_MS = 125_000;
 
+const DEAR_NETWORK = ["zone.price=1000", "zone.compression=off"];
+
 export interface ZonesOptions {
   /** Of the brokers 1, 2 and so on. Broker N owns partition N - 1 of the topic. Default: a, b and c. */
   readonly zones?: readonly string[];
@@ -31,6 +33,8 @@ export interface ZonesOptions {
   readonly mode?: string;
   readonly sizes?: Partial<Sizes>;
   readonly settings?: readonly string[];
+  /** The settings that decide between parcels and lanes. By default, even one small record takes a parcel. */
+  readonly prices?: readonly string[];
   /** In the order of `zones`. */
   readonly hostSettings?: readonly (readonly string[])[];
   /** As in `ScriptedHostsOptions`. */
@@ -43,8 +47,15 @@ export type Pending<Answer> = () => Answer | undefined;
 export class ScriptedZones extends ScriptedHosts {
   readonly #clients: ScriptedClient[] = [];
 
-  constructor({ zones = ["a", "b", "c"], kind = "s3", mode = "all", hostSettings = [], ...rest }: ZonesOptions = {}) {
-    super({ hosts: zones.map((zone, at) => ({ kind, zone, settings: hostSettings[at] ?? [] })), ...rest });
+  constructor({
+    zones = ["a", "b", "c"],
+    kind = "s3",
+    mode = "all",
+    hostSettings = [],
+    prices = DEAR_NETWORK,
+    ...rest
+  }: ZonesOptions = {}) {
+    super({ hosts: zones.map((zone, at) => ({ kind, zone, settings: [...prices, ...(hostSettings[at] ?? [])] })), ...rest });
     const options = { partitions: zones.length, configs: { "weir.zone.relay": mode } };
     expect(this.ask(1, (connection) => createTopicRaw(connection, TOPIC, options)).errorCode).toBe(0);
     this.run(500);

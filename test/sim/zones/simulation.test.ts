@@ -13,8 +13,18 @@ test(
     const run = () => runSimulation({ seed: 1, minutes: 0.3, scenario: "zones-storm" });
     const first = run();
     expectNothingFound(first, 0.3);
-    expect(Object.keys(first.load.relayedBytes)).toContainValues(["Produce parcel", "Fetch parcel"]);
+    expect(Object.keys(first.load.relayedBytes).join()).toMatch(/^(?=.*Produce (parcel|lane))(?=.*Fetch (parcel|lane))/);
     expect(run().traceHash).toBe(first.traceHash);
+  },
+  TIMEOUT_MS,
+);
+
+test(
+  "brokers change between parcels and lanes while their streams are damaged and cut, and nothing is found",
+  () => {
+    const result = runSimulation({ seed: 1, minutes: 0.7, scenario: "zones-ways" });
+    expectNothingFound(result, 0.7);
+    expect(Object.keys(result.load.relayedBytes)).toContainValues(["Produce parcel", "Produce lane", "Fetch parcel", "Fetch lane"]);
   },
   TIMEOUT_MS,
 );

@@ -19,6 +19,20 @@ test("records are local, crossed, relayed or of an unknown zone", () => {
   });
 });
 
+test("records on a lane have crossed, and so have those that a relay could not read from the bucket", () => {
+  const { topics } = makeTraffic().traffic;
+  const [onLane, inBucket] = [true, false].map((isOnLane) => ({ ...from("zone=b"), relayed: { isOnLane } }));
+  topics.countProduced(onLane!, topic("t"), 1);
+  topics.countFetched(inBucket!, topic("t"), 320);
+  topics.takeBackFetched(topic("t"), 20);
+  topics.countFetched(onLane!, topic("t"), 20);
+  expect(topics.find("t")).toMatchObject({
+    produced: { crossed: 1, relayed: 0 },
+    fetched: { crossed: 20, relayed: 300 },
+    onLanes: { produced: 1, fetched: 20 },
+  });
+});
+
 test("records within zone.parcel.ms share a parcel, across directions and topics, and local ones need none", async () => {
   const { traffic, clock } = makeTraffic({ "zone.parcel.ms": "200" });
   const { topics } = traffic;
@@ -28,8 +42,6 @@ test("records within zone.parcel.ms share a parcel, across directions and topics
     if (atMs === 500) for (const id of ["busy", "quiet"]) topics.countFetched(from("zone=b"), topic(id), 100);
     await clock.advance(50);
   }
-  expect(topics.find("busy")?.parcels).toEqual({ reads: 1, all: 5 });
-  expect(topics.find("quiet")?.parcels).toEqual({ reads: 1, all: 1 });
   expect(topics.sharedParcels).toEqual({ reads: 1, all: 5 });
 });
 
@@ -40,7 +52,7 @@ test("a parcel is full at 8 MiB", () => {
 });
 
 test.each([
-  ["a=s3://fast", 20],
+  ["a=s3://fast", 4],
   ["b=s3://fast", 1],
 ])("with zone.buckets=%s, the records of 100 ms need %d parcels", async (buckets, count) => {
   const { traffic, clock } = makeTraffic({ "zone.buckets": buckets });

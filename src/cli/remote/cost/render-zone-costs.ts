@@ -1,8 +1,9 @@
 /** The part of the output of `weir cluster cost` that shows the fees for traffic between availability zones, and how to lower them. */
 
 import { renderBytes } from "../../../base/text/render-bytes.ts";
+import type { Relayed, Relaying } from "../../../client/admin/zones/relay-savings.ts";
 import type { WalChoice } from "../../../client/admin/zones/zone-bucket-costs.ts";
-import type { Relaying, ZoneCosts } from "../../../client/admin/zones/zone-costs.ts";
+import type { ZoneCosts } from "../../../client/admin/zones/zone-costs.ts";
 import { addPaths } from "../../../protocol/cost-report.ts";
 import { renderDollars, renderFields, renderTable } from "../../output.ts";
 
@@ -13,14 +14,15 @@ import { renderDollars, renderFields, renderTable } from "../../output.ts";
 const LEAST_SAVING = 0.05;
 
 export function renderZoneCosts(costs: ZoneCosts): string {
-  const { dollarsPerMonth, uncountedBrokers, pairs, topics, allTopics, producers, wal, relayed } = costs;
+  const { dollarsPerMonth, uncountedBrokers, pairs, topics, allTopics, producers, wal, walStreams, relayed } = costs;
   const fields = renderFields([
     ["fees between zones per month", renderDollars(dollarsPerMonth)],
     ...(uncountedBrokers === 0
       ? []
       : [["brokers that count nothing", `${uncountedBrokers} (no broker.rack, or an earlier release)`] as const]),
+    ...(walStreams === undefined ? [] : [describeWalStreams(walStreams)]),
     ...(wal === undefined ? [] : describeWals(wal)),
-    ...(relayed === undefined ? [] : warnOfRelaying(relayed)),
+    ...(relayed === undefined ? [] : describeRelays(relayed)),
   ]);
   const ofPairs = pairs
     .filter(({ from, to }) => from !== to)
@@ -46,10 +48,22 @@ export function renderZoneCosts(costs: ZoneCosts): string {
   return `${text}\n${renderTable(header, rows)}${last}`;
 }
 
-function warnOfRelaying({ parcels, savedFees }: NonNullable<ZoneCosts["relayed"]>): (readonly [string, string])[] {
-  if (parcels <= savedFees) return [];
-  const loss = `relaying costs ${renderDollars(parcels)} a month, and saves only ${renderDollars(savedFees)} of fees`;
-  return [["warning", `${loss}; set weir.zone.relay=none, or raise zone.parcel.ms`]];
+function describeShrinking(bytes: number, sentBytes: number): string {
+  return `${renderBytes(bytes)}, sent as ${renderBytes(sentBytes)} (ratio ${(sentBytes === 0 ? 1 : bytes / sentBytes).toFixed(1)})`;
+}
+
+function describeWalStreams({ bytes, sentBytes, savedDollarsPerMonth }: NonNullable<ZoneCosts["walStreams"]>): readonly [string, string] {
+  return ["WAL replicas on peers", `${describeShrinking(bytes, sentBytes)}, which saves ${renderDollars(savedDollarsPerMonth)} a month`];
+}
+
+function describeRelays({ parcels, savedFees, bucketBytes, laneBytes, sentBytes, failedBytes }: Relayed): (readonly [string, string])[] {
+  const warning = `${renderBytes(failedBytes)} crossed zones because parcels failed; the brokers' logs have the cause`;
+  return [
+    ["relayed over the network", describeShrinking(laneBytes, sentBytes)],
+    ["relayed through the bucket", `${renderBytes(bucketBytes)}, with parcels for ${renderDollars(parcels)} a month`],
+    ["relays save per month", renderDollars(savedFees - parcels)],
+    ...(failedBytes === 0 ? [] : [["warning", warning] as const]),
+  ];
 }
 
 function adviseZoneBuckets({ dollarsPerMonth: { peer }, autoDollarsPerMonth }: WalChoice): string {

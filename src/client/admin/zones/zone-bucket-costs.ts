@@ -76,7 +76,8 @@ export function compareWals(reports: readonly CostReportFields[]): WalChoice | u
   const rates: number[] = [];
   for (const report of reports) {
     if (report.zones?.expressWal === undefined || report.zones.expressWal.bytes === 0) continue;
-    const { expressWal, price } = report.zones;
+    const { expressWal } = report.zones;
+    const price = report.zones.price * (expressWal.sentShare ?? 1);
     const { express, peer } = priceReplica(expressWal, price);
     dollarsPerMonth.express += perMonth(express, report);
     dollarsPerMonth.peer += perMonth(peer, report);

@@ -23,6 +23,9 @@ export const RELAY_STRIKES = {
       if (request.operation === "get") void damage(stage, request);
       return undefined;
     }),
+  /** A bit flips in a compressed stream, or a chunk of it is lost or arrives twice. */
+  "pieces-damaged": (stage) => forPieces(stage, (chunk) => damageChunk(stage, chunk)),
+  "streams-cut": (stage) => forPieces(stage, () => "cut"),
   /** Often for long enough that the map leaves the pair out. Everybody else reaches both. */
   "cut-relay": async (stage, host) => {
     const others = listElsewhere(stage, host);
@@ -52,6 +55,22 @@ function forParcels(stage: Stage, rule: (request: StoreRequest) => StoreFate | u
   const percent = stage.random.pick([30, 50, 100]);
   const isMeant = (request: StoreRequest): boolean => isOfParcel(request) && stage.random.chance(percent);
   return stage.withStoreRule((request) => (isMeant(request) ? rule(request) : undefined), stage.sleep(stage.seconds(2, 15)));
+}
+
+/** For some seconds the rule meets a few chunks of the streams of lanes and WAL replicas. */
+async function forPieces(stage: Stage, spoil: (chunk: Uint8Array) => Uint8Array | "cut"): Promise<void> {
+  const percent = stage.random.pick([2, 10]);
+  const rule = (chunk: Uint8Array) => (chunk.length > 0 && stage.random.chance(percent) ? spoil(chunk) : chunk);
+  stage.faults.pieceRules.add(rule);
+  await stage.sleep(stage.seconds(1, 4));
+  stage.faults.pieceRules.delete(rule);
+}
+
+function damageChunk({ random }: Stage, chunk: Uint8Array): Uint8Array {
+  if (random.chance(20)) return random.pick([new Uint8Array(0), Buffer.concat([chunk, chunk])]);
+  const damaged = Uint8Array.from(chunk);
+  damaged[random.nextInt(damaged.length)]! ^= 1 << random.nextInt(8);
+  return damaged;
 }
 
 /** A bit flips, or the end is missing. */

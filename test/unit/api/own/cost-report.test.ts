@@ -10,19 +10,19 @@ test("a broker without a zone reports nothing about zones", async () => {
   expect(await reportCosts(new ApiHarness().services, () => true)).not.toHaveProperty("zones");
 });
 
-test("hidden topics are one row of the report on zones, which needs no more parcels than all topics", async () => {
+test("hidden topics are one row of the report on zones, and the parcels are divided by bytes", async () => {
   const harness = new ApiHarness({ "broker.rack": "a", "zone.price": "0.01", "zone.relay": "reads" });
   const { metadata, services } = harness;
   for (const name of ["open", "secret-1", "secret-2", "idle"]) metadata.addTopic(name, 1);
   for (const topic of metadata.image.topics()) {
-    if (topic.name !== "idle") services.zoneTraffic.topics.countFetched({ ...harness.context(12), relayed: {} }, topic, 100);
+    if (topic.name !== "idle") services.zoneTraffic.topics.countFetched({ ...harness.context(12), relayed: {} }, topic, 8 << 20);
   }
   expect((await reportCosts(services, (name) => !name.startsWith("secret"))).zones).toMatchObject({
     zone: "a",
     price: 0.01,
     topics: [
-      { name: "open", relay: "reads", fetched: { relayed: 100 }, parcels: { reads: 1, all: 1 } },
-      { name: HIDDEN_TOPICS, relay: null, fetched: { relayed: 200 }, parcels: { reads: 1, all: 1 } },
+      { name: "open", relay: "reads", fetched: { relayed: 8 << 20 }, parcels: { reads: 1, all: 1 } },
+      { name: HIDDEN_TOPICS, relay: null, fetched: { relayed: 16 << 20 }, parcels: { reads: 2, all: 2 } },
     ],
   });
 });

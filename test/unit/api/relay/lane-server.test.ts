@@ -20,11 +20,11 @@ test("a relayed request that is decoded in turns is admitted only when its handl
   };
   const others = new Map([[shareAcknowledgeApi.key, { api: shareAcknowledgeApi, handle }]]);
   const client = { principal: "User:ANONYMOUS", host: "127.0.0.1", listenerName: "PLAINTEXT", clientId: "test" };
-  const server = new LaneServer({ services, others } as unknown as LaneServerParts, client, new AbortController().signal);
+  const server = new LaneServer({ services, others } as unknown as LaneServerParts, client, new AbortController().signal, 2);
   const partitions = Array.from({ length: 20_000 }, (_, partitionIndex) => ({ partitionIndex, acknowledgementBatches: [] }));
   const writer = new Writer();
   shareAcknowledgeApi.writeRequest(writer, newShareAcknowledgeRequest({ topics: [{ topicId: ZERO_UUID, partitions }] }), 2);
-  const request = { apiKey: shareAcknowledgeApi.key, apiVersion: 2, leftMs: 10_000, head: new Uint8Array(0) };
+  const request = { apiKey: shareAcknowledgeApi.key, apiVersion: 2, leftMs: 10_000, head: new Uint8Array(0), isFromParcel: false };
   const { admitted, answer } = server.begin(request, writer.toBytes());
   events.push("begun");
   void Promise.resolve(admitted).then(() => events.push("admitted"));

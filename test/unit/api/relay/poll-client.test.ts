@@ -17,7 +17,7 @@ function openLane() {
   const ask = async ({ body }: { body: Uint8Array }) => {
     for (const { handle, stream, position } of decodePoll(body).changes)
       table.set(handle, { topicId: (stream ?? table.get(handle)!).topicId, isAsked: position !== undefined });
-    return encodePollAnswer([]);
+    return encodePollAnswer([]).bytes;
   };
   const parts = { ...services, storage: { openRanges: () => ({}) } } as unknown as ApiServices;
   const client = new PollClient(parts, {} as Relay, { ask } as unknown as RelayLane);

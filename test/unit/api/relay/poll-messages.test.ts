@@ -51,11 +51,11 @@ const ANSWER: readonly PollNews[] = [
 describe("polls and their answers", () => {
   test("are read as they were written", () => {
     expect(decodePoll(encodePoll(POLL))).toEqual(POLL);
-    expect(decodePollAnswer(encodePollAnswer(ANSWER))).toEqual(ANSWER);
+    expect(decodePollAnswer(encodePollAnswer(ANSWER).bytes)).toEqual(ANSWER);
   });
 
   test("need fewer than 40 bytes to name a batch in a parcel", () => {
-    expect(encodePollAnswer([inParcel]).length).toBeLessThan(40);
+    expect(encodePollAnswer([inParcel]).bytes.length).toBeLessThan(40);
   });
 
   test("keep the meaning of a client's extreme numbers", () => {
@@ -70,7 +70,7 @@ describe("polls and their answers", () => {
     let refused = 0;
     for (let round = 0; round < 4_000; round++) {
       const isPoll = round % 2 === 0;
-      const bytes = isPoll ? encodePoll(POLL) : encodePollAnswer(ANSWER);
+      const bytes = isPoll ? encodePoll(POLL) : encodePollAnswer(ANSWER).bytes;
       bytes[random.nextInt(bytes.length)] = random.nextInt(256);
       try {
         (isPoll ? decodePoll : decodePollAnswer)(random.chance(20) ? bytes.subarray(0, random.nextInt(bytes.length)) : bytes);

@@ -4,7 +4,13 @@ import { renderZoneCosts } from "../../../../src/cli/remote/cost/render-zone-cos
 import { sumCosts } from "../../../../src/client/admin/costs.ts";
 import { sumZoneCosts } from "../../../../src/client/admin/zones/zone-costs.ts";
 import { EXPRESS_PRICES } from "../../../../src/objectstore/store-usage.ts";
-import { type CostReportFields, MONTH_MS, type TopicZoneFields, type ZoneCostFields } from "../../../../src/protocol/cost-report.ts";
+import {
+  type CostReportFields,
+  MONTH_MS,
+  type RelayCostFields,
+  type TopicZoneFields,
+  type ZoneCostFields,
+} from "../../../../src/protocol/cost-report.ts";
 
 const EARLIER_RELEASE: CostReportFields = {
   elapsedMs: MONTH_MS,
@@ -36,6 +42,11 @@ function costsOf(reports: readonly CostReportFields[]) {
 
 const withTopics = (...topics: TopicZoneFields[]) =>
   costsOf([broker("a", { topics, parcels: { reads: BUSY, all: BUSY } }), broker("b"), broker("c")]);
+
+function withRelay(fields: Partial<RelayCostFields>, ...topics: TopicZoneFields[]) {
+  const relay = { bytes: 0, sentBytes: 0, repeatedBytes: 0, failedBytes: 0, parcelDollars: 0, laneShare: 1, ...fields };
+  return costsOf([broker("a", { topics, parcels: { reads: BUSY, all: BUSY }, relay }), broker("b"), broker("c")]);
+}
 
 test("one zone, or none, adds nothing to the output", () => {
   const pairs = [{ from: "unknown", to: "a", kind: "clients", bytes: 5 }] as const;
@@ -90,15 +101,19 @@ test.each([
   expect(withTopics(topic("t", produced, fetched, relay)).topics[0]?.advice).toBe(advice);
 });
 
-test("topics that do not pay alone may pay together, because they share parcels", () => {
-  const costs = withTopics(topic("one", 20, 20), topic("two", 20, 20, "all"));
+test("topics share the parcels by their bytes", () => {
+  const costs = withTopics(topic("large", 30, 30), topic("small", 10, 10));
   expect(costs.allTopics.savedDollarsPerMonth.all).toBeCloseTo(22);
-  expect(costs.topics.map(({ advice }) => advice)).toEqual(["all would pay if all topics use it", "all pays if all topics use it"]);
+  expect(costs.topics.map(({ parcelDollarsPerMonth }) => parcelDollarsPerMonth.all)).toEqual([expect.closeTo(43.5), expect.closeTo(14.5)]);
 });
 
-test("a small topic that needs many parcels of its own does not pay beside a large one", () => {
-  const costs = withTopics(topic("small", 1, 1), { ...topic("bursts", 100, 100), parcels: { reads: 10, all: 10 } });
-  expect(costs.topics.map(({ name, advice }) => `${name}: ${advice}`)).toEqual(["bursts: all would pay", "small: relaying would not pay"]);
+test.each([
+  [10, 0.25, 15, "all would pay"],
+  [10, 1, 0, "relaying would not pay"],
+  [100, 1, 142, "all would pay"],
+])("fees of $%d each way, and lanes that send a share of %d: the cheaper way would save $%d", (fee, laneShare, saved, advice) => {
+  const costs = withRelay({ laneShare }, topic("t", fee, fee));
+  expect(costs.topics).toMatchObject([{ savedDollarsPerMonth: { all: expect.closeTo(saved) }, advice }]);
 });
 
 test("a topic whose clients name no zone says so", () => {
@@ -148,7 +163,11 @@ test("zone buckets have their own prices, for parcels and in the total", () => {
   const prices = { writes: 0.001, reads: 0.0001, writtenGb: 0.003, readGb: 0.001, crossedGb: 0.01 };
   const zoneBuckets = { writes: 1e6, walWrites: 4e5, reads: 2e7, sentBytes: 1e12, receivedBytes: 4e12, crossedBytes: 5e11, prices };
   const sum = (hasParcels: boolean) =>
-    sumCosts([{ ...broker("a", { topics: [topic("t", 100, 0)] }), zoneBuckets: { ...zoneBuckets, hasParcels } }, broker("b"), broker("c")]);
+    sumCosts([
+      { ...broker("a", { topics: [topic("t", 100, 0)], parcels: { reads: 0, all: BUSY } }), zoneBuckets: { ...zoneBuckets, hasParcels } },
+      broker("b"),
+      broker("c"),
+    ]);
   const costs = sum(true);
   expect(costs.dollarsPerMonth.total).toBeCloseTo(1 + 2 + 3 + 4 + 5);
   expect(costs.zoneBuckets?.walWrites.dollarsPerMonth).toBeCloseTo(0.4);
@@ -169,9 +188,39 @@ test("zone buckets pay as soon as one broker is busy, although peer: is cheaper 
   expect(renderZoneCosts(costsOf([broker("a", busy(13)), broker("b", busy(1))]))).toMatch(/^zone\.buckets +would not pay at this load$/m);
 });
 
-test("relaying that costs more than it saves is a warning", () => {
-  const warning = "relaying costs $58.00 a month, and saves only $30.00 of fees";
-  expect(renderZoneCosts(withTopics(topic("small", 10, 20, "all"), topic("direct", 500, 500)))).toContain(warning);
-  expect(renderZoneCosts(withTopics(topic("large", 100, 20, "all")))).not.toContain("warning");
+test("relayed bytes are priced by the way that they took", () => {
+  // 1,000 GB went through the bucket, for $5. Of 3,000 GB on lanes, 1,000 were repeats, and the rest shrank four times.
+  const paths = {
+    produced: { ...NOTHING, relayed: 1e12 },
+    fetched: { ...NOTHING, crossed: 3e12 },
+    onLanes: { produced: 0, fetched: 3e12 },
+  };
+  const costs = withRelay(
+    { bytes: 2e12, sentBytes: 5e11, repeatedBytes: 1e12, parcelDollars: 5 },
+    { ...topic("t", 0, 0, "all"), ...paths },
+  );
+  expect(costs.relayed).toMatchObject({ parcels: 5, savedFees: expect.closeTo(70), sentBytes: 5e11 });
+  const text = renderZoneCosts(costs);
+  expect(text).toMatch(/^relayed over the network +2\.7 TiB, sent as 465\.7 GiB \(ratio 6\.0\)$/m);
+  expect(text).toMatch(/^relays save per month +\$65\.00$/m);
+  expect(text).toMatch(/^t +all +0 B +2\.7 TiB +931\.3 GiB +0 B +\S+ +\$65\.00 +all pays$/m);
+  expect(text).not.toContain("warning");
   expect(withTopics(topic("direct", 1, 1)).relayed).toBeUndefined();
+});
+
+test("parcels that cannot be read save nothing, and are a warning", () => {
+  const paths = { produced: { ...NOTHING, crossed: 1e12 }, onLanes: { produced: 1e12, fetched: 0 } };
+  const costs = withRelay({ bytes: 1e12, sentBytes: 1e12, failedBytes: 1e12, parcelDollars: 5 }, { ...topic("t", 0, 0, "all"), ...paths });
+  expect(costs.topics).toMatchObject([{ savedDollarsPerMonth: { all: expect.closeTo(-5) }, advice: "all does not pay" }]);
+  expect(renderZoneCosts(costs)).toMatch(/^warning +931\.3 GiB crossed zones because parcels failed/m);
+});
+
+test("a compressed WAL replica shows its ratio, and keeps peer: cheaper", () => {
+  const seconds = MONTH_MS / 1000;
+  const expressWal = { puts: 200 * seconds, bytes: 20e6 * seconds, intervalMs: 5, prices: EXPRESS_PRICES, sentShare: 0.25 };
+  const costs = costsOf([broker("a", { expressWal, walStream: { bytes: 4e12, sentBytes: 1e12 } }), broker("b")]);
+  expect(costs.wal).toMatchObject({ cheaper: "peer", dollarsPerMonth: { peer: expect.closeTo(259.2) }, expressFromBytesPerSecond: null });
+  expect(renderZoneCosts(costs)).toMatch(
+    /^WAL replicas on peers +3\.6 TiB, sent as 931\.3 GiB \(ratio 4\.0\), which saves \$60\.00 a month$/m,
+  );
 });

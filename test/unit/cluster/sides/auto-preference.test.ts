@@ -28,6 +28,7 @@ class Broker {
   nowMs = 0;
   place = PEER;
   isFull = false;
+  sentShare = 1;
   hasSlowWrites = false;
   /** The minutes at which the replica has moved. */
   readonly moves: number[] = [];
@@ -42,6 +43,7 @@ class Broker {
       timing: ZONE_BUCKET_TIMING,
       prices: EXPRESS_PRICES,
       zonePrice,
+      getSentShare: () => this.sentShare,
       volumeBytesPerSecond: 125e6,
     });
     this.auto = new AutoPreference({
@@ -68,6 +70,15 @@ class Broker {
     return Math.max(0, ...this.moves.map((first) => this.moves.filter((other) => other >= first && other <= first + 60).length));
   }
 }
+
+test("a peer is priced by the compressed bytes, and its volume still by all bytes", () => {
+  const broker = Object.assign(new Broker(), { sentShare: 0.25 });
+  expect(broker.run(15, 60).moves).toEqual([]);
+  // The producers begin to compress.
+  broker.sentShare = 1;
+  expect(broker.run(1, 60).place).toBe(BUCKET);
+  expect(Object.assign(new Broker(), { sentShare: 0.25, hasSlowWrites: true }).run(1, 60).place).toBe(BUCKET);
+});
 
 test("a small load stays on a peer, and a large one goes to a zone bucket after three minutes", () => {
   expect(new Broker().run(30, 10).moves).toEqual([]);

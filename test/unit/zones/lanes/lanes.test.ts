@@ -50,6 +50,7 @@ function setUp() {
     onBug,
     buffers: new RelayBuffers(clock, true),
     parcels: { read },
+    onRepeated: () => {},
   });
   const peer = { isConnected: true, silentMs: 0, loopDelayMs: 0 };
   const openStream = async (_: number, ofRelay: ConnectionEvents): Promise<TransportConnection> => {
@@ -173,6 +174,19 @@ describe("a lane", () => {
   });
 });
 
+test("a channel is closed ten seconds after its last lane has ended, and not while it has one", async () => {
+  const { clock, channels, closing, ask } = setUp();
+  const isClosedAfter = async (waitMs: number): Promise<boolean> => {
+    await clock.advance(waitMs);
+    channels.check();
+    return channels.isEmpty;
+  };
+  void ask("one");
+  expect(await isClosedAfter(20_000)).toBe(false);
+  closing.abort();
+  expect([await isClosedAfter(9_999), await isClosedAfter(1)]).toEqual([false, true]);
+});
+
 describe("the messages of lanes", () => {
   const request = { type: "ask", lane: 300, number: 2, apiKey: 0, apiVersion: 13, leftMs: 30_000, head: Uint8Array.of(1) } as const;
   /** Brokers of different releases exchange these bytes. */
@@ -185,6 +199,10 @@ describe("the messages of lanes", () => {
     [{ type: "answer", lane: 1, number: 2, bytes: Uint8Array.of(7) }, "000000050501020107"],
     [{ type: "want", lane: 1, number: 2 }, "00000003060102"],
     [{ type: "end", lane: 1, reason: "x" }, "0000000407010178"],
+    [
+      { type: "packed", lane: 1, number: 2, bytes: Uint8Array.of(7), repeats: [{ at: 1, distance: 300, length: 70 }] },
+      "0000000a08010201070101ac0246",
+    ],
   ];
 
   test("have their recorded bytes", () => {

@@ -53,6 +53,7 @@ function setUp(limitsKeyWrites = false) {
   };
   const parts = {
     buffers: new RelayBuffers(clock, true),
+    bill: { addPut: () => {}, addGet: () => {} },
     bandwidth: new Bandwidth(clock),
     store,
     clock,
@@ -165,16 +166,18 @@ describe("parcels in a zone's bucket", () => {
     return parts;
   }
 
-  test("the first leaves at once, later ones after 5 ms or with 512 KiB, and their PUTs overlap", async () => {
+  test("the first leaves at once, later ones after 25 ms or with 512 KiB, and their PUTs overlap", async () => {
     const { clock, writer, zone, requests, read, add } = setUpZone();
     zone.usualMs = 10;
     const first = writer.add(1, bytesOf("one"));
     await clock.settle();
     expect(zone.requests).toBe(1);
-    expect([await add(1, "two", 4), zone.requests]).toEqual(["pending", 1]);
-    expect([await add(1, "three", 1), zone.requests]).toEqual(["pending", 2]);
+    expect([await add(1, "two", 24), zone.requests]).toEqual(["pending", 1]);
+    const second = writer.add(1, bytesOf("three"));
+    await clock.advance(1);
+    expect(zone.requests).toBe(2);
     void writer.add(1, new Uint8Array(512 * 1024));
-    expect([zone.requests, Bun.peek.status(first)]).toEqual([3, "pending"]);
+    expect([zone.requests, Bun.peek.status(second)]).toEqual([3, "pending"]);
     await clock.advance(10);
     zone.usualMs = 0;
     expect([textOf(await read((await first)!)), requests]).toEqual(["one", { puts: 0, gets: 0 }]);
@@ -213,7 +216,7 @@ describe("parcels in a zone's bucket", () => {
   });
 
   test.each([
-    [undefined, true, 5, 100],
+    [undefined, true, 25, 100],
     [1, true, 1, 100],
     [500, true, 500, 500],
     [1, false, 1, 1],

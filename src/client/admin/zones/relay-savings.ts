@@ -1,0 +1,154 @@
+/**
+ * What relays save, or would save, in dollars a month. Bytes that relays have carried are priced by the way that they really took. Other
+ * bytes between zones are priced by the cheaper of the two ways, which is the one that a relay would take.
+ */
+import {
+  addPaths,
+  type CostReportFields,
+  GIGABYTE,
+  getRelayableBytes,
+  getRemoteBytes,
+  type ParcelCountFields,
+  perMonth,
+  type RecordPathFields,
+  type StreamCountFields,
+  type TopicZoneFields,
+} from "../../../protocol/cost-report.ts";
+
+export type Mode = keyof ParcelCountFields;
+type ByMode = Readonly<Record<Mode, number>>;
+export type ZoneReport = CostReportFields & Required<Pick<CostReportFields, "zones">>;
+
+export interface Relaying {
+  readonly produced: RecordPathFields;
+  readonly fetched: RecordPathFields;
+  /** The part of `fetched` that went to share groups. Relays do not reduce these bytes. */
+  readonly shareFetched: RecordPathFields;
+  /** What parcels would cost if they carried all of these bytes, for each value of `weir.zone.relay`. */
+  readonly parcelDollarsPerMonth: ByMode;
+  /** It is negative only if parcels fail, or if the cluster format allows only parcels. */
+  readonly savedDollarsPerMonth: ByMode;
+}
+
+/** What the relays have done since the brokers started. The first two fields are dollars a month. */
+export interface Relayed {
+  readonly parcels: number;
+  readonly savedFees: number;
+  /** Bytes of records by their way. `failedBytes` is the part of `laneBytes` that parcels should have carried. */
+  readonly bucketBytes: number;
+  readonly laneBytes: number;
+  readonly failedBytes: number;
+  /** What `laneBytes` took between zones, compressed and without repeated batches. */
+  readonly sentBytes: number;
+}
+
+export const feeOf = (bytes: number, report: ZoneReport): number => perMonth((bytes / GIGABYTE) * report.zones.price, report);
+export const sumOf = <Item>(items: readonly Item[], get: (item: Item) => number): number => items.reduce((sum, item) => sum + get(item), 0);
+
+const byMode = (get: (mode: Mode) => number): ByMode => ({ reads: get("reads"), all: get("all") });
+const getLaneBytes = ({ onLanes }: TopicZoneFields, mode: Mode = "all"): number =>
+  (onLanes?.fetched ?? 0) + (mode === "all" ? (onLanes?.produced ?? 0) : 0);
+const getBucketBytes = ({ produced, fetched }: TopicZoneFields, mode: Mode = "all"): number =>
+  fetched.relayed + (mode === "all" ? produced.relayed : 0);
+const NO_PATHS = { local: 0, crossed: 0, relayed: 0, unknown: 0 };
+
+export function sumStreams(streams: readonly (StreamCountFields | undefined)[]): StreamCountFields {
+  return { bytes: sumOf(streams, (each) => each?.bytes ?? 0), sentBytes: sumOf(streams, (each) => each?.sentBytes ?? 0) };
+}
+
+/** A relay pays for the parcels of producers, and their owner counts the bytes. So real prices for a byte exist only for the whole cluster. */
+export class RelaySavings {
+  /** Undefined if nothing was relayed. */
+  readonly relayed: Relayed | undefined;
+  readonly #readers: number;
+  readonly #sentShare: number;
+  /** The parcels' dollars for each byte that relays have carried. */
+  readonly #parcelPrice: number;
+  /** What parcels would cost for each byte of a broker. */
+  readonly #estimates = new Map<ZoneReport, ByMode>();
+
+  constructor(reports: readonly ZoneReport[], zoneCount: number) {
+    this.#readers = zoneCount - 1;
+    for (const report of reports) this.#estimates.set(report, this.#estimateParcelPrices(report));
+    const inBucket = ({ zones }: ZoneReport): number => sumOf(zones.topics, getBucketBytes);
+    const onLanes = ({ zones }: ZoneReport): number => sumOf(zones.topics, getLaneBytes);
+    const [bucketBytes, laneBytes] = [sumOf(reports, inBucket), sumOf(reports, onLanes)];
+    const streams = sumStreams(reports.map(({ zones }) => zones.relay));
+    const onceBytes = Math.max(0, laneBytes - sumOf(reports, ({ zones }) => zones.relay?.repeatedBytes ?? 0));
+    const sentBytes = Math.round(onceBytes * (streams.bytes === 0 ? 1 : Math.min(1, streams.sentBytes / streams.bytes)));
+    this.#sentShare = sentBytes / (laneBytes || 1);
+    // A broker of an earlier release does not say what its parcels have cost.
+    const estimateParcels = (report: ZoneReport): number =>
+      inBucket(report) * this.#estimates.get(report)![report.zones.topics.some(({ produced }) => produced.relayed > 0) ? "all" : "reads"];
+    const parcels = sumOf(reports, (report) => perMonth(report.zones.relay?.parcelDollars ?? estimateParcels(report), report));
+    this.#parcelPrice = parcels / (sumOf(reports, (report) => perMonth(inBucket(report) + onLanes(report), report)) || 1);
+    const savedFees = sumOf(reports, (report) => feeOf(inBucket(report) + onLanes(report) * (1 - this.#sentShare), report));
+    const failedBytes = sumOf(reports, ({ zones }) => zones.relay?.failedBytes ?? 0);
+    const relayed = { parcels, savedFees, bucketBytes, laneBytes, failedBytes, sentBytes };
+    this.relayed = bucketBytes + laneBytes === 0 ? undefined : relayed;
+  }
+
+  /** Prices one topic's bytes at one broker. */
+  price(report: ZoneReport, topic: TopicZoneFields): Relaying {
+    const parcelPrices = this.#estimates.get(report)!;
+    const fee = report.zones.price / GIGABYTE;
+    const laneShare = report.zones.relay?.laneShare;
+    const lanePrice = laneShare === undefined ? Number.POSITIVE_INFINITY : fee * laneShare;
+    const getSaved = (mode: Mode): number => {
+      const [inBucket, onLanes] = [getBucketBytes(topic, mode), getLaneBytes(topic, mode)];
+      const really = fee * (inBucket + onLanes * (1 - this.#sentShare)) - this.#parcelPrice * (inBucket + onLanes);
+      const cheaperPrice = Math.min(lanePrice, parcelPrices[mode]);
+      return really + (getRelayableBytes(topic, mode) - inBucket - onLanes) * (fee - cheaperPrice);
+    };
+    return {
+      produced: topic.produced,
+      fetched: addPaths(topic.fetched, topic.shareFetched),
+      shareFetched: topic.shareFetched ?? NO_PATHS,
+      parcelDollarsPerMonth: byMode((mode) => perMonth(getRelayableBytes(topic, mode) * parcelPrices[mode], report)),
+      savedDollarsPerMonth: byMode((mode) => perMonth(getSaved(mode), report)),
+    };
+  }
+
+  /** A parcel costs one PUT, and one GET from each other zone. Zone buckets also bill its bytes. */
+  #estimateParcelPrices({ zones, zoneBuckets, prices }: ZoneReport): ByMode {
+    const fast = zoneBuckets?.hasParcels === true ? zoneBuckets.prices : undefined;
+    const { writes, reads } = fast ?? prices;
+    const bytePrice = fast === undefined ? 0 : (fast.writtenGb + fast.readGb + fast.crossedGb) / GIGABYTE;
+    return byMode((mode) => {
+      const bytes = sumOf(zones.topics, (topic) => getRelayableBytes(topic, mode));
+      return (zones.parcels[mode] * (writes + this.#readers * reads)) / 1_000 / (bytes || 1) + bytePrice;
+    });
+  }
+}
+
+export const NO_RELAYING: Relaying = {
+  produced: NO_PATHS,
+  fetched: NO_PATHS,
+  shareFetched: NO_PATHS,
+  parcelDollarsPerMonth: byMode(() => 0),
+  savedDollarsPerMonth: byMode(() => 0),
+};
+
+export function addRelaying(left: Relaying, right: Relaying): Relaying {
+  return {
+    produced: addPaths(left.produced, right.produced),
+    fetched: addPaths(left.fetched, right.fetched),
+    shareFetched: addPaths(left.shareFetched, right.shareFetched),
+    parcelDollarsPerMonth: byMode((mode) => left.parcelDollarsPerMonth[mode] + right.parcelDollarsPerMonth[mode]),
+    savedDollarsPerMonth: byMode((mode) => left.savedDollarsPerMonth[mode] + right.savedDollarsPerMonth[mode]),
+  };
+}
+
+const bestMode = ({ savedDollarsPerMonth: saved }: Relaying): Mode => (saved.all > saved.reads ? "all" : "reads");
+export const getBestSaving = (relaying: Relaying): number => relaying.savedDollarsPerMonth[bestMode(relaying)];
+
+export function adviseRelaying(topic: Relaying & Pick<TopicZoneFields, "relay">): string {
+  const { relay, savedDollarsPerMonth: saved } = topic;
+  const paths = addPaths(topic.produced, topic.fetched);
+  if (getRemoteBytes(paths) === 0) return paths.unknown > 0 ? "the zone of its clients is unknown" : "nothing crosses";
+  if (getRemoteBytes(paths) === getRemoteBytes(topic.shareFetched)) return "only share groups cross, and relaying cannot save that";
+  const present = relay === "reads" || relay === "all" ? relay : undefined;
+  if (getBestSaving(topic) <= 0) return present === undefined ? "relaying would not pay" : `${present} does not pay`;
+  const savedNow = present === undefined ? 0 : saved[present];
+  return savedNow === getBestSaving(topic) ? `${present} pays` : `${bestMode(topic)} would pay${savedNow > 0 ? " more" : ""}`;
+}

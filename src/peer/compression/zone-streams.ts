@@ -1,0 +1,129 @@
+/**
+ * Compresses the streams between brokers of different zones, because clouds bill those bytes (docs/decisions/0077). The protocols on the
+ * streams do not notice it.
+ *
+ * A stream consists of pieces (`pieces.ts`) if the releases of both brokers know them. Whether a piece is compressed is decided for each
+ * piece. So open streams follow when the cluster format is raised, or a tenant is created.
+ */
+import type { Config } from "../../config/config.ts";
+import { getZonePrice } from "../../config/zones/zone-bucket-prices.ts";
+import { allows } from "../../metadata/cluster-format.ts";
+import type { ClusterImage } from "../../metadata/image.ts";
+import { TENANTS } from "../../metadata/maps/tenants.ts";
+import type { StreamCountFields } from "../../protocol/cost-report.ts";
+import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
+import type { PeerNetwork } from "../peer-network.ts";
+import { CompressedConnection, type CompressedConnectionOptions } from "./compressed-connection.ts";
+import { LoopAllowance, type LoopAllowanceOptions } from "./loop-allowance.ts";
+import type { PieceTools } from "./pieces.ts";
+import { SentShare, type SentShareOptions } from "./sent-share.ts";
+
+export interface ZoneStreamsOptions
+  extends PieceTools,
+    Pick<LoopAllowanceOptions, "processor">,
+    Pick<CompressedConnectionOptions, "clock">,
+    Pick<SentShareOptions, "storeUsage"> {
+  readonly config: Pick<Config, "nodeId" | "rack" | "get" | "getNumber" | "isSet" | "objectStore">;
+  readonly metadata: { readonly image: ClusterImage };
+  readonly peers: StreamPeers;
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+}
+
+export type StreamPeers = Pick<PeerNetwork, "openStream" | "onStream" | "getState">;
+
+/** The streams of one protocol, which are compressed where that saves money. */
+export interface CompressedStreams extends StreamPeers {
+  /** What this broker has written to those streams that consist of pieces. */
+  readonly counts: Readonly<StreamCountFields>;
+  /** Returns the share of their bytes that these streams send, or would send (`sent-share.ts`). */
+  readonly getSentShare: () => number;
+  /** Must return false while the records take another way, and the streams carry only messages about them. */
+  carriesRecords: () => boolean;
+}
+
+/** The first byte of a stream that consists of pieces: "w" for a WAL replica, and "r" for a relay's lanes. */
+const FIRST_BYTES = { wal: 0x77, relay: 0x72 } as const;
+
+type StreamKind = keyof typeof FIRST_BYTES;
+
+export class ZoneStreams {
+  readonly wal: CompressedStreams;
+  readonly relay: CompressedStreams;
+  readonly #options: ZoneStreamsOptions;
+  readonly #allowance: LoopAllowance;
+  readonly #mode: string;
+  #judged = { slot: -1, isCompressing: false };
+
+  constructor(options: ZoneStreamsOptions) {
+    const { config } = options;
+    this.#options = options;
+    this.#allowance = new LoopAllowance(options);
+    this.#mode = config.rack === undefined || getZonePrice(config) === 0 ? "off" : config.get("zone.compression");
+    this.wal = this.#makeStreams("wal");
+    this.relay = this.#makeStreams("relay");
+  }
+
+  /** Clients share zstd's window, so the sizes of pieces could tell one tenant about another's records. */
+  #isCompressing(): boolean {
+    const { image } = this.#options.metadata;
+    if (image.slot !== this.#judged.slot) {
+      const isWanted = this.#mode === "on" || (this.#mode === "auto" && Iterator.from(TENANTS.resources(image)).next().done === true);
+      this.#judged = { slot: image.slot, isCompressing: isWanted && allows(image, "cheapStreams") };
+    }
+    return this.#judged.isCompressing;
+  }
+
+  #usesPieces(peerId: number): boolean {
+    const { config, metadata } = this.#options;
+    const { image } = metadata;
+    const zone = image.getBroker(peerId)?.rack;
+    const knowsPieces = (nodeId: number): boolean => allows({ formatLevel: image.getMember(nodeId)?.formatLevel ?? 0 }, "cheapStreams");
+    return this.#mode !== "off" && zone !== undefined && zone !== config.rack && knowsPieces(config.nodeId) && knowsPieces(peerId);
+  }
+
+  #makeStreams(kind: StreamKind): CompressedStreams {
+    const { peers, logger, metrics } = this.#options;
+    const counts = { bytes: 0, sentBytes: 0 };
+    const share = new SentShare({ ...this.#options, isCompressing: () => this.#isCompressing() });
+    const labels = { kind };
+    const content = metrics.counter(
+      "weir_zone_stream_bytes_total",
+      "Bytes that this broker has written to brokers in other zones, before compression: for its WAL's replica (`wal`), and for relayed clients (`relay`).",
+      labels,
+    );
+    const sent = metrics.counter("weir_zone_stream_sent_bytes_total", "`weir_zone_stream_bytes_total` after compression.", labels);
+    const onWritten = (contentBytes: number, sentBytes: number): void => {
+      counts.bytes += contentBytes;
+      counts.sentBytes += sentBytes;
+      content.add(contentBytes);
+      sent.add(sentBytes);
+      if (streams.carriesRecords()) share.note(contentBytes, sentBytes);
+    };
+    const makeConnection = (peer: number, isCounted: boolean): CompressedConnection =>
+      new CompressedConnection({
+        ...this.#options,
+        takeTurn: (bytes) => this.#isCompressing() && this.#allowance.take(bytes),
+        onWritten: isCounted ? onWritten : () => {},
+        onDamaged: (reason) =>
+          logger.warn("peer.stream-damaged", `a stream with broker ${peer} was closed, because it has delivered ${reason}`, { peer, kind }),
+      });
+    const streams: CompressedStreams = {
+      counts,
+      carriesRecords: () => true,
+      getSentShare: () => share.get(),
+      getState: (nodeId) => peers.getState(nodeId),
+      openStream: (nodeId, events) =>
+        this.#usesPieces(nodeId)
+          ? makeConnection(nodeId, true).open((outer) => peers.openStream(nodeId, outer), FIRST_BYTES[kind], events)
+          : peers.openStream(nodeId, events),
+      onStream(handler, firstByte) {
+        peers.onStream(handler, firstByte);
+        // A holder only confirms commits. Its messages would distort the share of this broker's own replica.
+        const accept = (nodeId: number) => makeConnection(nodeId, kind !== "wal");
+        peers.onStream((nodeId, outer) => accept(nodeId).accept(outer, (inner) => handler(nodeId, inner)), FIRST_BYTES[kind]);
+      },
+    };
+    return streams;
+  }
+}

@@ -1,0 +1,98 @@
+/**
+ * Decides whether this broker sends relayed records in parcels, or over its lanes. A lane costs the fee between zones for its compressed
+ * bytes. Parcels cost mostly their requests, however little they carry, and are slower.
+ *
+ * The records of about the last ten seconds are priced both ways. The broker begins with lanes, and takes parcels when they save a fifth.
+ * It returns to lanes as soon as parcels cost more, and then stays for a minute. So a load at the break-even changes its latency seldom.
+ *
+ * Example: 1 MB/s that does not compress costs $52 a month over lanes, and $129 in 40 parcels a second. 10 MB/s cost $518 and $218.
+ *
+ * Clients do not notice the choice. A lane keeps its order when the way changes (`lanes/relay-lane.ts`).
+ */
+import type { Clock } from "../base/clock.ts";
+import { FadingSum } from "../base/rates/fading-sum.ts";
+import { GIGABYTE, perMonth } from "../protocol/cost-report.ts";
+import type { Logger } from "../telemetry/telemetry.ts";
+import type { ParcelBill } from "./parcels/parcel-bill.ts";
+import { ParcelCount } from "./parcels/parcel-count.ts";
+import type { ParcelWriter } from "./parcels/parcel-writer.ts";
+
+export interface WayChoiceOptions {
+  readonly clock: Pick<Clock, "monotonicMs">;
+  readonly logger: Logger;
+  /** The dollars for a GB between zones. */
+  readonly zonePrice: number;
+  readonly bill: Pick<ParcelBill, "price">;
+  readonly writer: Pick<ParcelWriter, "bucketInUse">;
+  /** Returns the share of their bytes that lanes send. */
+  readonly getSentShare: () => number;
+  /** Returns false while the cluster format allows only parcels. */
+  readonly mayChoose: () => boolean;
+}
+
+const FADE_MS = 10_000;
+/** The cost model uses this too. */
+export const LEAST_PARCEL_SAVING = 0.2;
+const LANES_KEPT_MS = 60_000;
+
+export class WayChoice {
+  readonly #options: WayChoiceOptions;
+  readonly #laneBytes = new FadingSum(FADE_MS);
+  readonly #parcelDollars = new FadingSum(FADE_MS);
+  readonly #parcels = new ParcelCount();
+  /** The GETs that the current parcel would get. */
+  readonly #readers = new Set<number>();
+  #areParcelsCheaper = false;
+  #lanesUntilMs = Number.NEGATIVE_INFINITY;
+
+  constructor(options: WayChoiceOptions) {
+    this.#options = options;
+  }
+
+  get usesParcels(): boolean {
+    return this.#areParcelsCheaper || !this.#options.mayChoose();
+  }
+
+  /** Counts a request that is about to be forwarded to its owner. */
+  noteProduced(owner: number, bytes: number): void {
+    this.#note(2 * owner, bytes, bytes);
+  }
+
+  /** Counts records that are about to be sent to a relay. `bytes` are new to that relay, and `firstBytes` of them are new to all relays. */
+  noteFetched(relay: number, bytes: number, firstBytes: number): void {
+    this.#note(2 * relay + 1, bytes, firstBytes);
+  }
+
+  #note(reader: number, readBytes: number, writtenBytes: number): void {
+    const { clock, bill, writer, mayChoose } = this.#options;
+    if (readBytes === 0 || !mayChoose()) return;
+    const nowMs = clock.monotonicMs();
+    const { timing, isInZone } = writer.bucketInUse;
+    const puts = Number(writtenBytes > 0 && this.#parcels.add(writtenBytes, nowMs, timing));
+    // A parcel is charged with its first bytes. So parcels are left only between two of them, when the last one has all its bytes.
+    if (puts > 0 && this.#areParcelsCheaper) this.#compare(nowMs);
+    if (puts > 0) this.#readers.clear();
+    const gets = Number(!this.#readers.has(reader));
+    this.#readers.add(reader);
+    this.#parcelDollars.add(bill.price(isInZone, { puts, gets, writtenBytes, readBytes }), nowMs);
+    this.#laneBytes.add(readBytes, nowMs);
+    if (!this.#areParcelsCheaper && nowMs >= this.#lanesUntilMs) this.#compare(nowMs);
+  }
+
+  #compare(nowMs: number): void {
+    const { zonePrice, getSentShare, logger } = this.#options;
+    const lanes = (this.#laneBytes.get(nowMs) / GIGABYTE) * getSentShare() * zonePrice;
+    const parcels = this.#parcelDollars.get(nowMs);
+    const areCheaper = this.#areParcelsCheaper ? parcels <= lanes : parcels < (1 - LEAST_PARCEL_SAVING) * lanes;
+    if (areCheaper === this.#areParcelsCheaper) return;
+    this.#areParcelsCheaper = areCheaper;
+    if (!areCheaper) this.#lanesUntilMs = nowMs + LANES_KEPT_MS;
+    const [inParcels, overLanes] = [parcels, lanes].map((dollars) => perMonth(dollars, { elapsedMs: FADE_MS }).toFixed(0));
+    const way = areCheaper ? "through the object store" : "over the network";
+    logger.info(
+      "relay.way-changed",
+      `relayed records now go ${way}: at this load, parcels cost $${inParcels} a month and the network $${overLanes}`,
+      { way: areCheaper ? "parcel" : "lane" },
+    );
+  }
+}

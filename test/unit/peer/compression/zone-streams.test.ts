@@ -1,0 +1,61 @@
+/** Broker 1 in zone a opens the stream of its WAL replica to broker 2. */
+import { expect, test } from "bun:test";
+import type { TransportConnection } from "../../../../src/base/transport.ts";
+import type { ClusterImage } from "../../../../src/metadata/image.ts";
+import { type StreamPeers, ZoneStreams } from "../../../../src/peer/compression/zone-streams.ts";
+import { addTenant } from "../../support/add-tenant.ts";
+import { ApiHarness } from "../../support/api-harness.ts";
+import { NO_METRICS, RecordingLogger } from "../../support/recording-telemetry.ts";
+import { TEXT, TOOLS } from "./stream-bytes.ts";
+
+async function open(settings: Record<string, string> = {}, peer: { rack?: string; formatLevel?: number } = {}) {
+  const { services, metadata, clock } = new ApiHarness({ "broker.rack": "a", ...settings });
+  const { rack = "b", formatLevel = 18 } = peer;
+  const cluster = { formatLevel: 18, changes: 0 };
+  const image: ClusterImage = Object.create(metadata.image, {
+    formatLevel: { get: () => cluster.formatLevel },
+    slot: { get: () => cluster.changes++ },
+    getBroker: { value: () => ({ rack: rack || undefined }) },
+    getMember: { value: (nodeId: number) => ({ formatLevel: nodeId === 2 ? formatLevel : 18 }) },
+  });
+  let sentBytes = 0;
+  const socket = { write: ({ length }: Uint8Array) => (sentBytes = length) } as TransportConnection;
+  const peers = { openStream: async () => socket } as unknown as StreamPeers;
+  const parts = { ...TOOLS, ...services, clock, logger: new RecordingLogger(), metrics: NO_METRICS, processor: { readBusyMs: () => 0 } };
+  const streams = new ZoneStreams({ ...parts, peers, metadata: { image } });
+  const connection = await streams.wal.openStream(2, { data() {}, drained() {}, ended() {} });
+  const write = (): string => {
+    connection.write(TEXT.subarray(0, 10_000));
+    return sentBytes === 10_000 ? "plain" : sentBytes > 10_000 ? "raw pieces" : "compressed";
+  };
+  return { cluster, metadata, write };
+}
+
+test.each([
+  ["by default", {}, {}, "compressed"],
+  ["within a zone", {}, { rack: "a" }, "plain"],
+  ["to a broker without a zone", {}, { rack: "" }, "plain"],
+  ["to a broker of release 0.5", {}, { formatLevel: 17 }, "plain"],
+  ["with zone.price=0", { "zone.price": "0" }, {}, "plain"],
+  ["with zone.compression=off", { "zone.compression": "off" }, {}, "plain"],
+])("a stream %s", async (_, settings, peer, kind) => {
+  expect((await open(settings, peer)).write()).toBe(kind);
+});
+
+test("an open stream begins to compress when the cluster format is raised", async () => {
+  const { cluster, write } = await open();
+  cluster.formatLevel = 17;
+  expect(write()).toBe("raw pieces");
+  cluster.formatLevel = 18;
+  expect(write()).toBe("compressed");
+});
+
+test.each([
+  ["auto", "raw pieces"],
+  ["on", "compressed"],
+])("with zone.compression=%s, an open stream has %s once there is a tenant", async (mode, kind) => {
+  const { metadata, write } = await open({ "zone.compression": mode });
+  expect(write()).toBe("compressed");
+  await addTenant(metadata, "shop");
+  expect(write()).toBe(kind);
+});
