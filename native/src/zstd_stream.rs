@@ -10,12 +10,14 @@ use zstd_safe::{CCtx, CParameter, DCtx, DParameter, InBuffer, OutBuffer, get_err
 const LEVEL: i32 = 1;
 /// 128 KiB. The decompressor rejects a frame that asks for more, which bounds its memory.
 const WINDOW_LOG: u32 = 17;
+/// The table of matches then takes 16 KiB, and stays in the processor's first cache.
+const HASH_LOG: u32 = 12;
 
 type Outcome<Value> = Result<Value, &'static str>;
 
 fn open_compressor() -> Outcome<CCtx<'static>> {
     let mut context = CCtx::try_create().ok_or("no memory for a compressor")?;
-    for parameter in [CParameter::CompressionLevel(LEVEL), CParameter::WindowLog(WINDOW_LOG)] {
+    for parameter in [CParameter::CompressionLevel(LEVEL), CParameter::WindowLog(WINDOW_LOG), CParameter::HashLog(HASH_LOG)] {
         context.set_parameter(parameter).map_err(get_error_name)?;
     }
     Ok(context)
@@ -96,7 +98,8 @@ impl StreamDecompressor {
     /// Returns what is wrong with the piece, if anything.
     #[napi]
     pub fn decompress(&mut self, source: &[u8], start: u32, end: u32, mut target: Uint8ArraySlice, at: u32, limit: u32) -> Option<String> {
-        let mut run = || decompress(self.context.as_mut().ok_or("closed")?, view(source, start, end)?, view_target(&mut target, at, limit)?);
+        let mut run =
+            || decompress(self.context.as_mut().ok_or("closed")?, view(source, start, end)?, view_target(&mut target, at, limit)?);
         run().err().map(String::from)
     }
 

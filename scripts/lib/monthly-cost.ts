@@ -28,7 +28,7 @@ export const INPUTS = {
   "fan-out": { value: 1, about: "the groups that read each record" },
   "batch-kb": { value: 1, about: "the size of a batch before compression" },
   "batch-ratio": { value: 1.25, about: "how many times one batch shrinks alone; take about 4 for JSON in batches of 16 kB" },
-  "stream-ratio": { value: 4, about: "how many times batches shrink as one stream" },
+  "stream-ratio": { value: 5, about: "how many times batches shrink as one stream" },
   "stored-ratio": { value: 3, about: "how many times batches shrink in the blocks that Weir uploads" },
   "producers-compress": { value: 0, about: "1 if producers compress their batches, which then shrink no further" },
   "machine-price": { value: 0.192, about: "of an ordinary machine, for an hour" },
@@ -86,7 +86,7 @@ export const LOOP_SECONDS_PER_GB = { produced: 2.4, fetched: 2.1 };
 /** "Measured inputs" in ../README.md: what a batch costs beside its bytes. Kafka gets the same times. */
 export const BATCH_MICROSECONDS = { produced: 38, producedOnLoop: 30, fetched: 14 };
 /** To compress and decompress. Weir's event loops do that for streams, and Kafka's leaders for a topic with `compression.type`. */
-const ZSTD_SECONDS_PER_GB = 5;
+const ZSTD_SECONDS_PER_GB = 8;
 const KAFKA_REPLICAS = 3;
 const KAFKA_VOLUME_FILL = 0.8;
 

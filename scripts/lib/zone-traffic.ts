@@ -10,7 +10,7 @@ const STRAY_SHARE = 0.005;
 const WAL_WRITES_PER_SECOND = 800;
 
 /** The bytes that cross beside the records, in both directions together. "Measured inputs" in ../README.md has their source. */
-export const OVERHEAD_BYTES = { producedBatch: 65, fetchedBatch: 140, replicaWrite: 90, relayedBatch: 50 };
+export const OVERHEAD_BYTES = { producedBatch: 65, fetchedBatch: 140, replicaWrite: 110, relayedBatch: 40 };
 
 /**
  * `anywhere`: they talk to the owners in all zones. `relayed`: `zone.relay=all`, and each names its zone. `rack-aware`: producers without

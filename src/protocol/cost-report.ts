@@ -106,6 +106,9 @@ export interface StreamCountFields {
 
 /** What relaying has really taken at one broker. `bytes` and `sentBytes` are those of its lanes. */
 export interface RelayCostFields extends StreamCountFields {
+  /** The records of this broker's partitions by their way, also those of deleted topics. */
+  readonly bucketBytes: number;
+  readonly laneBytes: number;
   /** Fetched bytes that were not sent again, because their relay had them. */
   readonly repeatedBytes: number;
   /** Bytes that took a lane because parcels had failed. */

@@ -176,7 +176,7 @@ export class Relay {
     this.#options.countWork(bytes);
   }
 
-  reportCosts(): RelayCostFields {
+  reportCosts(): Omit<RelayCostFields, "bucketBytes" | "laneBytes"> {
     const { counts, getSentShare } = this.#options.streams;
     const choice = this.#mayChoose() && { laneShare: getSentShare() };
     return { ...counts, ...this.#totals, parcelDollars: this.#bill.dollars, ...choice };

@@ -58,6 +58,8 @@ export interface TopicCounts {
 }
 
 export class TopicTraffic {
+  /** The bytes that relays have carried for this leader, also those of deleted topics. */
+  readonly carried = { bucketBytes: 0, laneBytes: 0 };
   readonly #parts: TopicTrafficParts;
   readonly #topics = new Map<string, TopicCounts>();
   readonly #parcels = { reads: new ParcelCount(), all: new ParcelCount() };
@@ -85,7 +87,9 @@ export class TopicTraffic {
   /** Takes back fetched bytes that were counted as relayed, because the relay could not read them from the bucket. */
   takeBackFetched({ topicId }: CountedTopic, bytes: number): void {
     const fetched = this.#topics.get(topicId)?.fetched;
-    if (fetched !== undefined) fetched.relayed = Math.max(0, fetched.relayed - bytes);
+    if (fetched === undefined || fetched.relayed < bytes) return;
+    fetched.relayed -= bytes;
+    this.carried.bucketBytes -= bytes;
   }
 
   /** The number of parcels that the bytes of all topics would take. */
@@ -115,6 +119,7 @@ export class TopicTraffic {
     (isFetch ? counts.fetched : counts.produced)[path] += bytes;
     if (hasKeys) counts.keyedBytes += bytes;
     if (path === "local" || path === "unknown") return;
+    if (request.relayed !== undefined) this.carried[path === "relayed" ? "bucketBytes" : "laneBytes"] += bytes;
     if (request.relayed?.isOnLane === true) counts.onLanes[isFetch ? "fetched" : "produced"] += bytes;
     const { clock, parcelTiming } = this.#parts;
     const nowMs = clock.monotonicMs();

@@ -128,7 +128,10 @@ async function reportZones(
   const ofExpress = vendor.zoneBucketPrices === undefined && config.zoneBuckets.length === 0 ? {} : { expressWal };
   const price = getZonePrice(config);
   const parcels = zoneTraffic.topics.sharedParcels;
-  const ofStreams = { ...(walStreams && { walStream: { ...walStreams.counts } }), ...(relaying && { relay: relaying.reportCosts() }) };
+  const ofStreams = {
+    ...(walStreams && { walStream: { ...walStreams.counts } }),
+    ...(relaying && { relay: { ...relaying.reportCosts(), ...zoneTraffic.topics.carried } }),
+  };
   const rows = divideParcels([...topics.values()], parcels);
   return { zone, price, pairs: zoneTraffic.listPairs(), topics: rows, parcels, ...ofExpress, ...ofStreams };
 }

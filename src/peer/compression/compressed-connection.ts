@@ -24,9 +24,12 @@ export interface CompressedConnectionOptions extends PieceTools {
 
 /** Compression cannot shrink a shorter write. */
 const COMPRESSED_FROM_BYTES = 16;
-/** After each TRIAL_BYTES of compressed pieces, the connection checks whether they have shrunk by at least LEAST_STREAM_RATIO. */
+/**
+ * After each TRIAL_BYTES of compressed pieces, the connection checks whether they have shrunk by at least LEAST_STREAM_RATIO. Batches
+ * of lz4 or snappy shrink another 1.2 to 1.35 times, which is not worth the event loop's time.
+ */
 const TRIAL_BYTES = 128 * 1024;
-export const LEAST_STREAM_RATIO = 1.3;
+export const LEAST_STREAM_RATIO = 1.5;
 /** How long pieces are raw after a trial with a lower ratio. */
 const RAW_MS = 1_000;
 

@@ -98,18 +98,18 @@ describe("usage", () => {
 describe("small batches of JSON", () => {
   const three = { ...DEFAULT_INPUTS, "fan-out": 3, "machine-network": 1500 };
 
-  test("100 MB/s with three groups and relays need 28 brokers, and send little more than their own size between zones", () => {
-    // Batches take 100,000 * (30 + 3 * 14) µs * 5/3 = 12 loops. Bytes take 0.1 * (2.4 + 3 * 2.1 + 10.7 + 11/3 * 5 + 8/3 * 2.1) = 4.33.
-    const [stray, lanes, replicas] = [2, (8 / 3) * (25 + 5), 25 + 28 * 800 * 90e-6];
+  test("100 MB/s with three groups and relays need 30 brokers, and send less than their own size between zones", () => {
+    // Batches take 100,000 * (30 + 3 * 14) µs * 5/3 = 12 loops. Bytes take 0.1 * (2.4 + 3 * 2.1 + 10.7 + 11/3 * 8 + 8/3 * 2.1) = 5.43.
+    const [stray, lanes, replicas] = [2, (8 / 3) * (20 + 4), 20 + 30 * 800 * 110e-6];
     expect(getAutoUsage(100, three, "relayed")).toMatchObject(
-      about({ machines: 14, volumeMbPerSecond: 200, bucketGb: (192 * 360) / 3, crossingMbPerSecond: stray + lanes + replicas }),
+      about({ machines: 15, volumeMbPerSecond: 200, bucketGb: (192 * 360) / 3, crossingMbPerSecond: stray + lanes + replicas }),
     );
   });
 
   test("Kafka pays for each batch too, and compresses each alone", () => {
     // 100,000 * (38 + 5 * 14) µs and 0.1 * (8.7 + 3 * 0.28) s are 11.75 cores, of 2.4 on a machine.
     expect(getKafkaUsage(TIERED, 100, three)).toMatchObject(about({ machines: 5, bucketGb: 168 * 360, crossingMbPerSecond: 71 + 200 }));
-    // 10.8 cores for batches, 0.76 for 80 MB/s, and 0.5 for compression.
+    // 10.8 cores for batches, 0.76 for 80 MB/s, and 0.8 for compression.
     expect(getKafkaUsage({ ...TIERED, compressesTopic: true }, 100, three)).toMatchObject(
       about({ machines: 6, volumeMbPerSecond: 240, bucketGb: 168 * 288, crossingMbPerSecond: 71 + 160 }),
     );
@@ -124,18 +124,18 @@ describe("small batches of JSON", () => {
   });
 
   test.each([
-    ["anywhere", 1, { producers: 0.71, brokers: 0.34, consumers: 0.76, total: 1.81 }],
-    ["anywhere", 3, { producers: 0.71, brokers: 0.34, consumers: 2.28, total: 3.33 }],
-    ["relayed", 1, { producers: 0.005, brokers: 0.34 + (4 / 3) * 0.3, consumers: 0.005, total: 0.75 }],
-    ["relayed", 3, { producers: 0.005, brokers: 0.34 + (8 / 3) * 0.3, consumers: 0.015, total: 1.16 }],
-    ["relayed", 9, { producers: 0.005, brokers: 0.34 + (8 / 3) * 0.3, consumers: 0.045, total: 1.19 }],
+    ["anywhere", 1, { producers: 0.71, brokers: 0.31, consumers: 0.76, total: 1.78 }],
+    ["anywhere", 3, { producers: 0.71, brokers: 0.31, consumers: 2.28, total: 3.3 }],
+    ["relayed", 1, { producers: 0.005, brokers: 0.31 + (4 / 3) * 0.24, consumers: 0.005, total: 0.64 }],
+    ["relayed", 3, { producers: 0.005, brokers: 0.31 + (8 / 3) * 0.24, consumers: 0.015, total: 0.97 }],
+    ["relayed", 9, { producers: 0.005, brokers: 0.31 + (8 / 3) * 0.24, consumers: 0.045, total: 1 }],
   ] as const)("the bytes that cross with clients %s and %d groups", (clients, groups, crossing) => {
     expect<object>(getCrossingPerByte(clients, groups, DEFAULT_INPUTS)).toEqual(about(crossing));
   });
 
   test.each([
-    [1.29, 1.09],
-    [2, 0.59],
+    [1.49, 1.11],
+    [2, 0.61],
   ])("a replica with a stream ratio of %d sends %d bytes for each byte", (ratio, sent) => {
     expect(getCrossingPerByte("anywhere", 1, { ...DEFAULT_INPUTS, "stream-ratio": ratio }).brokers).toBeCloseTo(sent);
   });

@@ -31,6 +31,7 @@ test("records on a lane have crossed, and so have those that a relay could not r
     fetched: { crossed: 20, relayed: 300 },
     onLanes: { produced: 1, fetched: 20 },
   });
+  expect(topics.carried).toEqual({ bucketBytes: 300, laneBytes: 21 });
 });
 
 test("records within zone.parcel.ms share a parcel, across directions and topics, and local ones need none", async () => {

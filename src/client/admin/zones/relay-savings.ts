@@ -46,7 +46,7 @@ export const feeOf = (bytes: number, report: ZoneReport): number => perMonth((by
 export const sumOf = <Item>(items: readonly Item[], get: (item: Item) => number): number => items.reduce((sum, item) => sum + get(item), 0);
 
 const byMode = (get: (mode: Mode) => number): ByMode => ({ reads: get("reads"), all: get("all") });
-const getLaneBytes = ({ onLanes }: TopicZoneFields, mode: Mode = "all"): number =>
+const getLaneBytes = ({ onLanes }: TopicZoneFields, mode: Mode): number =>
   (onLanes?.fetched ?? 0) + (mode === "all" ? (onLanes?.produced ?? 0) : 0);
 const getBucketBytes = ({ produced, fetched }: TopicZoneFields, mode: Mode = "all"): number =>
   fetched.relayed + (mode === "all" ? produced.relayed : 0);
@@ -70,8 +70,8 @@ export class RelaySavings {
   constructor(reports: readonly ZoneReport[], zoneCount: number) {
     this.#readers = zoneCount - 1;
     for (const report of reports) this.#estimates.set(report, this.#estimateParcelPrices(report));
-    const inBucket = ({ zones }: ZoneReport): number => sumOf(zones.topics, getBucketBytes);
-    const onLanes = ({ zones }: ZoneReport): number => sumOf(zones.topics, getLaneBytes);
+    const inBucket = ({ zones }: ZoneReport): number => zones.relay?.bucketBytes ?? sumOf(zones.topics, getBucketBytes);
+    const onLanes = ({ zones }: ZoneReport): number => zones.relay?.laneBytes ?? 0;
     const [bucketBytes, laneBytes] = [sumOf(reports, inBucket), sumOf(reports, onLanes)];
     const streams = sumStreams(reports.map(({ zones }) => zones.relay));
     const onceBytes = Math.max(0, laneBytes - sumOf(reports, ({ zones }) => zones.relay?.repeatedBytes ?? 0));

@@ -44,7 +44,17 @@ const withTopics = (...topics: TopicZoneFields[]) =>
   costsOf([broker("a", { topics, parcels: { reads: BUSY, all: BUSY } }), broker("b"), broker("c")]);
 
 function withRelay(fields: Partial<RelayCostFields>, ...topics: TopicZoneFields[]) {
-  const relay = { bytes: 0, sentBytes: 0, repeatedBytes: 0, failedBytes: 0, parcelDollars: 0, laneShare: 1, ...fields };
+  const relay = {
+    bucketBytes: 0,
+    laneBytes: 0,
+    bytes: 0,
+    sentBytes: 0,
+    repeatedBytes: 0,
+    failedBytes: 0,
+    parcelDollars: 0,
+    laneShare: 1,
+    ...fields,
+  };
   return costsOf([broker("a", { topics, parcels: { reads: BUSY, all: BUSY }, relay }), broker("b"), broker("c")]);
 }
 
@@ -196,7 +206,7 @@ test("relayed bytes are priced by the way that they took", () => {
     onLanes: { produced: 0, fetched: 3e12 },
   };
   const costs = withRelay(
-    { bytes: 2e12, sentBytes: 5e11, repeatedBytes: 1e12, parcelDollars: 5 },
+    { bytes: 2e12, sentBytes: 5e11, repeatedBytes: 1e12, parcelDollars: 5, bucketBytes: 1e12, laneBytes: 3e12 },
     { ...topic("t", 0, 0, "all"), ...paths },
   );
   expect(costs.relayed).toMatchObject({ parcels: 5, savedFees: expect.closeTo(70), sentBytes: 5e11 });
@@ -210,7 +220,10 @@ test("relayed bytes are priced by the way that they took", () => {
 
 test("parcels that cannot be read save nothing, and are a warning", () => {
   const paths = { produced: { ...NOTHING, crossed: 1e12 }, onLanes: { produced: 1e12, fetched: 0 } };
-  const costs = withRelay({ bytes: 1e12, sentBytes: 1e12, failedBytes: 1e12, parcelDollars: 5 }, { ...topic("t", 0, 0, "all"), ...paths });
+  const costs = withRelay(
+    { bytes: 1e12, sentBytes: 1e12, failedBytes: 1e12, parcelDollars: 5, laneBytes: 1e12 },
+    { ...topic("t", 0, 0, "all"), ...paths },
+  );
   expect(costs.topics).toMatchObject([{ savedDollarsPerMonth: { all: expect.closeTo(-5) }, advice: "all does not pay" }]);
   expect(renderZoneCosts(costs)).toMatch(/^warning +931\.3 GiB crossed zones because parcels failed/m);
 });
