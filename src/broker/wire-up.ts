@@ -320,7 +320,7 @@ async function register(
   undo.push(() => metadata.close({ signOff: true, isWalEmpty: !wasKnown }));
   const missingWalIds = reportOtherWals(orphaned, cluster.getOrphanedWals(walId), world);
   const zoneStreams = new ZoneStreams({ ...world, config, metadata, peers });
-  world.bandwidth.getWalSentShare = zoneStreams.wal.getSentShare;
+  world.bandwidth.getWalSentShare = zoneStreams.wal.getMeasuredShare;
   traffic.walStreams = zoneStreams.wal;
   const parts: RegisteredParts = { ...found, metadata, peers, zoneStreams, predecessor };
   return { parts, listeners, advertised, missingWalIds };

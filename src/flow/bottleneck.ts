@@ -213,7 +213,7 @@ export class Bottleneck {
     const { bandwidth } = this.#options;
     this.#noteQueue("network", forMs);
     bandwidth.noteSideQueued();
-    if (hasQueue) bandwidth.uploads.window.limitTo(bandwidth.wal.bytesPerMs);
+    if (hasQueue) bandwidth.uploads.window.limitTo(bandwidth.wal.bytesPerMs * bandwidth.getWalSentShare());
   }
 
   #noteQueue(resource: Resource, forMs: number): void {

@@ -8,7 +8,7 @@ import { getMaxBatchBytes } from "../config/topics/batch-limit.ts";
 import { RECORD_PARTS } from "../config/topics/record-parts.ts";
 import { SHARE_STATE_TOPIC } from "../config/topics/topic-names.ts";
 import type { SubjectStrategy } from "../config/topics/weir-topic-settings.ts";
-import type { RelayMode } from "../config/weir-settings.ts";
+import type { RelayMode } from "../config/zones/traffic-settings.ts";
 import type { TopicView } from "../metadata/cluster-metadata.ts";
 import { BATCH_HEADER_BYTES } from "../protocol/record-batch.ts";
 import type { BatchRules } from "./batch/batch-validation.ts";

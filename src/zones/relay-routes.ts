@@ -7,7 +7,7 @@
  */
 import type { Clock } from "../base/clock.ts";
 import type { Config } from "../config/config.ts";
-import type { RelayMode } from "../config/weir-settings.ts";
+import type { RelayMode } from "../config/zones/traffic-settings.ts";
 import { hasMark, isLeaving } from "../metadata/balance/marks.ts";
 import { readUnreached } from "../metadata/balance/unreached.ts";
 import { isRunning, isServing } from "../metadata/broker-status.ts";

@@ -22,6 +22,7 @@ export interface RelayedRecords extends Pick<RecordsSlice, "firstOffset" | "next
   readonly canReadAgain: boolean;
 }
 
+const LEAST_POLL_BYTES = 64 * 1024;
 const IDLE_MS = 1_000;
 const IDLE_WITHOUT_PARCEL_MS = 10_000;
 
@@ -30,6 +31,8 @@ export class RelayedSlices {
   readonly #buffers: RelayBuffers;
   readonly #clock: Clock;
   readonly #inMemory = new Set<RelayedSlice>();
+  /** The records from lanes that wait for room. They are in memory already, so they are limited too. */
+  #waitingBytes = 0;
 
   constructor(budget: MemoryBudget, buffers: RelayBuffers, clock: Clock) {
     this.#buffers = buffers;
@@ -37,9 +40,21 @@ export class RelayedSlices {
     this.#clock = clock;
   }
 
+  /** How much a poll should ask for. Records that come over a lane and find no room are dropped, and must cross zones again. */
+  get roomBytes(): number {
+    return Math.max(LEAST_POLL_BYTES, this.#budget.capacityBytes - this.#budget.usedBytes - this.#waitingBytes);
+  }
+
   async load(records: RelayedRecords): Promise<RecordsSlice | "no-room" | "unreadable"> {
+    const heldBytes = records.canReadAgain ? 0 : records.sizeBytes;
+    if (heldBytes > 0 && this.#waitingBytes >= this.#budget.capacityBytes) return "no-room";
     const slice = new RelayedSlice(records, this.#clock, (bytes) => this.#claim(bytes), this.#inMemory);
-    return (await slice.tryLoad()) ?? slice;
+    this.#waitingBytes += heldBytes;
+    try {
+      return (await slice.tryLoad()) ?? slice;
+    } finally {
+      this.#waitingBytes -= heldBytes;
+    }
   }
 
   async #claim(sizeBytes: number): Promise<LentBytes | undefined> {

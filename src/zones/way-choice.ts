@@ -30,6 +30,9 @@ export interface WayChoiceOptions {
   readonly mayChoose: () => boolean;
 }
 
+/** What a fetch adds to each way. A parcel is `written` once for all relays, and `read` once by each. */
+export type FetchedBytes = Readonly<Record<"written" | "read" | "onLane", number>>;
+
 const FADE_MS = 10_000;
 /** The cost model uses this too. */
 export const LEAST_PARCEL_SAVING = 0.2;
@@ -55,27 +58,27 @@ export class WayChoice {
 
   /** Counts a request that is about to be forwarded to its owner. */
   noteProduced(owner: number, bytes: number): void {
-    this.#note(2 * owner, bytes, bytes);
+    this.#note(2 * owner, { written: bytes, read: bytes, onLane: bytes });
   }
 
-  /** Counts records that are about to be sent to a relay. `bytes` are new to that relay, and `firstBytes` of them are new to all relays. */
-  noteFetched(relay: number, bytes: number, firstBytes: number): void {
-    this.#note(2 * relay + 1, bytes, firstBytes);
+  /** Counts records that are about to be sent to a relay. */
+  noteFetched(relay: number, bytes: FetchedBytes): void {
+    this.#note(2 * relay + 1, bytes);
   }
 
-  #note(reader: number, readBytes: number, writtenBytes: number): void {
+  #note(reader: number, { written: writtenBytes, read: readBytes, onLane }: FetchedBytes): void {
     const { clock, bill, writer, mayChoose } = this.#options;
-    if (readBytes === 0 || !mayChoose()) return;
+    if (onLane === 0 || !mayChoose()) return;
     const nowMs = clock.monotonicMs();
     const { timing, isInZone } = writer.bucketInUse;
     const puts = Number(writtenBytes > 0 && this.#parcels.add(writtenBytes, nowMs, timing));
     // A parcel is charged with its first bytes. So parcels are left only between two of them, when the last one has all its bytes.
     if (puts > 0 && this.#areParcelsCheaper) this.#compare(nowMs);
     if (puts > 0) this.#readers.clear();
-    const gets = Number(!this.#readers.has(reader));
-    this.#readers.add(reader);
+    const gets = Number(readBytes > 0 && !this.#readers.has(reader));
+    if (gets > 0) this.#readers.add(reader);
     this.#parcelDollars.add(bill.price(isInZone, { puts, gets, writtenBytes, readBytes }), nowMs);
-    this.#laneBytes.add(readBytes, nowMs);
+    this.#laneBytes.add(onLane, nowMs);
     if (!this.#areParcelsCheaper && nowMs >= this.#lanesUntilMs) this.#compare(nowMs);
   }
 

@@ -14,7 +14,7 @@
  */
 import { writeFileSync } from "node:fs";
 import { parseArgs } from "node:util";
-import { RELAY_MODES } from "../../src/config/weir-settings.ts";
+import { RELAY_MODES } from "../../src/config/zones/traffic-settings.ts";
 import { hasLoadClients, noLoadClients } from "./cluster/load-clients.ts";
 import { parseWalKind, plainWalKinds, whyNoHosts } from "./hosts/hosts.ts";
 import { formatTable, type RunResult, runScenario } from "./hosts/run.ts";

@@ -40,6 +40,6 @@ export function addRelaying(
     return relaying;
   });
   const parts = { services, relay, produce, others, shipper: new TailShipper(services, relay), fetchedEnds: new FetchedEnds() };
-  relay.serve((client, ended, relayId) => new LaneServer(parts, client, ended, relayId));
+  relay.serve((...lane) => new LaneServer(parts, ...lane));
   return wrapped;
 }

@@ -11,7 +11,7 @@ import { Reader } from "../../protocol/reader.ts";
 import { Writer } from "../../protocol/writer.ts";
 import { resolveUser } from "../../security/authorizer.ts";
 import type { LaneClient } from "../../zones/lanes/lane-messages.ts";
-import type { ArrivedRequest, LaneHandler } from "../../zones/lanes/owner-lane.ts";
+import type { ArrivedRequest, LaneHandler, LaneRelay } from "../../zones/lanes/owner-lane.ts";
 import {
   type ApiHandler,
   beginAfter,
@@ -45,7 +45,7 @@ export class LaneServer implements LaneHandler {
   readonly #polls: PollServer;
   #stopWaiting = new AbortController();
 
-  constructor(parts: LaneServerParts, { principal, host, listenerName, clientId }: LaneClient, closed: AbortSignal, relayId: number) {
+  constructor(parts: LaneServerParts, { principal, host, listenerName, clientId }: LaneClient, closed: AbortSignal, relay: LaneRelay) {
     this.#parts = parts;
     this.#clientId = clientId;
     const software = { clientSoftwareName: "unknown", clientSoftwareVersion: "unknown" };
@@ -59,7 +59,7 @@ export class LaneServer implements LaneHandler {
       closed,
       pauseReading: () => {},
     };
-    this.#polls = new PollServer(parts, relayId);
+    this.#polls = new PollServer(parts, relay);
     closed.addEventListener("abort", () => this.endWait());
   }
 

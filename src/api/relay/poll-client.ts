@@ -130,7 +130,7 @@ export class PollClient {
     const changes = this.#byHandle.flatMap((partition) => change(partition, wanted.get(partition)) ?? []);
     this.#forgetDeleted();
     const isDirect = this.#services.clock.monotonicMs() < this.#directUntilMs;
-    const body = encodePoll({ ...limits, isDirect, changes });
+    const body = encodePoll({ ...limits, maxBytes: Math.min(limits.maxBytes, this.#relay.fetched.roomBytes), isDirect, changes });
     this.#state = "polling";
     this.lane
       .ask({ apiKey: fetchApi.key, apiVersion, leftMs: Math.max(0, Math.ceil(maxWaitMs)), head: NO_HEAD, body })

@@ -6,8 +6,9 @@ import { messageOf, Trouble } from "../../base/trouble.ts";
 import { DamagedBytes } from "../../metadata/byte-codec.ts";
 import { allows } from "../../metadata/cluster-format.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
+import type { MemoryLease } from "../../storage/cache/memory-budget.ts";
 import type { StreamId } from "../../storage/types.ts";
-import type { RecordsAnswer } from "../../zones/lanes/owner-lane.ts";
+import type { LaneRelay, RecordsAnswer } from "../../zones/lanes/owner-lane.ts";
 import type { Relay } from "../../zones/relay.ts";
 import { type FetchRead, type FetchTarget, type LogEnds, releaseRead, type TargetRead } from "../fetch/fetch-read.ts";
 import { type FetchWaitOptions, type FetchWaitServices, readWhenEnough } from "../fetch/fetch-wait.ts";
@@ -47,7 +48,7 @@ export class PollServer {
   readonly #relay: Relay;
   readonly #shipper: TailShipper;
   readonly #fetchedEnds: FetchedEnds;
-  readonly #relayId: number;
+  readonly #peer: LaneRelay;
   readonly #streams = new Map<number, StreamId>();
   /** The last records that the relay was told to read from the bucket, by partition handle. */
   readonly #relayed = new Map<number, { readonly fetchOffset: number; readonly bytes: number }>();
@@ -60,20 +61,20 @@ export class PollServer {
   readonly #targets = new Map<number, PolledTarget>();
   #stopWaiting = new AbortController();
 
-  constructor({ services, relay, shipper, fetchedEnds }: PollServerParts, relayId: number) {
+  constructor({ services, relay, shipper, fetchedEnds }: PollServerParts, peer: LaneRelay) {
     this.#services = services;
     this.#counts = new RecordCounts(services);
     this.#relay = relay;
     this.#shipper = shipper;
     this.#fetchedEnds = fetchedEnds;
-    this.#relayId = relayId;
+    this.#peer = peer;
   }
 
   endWait(): void {
     this.#stopWaiting.abort();
   }
 
-  async answer(body: Uint8Array, maxWaitMs: number, context: RequestContext): Promise<Uint8Array | RecordsAnswer> {
+  async answer(body: Uint8Array, maxWaitMs: number, context: RequestContext): Promise<RecordsAnswer> {
     const poll = decodePoll(body);
     this.#apply(poll);
     this.#stopWaiting = new AbortController();
@@ -89,8 +90,7 @@ export class PollServer {
       namesRanges: (target) => !isDirect && !(target as PolledTarget).ownerReads,
     });
     try {
-      const answer = encodePollAnswer(await this.#describe(read, this.#chooseWay(read, isDirect), context));
-      return answer.batches.length > 0 && allows(this.#services.metadata.image, "cheapStreams") ? answer : answer.bytes;
+      return await this.#describe(read, this.#chooseWay(read, isDirect), context);
     } finally {
       releaseRead(read);
     }
@@ -125,26 +125,29 @@ export class PollServer {
   }
 
   #chooseWay({ reads }: FetchRead, isDirect: boolean): Way {
-    const { way } = this.#relay;
+    const [{ way }, { nodeId }] = [this.#relay, this.#peer];
     for (const { log, slice } of reads) {
       if (log === undefined || slice === undefined) continue;
-      const { bytes, firstBytes } = this.#fetchedEnds.advance(log, this.#relayId, slice);
-      way.noteFetched(this.#relayId, bytes, firstBytes);
+      way.noteFetched(nodeId, this.#fetchedEnds.advance(log, nodeId, slice));
     }
     return isDirect ? "direct" : way.usesParcels ? "parcel" : "lane";
   }
 
-  async #describe(read: FetchRead, way: Way, context: RequestContext): Promise<readonly PollNews[]> {
+  async #describe(read: FetchRead, way: Way, context: RequestContext): Promise<RecordsAnswer> {
     // Capture the log's start and end offsets before any wait, so that they match the records that were read.
     const news = read.reads.flatMap((one) => this.#takeNews(one) ?? []);
     const bytes = read.reads.reduce((sum, { slice }) => sum + (slice?.sizeBytes ?? 0), 0);
-    const lease = bytes === 0 ? undefined : await this.#relay.budgets.shipping.acquire(bytes, context.connection.closed);
+    const budget = way === "parcel" ? this.#relay.budgets.shipping : this.#peer.room;
+    const lease = bytes === 0 ? undefined : await budget.acquire(bytes, context.connection.closed);
+    let handedOn: MemoryLease | undefined;
     try {
-      const answer = await Promise.all(news.map(([one, said]) => this.#addRecords(one, said, way)));
-      for (const [at, [one]] of news.entries()) this.#count(one, answer[at]!.records, context);
-      return answer;
+      const described = await Promise.all(news.map(([one, said]) => this.#addRecords(one, said, way)));
+      for (const [at, [one]] of news.entries()) this.#count(one, described[at]!.records, context);
+      const answer = encodePollAnswer(described);
+      if (way !== "parcel") handedOn = lease;
+      return { bytes: answer.bytes, batches: allows(this.#services.metadata.image, "cheapStreams") ? answer.batches : [], lease: handedOn };
     } finally {
-      lease?.release();
+      if (handedOn === undefined) lease?.release();
     }
   }
 

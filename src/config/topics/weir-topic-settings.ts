@@ -8,7 +8,7 @@
 import { atLeast, between } from "../checks/setting-checks.ts";
 import { MAX_TABLE_NAME_LENGTH, TABLE_MODES, TABLE_NAME } from "../tables/table-config.ts";
 import { acts, type TopicSetting } from "../topic-setting.ts";
-import { RELAY_MODES } from "../weir-settings.ts";
+import { RELAY_MODES } from "../zones/traffic-settings.ts";
 import { RECORD_PARTS } from "./record-parts.ts";
 import { SCHEMAS_TOPIC } from "./topic-names.ts";
 

@@ -56,7 +56,7 @@ export class Bandwidth {
    * it too.
    */
   readonly backgroundLimiter: OptionalRateLimiter;
-  /** The window `wal` counts bytes before compression. This returns the share of them that a replica on a peer sends. */
+  /** The window `wal` counts bytes before compression. This returns the share of them that the WAL's replica sends now. */
   getWalSentShare = (): number => 1;
   readonly #clock: Clock;
   /**

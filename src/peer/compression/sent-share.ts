@@ -3,8 +3,8 @@
  * costs the fee of 250 MB.
  *
  * While records are streamed, the share is measured over about the last ten seconds. Otherwise it is guessed from how well the recent
- * uploads have compressed. A stream can do worse than uploads, for example if the event loop has no time to compress. So for an hour, the
- * guess is no better than the last measurement. Without that rule, a broker would keep returning to a way that it has found to be dearer.
+ * uploads have compressed. A stream can do worse than uploads, for example if the event loop has no time to compress. So for a day, the
+ * guess is worse by the same factor. Without that rule, a broker would keep returning to a way that it has found to be dearer.
  */
 import type { Clock } from "../../base/clock.ts";
 import { FadingSum } from "../../base/rates/fading-sum.ts";
@@ -19,7 +19,8 @@ export interface SentShareOptions {
 const FADE_MS = 10_000;
 /** Fewer recent bytes are no measurement, because idle streams carry some messages too. */
 const MEASURED_FROM_BYTES = 64 * 1024;
-const REMEMBERED_MS = 3_600_000;
+const REMEMBERED_MS = 86_400_000;
+const IDLE_MS = 2_000;
 
 class RecentShare {
   readonly content = new FadingSum(FADE_MS);
@@ -39,25 +40,33 @@ export class SentShare {
   readonly #streamed = new RecentShare();
   readonly #uploaded = new RecentShare();
   #seenUploads = { objectBytes: 0, payloadBytes: 0 };
-  #measured = { share: 0, atMs: Number.NEGATIVE_INFINITY };
+  #notedMs = Number.NEGATIVE_INFINITY;
+  /** How many times more the stream has sent than the uploads, when it was last measured. */
+  #worse = { factor: 1, atMs: Number.NEGATIVE_INFINITY };
 
   constructor(options: SentShareOptions) {
     this.#options = options;
   }
 
   note(contentBytes: number, sentBytes: number): void {
-    this.#streamed.add(contentBytes, sentBytes, this.#options.clock.monotonicMs());
+    this.#notedMs = this.#options.clock.monotonicMs();
+    this.#streamed.add(contentBytes, sentBytes, this.#notedMs);
+  }
+
+  /** Returns the share of a stream that carries records now, or undefined if none does. */
+  getMeasured(): number | undefined {
+    const nowMs = this.#options.clock.monotonicMs();
+    return nowMs - this.#notedMs < IDLE_MS && this.#streamed.content.get(nowMs) >= MEASURED_FROM_BYTES ? this.#streamed.share : undefined;
   }
 
   get(): number {
     const { clock, isCompressing } = this.#options;
     if (!isCompressing()) return 1;
     const nowMs = clock.monotonicMs();
-    if (this.#streamed.content.get(nowMs) >= MEASURED_FROM_BYTES) {
-      this.#measured = { share: this.#streamed.share ?? 1, atMs: nowMs };
-      return this.#measured.share;
-    }
-    return Math.max(this.#getUploadedShare(nowMs), nowMs - this.#measured.atMs < REMEMBERED_MS ? this.#measured.share : 0);
+    const [measured, uploaded] = [this.getMeasured(), this.#getUploadedShare(nowMs)];
+    if (measured === undefined) return Math.min(1, uploaded * (nowMs - this.#worse.atMs < REMEMBERED_MS ? this.#worse.factor : 1));
+    this.#worse = { factor: Math.max(1, measured / uploaded), atMs: nowMs };
+    return measured;
   }
 
   #getUploadedShare(nowMs: number): number {

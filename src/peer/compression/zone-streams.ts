@@ -5,6 +5,7 @@
  * A stream consists of pieces (`pieces.ts`) if the releases of both brokers know them. Whether a piece is compressed is decided for each
  * piece. So open streams follow when the cluster format is raised, or a tenant is created.
  */
+import type { ConnectionEvents } from "../../base/transport.ts";
 import type { Config } from "../../config/config.ts";
 import { getZonePrice } from "../../config/zones/zone-bucket-prices.ts";
 import { allows } from "../../metadata/cluster-format.ts";
@@ -38,6 +39,8 @@ export interface CompressedStreams extends StreamPeers {
   readonly counts: Readonly<StreamCountFields>;
   /** Returns the share of their bytes that these streams send, or would send (`sent-share.ts`). */
   readonly getSentShare: () => number;
+  /** Returns the share that these streams send now. It is 1 unless a stream of pieces carries records. */
+  readonly getMeasuredShare: () => number;
   /** Must return false while the records take another way, and the streams carry only messages about them. */
   carriesRecords: () => boolean;
 }
@@ -85,7 +88,17 @@ export class ZoneStreams {
   #makeStreams(kind: StreamKind): CompressedStreams {
     const { peers, logger, metrics } = this.#options;
     const counts = { bytes: 0, sentBytes: 0 };
-    const share = new SentShare({ ...this.#options, isCompressing: () => this.#isCompressing() });
+    // A relay with `zone.compression=off` opens a plain stream, on which this broker cannot compress its responses either.
+    let plainCount = 0;
+    const share = new SentShare({ ...this.#options, isCompressing: () => this.#isCompressing() && plainCount === 0 });
+    const countPlain = (events: ConnectionEvents): ConnectionEvents => {
+      plainCount += 1;
+      const ended = (): void => {
+        plainCount -= 1;
+        events.ended();
+      };
+      return { data: (chunk) => events.data(chunk), drained: () => events.drained(), ended };
+    };
     const labels = { kind };
     const content = metrics.counter(
       "weir_zone_stream_bytes_total",
@@ -112,13 +125,14 @@ export class ZoneStreams {
       counts,
       carriesRecords: () => true,
       getSentShare: () => share.get(),
+      getMeasuredShare: () => share.getMeasured() ?? 1,
       getState: (nodeId) => peers.getState(nodeId),
       openStream: (nodeId, events) =>
         this.#usesPieces(nodeId)
           ? makeConnection(nodeId, true).open((outer) => peers.openStream(nodeId, outer), FIRST_BYTES[kind], events)
           : peers.openStream(nodeId, events),
       onStream(handler, firstByte) {
-        peers.onStream(handler, firstByte);
+        peers.onStream(kind === "wal" ? handler : (nodeId, connection) => countPlain(handler(nodeId, connection)), firstByte);
         // A holder only confirms commits. Its messages would distort the share of this broker's own replica.
         const accept = (nodeId: number) => makeConnection(nodeId, kind !== "wal");
         peers.onStream((nodeId, outer) => accept(nodeId).accept(outer, (inner) => handler(nodeId, inner)), FIRST_BYTES[kind]);

@@ -3,9 +3,10 @@
  * which are called lanes.
  */
 import type { ConnectionEvents, TransportConnection } from "../../base/transport.ts";
+import { MemoryBudget } from "../../storage/cache/memory-budget.ts";
 import type { LaneMessage } from "./lane-messages.ts";
 import { LaneStream } from "./lane-stream.ts";
-import { type LaneOutlet, type OpenLaneHandler, OwnerLane, type OwnerLaneOptions } from "./owner-lane.ts";
+import { type LaneOutlet, type LaneRelay, type OpenLaneHandler, OwnerLane, type OwnerLaneOptions } from "./owner-lane.ts";
 import { SentBatches } from "./repeated-batches.ts";
 
 export interface InboundRelaysOptions extends OwnerLaneOptions {
@@ -13,8 +14,11 @@ export interface InboundRelaysOptions extends OwnerLaneOptions {
   readonly onRepeated: (bytes: number) => void;
 }
 
+/** The fetched records that may wait for one stream. A larger response waits alone. */
+const WAITING_BYTES_MAX = 4 * 1024 * 1024;
+
 interface Inbound {
-  readonly relay: number;
+  readonly relay: LaneRelay;
   readonly stream: LaneStream;
   readonly lanes: Map<number, OwnerLane>;
   sent?: SentBatches;
@@ -42,7 +46,7 @@ export class InboundRelays {
         for (const lane of [...lanes.values()]) lane.end();
       },
     });
-    const inbound: Inbound = { relay, stream, lanes };
+    const inbound: Inbound = { relay: { nodeId: relay, room: new MemoryBudget(WAITING_BYTES_MAX) }, stream, lanes };
     this.#streams.set(relay, stream);
     stream.attach(connection);
     return stream;
@@ -55,6 +59,7 @@ export class InboundRelays {
   #makeOutlet(inbound: Inbound, lane: number): LaneOutlet {
     return {
       send: (content) => inbound.stream.send({ ...content, lane }),
+      afterSent: (listener) => inbound.stream.afterSent(listener),
       pack: ({ bytes, batches }) => {
         inbound.sent ??= new SentBatches();
         const packed = inbound.sent.pack(bytes, batches);

@@ -24,6 +24,7 @@ export class LaneStream extends FramedStream<LaneMessage> {
   /** When bytes last arrived, by the monotonic clock. */
   heardMs: number;
   readonly #clock: Clock;
+  readonly #sentListeners: (() => void)[] = [];
   #ofThisIteration: Uint8Array[] = [];
 
   constructor(end: "relay" | "owner", clock: Clock, events: StreamEvents<LaneMessage>) {
@@ -37,6 +38,17 @@ export class LaneStream extends FramedStream<LaneMessage> {
     if (this.#ofThisIteration.push(encodeLaneMessage(message)) === 1) this.#clock.defer(() => this.#write());
   }
 
+  /** Calls `listener` when the socket has taken all messages that were sent. It may never be called if the stream closes. */
+  afterSent(listener: () => void): void {
+    this.#sentListeners.push(listener);
+    this.#tellIfSent();
+  }
+
+  override drained(): void {
+    super.drained();
+    this.#tellIfSent();
+  }
+
   override data(chunk: Uint8Array): void {
     this.heardMs = this.#clock.monotonicMs();
     super.data(chunk);
@@ -46,5 +58,11 @@ export class LaneStream extends FramedStream<LaneMessage> {
     const frames = this.#ofThisIteration;
     this.#ofThisIteration = [];
     this.sendFrames(frames.length === 1 ? frames[0]! : Buffer.concat(frames));
+    this.#tellIfSent();
+  }
+
+  #tellIfSent(): void {
+    if (this.#sentListeners.length === 0 || this.#ofThisIteration.length > 0 || this.waitingBytes > 0) return;
+    for (const listener of this.#sentListeners.splice(0)) listener();
   }
 }

@@ -15,6 +15,15 @@ import type { BatchSpan, PackedAnswer } from "./repeated-batches.ts";
 export interface RecordsAnswer {
   readonly bytes: Uint8Array;
   readonly batches: readonly BatchSpan[];
+  /** Is released when the socket has taken the response. */
+  readonly lease?: MemoryLease | undefined;
+}
+
+/** The relay at the other end of a lane. */
+export interface LaneRelay {
+  readonly nodeId: number;
+  /** Limits the fetched records that wait for that relay's stream, where they take memory and delay other responses. */
+  readonly room: MemoryBudget;
 }
 
 export interface ArrivedRequest extends LaneRequest {
@@ -35,13 +44,15 @@ export interface LaneHandler {
   endWait(): void;
 }
 
-/** Creates the request handler for one relayed client connection (lane) of the broker `relay`. `ended` aborts when that lane ends. */
-export type OpenLaneHandler = (client: LaneClient, ended: AbortSignal, relay: number) => LaneHandler;
+/** Creates the request handler for one relayed client connection (lane). `ended` aborts when that lane ends. */
+export type OpenLaneHandler = (client: LaneClient, ended: AbortSignal, relay: LaneRelay) => LaneHandler;
 
 /** The stream that carries a lane. */
 export interface LaneOutlet {
   send(content: LaneContent): void;
   pack(answer: RecordsAnswer): PackedAnswer;
+  /** Calls `listener` when the socket has taken all that was sent. */
+  afterSent(listener: () => void): void;
 }
 
 export interface OwnerLaneOptions {
@@ -128,18 +139,18 @@ export class OwnerLane {
       const { admitted, answer } = this.#handler.begin({ ...message, leftMs, isFromParcel: body === memory?.bytes }, body);
       Promise.resolve(admitted).then(onAdmitted, () => {});
       const response = await answer;
-      if (!signal.aborted) this.#answer(message.number, response);
+      this.#answer(message.number, response instanceof Uint8Array ? { bytes: response, batches: [] } : response);
     } finally {
       memory?.giveBack();
       lease?.release();
     }
   }
 
-  #answer(number: number, answer: Uint8Array | RecordsAnswer): void {
-    const outlet = this.#outlet;
-    outlet.send(
-      answer instanceof Uint8Array ? { type: "answer", number, bytes: answer } : { type: "packed", number, ...outlet.pack(answer) },
-    );
+  #answer(number: number, answer: RecordsAnswer): void {
+    const [outlet, { bytes, batches, lease }] = [this.#outlet, answer];
+    if (!this.#ending.signal.aborted)
+      outlet.send(batches.length === 0 ? { type: "answer", number, bytes } : { type: "packed", number, ...outlet.pack(answer) });
+    if (lease !== undefined) outlet.afterSent(() => lease.release());
   }
 
   #want(number: number): Promise<Uint8Array> {

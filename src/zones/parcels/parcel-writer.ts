@@ -94,9 +94,9 @@ export class ParcelWriter {
       : [];
   }
 
-  /** The bucket that the next parcel would go to. */
+  /** The bucket that parcels would go to. Only parcels test a bucket again, so an old failure of the zone's bucket does not count. */
   get bucketInUse(): { readonly timing: ParcelTiming; readonly isInZone: boolean } {
-    const bucket = this.#getBucket();
+    const bucket = this.#zone?.isAvoided === false ? this.#zone : this.#cluster;
     return { timing: bucket.timing, isInZone: bucket === this.#zone };
   }
 

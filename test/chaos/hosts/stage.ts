@@ -1,5 +1,5 @@
 /** What the scenarios of `../hosts.ts` share: the hosts, the clients, and the waits for states of both. Every wait has a deadline. */
-import type { RelayMode } from "../../../src/config/weir-settings.ts";
+import type { RelayMode } from "../../../src/config/zones/traffic-settings.ts";
 import type { ClusterView, LoadClients, LoadFigures } from "../cluster/load-clients.ts";
 import { waitUntil } from "../cluster/stage.ts";
 import { type Host, KAFKA_PORT, type Settings } from "./host.ts";

@@ -18,6 +18,13 @@ function setUp() {
   return { clock, budget, load };
 }
 
+test("records from a lane wait for room only up to the size of the budget", async () => {
+  const { load } = setUp();
+  const outcomes: unknown[] = [];
+  for (let count = 0; count < 4; count++) outcomes.push(await load(count, false));
+  expect(outcomes.slice(1)).toEqual(["pending", "pending", "no-room"]);
+});
+
 describe("a consumer that does not read", () => {
   test("gives its memory to one that waits, and gets the same records when it goes on", async () => {
     const { budget, load } = setUp();

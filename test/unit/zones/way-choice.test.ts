@@ -64,8 +64,8 @@ test("a load that swings around the break-even stays on the lane for a minute ea
 test("a record for two zones is written once, so its parcel pays earlier", () => {
   const broker = new Broker();
   const fetchTwice = (bytes: number): void => {
-    broker.choice.noteFetched(1, bytes, bytes);
-    broker.choice.noteFetched(2, bytes, 0);
+    broker.choice.noteFetched(1, { written: bytes, read: bytes, onLane: bytes });
+    broker.choice.noteFetched(2, { written: 0, read: bytes, onLane: bytes });
   };
   expect(broker.run(60, 2, fetchTwice).choice.usesParcels).toBe(true);
 });

@@ -95,6 +95,7 @@ export class RelaySavings {
     const laneShare = report.zones.relay?.laneShare;
     const lanePrice = laneShare === undefined ? Number.POSITIVE_INFINITY : fee * laneShare;
     const getSaved = (mode: Mode): number => {
+      if (report.zones.relay === undefined) return getRelayableBytes(topic, mode) * (fee - parcelPrices[mode]);
       const [inBucket, onLanes] = [getBucketBytes(topic, mode), getLaneBytes(topic, mode)];
       const really = fee * (inBucket + onLanes * (1 - this.#sentShare)) - this.#parcelPrice * (inBucket + onLanes);
       const cheaperPrice = Math.min(lanePrice, parcelPrices[mode]);

@@ -20,7 +20,7 @@ test("a relayed request that is decoded in turns is admitted only when its handl
   };
   const others = new Map([[shareAcknowledgeApi.key, { api: shareAcknowledgeApi, handle }]]);
   const client = { principal: "User:ANONYMOUS", host: "127.0.0.1", listenerName: "PLAINTEXT", clientId: "test" };
-  const server = new LaneServer({ services, others } as unknown as LaneServerParts, client, new AbortController().signal, 2);
+  const server = new LaneServer({ services, others } as unknown as LaneServerParts, client, new AbortController().signal, {} as never);
   const partitions = Array.from({ length: 20_000 }, (_, partitionIndex) => ({ partitionIndex, acknowledgementBatches: [] }));
   const writer = new Writer();
   shareAcknowledgeApi.writeRequest(writer, newShareAcknowledgeRequest({ topics: [{ topicId: ZERO_UUID, partitions }] }), 2);

@@ -20,7 +20,7 @@ function openLane() {
     return encodePollAnswer([]).bytes;
   };
   const parts = { ...services, storage: { openRanges: () => ({}) } } as unknown as ApiServices;
-  const client = new PollClient(parts, {} as Relay, { ask } as unknown as RelayLane);
+  const client = new PollClient(parts, { fetched: { roomBytes: 1 } } as Relay, { ask } as unknown as RelayLane);
   /** Resolves with the topics that the owner then reads. */
   const poll = async (topicIds: readonly string[]): Promise<Set<string>> => {
     const wanted = topicIds.map((topicId) => ({ ...POSITION, topicId, isReadCommitted: false }));

@@ -24,12 +24,15 @@ test("without a stream the share is that of the recent uploads, and 1 without co
   expect(share.get()).toBe(1);
 });
 
-test("a stream that did worse than the uploads is remembered for an hour", () => {
+test("a stream that did worse than the uploads is remembered for a day, but is no measurement", () => {
   const { state, share, upload } = setUp();
-  share.note(1e6, 8e5);
-  expect(share.get()).toBeCloseTo(0.8);
   upload(1e9, 0.2);
-  expect(share.get()).toBeCloseTo(0.8);
-  state.nowMs = 3_600_000;
+  share.note(1e6, 8e5);
+  expect([share.get(), share.getMeasured()]).toEqual([expect.closeTo(0.8), expect.closeTo(0.8)]);
+  upload(1e9, 0.1);
+  expect([share.get(), share.getMeasured()]).toEqual([expect.closeTo(0.4), undefined]);
+  state.nowMs += 86_400_000;
+  expect(share.get()).toBeCloseTo(0.1);
+  upload(1e9, 0.2);
   expect(share.get()).toBeCloseTo(0.2);
 });

@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import type { TransportConnection } from "../../../../src/base/transport.ts";
 import type { ClusterImage } from "../../../../src/metadata/image.ts";
 import { type StreamPeers, ZoneStreams } from "../../../../src/peer/compression/zone-streams.ts";
+import type { StreamHandler } from "../../../../src/peer/peer-network.ts";
 import { addTenant } from "../../support/add-tenant.ts";
 import { ApiHarness } from "../../support/api-harness.ts";
 import { NO_METRICS, RecordingLogger } from "../../support/recording-telemetry.ts";
@@ -20,7 +21,11 @@ async function open(settings: Record<string, string> = {}, peer: { rack?: string
   });
   let sentBytes = 0;
   const socket = { write: ({ length }: Uint8Array) => (sentBytes = length) } as TransportConnection;
-  const peers = { openStream: async () => socket } as unknown as StreamPeers;
+  const handlers = new Map<number | undefined, StreamHandler>();
+  const peers = {
+    openStream: async () => socket,
+    onStream: (handler: StreamHandler, byte?: number) => handlers.set(byte, handler),
+  } as unknown as StreamPeers;
   const parts = { ...TOOLS, ...services, clock, logger: new RecordingLogger(), metrics: NO_METRICS, processor: { readBusyMs: () => 0 } };
   const streams = new ZoneStreams({ ...parts, peers, metadata: { image } });
   const connection = await streams.wal.openStream(2, { data() {}, drained() {}, ended() {} });
@@ -28,7 +33,7 @@ async function open(settings: Record<string, string> = {}, peer: { rack?: string
     connection.write(TEXT.subarray(0, 10_000));
     return sentBytes === 10_000 ? "plain" : sentBytes > 10_000 ? "raw pieces" : "compressed";
   };
-  return { cluster, metadata, write };
+  return { cluster, metadata, write, streams, socket, handlers, storeUsage: services.storeUsage };
 }
 
 test.each([
@@ -40,6 +45,17 @@ test.each([
   ["with zone.compression=off", { "zone.compression": "off" }, {}, "plain"],
 ])("a stream %s", async (_, settings, peer, kind) => {
   expect((await open(settings, peer)).write()).toBe(kind);
+});
+
+test("a guess from the uploads prices the network, but does not shrink its windows, and a plain lane is priced as plain", async () => {
+  const { streams, socket, handlers, storeUsage } = await open();
+  storeUsage.noteUpload(200, [{ topicId: "t", sizeBytes: 1_000 }]);
+  expect([streams.wal.getSentShare(), streams.wal.getMeasuredShare()]).toEqual([0.2, 1]);
+  streams.relay.onStream(() => ({ data() {}, drained() {}, ended() {} }), 0x52);
+  const plain = handlers.get(0x52)!(2, socket);
+  expect(streams.relay.getSentShare()).toBe(1);
+  plain.ended();
+  expect(streams.relay.getSentShare()).toBe(0.2);
 });
 
 test("an open stream begins to compress when the cluster format is raised", async () => {
