@@ -32,7 +32,7 @@ import { writeAr } from "./lib/ar.ts";
 import { architectures, hasRustLibrary, host } from "./lib/architectures.ts";
 import { COMMIT_FILE, readCommit } from "./lib/commit.ts";
 import { collectDependencies, renderDependencies, renderLicenses } from "./lib/licenses.ts";
-import { placePages, relinkPage } from "./lib/package-pages.ts";
+import { collectDocuments, DEB_LAYOUT, type DocumentLayout, TARBALL_LAYOUT } from "./lib/package-pages.ts";
 import { localBinary, mustRun, repositoryRoot, runMain, ScriptFailure, tryCapture } from "./lib/process.ts";
 
 const usage = `usage: npm run package [-- --target ${Object.keys(architectures).join("|")}|all] [--out DIR] [--level 1..9]`;
@@ -119,11 +119,11 @@ function writeTree(root: string, contents: readonly Content[]): void {
   }
 }
 
-function listDocuments(readme: string, folder: string, licenses: string): readonly Content[] {
-  const places = placePages(".", readme, folder);
+function listDocuments(top: string, layout: DocumentLayout, licenses: string): readonly Content[] {
+  const folder = join(top, layout.folder);
   return [
-    ...[...places].map(([source, path]) => {
-      return { path, mode: 0o644, from: { text: relinkPage(readFileSync(source, "utf8"), source, places) } };
+    ...collectDocuments(".", layout).map(({ source, path, text }) => {
+      return { path: join(top, path), mode: 0o644, from: text === undefined ? source : { text } };
     }),
     { path: join(folder, "THIRD-PARTY-LICENSES.txt"), mode: 0o644, from: { text: licenses } },
     { path: join(folder, "examples/weir-alerts.yaml"), mode: 0o644, from: "packaging/prometheus/weir-alerts.yaml" },
@@ -161,7 +161,7 @@ function makeTarball(build: Build, work: string): string {
     { path: join(name, "weir-attach-volume"), mode: 0o755, from: "packaging/aws/weir-attach-volume" },
     { path: join(name, "weir.properties"), mode: 0o644, from: "packaging/weir.properties" },
     { path: join(name, "LICENSE"), mode: 0o644, from: "LICENSE" },
-    ...listDocuments(join(name, "README.md"), join(name, "docs"), build.licenses),
+    ...listDocuments(name, TARBALL_LAYOUT, build.licenses),
   ]);
   const output = join(build.options.out, `${name}.tar.gz`);
   makeTar(join(work, "tarball"), [name], output, build);
@@ -189,7 +189,7 @@ function makeDeb(build: Build, work: string): string {
     { path: "usr/bin/weir-attach-volume", mode: 0o755, from: "packaging/aws/weir-attach-volume" },
     { path: "etc/weir/weir.properties", mode: 0o644, from: "packaging/weir.properties" },
     { path: "usr/share/doc/weir/copyright", mode: 0o644, from: { text: copyright } },
-    ...listDocuments("usr/share/doc/weir/README.md", "usr/share/doc/weir", build.licenses),
+    ...listDocuments(".", DEB_LAYOUT, build.licenses),
   ]);
   const files = [...listFiles(data)];
   const installedKib = Math.ceil(files.reduce((sum, path) => sum + statSync(join(data, path)).size, 0) / 1024);

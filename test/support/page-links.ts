@@ -2,10 +2,16 @@
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 
+/** The targets of all links and pictures of the page at `path`. */
+export function listLinks(path: string): readonly string[] {
+  return [...readProse(path).matchAll(/`[^`\n]*`|\]\(([^)\s]+)\)/g)].flatMap((match) => match[1] ?? []);
+}
+
 /** The relative links of the page at `path` whose file or heading does not exist. */
 export function listDeadLinks(path: string): readonly string[] {
-  const links = [...readProse(path).matchAll(/`[^`\n]*`|\]\(([^)\s]+)\)/g)].flatMap((match) => match[1] ?? []);
-  return links.filter((link) => !/^[a-z]+:/.test(link) && !targetExists(link.startsWith("#") ? path + link : join(dirname(path), link)));
+  return listLinks(path).filter(
+    (link) => !/^[a-z]+:/.test(link) && !targetExists(link.startsWith("#") ? path + link : join(dirname(path), link)),
+  );
 }
 
 /** `target` is a path, with an optional `#anchor`. */

@@ -90,7 +90,9 @@ describe("packages", () => {
       await mustRunTool(["tar", "-xzf", tarball, "-C", folder.path]);
       await mustRunTool(["dpkg-deb", "--extract", deb, join(folder.path, "deb")]);
       const pages = readdirSync(folder.path, { recursive: true, encoding: "utf8" }).filter((path) => path.endsWith(".md"));
-      for (const name of ["README.md", "cli.md", "operations.md"]) expect(pages.filter((path) => path.endsWith(`/${name}`)).length).toBe(2);
+      for (const name of ["CHANGELOG.md", "cli.md", "operations.md", "src/schema/avro/README.md", "packaging/helm/README.md"]) {
+        expect([name, pages.filter((path) => path.endsWith(`/${name}`)).length]).toEqual([name, 2]);
+      }
       expect(pages.flatMap((path) => listDeadLinks(join(folder.path, path)))).toEqual([]);
     },
     300_000,

@@ -29,10 +29,10 @@ testIf(missing === undefined, missing ?? "")(
   300_000,
 );
 
-test("the page of differences names every noticeable difference, and links to the list of all", () => {
+test("the page of differences names every noticeable difference, and the file that lists all", () => {
   const page = summarize({ seeds: 1, compared: 2, apis: { Fetch: { "4": 2 } }, diverged: 0 });
   const noticeable = [...allowed, ...partings, ...readings].filter(({ shown }) => shown === "noticeable");
   expect(noticeable).not.toBeEmpty();
   for (const { reason } of noticeable) expect(page).toContain(reason);
-  expect(page).toContain("(../test/conformance/kafka/differential/allowed.ts)");
+  expect(page).toContain("`test/conformance/kafka/differential/allowed.ts`");
 });

@@ -54,6 +54,6 @@ ${counts.diverged === 0 ? "The responses differed only as follows." : `There wer
 
 ${rows.join("\n")}
 
-[The test's list](../test/conformance/kafka/differential/allowed.ts) also has the rare differences, and the values that each server chooses, such as ids.
+In the repository, \`test/conformance/kafka/differential/allowed.ts\` also has the rare differences, and the values that each server chooses, such as ids.
 `;
 }
