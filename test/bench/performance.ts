@@ -50,12 +50,10 @@ async function measureOnce(name: string, table: Table): Promise<Measured> {
   return JSON.parse(readFileSync(file, "utf8"));
 }
 
-function describeRun(all: readonly Measured[]): string {
-  const sum = (key: "seconds" | "stolenSeconds"): number => all.reduce((total, measured) => total + measured[key], 0);
-  const stolen = (100 * sum("stolenSeconds")) / sum("seconds") / availableParallelism();
+function describeRun(): string {
   const machine = `${availableParallelism()} cores (${cpus()[0]!.model}) and ${Math.round(totalmem() / 2 ** 30)} GiB`;
   const day = new Date().toISOString().slice(0, 10);
-  return `commit ${commit} on ${day}, on a machine with ${machine}. Its hypervisor took ${stolen.toFixed(1)} % of the CPU time away.`;
+  return `commit ${commit} on ${day}, on a machine with ${machine}.`;
 }
 
 const results = new Map<string, Measured>();
@@ -64,13 +62,15 @@ for (const name of names) {
   const measured = await (writesPage ? measureOnce(name, table) : measure(table)).catch(console.error);
   if (measured === undefined) continue;
   results.set(name, measured);
-  console.log(`${name}, in ${Math.round(measured.seconds)} s:\n\n${renderTable(table.header, measured.rows)}\n`);
+  const stolenPercent = (100 * measured.stolenSeconds) / measured.seconds / availableParallelism();
+  console.log(`${name}, in ${Math.round(measured.seconds)} s, with ${stolenPercent.toFixed(1)} % of the CPU time lost to the hypervisor:`);
+  console.log(`\n${renderTable(table.header, measured.rows)}\n`);
 }
 const failed = names.filter((name) => !results.has(name));
 if (failed.length > 0) throw new Error(`these tables have failed, so no page is written: ${failed.join(", ")}`);
 if (writesPage) {
   const tables = [...results].map(([name, { rows }]) => ({ header: TABLES[name]!.header, rows }));
-  writeFileSync(PAGE, fillPage(readFileSync(PAGE, "utf8"), describeRun([...results.values()]), tables));
+  writeFileSync(PAGE, fillPage(readFileSync(PAGE, "utf8"), describeRun(), tables));
   writeFileSync(README, fillHeadlines(readFileSync(README, "utf8"), readFileSync(PAGE, "utf8")));
   console.log("docs/performance.md and the README's headline figures are written. Check that the sentences around them still hold.");
 }
