@@ -1,5 +1,5 @@
 //! The two ends of one endless zstd frame, for a connection between brokers. Each piece is flushed, so it can be expanded as soon as it arrives.
-//! `src/peer/compression/pieces.ts` has the format around the pieces.
+//! `src/zones/compression/pieces.ts` has the format around the pieces.
 
 use napi::Error;
 use napi::bindgen_prelude::Uint8ArraySlice;

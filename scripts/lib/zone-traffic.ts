@@ -1,5 +1,5 @@
 /** The bytes that a load sends between three zones, and the parcels that can replace them. `monthly-cost.ts` prices both. */
-import { LEAST_STREAM_RATIO } from "../../src/peer/compression/compressed-connection.ts";
+import { LEAST_STREAM_RATIO } from "../../src/zones/compression/compressed-connection.ts";
 
 export const ZONES = 3;
 /** Clients are spread evenly over the zones, and so are the leaders. */

@@ -10,10 +10,10 @@ import type { ConnectionMeter, TransportConnection } from "../base/transport.ts"
 import type { Config } from "../config/config.ts";
 import { findOwnBucket, getExpressIntervalMs } from "../config/zones/zone-buckets.ts";
 import type { ImageView } from "../metadata/cluster-metadata.ts";
-import type { CompressedStreams } from "../peer/compression/zone-streams.ts";
 import type { ZonePairFields } from "../protocol/cost-report.ts";
 import type { Metrics } from "../telemetry/telemetry.ts";
 import { ClientZones } from "./client-zones.ts";
+import type { CompressedStreams } from "./compression/zone-streams.ts";
 import { KnownZones } from "./known-zones.ts";
 import { chooseTimings } from "./parcels/parcel-timing.ts";
 import { TopicTraffic } from "./topic-traffic.ts";

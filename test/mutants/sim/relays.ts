@@ -87,7 +87,7 @@ export const RELAY_MUTANTS: readonly Mutant[] = [
   {
     name: "piece-checksum-unchecked",
     harm: "a damaged piece of a compressed stream reaches a consumer, or a producer's batch is refused as corrupt",
-    file: "src/peer/compression/pieces.ts",
+    file: "src/zones/compression/pieces.ts",
     find: "if (this.#crc !== statedCrc) throw",
     replace: "if (statedCrc < 0) throw",
     scenario: "zones-pieces-damaged",

@@ -26,10 +26,10 @@ export const RELAY_RULES: readonly Mutant[] = [
   {
     name: "tenants-share-a-window",
     harm: "the sizes of packets tell one tenant about another's records",
-    file: "src/peer/compression/zone-streams.ts",
+    file: "src/zones/compression/zone-streams.ts",
     find: 'this.#mode === "on" ||',
     replace: 'this.#mode !== "off" ||',
-    tests: ["test/unit/peer/compression/zone-streams.test.ts"],
+    tests: ["test/unit/zones/compression/zone-streams.test.ts"],
   },
   {
     name: "unknown-outcome-refused",

@@ -1,7 +1,7 @@
 /** Lets `Faults.pieceRules` meet what arrives on the compressed streams of one broker. */
 import type { ConnectionEvents, TransportConnection } from "../../../src/base/transport.ts";
-import { CompressedConnection } from "../../../src/peer/compression/compressed-connection.ts";
 import type { PeerNetwork } from "../../../src/peer/peer-network.ts";
+import { CompressedConnection } from "../../../src/zones/compression/compressed-connection.ts";
 import type { Faults } from "./faults.ts";
 
 export function exposePieces(peers: PeerNetwork, faults: Faults): PeerNetwork {

@@ -17,7 +17,7 @@ function readCosts(cluster: ScriptedZones) {
 }
 
 test("a small load takes lanes and asks no bucket, and a record enters a zone once for three consumers", () => {
-  const cluster = new ScriptedZones({ prices: [] });
+  const cluster = new ScriptedZones({ prices: ["zone.compression=off"] });
   const parcelKeys: string[] = [];
   cluster.addStoreRule((request) => void (isOfParcel(request) && parcelKeys.push(request.key)));
   const value = makeNoise(20_000);
@@ -29,8 +29,7 @@ test("a small load takes lanes and asks no bucket, and a record enters a zone on
   const { relayed, topics } = readCosts(cluster);
   const batchBytes = topics[0]!.produced.crossed;
   expect(topics[0]).toMatchObject({ produced: { relayed: 0 }, fetched: { crossed: 3 * batchBytes, relayed: 0 } });
-  // Two crossings, and Base64 shrinks to three quarters.
-  expect(relayed!.sentBytes / batchBytes).toBeWithin(1.45, 2.01);
+  expect(relayed!.sentBytes).toBe(2 * batchBytes);
   cluster.finish();
 });
 

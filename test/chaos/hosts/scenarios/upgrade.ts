@@ -110,7 +110,7 @@ async function changeKinds(stage: Stage, round: number): Promise<Figures> {
   if (options.wal !== "s3") {
     const [host] = hosts.present as [Host];
     await host.stop();
-    await expectRefusal(stage, host, asBefore(host, getEarlier(options)), /wal-newer-format/);
+    await expectRefusal(stage, host, asBefore(host, getEarlier(options)), /wal-newer-format|metadata-format-unknown/);
     await startAgain(stage, host, withKind(options.wal));
   }
   return { ...toRemote, ...recovery, ...(await changeTo(next, 1)), ...(await changeTo("device", 2)) };

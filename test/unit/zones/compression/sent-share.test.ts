@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { SentShare } from "../../../../src/peer/compression/sent-share.ts";
+import { SentShare } from "../../../../src/zones/compression/sent-share.ts";
 
 function setUp() {
   const state = { nowMs: 0, objectBytes: 0, payloadBytes: 0, isCompressing: true };

@@ -2,8 +2,8 @@
 import { expect, test } from "bun:test";
 import type { TransportConnection } from "../../../../src/base/transport.ts";
 import type { ClusterImage } from "../../../../src/metadata/image.ts";
-import { type StreamPeers, ZoneStreams } from "../../../../src/peer/compression/zone-streams.ts";
 import type { StreamHandler } from "../../../../src/peer/peer-network.ts";
+import { type StreamPeers, ZoneStreams } from "../../../../src/zones/compression/zone-streams.ts";
 import { addTenant } from "../../support/add-tenant.ts";
 import { ApiHarness } from "../../support/api-harness.ts";
 import { NO_METRICS, RecordingLogger } from "../../support/recording-telemetry.ts";

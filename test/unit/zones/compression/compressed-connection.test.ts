@@ -1,8 +1,8 @@
 import { expect, test } from "bun:test";
 import type { ConnectionEvents, TransportConnection } from "../../../../src/base/transport.ts";
-import { CompressedConnection } from "../../../../src/peer/compression/compressed-connection.ts";
-import { CONTENT_BYTES_MAX } from "../../../../src/peer/compression/pieces.ts";
 import { FrameSender } from "../../../../src/peer/frame-sender.ts";
+import { CompressedConnection } from "../../../../src/zones/compression/compressed-connection.ts";
+import { CONTENT_BYTES_MAX } from "../../../../src/zones/compression/pieces.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { NOISE, TEXT, TOOLS } from "./stream-bytes.ts";
 

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { LoopAllowance } from "../../../../src/peer/compression/loop-allowance.ts";
+import { LoopAllowance } from "../../../../src/zones/compression/loop-allowance.ts";
 
 function setUp() {
   const time = { nowMs: 0, busyMs: 0 };

@@ -1,6 +1,12 @@
 import { expect, test } from "bun:test";
 import { DamagedBytes } from "../../../../src/metadata/byte-codec.ts";
-import { CONTENT_BYTES_MAX, PIECE_BYTES_MAX, PieceReader, PieceWriter, STORED_BYTES_MAX } from "../../../../src/peer/compression/pieces.ts";
+import {
+  CONTENT_BYTES_MAX,
+  PIECE_BYTES_MAX,
+  PieceReader,
+  PieceWriter,
+  STORED_BYTES_MAX,
+} from "../../../../src/zones/compression/pieces.ts";
 import { SeededRandom } from "../../support/seeded-random.ts";
 import { NOISE, TEXT, TOOLS } from "./stream-bytes.ts";
 
