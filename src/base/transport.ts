@@ -140,6 +140,7 @@ export interface HandshakeFailure {
 export type HandshakeFault =
   | "speaks-plaintext"
   | "speaks-http"
+  | "speaks-proxy"
   | "distrusts-broker"
   | "no-certificate"
   | "untrusted-certificate"

@@ -28,7 +28,8 @@ import type {
 } from "../base/transport.ts";
 import { codeOf } from "../base/trouble.ts";
 import { distinguishedName } from "../security/distinguished-name.ts";
-import { closeDescriptor, deferAccepting, duplicateDescriptor, setBacklog } from "./libc.ts";
+import { findProxyHeader } from "./foreign-protocol.ts";
+import { closeDescriptor, deferAccepting, duplicateDescriptor, setBacklog, tryPeekStart } from "./libc.ts";
 import { AcceptLimiter, canLimitAccepting } from "./limiters/accept-limiter.ts";
 import { CloseLimiter } from "./limiters/close-limiter.ts";
 import { ReadLimiter } from "./limiters/read-limiter.ts";
@@ -58,6 +59,8 @@ interface SocketState {
   loginChunksLeft: number;
   /** Set while the TLS handshake is in progress. */
   handshake?: TlsConnection | undefined;
+  /** Why the TLS handshake will fail, if the first bytes show that. The TLS library reports a PROXY header like any other plaintext. */
+  readonly knownFailure?: HandshakeFailure | undefined;
 }
 type ServerSocket = Socket<SocketState | undefined>;
 
@@ -289,7 +292,10 @@ class BunListener implements TransportListener {
     const events = this.#events.accept(connection);
     // The `accept` callback has rejected the connection and already closed it, so no TLS handshake is awaited.
     if (connection.isTerminated) return false;
-    socket.data = { events, loginChunksLeft: this.#limiter === undefined ? 0 : LOGIN_CHUNKS, handshake: connection };
+    // Accepting is deferred until the first bytes have arrived (`FIRST_BYTES_S`), so they can be seen before the TLS library reads them.
+    const start = tryPeekStart(descriptorOf(socket));
+    const knownFailure = start === undefined ? undefined : findProxyHeader(start);
+    socket.data = { events, loginChunksLeft: this.#limiter === undefined ? 0 : LOGIN_CHUNKS, handshake: connection, knownFailure };
     return true;
   }
 
@@ -302,7 +308,7 @@ class BunListener implements TransportListener {
       const isMissing = certificate === undefined && this.#tls?.clientAuth === "required";
       if (!isDone || isMissing || (certificate !== undefined && error !== null)) {
         // A failed handshake is not reported if the client has disconnected by itself.
-        if (codeOf(error) !== "ECONNRESET") this.#refuse(socket, describeFailure(error));
+        if (codeOf(error) !== "ECONNRESET") this.#refuse(socket, state.knownFailure ?? describeFailure(error));
         return;
       }
       const connection = state.handshake;

@@ -407,7 +407,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
         this.dropChunk();
         return true;
       case "bad": {
-        const { reason: message, fault } = describeFrameSize(step.sizeBytes, this.cutter.maxFrameBytes);
+        const { reason: message, fault } = describeFrameSize(step.sizeBytes, this.cutter.maxFrameBytes, this.login?.isDone === false);
         this.endBecause({ reason: "frame-size", message, fault, clientId: null });
         return false;
       }

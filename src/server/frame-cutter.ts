@@ -6,6 +6,7 @@
  */
 import { assert } from "../base/assert.ts";
 import type { BufferPool } from "../base/buffer-pool.ts";
+import { findForeignProtocol } from "./foreign-protocol.ts";
 
 /**
  * A request that spans several socket reads gets a buffer of its full size at once if it is at most this large. For a larger request, the
@@ -33,6 +34,7 @@ export class FrameCutter {
   position = 0;
   maxFrameBytes: number;
   readonly #buffers: BufferPool;
+  #isFirstFrame = true;
   #headerBytes = 0;
   #header = 0;
   /** The size of the current frame; -1 when its length is not known yet. */
@@ -65,6 +67,11 @@ export class FrameCutter {
     if (this.#frameBytes < 0) {
       if (!this.#readHeader(chunk)) return MORE;
       if (this.#frameBytes < 0 || this.#frameBytes > this.maxFrameBytes) return { kind: "bad", sizeBytes: this.#frameBytes };
+      if (this.#isFirstFrame) {
+        this.#isFirstFrame = false;
+        // Another protocol can look like a valid size. A PROXY header of version 2 reads as 219 MB, which a limit of 256 MiB allows.
+        if (findForeignProtocol(this.#frameBytes) !== undefined) return { kind: "bad", sizeBytes: this.#frameBytes };
+      }
     }
     const size = this.#frameBytes;
     if (gathersAll && size > 0) return this.position < chunk.length ? { kind: "claim", bytes: size } : MORE;

@@ -4,6 +4,7 @@
  */
 
 import { Applications } from "../api/applications/applications.ts";
+import { findRemedy } from "../api/applications/connection-reasons.ts";
 import type { ApiHandler } from "../api/handler.ts";
 import { HTTP_USER_LISTENER } from "../api/http-user-addresses.ts";
 import { AssertionFailure } from "../base/assert.ts";
@@ -503,6 +504,7 @@ export class KafkaServer {
       reason: failure.reason,
       remote,
       listener,
+      remedy: findRemedy(failure.fault),
     });
   }
 
@@ -579,8 +581,10 @@ export class KafkaServer {
   private logClosed(connection: Connection, { reason, message, fault, clientId, api }: CloseCause): void {
     this.closes.get(reason)?.add(1);
     if (connection.login?.isFailureTold !== true) connection.activity.noteClosedByBroker({ reason: message, fault });
+    const remedy = findRemedy(fault);
+    const advice = remedy === undefined ? {} : { remedy };
     if (connection.login?.isDone === false) {
-      const failure = { remote: connection.remoteAddress, listener: connection.listenerName, reason, message };
+      const failure = { remote: connection.remoteAddress, listener: connection.listenerName, reason, message, ...advice };
       if (!connection.login.isFailureTold) this.failures.note(failure);
       return;
     }
@@ -591,6 +595,7 @@ export class KafkaServer {
       software: `${connection.clientSoftwareName} ${connection.clientSoftwareVersion}`,
       remote: connection.remoteAddress,
       listener: connection.listenerName,
+      ...advice,
     });
   }
 

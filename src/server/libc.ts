@@ -10,6 +10,7 @@ const { symbols } = dlopen("libc.so.6", {
   socket: { args: [FFIType.i32, FFIType.i32, FFIType.i32], returns: FFIType.i32 },
   bind: { args: [FFIType.i32, FFIType.ptr, FFIType.u32], returns: FFIType.i32 },
   shutdown: { args: [FFIType.i32, FFIType.i32], returns: FFIType.i32 },
+  recv: { args: [FFIType.i32, FFIType.ptr, FFIType.u64, FFIType.i32], returns: FFIType.i64_fast },
   prctl: { args: [FFIType.i32, FFIType.u64, FFIType.u64, FFIType.u64, FFIType.u64], returns: FFIType.i32 },
   getppid: { args: [], returns: FFIType.i32 },
 });
@@ -59,6 +60,16 @@ const TCP_DEFER_ACCEPT = 9;
 export function deferAccepting(descriptor: number, seconds: number): boolean {
   const value = Int32Array.of(seconds);
   return symbols.setsockopt(descriptor, IPPROTO_TCP, TCP_DEFER_ACCEPT, ptr(value), value.byteLength) === 0;
+}
+
+const MSG_PEEK = 0x2;
+const MSG_DONTWAIT = 0x40;
+const peeked = Buffer.alloc(4);
+
+/** Returns a socket's first four unread bytes as a signed big-endian number, and leaves them unread. Undefined if fewer have arrived. */
+export function tryPeekStart(descriptor: number): number | undefined {
+  const count = Number(symbols.recv(descriptor, ptr(peeked), peeked.length, MSG_PEEK | MSG_DONTWAIT));
+  return count === peeked.length ? peeked.readInt32BE() : undefined;
 }
 
 const PR_SET_PDEATHSIG = 1;

@@ -178,7 +178,7 @@ export const EVENTS = {
   "connection.closed-by-broker":
     "The broker closed a connection because of what the client sent or did not send. The line names reason, client, API and version. For clients that have sent no client id, one line a minute for each address and reason, with a count.",
   "connection.tls-refused":
-    "The TLS handshake with a client has failed. The line says why: no TLS at all, an invalid certificate, an old TLS version. One line a minute for each address and reason.",
+    "The TLS handshake with a client has failed. The line says why: no TLS at all, the PROXY protocol, an invalid certificate, an old TLS version. One line a minute for each address and reason.",
   "certificate.renewed": "The files of a TLS listener have changed. New connections see the new certificate, and open ones are unaffected.",
   "certificate.renewal-failed": "The files of a TLS listener have changed and cannot be used. The old certificate stays in use.",
   "certificate.expires":

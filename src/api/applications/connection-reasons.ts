@@ -8,7 +8,15 @@ import type { Throttling } from "../../security/quotas.ts";
 import type { LoginFault } from "../../security/sasl/exchange.ts";
 import type { Explanation } from "./explanation.ts";
 
-export type ConnectionFault = HandshakeFault | LoginFault | "speaks-tls" | "request-too-large" | "address-connections" | "connection-rate";
+export type ConnectionFault =
+  | HandshakeFault
+  | LoginFault
+  | "speaks-tls"
+  | "speaks-other"
+  | "request-too-large"
+  | "login-too-large"
+  | "address-connections"
+  | "connection-rate";
 
 export interface ConnectionFailure {
   /** The reason, which is also logged. */
@@ -25,14 +33,18 @@ const REMEDIES: Readonly<Record<ConnectionFault, string | undefined>> = {
   "mechanism-disabled": "Set the client's `sasl.mechanism` to one of `sasl.enabled.mechanisms`.",
   "not-authenticated": "Set the client's `security.protocol` to SASL_SSL or SASL_PLAINTEXT, and give it credentials.",
   "speaks-plaintext":
-    "Set the client's `security.protocol` to that of the listener, SSL or SASL_SSL. Or use the port of a listener without TLS.",
-  "speaks-tls": "Set the client's `security.protocol` to PLAINTEXT or SASL_PLAINTEXT, or use the port of a TLS listener.",
-  "speaks-http": "Use the port of `http.listener` for HTTP.",
+    "Set the client's `security.protocol` to that of the listener, SSL or SASL_SSL. Or use the port of a listener without TLS. A load balancer must pass TLS through, without the PROXY protocol.",
+  "speaks-tls":
+    "Set the client's `security.protocol` to PLAINTEXT or SASL_PLAINTEXT, or use the port of a TLS listener. A load balancer must not use TLS for this port, also not in its health check.",
+  "speaks-http": "Use the port of `http.listener` for HTTP. Let a load balancer check `/readyz` there, and forward this port as TCP.",
+  "speaks-proxy": "Turn the PROXY protocol off in the load balancer, also for its health check.",
+  "speaks-other": "Use this port only for Kafka clients. Let a load balancer check `/readyz` at the port of `http.listener`.",
   "distrusts-broker": "Give the client the certificate of the broker's authority, and a host name that the broker's certificate has.",
   "no-certificate": "Give the client a certificate and its key.",
   "untrusted-certificate": "Give the client another certificate, or add its authority to the listener's trust store.",
   "expired-certificate": "Renew the client's certificate.",
   "request-too-large": "Lower the producer's `max.request.size`, or raise `socket.request.max.bytes`.",
+  "login-too-large": "Give the client SASL credentials. If its token or ticket is that large, raise `sasl.server.max.receive.size`.",
   "address-connections": "Share clients within the application, or raise `max.connections.per.ip`.",
   "tenant-connections": "Share clients within the application, or ask an operator for more connections.",
   "connection-rate": "Keep connections open, or raise the quota.",
@@ -40,8 +52,10 @@ const REMEDIES: Readonly<Record<ConnectionFault, string | undefined>> = {
   "tenant-closed": undefined,
 };
 
+export const findRemedy = (fault: ConnectionFault | undefined): string | undefined => fault && REMEDIES[fault];
+
 export function explainConnectionFailure({ reason, fault, remedy }: ConnectionFailure, listener: string): Explanation {
-  return { reason: `${reason} (listener ${listener})`, remedy: remedy ?? (fault && REMEDIES[fault]) };
+  return { reason: `${reason} (listener ${listener})`, remedy: remedy ?? findRemedy(fault) };
 }
 
 const QUOTAS: Readonly<Record<Throttling["quota"], { readonly name: string; show(rate: number): string }>> = {

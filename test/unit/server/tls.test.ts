@@ -10,6 +10,7 @@ import { readAcceptLimits } from "../../../src/config/accept-limits.ts";
 import { type ConfigInput, loadConfig } from "../../../src/config/load-config.ts";
 import { BunTransport } from "../../../src/server/bun-transport.ts";
 import { KafkaServer } from "../../../src/server/kafka-server.ts";
+import { canLimitAccepting } from "../../../src/server/limiters/accept-limiter.ts";
 import { MAX_FAILURES } from "../../../src/server/login-failures.ts";
 import { PrometheusMetrics } from "../../../src/telemetry/prometheus-metrics.ts";
 import type { LogFields, Logger } from "../../../src/telemetry/telemetry.ts";
@@ -54,7 +55,7 @@ class StoppedClock extends SystemClock {
 }
 
 /** A server that answers each request with the principal of its connection. */
-function serve(name: string, settings: Readonly<Record<string, string>> = {}, clock: SystemClock = new HurriedClock()) {
+function serve(name: string, settings: Readonly<Record<string, string>> = {}, clock: SystemClock = new HurriedClock(), backlog = 64) {
   const location = write(`${name}.pem`, keystore(identity));
   const all = {
     listeners: "SSL://127.0.0.1:0",
@@ -87,7 +88,7 @@ function serve(name: string, settings: Readonly<Record<string, string>> = {}, cl
     limits: TEST_LIMITS,
     logins: TEST_LOGINS,
     requestMemoryBytes: 16_000_000,
-    backlog: 64,
+    backlog,
     acceptLimits: readAcceptLimits(config),
     onBug: failOnBug,
   });
@@ -169,6 +170,25 @@ test("a client without TLS is refused with the reason", async () => {
   connection.write(frameOf(SERIAL_KEY, 0, 1, Buffer.alloc(0)));
   await closed.promise;
   expect((await server.waitFor("connection.tls-refused")).reason).toBe("the client does not speak TLS, and this listener does");
+});
+
+// Only a listener with a large backlog waits for the first bytes before it accepts a connection.
+const LARGE_BACKLOG = 4096;
+
+test.skipIf(!canLimitAccepting(LARGE_BACKLOG)).each([
+  ["SSL", "PROXY TCP4 10.0.0.1 10.0.0.2 40000 9092\r\n", "connection.tls-refused", "Turn the PROXY protocol off"],
+  ["SSL", "\r\n\r\n\0\r\nQUIT\n\x20\0\0\0", "connection.tls-refused", "Turn the PROXY protocol off"],
+  ["SSL", "GET / HTTP/1.0\r\n\r\n", "connection.tls-refused", "/readyz"],
+  ["PLAINTEXT", "\r\n\r\n\0\r\nQUIT\n\x20\0\0\0", "connection.closed-by-broker", "Turn the PROXY protocol off"],
+  ["SASL_PLAINTEXT", "OPTIONS / HTTP/1.0\r\n\r\n", "login.failed", "/readyz"],
+])("on a listener with %s, a load balancer's %j is logged with the remedy", async (protocol, bytes, event, remedy) => {
+  const settings = { listeners: `${protocol}://127.0.0.1:0`, "sasl.enabled.mechanisms": "SCRAM-SHA-512" };
+  using server = serve("balanced", settings, undefined, LARGE_BACKLOG);
+  const closed = Promise.withResolvers<void>();
+  const events = { data: () => {}, drained: () => {}, ended: () => closed.resolve() };
+  (await new BunTransport(failOnBug).connect("127.0.0.1", server.port, events)).write(Buffer.from(bytes, "latin1"));
+  await closed.promise;
+  expect((await server.waitFor(event)).remedy).toContain(remedy);
 });
 
 test("an address whose failed handshakes use up the CPU is banned", async () => {
