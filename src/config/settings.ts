@@ -56,7 +56,7 @@ export const KAFKA_MEANINGS: Readonly<Record<string, Meaning>> = {
   ),
   "delete.topic.enable": used("Whether DeleteTopics is allowed."),
   "authorizer.class.name": used(
-    "Empty: every client may do everything. `org.apache.kafka.metadata.authorizer.StandardAuthorizer`: ACLs decide. Any other class stops the start.",
+    "Empty: every client may do everything. `org.apache.kafka.metadata.authorizer.StandardAuthorizer`: ACLs decide. `kafka.security.authorizer.AclAuthorizer` and `kafka.security.auth.SimpleAclAuthorizer` mean the same. Any other class stops the start.",
   ),
   "message.max.bytes": used(
     'Largest record batch of a topic without its own max.message.bytes. "The largest record batch" in docs/configuration.md gives its limit.',

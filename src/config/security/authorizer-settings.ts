@@ -4,6 +4,15 @@ import { mistake, type Trouble } from "../../base/trouble.ts";
 import type { Config } from "../config.ts";
 
 export const STANDARD_AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+/**
+ * Kafka with ZooKeeper has the other two classes. They have the same rules and settings, and differ in where they store the ACLs (KIP-504,
+ * KIP-801).
+ */
+const ACL_AUTHORIZERS: ReadonlySet<string> = new Set([
+  STANDARD_AUTHORIZER,
+  "kafka.security.authorizer.AclAuthorizer",
+  "kafka.security.auth.SimpleAclAuthorizer",
+]);
 const CLASS_NAME = "authorizer.class.name";
 const SUPER_USERS = "super.users";
 const ALLOW_EVERYONE = "allow.everyone.if.no.acl.found";
@@ -23,7 +32,7 @@ export interface AuthorizerSettings {
 export function readAuthorizerSettings(config: Pick<Config, "get" | "getBoolean">): AuthorizerSettings | undefined {
   const className = config.get(CLASS_NAME);
   if (className === "") return undefined;
-  if (className !== STANDARD_AUTHORIZER) {
+  if (!ACL_AUTHORIZERS.has(className)) {
     const remedy = `set ${CLASS_NAME}=${STANDARD_AUTHORIZER}, which checks ACLs with Kafka's rules, or leave it empty to give every client full access`;
     throw refuse(`Weir cannot run the authorizer ${CLASS_NAME}=${hideSecrets(className)}`, remedy);
   }

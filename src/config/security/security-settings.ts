@@ -27,9 +27,13 @@ type Treatment = "obeyed" | "harmless" | Refusal;
 const OWN_CLASS = "remove it: Weir cannot load Java classes";
 
 export const SECURITY_SETTINGS: Readonly<Record<string, Treatment>> = {
-  // Only Kafka's StandardAuthorizer is supported. authorizer-settings.ts rejects any other class.
+  // Only Kafka's own authorizers are supported. authorizer-settings.ts rejects any other class.
   "authorizer.class.name": "obeyed",
-  "principal.builder.class": { remedy: `${OWN_CLASS}; ssl.principal.mapping.rules maps certificates to principals` },
+  "principal.builder.class": {
+    remedy: `${OWN_CLASS}; ssl.principal.mapping.rules maps certificates to principals`,
+    // This was the default before Kafka 1.0. It also takes the certificate's subject as the principal.
+    harmless: ["org.apache.kafka.common.security.auth.DefaultPrincipalBuilder"],
+  },
   "security.providers": { remedy: OWN_CLASS },
   "create.topic.policy.class.name": { remedy: `${OWN_CLASS}; ACLs (CREATE) decide who may create topics` },
   "alter.config.policy.class.name": { remedy: `${OWN_CLASS}; ACLs (ALTER_CONFIGS) decide who may change settings` },
@@ -81,6 +85,7 @@ export const SECURITY_SETTINGS: Readonly<Record<string, Treatment>> = {
       "oauthbearer.OAuthBearerValidatorCallbackHandler",
       "oauthbearer.secured.OAuthBearerValidatorCallbackHandler",
       "plain.internals.PlainServerCallbackHandler",
+      "scram.internals.ScramServerCallbackHandler",
     ].map((name) => `org.apache.kafka.common.security.${name}`),
   },
   "sasl.server.max.receive.size": "obeyed",

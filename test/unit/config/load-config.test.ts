@@ -561,8 +561,20 @@ describe("authorizer.class.name", () => {
     expect(readAuthorizerSettings(load(overrides()).config)).toBeUndefined();
   });
 
+  test.each(["kafka.security.authorizer.AclAuthorizer", "kafka.security.auth.SimpleAclAuthorizer"])("may be ZooKeeper's %s", (name) => {
+    const read = (line: string) => readAuthorizerSettings(load(overrides(line, "super.users=User:admin")).config);
+    expect(read(`authorizer.class.name=${name}`)).toEqual(read(standard));
+  });
+
+  test.each([
+    "principal.builder.class=org.apache.kafka.common.security.auth.DefaultPrincipalBuilder",
+    "sasl.server.callback.handler.class=org.apache.kafka.common.security.scram.internals.ScramServerCallbackHandler",
+  ])("may stand beside another of Kafka's own classes: %s", (line) => {
+    expect(() => load(overrides(standard, line))).not.toThrow();
+  });
+
   test("stops the start when it is another class, because nobody else would check anything", () => {
-    for (const name of ["com.example.RangerAuthorizer", "kafka.security.authorizer.AclAuthorizer"]) {
+    for (const name of ["com.example.RangerAuthorizer", "io.confluent.kafka.security.authorizer.ConfluentServerAuthorizer"]) {
       expect(() => load(overrides(`authorizer.class.name=${name}`))).toThrow(
         `Weir cannot run the authorizer authorizer.class.name=${name}`,
       );
