@@ -118,7 +118,8 @@ async function runBrokers(options: StartOptions, status: StartStatus): Promise<n
   };
   process.on("uncaughtException", endWithBug);
   process.on("unhandledRejection", endWithBug);
-  const logWarning = ({ message, names }: ConfigWarning): void => logger.warn("config.warning", message, { key: names.join(", ") });
+  const logWarning = ({ message, names, remedy }: ConfigWarning): void =>
+    logger.warn("config.warning", message, { key: names.join(", "), remedy });
   if (!isChild) warnings.forEach(logWarning);
   const brokers = listBrokers(config, await readDeviceOwners(config, () => makeSystemWorld(config, logger, endWithBug)));
   listMachineWarnings(config, brokers.length).forEach(logWarning);

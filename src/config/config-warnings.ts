@@ -5,16 +5,19 @@
 
 import type { BrokerConfig } from "./broker-config.ts";
 import type { HttpListenerConfig } from "./config.ts";
+import { findReplacedKeys, REPLACED_KEY_REMEDY } from "./replaced-keys.ts";
 import { listUnusedAuthorizerSettings, readAuthorizerSettings } from "./security/authorizer-settings.ts";
 import { readConsoleAccess } from "./security/console-access.ts";
 import type { ListenerSecurity } from "./security/listener-security.ts";
 import { SETTINGS } from "./settings.ts";
-import { isLoopbackHost } from "./values.ts";
+import { isSupervised } from "./several-brokers.ts";
+import { isEveryInterface, isLoopbackHost } from "./values.ts";
 
 export interface ConfigWarning {
   readonly message: string;
   /** The settings or variables that the warning is about. */
   readonly names: readonly string[];
+  readonly remedy?: string;
 }
 
 /**
@@ -63,6 +66,27 @@ export function listSecurityWarnings(config: BrokerConfig): readonly ConfigWarni
     },
     { message: "authorizer.class.name is not set, so these settings have no effect", names: listUnusedAuthorizerSettings(config) },
   ];
+}
+
+/** Lists the warnings about bucket URLs that override a bucket's default KMS key. */
+export function listEncryptionWarnings(config: BrokerConfig): readonly ConfigWarning[] {
+  return [...findReplacedKeys(config)].map(([message, names]) => ({ message, names: [...names], remedy: REPLACED_KEY_REMEDY }));
+}
+
+/**
+ * Warns if the first listener is behind a forwarded port, and other brokers would take its advertised host for `peer.listener` too
+ * (`peer/open-peers.ts`). With `advertised.listeners=PLAINTEXT://gateway:19092` and `peer.listener=:9192`, they connect to gateway:9192.
+ */
+export function warnOfForwardedPorts(config: BrokerConfig): ConfigWarning {
+  const [first] = config.advertisedListeners;
+  const bound = config.listeners.find(({ name }) => name === first?.name);
+  const hasPeers = config.get("cluster.brokers") === "many" || isSupervised(config);
+  const takesAdvertisedHost = !config.advertisedHost.isSet && isEveryInterface(config.peerListener.host) && first?.host !== "";
+  return {
+    message: "the advertised port is forwarded, but other brokers connect to the advertised host at the unchanged port of peer.listener",
+    remedy: "set advertised.host=route, so that they use this machine's own address; if that port is forwarded too, name the host there",
+    names: hasPeers && takesAdvertisedHost && bound?.port !== first?.port ? ["advertised.listeners"] : [],
+  };
 }
 
 /** For each given setting that has no effect, names its replacement in Weir, if there is one. */

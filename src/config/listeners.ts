@@ -152,7 +152,7 @@ export function parseHttpListener(key: string, text: string, source: string): Ho
 export function parsePeerListener(text: string | null, source: string, listeners: readonly ListenerConfig[]): HostAndPort {
   if (text === null) return { host: listeners[0]?.host ?? "", port: 0 };
   const place = parseHostAndPort(text);
-  if (place === undefined) throw badValue("peer.listener", text, "HOST:PORT, such as 10.0.0.7:9093; port 0 is any free port", source);
+  if (place === undefined) throw badValue("peer.listener", text, "HOST:PORT, such as 10.0.0.7:9192; port 0 is any free port", source);
   return place;
 }
 

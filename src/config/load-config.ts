@@ -9,7 +9,13 @@ import type { Environment } from "../base/system/process-environment.ts";
 import { Trouble } from "../base/trouble.ts";
 import { BrokerConfig } from "./broker-config.ts";
 import { warnOfShortUndelete } from "./checks/deletion-times.ts";
-import { type ConfigWarning, listReplacedSettings, listSecurityWarnings } from "./config-warnings.ts";
+import {
+  type ConfigWarning,
+  listEncryptionWarnings,
+  listReplacedSettings,
+  listSecurityWarnings,
+  warnOfForwardedPorts,
+} from "./config-warnings.ts";
 import { listLocalDefaults } from "./local-mode.ts";
 import { listMemoryDefaults, MEMORY_SOURCE } from "./memory-mode.ts";
 import { readAuthorizerSettings } from "./security/authorizer-settings.ts";
@@ -170,6 +176,8 @@ function build(input: ConfigInput, sources: Sources): LoadedConfig {
     { message: "a config provider returned an empty value for these settings", names: providers.emptyKeys },
     ...(forListeners(() => listSecurityWarnings(config)) ?? []),
     ...(completed?.warnings ?? []),
+    ...listEncryptionWarnings(config),
+    warnOfForwardedPorts(config),
     warnOfShortUndelete(config),
     warnOfNoCheckVariable(input.environment),
     { message: IDLE_JAAS_WARNING, names: idleEntries ?? [] },

@@ -140,3 +140,6 @@ export function parseBrokerCount(text: string, source: string): number | "auto" 
   if (/^\d+$/.test(text) && count >= 1 && count <= MOST_BROKERS) return count;
   throw badValue("brokers", text, `an integer from 1 to ${MOST_BROKERS}, or auto`, source);
 }
+
+/** Returns whether a listener with this host accepts connections at every address of the machine. */
+export const isEveryInterface = (host: string): boolean => host === "" || host === "0.0.0.0" || host === "::";

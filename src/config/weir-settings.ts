@@ -21,7 +21,7 @@ export const WEIR_SETTINGS = [
     "object.store",
     "string",
     "file:./weir-data/objects",
-    "The cluster's object store: s3://BUCKET/PREFIX?region=R&endpoint=URL&pathStyle=true&checksum=md5, gs://BUCKET/PREFIX, az://CONTAINER/PREFIX?account=NAME, oss://BUCKET/PREFIX?region=R, file:DIR or memory:. Credentials come from the environment or from the machine's identity, never from the URL. With sdkOnly=true in an s3:// URL, every request goes through the AWS SDK, also to the buckets of `wal`, `zone.buckets` and `table.store`. The options sse, sseKmsKeyId, acl and expectedBucketOwner of an s3:// URL add the headers that a policy may demand.",
+    "The cluster's object store: s3://BUCKET/PREFIX?region=R&endpoint=URL&pathStyle=true&checksum=md5, gs://BUCKET/PREFIX, az://CONTAINER/PREFIX?account=NAME, oss://BUCKET/PREFIX?region=R, file:DIR or memory:. Credentials come from the environment or from the machine's identity, never from the URL. With sdkOnly=true in an s3:// URL, every request goes through the AWS SDK, also to the buckets of `wal`, `zone.buckets` and `table.store`. The options sse, sseKmsKeyId, acl and expectedBucketOwner of an s3:// URL add the headers that a policy may demand. sse overrides the bucket's default key, so name that key in sseKmsKeyId.",
     {},
     "high",
   ),
@@ -249,7 +249,7 @@ export const WEIR_SETTINGS = [
     "peer.listener",
     "string",
     null,
-    "HOST:PORT at which the other brokers of the cluster reach this one. They use TLS with certificates that the brokers make themselves. Default: the host of the first listener, and any free port.",
+    "HOST:PORT at which the other brokers of the cluster reach this one. They use TLS with certificates that the brokers make themselves. Default: the host of the first listener, and any free port. If the host is empty, other brokers connect to `advertised.host` if that is set, and otherwise to the host of the first advertised listener.",
   ),
   ours(
     "create.topics",

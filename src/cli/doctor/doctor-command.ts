@@ -64,8 +64,8 @@ export async function runDoctor(options: StartOptions, output: OutputForm): Prom
   // This timer only keeps the process alive during the checks. The object store client's retry timers do not, so the process could exit
   // while a retry is pending.
   const hold = clock.schedule(LONGEST_RUN_MS, () => {});
-  const rows: Check[] = warnings.map(({ message, names }) =>
-    warning("configuration", `${message}: ${names.join(", ")}`, "check the names if they are meant for Weir"),
+  const rows: Check[] = warnings.map(({ message, names, remedy }) =>
+    warning("configuration", `${message}: ${names.join(", ")}`, remedy ?? "check the names if they are meant for Weir"),
   );
   rows.push(...ofUser);
   if (resolved instanceof Trouble) rows.push(failedBy("zone", resolved, "set broker.rack"));

@@ -19,7 +19,16 @@ import { printAll } from "../remote/broker-session.ts";
 import { eraseStatusLine } from "../status-line.ts";
 import { onStopSignal } from "../stop-signals.ts";
 import { renderTrouble, writeLine } from "../terminal.ts";
-import { type BackupPlace, choosePoint, describePartial, refuseOverlap, showTime, toJson, withBackup } from "./backup-session.ts";
+import {
+  type BackupPlace,
+  choosePoint,
+  describePartial,
+  refuseOverlap,
+  showTime,
+  toJson,
+  warnOfReplacedKey,
+  withBackup,
+} from "./backup-session.ts";
 import { refuseMemory } from "./bucket-session.ts";
 import { readChosenTime } from "./point-choice.ts";
 import { describeSkippedInput } from "./skipped-input.ts";
@@ -48,6 +57,7 @@ export function runCreate(where: BackupPlace, start: StartOptions, { keepMs, eve
   refuseMemory(objectStore);
   return withBackup(where, async ({ world, place, openBackup, open, blame }) => {
     refuseOverlap(place, objectStore);
+    warnOfReplacedKey(place);
     const bucket = await open(objectStore, { isReadOnly: true });
     let store: Backup["store"] | undefined;
     let { repairs, movedAfter } = schedule;

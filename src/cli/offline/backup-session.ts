@@ -3,6 +3,7 @@ import type { BackupWorld } from "../../backup/backup-world.ts";
 import type { PartialTransactions, Point } from "../../backup/point-format.ts";
 import type { Clock } from "../../base/clock.ts";
 import { invalidValue, mistake, Trouble } from "../../base/trouble.ts";
+import { findReplacedKeyWarning, REPLACED_KEY_REMEDY } from "../../config/replaced-keys.ts";
 import { parseObjectStore } from "../../config/storage-urls.ts";
 import type { StorePlace } from "../../objectstore/kinds/store-kind.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
@@ -138,4 +139,10 @@ function makeCollector(clock: Clock): () => void {
     if (process.memoryUsage.rss() > COLLECT_ABOVE_BYTES) Bun.gc(true);
     nextMs = startMs + Math.max(COLLECT_EVERY_MS, 20 * (clock.monotonicMs() - startMs));
   };
+}
+
+/** Warns if a command is about to write to a URL that overrides its bucket's default KMS key. */
+export function warnOfReplacedKey({ name, headerOptions }: StorePlace): void {
+  const warning = findReplacedKeyWarning(headerOptions);
+  if (warning !== undefined) writeLine(2, `weir: warning: ${name}: ${warning}; ${REPLACED_KEY_REMEDY}`);
 }

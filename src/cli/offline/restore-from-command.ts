@@ -14,7 +14,16 @@ import { counted, lossNotAccepted, renderJson, renderLines } from "../output.ts"
 import { readConfig } from "../read-config.ts";
 import { printAll } from "../remote/broker-session.ts";
 import { writeLine } from "../terminal.ts";
-import { type BackupPlace, choosePoint, describePartial, refuseOverlap, showTime, toJson, withBackup } from "./backup-session.ts";
+import {
+  type BackupPlace,
+  choosePoint,
+  describePartial,
+  refuseOverlap,
+  showTime,
+  toJson,
+  warnOfReplacedKey,
+  withBackup,
+} from "./backup-session.ts";
 import { refuseMemory } from "./bucket-session.ts";
 import { readChosenTime } from "./point-choice.ts";
 import type { RecoveryOptions } from "./recovery-session.ts";
@@ -32,6 +41,7 @@ export function runRestoreFrom(where: BackupPlace, at: string | undefined, optio
   if (objectStore.unfitForCluster !== undefined) throw objectStore.unfitForCluster;
   return withBackup(where, async ({ world, place, openBackup, open }) => {
     refuseOverlap(place, objectStore);
+    warnOfReplacedKey(objectStore);
     const nowMs = world.clock.wallMs();
     const choice = choosePoint(at, nowMs);
     const backup = await Backup.open(await openBackup(true), world);

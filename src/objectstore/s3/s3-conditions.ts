@@ -42,7 +42,7 @@ function adviseOnHeaders({ acl, expectedBucketOwner: _, ...encryption }: HeaderO
   const sent = renderHeaderOptions(encryption).join("&");
   const advice = [
     sent === ""
-      ? "If a policy demands the encryption header, add sse=AES256 or sse=aws:kms&sseKmsKeyId=KEY-ARN to the options of this bucket's URL."
+      ? "If a policy demands the encryption header, add sse=AES256 or sse=aws:kms&sseKmsKeyId=KEY-ARN to the options of this bucket's URL. Both override the bucket's default key, so name that key if it has one."
       : `Check that the policies allow ${sent}. They may demand another mode, or the key's full ARN in sseKmsKeyId.`,
   ];
   if (acl === undefined && !isDirectory) advice.push("If a policy demands an ACL, add acl=bucket-owner-full-control.");

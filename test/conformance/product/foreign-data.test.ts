@@ -64,3 +64,10 @@ test("the doctor warns of a key of AWS KMS without a Bucket Key, and of no other
   expect(await warnsOf(key, { "x-amz-server-side-encryption-bucket-key-enabled": "true" })).toBe(false);
   expect(await warnsOf("arn:aws:kms:of-another-store")).toBe(false);
 });
+
+test("the doctor warns that sse=aws:kms without a key replaces the bucket's default key", async () => {
+  await using s3 = new FakeS3();
+  const { stdout } = await run("doctor", "memory:", `s3://bucket/p?region=eu-central-1&endpoint=${s3.endpoint}&pathStyle=true&sse=aws:kms`);
+  expect(stdout).toMatch(/^configuration +warning .*aws\/s3.*object\.store/m);
+  expect(stdout).toContain("sseKmsKeyId=KEY-ARN");
+});
