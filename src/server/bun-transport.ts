@@ -28,7 +28,7 @@ import type {
 } from "../base/transport.ts";
 import { codeOf } from "../base/trouble.ts";
 import { distinguishedName } from "../security/distinguished-name.ts";
-import { findProxyHeader } from "./foreign-protocol.ts";
+import { findForeignHandshake } from "./foreign-protocol.ts";
 import { closeDescriptor, deferAccepting, duplicateDescriptor, setBacklog, tryPeekStart } from "./libc.ts";
 import { AcceptLimiter, canLimitAccepting } from "./limiters/accept-limiter.ts";
 import { CloseLimiter } from "./limiters/close-limiter.ts";
@@ -59,7 +59,7 @@ interface SocketState {
   loginChunksLeft: number;
   /** Set while the TLS handshake is in progress. */
   handshake?: TlsConnection | undefined;
-  /** Why the TLS handshake will fail, if the first bytes show that. The TLS library reports a PROXY header like any other plaintext. */
+  /** Why the TLS handshake will fail, if the first bytes show that. The TLS library recognizes neither PROXY nor OPTIONS. */
   readonly knownFailure?: HandshakeFailure | undefined;
 }
 type ServerSocket = Socket<SocketState | undefined>;
@@ -294,7 +294,7 @@ class BunListener implements TransportListener {
     if (connection.isTerminated) return false;
     // Accepting is deferred until the first bytes have arrived (`FIRST_BYTES_S`), so they can be seen before the TLS library reads them.
     const start = tryPeekStart(descriptorOf(socket));
-    const knownFailure = start === undefined ? undefined : findProxyHeader(start);
+    const knownFailure = start === undefined ? undefined : findForeignHandshake(start);
     socket.data = { events, loginChunksLeft: this.#limiter === undefined ? 0 : LOGIN_CHUNKS, handshake: connection, knownFailure };
     return true;
   }

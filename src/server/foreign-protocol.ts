@@ -27,13 +27,20 @@ const [LOWEST_TLS_START, HIGHEST_TLS_START] = [0x1603_0000, 0x1603_04ff];
 const SPEAKS_TLS: ConnectionFailure = { reason: "the client speaks TLS, and this listener does not", fault: "speaks-tls" };
 const SPEAKS_HTTP: ConnectionFailure = { reason: "the client speaks HTTP, and this is a listener for Kafka clients", fault: "speaks-http" };
 
-/** Returns the failure for a connection that begins with a header of the PROXY protocol. */
-export const findProxyHeader = (start: number): HandshakeFailure | undefined => PROXY_HEADERS.get(start);
+export const HTTP_WITHOUT_TLS: HandshakeFailure = {
+  reason: "the client speaks HTTP without TLS, and this is a TLS listener for Kafka clients",
+  fault: "speaks-http",
+};
+
+/** Returns the failure for a connection to a TLS listener that begins with the PROXY protocol or HTTP. */
+export function findForeignHandshake(start: number): HandshakeFailure | undefined {
+  return HTTP_METHODS.has(start) ? HTTP_WITHOUT_TLS : PROXY_HEADERS.get(start);
+}
 
 /** Returns the failure for a connection that begins with the PROXY protocol, TLS or HTTP. */
 export function findForeignProtocol(start: number): ConnectionFailure | undefined {
   if (start >= LOWEST_TLS_START && start <= HIGHEST_TLS_START) return SPEAKS_TLS;
-  return HTTP_METHODS.has(start) ? SPEAKS_HTTP : findProxyHeader(start);
+  return HTTP_METHODS.has(start) ? SPEAKS_HTTP : PROXY_HEADERS.get(start);
 }
 
 /** Explains a request size that is not accepted. Before a SASL login, `maxBytes` comes from another setting than after it. */

@@ -12,6 +12,7 @@
 import { SocketConnection } from "../base/socket-connection.ts";
 import type { HandshakeFailure } from "../base/transport.ts";
 import { codeOf, messageOf } from "../base/trouble.ts";
+import { HTTP_WITHOUT_TLS } from "./foreign-protocol.ts";
 
 /** The timeout of an outgoing handshake. Most clients have a similar one. */
 export const HANDSHAKE_MS = 10_000;
@@ -66,10 +67,7 @@ const CERTIFICATE_FAILURES: Readonly<Record<string, HandshakeFailure>> = {
 
 const PROTOCOL_FAILURES: readonly (readonly [pattern: RegExp, failure: HandshakeFailure])[] = [
   [/WRONG_VERSION_NUMBER/, { reason: "the client does not speak TLS, and this listener does", fault: "speaks-plaintext" }],
-  [
-    /HTTP_REQUEST|HTTPS_PROXY_REQUEST/,
-    { reason: "the client speaks HTTP without TLS, and this is a TLS listener for Kafka clients", fault: "speaks-http" },
-  ],
+  [/HTTP_REQUEST/, HTTP_WITHOUT_TLS],
   [/PEER_DID_NOT_RETURN_A_CERTIFICATE/, { reason: "the client has no certificate, and ssl.client.auth=required", fault: "no-certificate" }],
   [/UNSUPPORTED_PROTOCOL/, { reason: "the client's TLS version is not in ssl.enabled.protocols" }],
   [/NO_SHARED_CIPHER|WRONG_CURVE/, { reason: "the client has none of the listener's cipher suites" }],

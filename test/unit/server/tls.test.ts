@@ -178,7 +178,7 @@ const LARGE_BACKLOG = 4096;
 test.skipIf(!canLimitAccepting(LARGE_BACKLOG)).each([
   ["SSL", "PROXY TCP4 10.0.0.1 10.0.0.2 40000 9092\r\n", "connection.tls-refused", "Turn the PROXY protocol off"],
   ["SSL", "\r\n\r\n\0\r\nQUIT\n\x20\0\0\0", "connection.tls-refused", "Turn the PROXY protocol off"],
-  ["SSL", "GET / HTTP/1.0\r\n\r\n", "connection.tls-refused", "/readyz"],
+  ["SSL", "OPTIONS / HTTP/1.0\r\n\r\n", "connection.tls-refused", "/readyz"],
   ["PLAINTEXT", "\r\n\r\n\0\r\nQUIT\n\x20\0\0\0", "connection.closed-by-broker", "Turn the PROXY protocol off"],
   ["SASL_PLAINTEXT", "OPTIONS / HTTP/1.0\r\n\r\n", "login.failed", "/readyz"],
 ])("on a listener with %s, a load balancer's %j is logged with the remedy", async (protocol, bytes, event, remedy) => {
