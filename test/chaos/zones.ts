@@ -7,6 +7,8 @@
  * Without a choice, it runs none, zone, reads, reads-local and all. The choices local, local-share, all-fast and all-fast-hashed have fast
  * buckets, and their defaults are `--wal mirror-express --rate 10`.
  *
+ * The brokers get a high `zone.price`, so that relayed records take parcels. For lanes, add `--override zone.price=0.02`.
+ *
  * The exit code is 1 if records are lost, if more cross than the choice allows, if the group rebalances or falls behind while it is measured,
  * or if Weir's counters are off by more than 5 %. Times are printed, and are never a finding. Faults are in `hosts.ts --relay`.
  */
@@ -82,7 +84,7 @@ async function main(): Promise<number> {
   const whyNot = whyNoHosts() ?? (hasLoadClients ? undefined : noLoadClients);
   if (whyNot !== undefined) throw new Error(whyNot);
   const plans = (positionals.length > 0 ? positionals : ["none", "zone", "reads", "reads-local", "all"]).map(plan);
-  const settings = Object.fromEntries(values.override.map((pair) => pair.split(/=(.*)/, 2)));
+  const settings = { "zone.price": "1", ...Object.fromEntries(values.override.map((pair) => pair.split(/=(.*)/, 2))) };
   const options = { warmUpSeconds: getNumber("warm-up"), seconds: getNumber("seconds"), settings };
   const runs = plans.flatMap(({ name, choice, program }) => {
     const { hasFastBuckets = false } = choice;
