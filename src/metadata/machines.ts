@@ -5,6 +5,8 @@
 import { isRunning } from "./broker-status.ts";
 import type { BrokerState } from "./entities.ts";
 import type { ClusterImage } from "./image.ts";
+import { HTTP_NOTES } from "./maps/broker-notes.ts";
+import type { ConfigSource } from "./maps/metadata-map.ts";
 
 type Image = Pick<ClusterImage, "brokers" | "getMember">;
 
@@ -45,6 +47,18 @@ export function nameMachines(image: Image): ReadonlyMap<number, MachineName> {
       return brokers.map(({ nodeId }) => [nodeId, { id: image.getMember(nodeId)?.machineId || undefined, name }] as const);
     }),
   );
+}
+
+/**
+ * Returns the machine on which a failed broker ran. Its registration does not say that, because the process that recovers its WAL replaces
+ * or removes it. The note of its HTTP address stays, and has its host. `others` has the machines of the serving brokers. If
+ * one of them has the same host, the result is its machine. Returns undefined for a broker of 0.4.0 or earlier, which has left no note.
+ */
+export function recallMachine(source: ConfigSource, nodeId: number, others: ReadonlyMap<number, MachineName>): MachineName | undefined {
+  const host = HTTP_NOTES.get(source, nodeId)?.machine;
+  if (host === undefined) return undefined;
+  for (const [otherId, machine] of others) if (HTTP_NOTES.get(source, otherId)?.machine === host) return machine;
+  return { id: undefined, name: host };
 }
 
 /**

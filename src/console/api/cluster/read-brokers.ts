@@ -17,6 +17,7 @@ import type { ApiEnv } from "../api-router.ts";
 import { mayOnCluster } from "../scope.ts";
 import { estimateLatency, nameRates } from "../stats/add-stats.ts";
 import type { Broker, BrokerList, PartitionMove, WalSide } from "./cluster-schemas.ts";
+import { placeFailedBrokers } from "./place-failed-brokers.ts";
 
 const MOVES_MAX = 50;
 const NAMED_PARTITIONS = 5;
@@ -38,10 +39,11 @@ export async function readBrokers({ kafka, openKafka, services, user }: ApiEnv["
     isSingle ? undefined : tryInTime(clock, describeBalance(openKafka(asked.signal), true)),
   ]).finally(() => asked.abort());
   const loadOf = (wanted: number) => balance?.brokers.find(({ id }) => id === wanted);
+  const place = placeFailedBrokers(listed, metadata.image);
   return {
     atMs: clock.wallMs(),
-    brokers: listed.map((broker) => describeBroker(broker, metadata.image, reports.get(broker.id), loadOf(broker.id))),
-    removed: listRemoved(reported, failures).map((broker) => describeBroker(broker, metadata.image)),
+    brokers: listed.map((broker) => describeBroker(place(broker), metadata.image, reports.get(broker.id), loadOf(broker.id))),
+    removed: listRemoved(reported, failures).map((broker) => describeBroker(place(broker), metadata.image)),
     failures: judgeFailures(failures, listed),
     mayAlter: mayOnCluster({ services, user }, Operation.ALTER),
     balance: {

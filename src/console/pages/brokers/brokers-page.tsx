@@ -42,7 +42,7 @@ function LiveBrokers({ loaded, onChange }: { loaded: BrokerList; onChange: () =>
   const zones = [...new Set(serving.flatMap(({ zone }) => zone ?? []))].sort();
   const isAlone = brokers.length === 1;
   const members = brokers.filter(({ state, failure }) => state !== "left" || (failure?.status === "lost" && failure.isRecent)).length;
-  const machines = [...new Set(brokers.map(({ machineId }) => machineId))].map((id) => brokers.filter(({ machineId }) => machineId === id));
+  const machines = [...new Set(brokers.map(identifyMachine))].map((id) => brokers.filter((broker) => identifyMachine(broker) === id));
   const renderCard = (broker: Broker) => <BrokerCard key={broker.id} broker={broker} list={list} onChange={onChange} />;
   const lacking = missing.filter(({ id }) => serving.some((broker) => broker.id === id));
   return (
@@ -77,9 +77,9 @@ function LiveBrokers({ loaded, onChange }: { loaded: BrokerList; onChange: () =>
           <AttentionList label="Failures of the last day" items={list.failures} nowMs={list.atMs} />
         </Card>
       )}
-      {machines.some((ofMachine) => ofMachine.length > 1 && ofMachine[0]!.machineId !== null) ? (
+      {machines.some((ofMachine) => ofMachine.length > 1 && identifyMachine(ofMachine[0]!) !== null) ? (
         machines.map((ofMachine) => (
-          <section key={ofMachine[0]!.machineId} class="brokers-machine">
+          <section key={identifyMachine(ofMachine[0]!)} class="brokers-machine">
             <h2>
               {nameMachine(ofMachine[0]!)} <span class="muted">· {formatCount(ofMachine.length, "broker")}</span>
             </h2>
@@ -97,8 +97,11 @@ function LiveBrokers({ loaded, onChange }: { loaded: BrokerList; onChange: () =>
   );
 }
 
-const nameMachine = ({ machine, machineId }: Broker): string =>
-  machine === null || machineId === null ? "Unknown machine" : `Machine ${machine}`;
+/** Of a machine whose brokers have all failed, only the host is known. */
+const identifyMachine = ({ machine, machineId, hasFailed }: Broker): string | null => machineId ?? (hasFailed ? machine : null);
+
+const nameMachine = (broker: Broker): string =>
+  broker.machine === null || identifyMachine(broker) === null ? "Unknown machine" : `Machine ${broker.machine}`;
 
 function GrowCard({ isSingle }: { isSingle: boolean }) {
   return (
