@@ -94,6 +94,14 @@ groups:
           summary: "{{ $labels.job }}: Prometheus finds no broker any more"
           runbook: docs/alerts.md#no-brokers
 
+      - alert: WeirBrokerDown
+        expr: weir_machine_brokers_down > 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }}: {{ $value }} other brokers of this machine do not start"
+          runbook: docs/alerts.md#broker-down
+
       - alert: WeirBrokerSilent
         expr: weir_peer_connected == 0 or weir_peer_silent_seconds > 10
         for: 1m

@@ -34,7 +34,7 @@ export const METRIC_SUBJECTS: Subjects = {
   "Merging, log compaction and deletion": "merge_ compaction_ segment_ replaced_ deleted_",
   Metadata: "metadata_ controller_ page undeletable_",
   "Brokers and failover":
-    "peer_ suspicions_ takeover offline_ failing_partitions partitions_waiting lease_ confirmations_ unconfirmed_ cloud_",
+    "peer_ suspicions_ takeover offline_ failing_partitions partitions_waiting lease_ confirmations_ unconfirmed_ cloud_ machine_",
   "Balancing and scaling": "balance_ broker_ cluster_ move_ zone_use zone_brokers_ share_partitions_total",
   Zones: "zone_ relay_ parcel",
   Security: "acls_ authoriz certificate_ logins_ oauth_",

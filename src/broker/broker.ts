@@ -13,6 +13,7 @@ import type { ListenerConfig } from "../config/config.ts";
 import { describeConsole } from "../config/security/console-access.ts";
 import type { StopGate } from "../console/access/stop-gate.ts";
 import { takenOverTrouble } from "../controller/broker-channel.ts";
+import type { DownNeighbours } from "../machine/down-brokers.ts";
 import type { LocalListener } from "../machine/status-socket.ts";
 import type { RecoveredOpening } from "../partition/opening/recovered-opening.ts";
 import type { FetchWaiters } from "../partition/waiters/fetch-waiters.ts";
@@ -24,6 +25,7 @@ import type { StoreWatchers } from "./life/wire-store-checks.ts";
 import type { ServingParts } from "./parts.ts";
 import type { Services } from "./services.ts";
 import type { FirstTopicCreation } from "./start/create-first-topics.ts";
+import type { KeptWal } from "./start/surplus-wals.ts";
 import type { BrokerFencing } from "./wal/wire-fencing.ts";
 import type { Replicas } from "./wal/wire-replicas.ts";
 import type { Sides } from "./wal/wire-sides.ts";
@@ -64,6 +66,9 @@ export interface BrokerParts extends ServingParts {
   readonly http: HttpListeners | undefined;
   readonly stopGate: StopGate;
   readonly handlers: readonly ApiHandler[];
+  /** The leftover WALs of this machine that this broker could not upload at its start. */
+  readonly keptWals?: readonly KeptWal[];
+  readonly readDownNeighbours?: (() => DownNeighbours) | undefined;
 }
 
 export interface StartFacts {
@@ -115,6 +120,7 @@ export class Broker {
     this.leaving = parts.cluster.leaving;
     this.machine = new MachineReadiness({
       ...parts,
+      metrics: parts.world.metrics,
       nodeId: parts.config.nodeId,
       brokerCount: parts.config.getNumber("machine.brokers"),
       listOwnProblems: () => [...this.getReadinessProblems(), ...this.getImpairments()].map(toText),
@@ -181,7 +187,8 @@ export class Broker {
   /** Returns conditions that operators should know about, although all of the broker's work succeeds or soon will. */
   getWarnings(): readonly Condition[] {
     const { owned, server, services } = this.parts;
-    return [...[...owned.storage.admission.getWarnings(), ...server.getWarnings()].map(toCondition), ...services.getWarnings()];
+    const texts = [...this.machine.readWarnings(), ...owned.storage.admission.getWarnings(), ...server.getWarnings()];
+    return [...texts.map(toCondition), ...services.getWarnings()];
   }
 
   /**
@@ -327,7 +334,7 @@ export class Broker {
    * undefined if there is no such reason.
    */
   private describeRemains(ended: unknown, isWalEmpty: boolean): string | undefined {
-    const { world, replicas, recovered, owned } = this.parts;
+    const { world, metadata, replicas, recovered, owned, keptWals = [] } = this.parts;
     const walIds = replicas.listDependentWals().join(",");
     const keep =
       "the WALs of other brokers still depend on their replicas on this broker's device: keep the device, and start the broker with it again";
@@ -339,7 +346,10 @@ export class Broker {
     if (!isWalEmpty)
       return `all records are in the object store, except those of ${count} recovered partitions that were never opened; they stay in the WAL`;
     if (!this.isStopRecorded) return "all records are in the object store, but the stop is not recorded there, so the WAL is still needed";
-    return walIds === "" ? undefined : keep;
+    if (walIds !== "") return keep;
+    const places = keptWals.filter((wal) => wal.isNeeded(metadata.image)).map(({ place }) => place);
+    if (places.length === 0) return undefined;
+    return `this broker's records are in the object store, but ${places.join(", ")} must be kept: see wal.surplus-needed in the log`;
   }
 
   private fenceByWal(reason: Trouble): void {

@@ -24,11 +24,13 @@ import type { Config } from "../config/config.ts";
 import { deriveClientStateLimits } from "../config/limits.ts";
 import { LiveConfig } from "../config/live-config.ts";
 import { readVolumeLimits } from "../config/machine-share.ts";
-import { isMirror, usesPeers } from "../config/wal-kinds.ts";
+import { getWalKind, isMirror, usesPeers } from "../config/wal-kinds.ts";
 import { StopGate } from "../console/access/stop-gate.ts";
 import type { OpenedCluster } from "../controller/open-cluster-metadata.ts";
 import { ClientState } from "../flow/client-state.ts";
+import type { DownNeighbours } from "../machine/down-brokers.ts";
 import type { HttpAddress } from "../metadata/maps/broker-notes.ts";
+import { listHeldBy } from "../metadata/takeovers/remote-wals.ts";
 import { GuardedStore } from "../objectstore/guarded-store.ts";
 import type { Decompress } from "../partition/batch/batch-validation.ts";
 import { BackgroundOpening } from "../partition/opening/background-opening.ts";
@@ -54,6 +56,7 @@ import { hashText, limitSizes, openOwnWal, ownPartitions } from "./owned-partiti
 import type { FirstParts, RegisteredParts, StoreParts } from "./parts.ts";
 import { Services } from "./services.ts";
 import { chooseAdvertisedHost } from "./start/choose-host.ts";
+import { refuseForeignId } from "./start/counted-id.ts";
 import { FirstTopicCreation } from "./start/create-first-topics.ts";
 import { DeviceLock } from "./start/device-lock.ts";
 import { checkMovedDisk } from "./start/moved-disk.ts";
@@ -97,10 +100,14 @@ export interface StartOptions {
   /** Called when the node id is known. A broker without `node.id` chooses it during the start. */
   readonly onNodeId?: (nodeId: number) => void;
   /**
-   * Called when the starting broker has learned whether its WAL device may hold records that are not yet in the bucket. It can be called
-   * twice.
+   * Called when the starting broker has learned whether its WAL device may hold records that are not yet in the bucket. It is called
+   * several times.
    */
   readonly onDeviceJudged?: (mayBeNeeded: boolean) => void;
+  /** True if `brokers=N` has counted this broker's node id up from that of the machine's first broker. */
+  readonly isIdCounted?: boolean | undefined;
+  /** Reads which other brokers of this broker's supervisor are down. */
+  readonly readDownNeighbours?: (() => DownNeighbours) | undefined;
 }
 
 /** The state that all steps of a broker's startup share. */
@@ -191,11 +198,12 @@ export async function buildBroker(startConfig: Config, world: World, options: St
 
     // Steps 2 to 4 of startup: open the object store, read the WAL's header, and read the metadata log.
     const start = { ...options, undo, steps, status, httpServer: http?.servers.get("http") };
-    const { stores, cluster, device, header, advertisedBy, formerNeighbours } = await prepareRegistration(first, lock, start);
+    const { stores, cluster, device, header, advertisedBy, surplus } = await prepareRegistration(first, lock, start);
 
     // Step 5 of startup: register the broker and its WAL in the metadata log. No record is written to a new WAL before that.
     const { walId } = header;
     const wasKnown = cluster.image.getWal(walId) !== undefined;
+    const formerNeighbours = surplus.retiredIds;
     const { parts, ...registered } = await register({ ...first, ...stores }, cluster, { header, wasKnown, formerNeighbours }, start);
     const replicas = undo.add(await wireReplicas(parts, device, header));
     const membership = undo.add(wireMembership(parts, replicas.holder));
@@ -226,7 +234,8 @@ export async function buildBroker(startConfig: Config, world: World, options: St
     const owned = ownPartitions({ ...parts, nodeId, opened });
     const fencing = wireFencing(parts, lease, wal, device);
     const early = { http, replicas, membership, logins, lease, sides, mirror, firstTopics, log: cluster.log };
-    const broker = new Broker(wireServices({ ...parts, ...early, owned, fencing }, status));
+    const ofMachine = { keptWals: surplus.kept, readDownNeighbours: options.readDownNeighbours };
+    const broker = new Broker({ ...wireServices({ ...parts, ...early, owned, fencing }, status), ...ofMachine });
     status.broker = broker;
     const walDescription = isMirror(config) ? `${config.get("wal")} on ${device.description}` : device.description;
     await broker.start({ ...registered, startedMs, advertisedBy, walDescription, walId, steps: steps.fields });
@@ -244,7 +253,7 @@ export async function buildBroker(startConfig: Config, world: World, options: St
  */
 async function prepareRegistration({ config, world }: FirstParts, lock: DeviceLock, start: Start) {
   const { clock, random, logger } = world;
-  const { undo, steps, status } = start;
+  const { undo, steps, status, isIdCounted } = start;
 
   // Step 2 of startup: open the object store, and check that it supports conditional writes.
   const firstHeader = await tryReadHeader(lock.device, world);
@@ -265,18 +274,24 @@ async function prepareRegistration({ config, world }: FirstParts, lock: DeviceLo
   const foundHeader = await readOrFormatHeader(config, world, foundDevice);
 
   // Step 4 of startup: read the metadata log, and upload what earlier processes have left in their WALs.
-  const cluster = await retry.run("opening the metadata log", () => openCluster({ config, world, store, header: foundHeader, found }));
+  const checkNodeId = ({ image }: OpenedCluster): void => {
+    if (isIdCounted) refuseForeignId(image, { config, header: foundHeader, walPlace: world.describeProcess(config).walPlace }, world);
+  };
+  const cluster = await retry.run("opening the metadata log", () =>
+    openCluster({ config, world, store, header: foundHeader, found, checkNodeId }),
+  );
   config.assignNodeId(cluster.nodeId);
   start.onNodeId?.(cluster.nodeId);
   const step = { config, world, cluster, header: foundHeader };
   refuseOldFormat(step);
   await checkMovedDisk(step, foundDevice);
-  start.onDeviceJudged?.(isDeviceNeeded(cluster.image, foundHeader));
+  const wasDeviceNeeded = isDeviceNeeded(cluster.image, foundHeader);
   await saveFoundReplicas(step, foundDevice, retry);
-  const [cleared, formerNeighbours] = await Promise.all([
+  const [cleared, surplus] = await Promise.all([
     clearFormerWal(step, retry, lock),
-    start.machineWals === undefined ? [] : retireSurplusWals(step, start.machineWals, retry),
+    start.machineWals === undefined ? { retiredIds: [], kept: [] } : retireSurplusWals(step, start.machineWals, retry),
   ]);
+  start.onDeviceJudged?.(wasDeviceNeeded || surplus.kept.length > 0);
   dismissEvacuator();
   await probeAfterQuarantine(config, world, cleared.cluster.image, retry);
   const device = await lock.take();
@@ -284,7 +299,7 @@ async function prepareRegistration({ config, world }: FirstParts, lock: DeviceLo
   limitSizes(config, world, header);
   steps.done("readLogMs");
   const stores = { store, clusterStore: cluster.clusterStore, work, unwatchedStore };
-  return { stores, cluster: cleared.cluster, device, header, advertisedBy, formerNeighbours };
+  return { stores, cluster: cleared.cluster, device, header, advertisedBy, surplus };
 }
 
 /**
@@ -313,12 +328,15 @@ async function register(
   const regionBytes = usesPeers(config) && regionBlocks ? regionBlocks * WAL_BLOCK_BYTES : undefined;
   const http = { machine: getPeerHost(config), host: start.httpServer?.host ?? "", port: start.httpServer?.port ?? 0 };
   const registration = { walId, rack: config.rack, listeners: advertised, member, side, regionBytes, http };
+  const dependentWalIds = listHeldBy(cluster.image.remoteWals(), cluster.nodeId).map((held) => held.walId);
+  // The registration can assign partitions to this WAL. They would be offline without the device, although it has no records yet.
+  start.onDeviceJudged?.(getWalKind(config.wal).path !== undefined);
   const metadata = await cluster.register({ ...registration, peers, formerNeighbours });
   start.status.metadata = metadata;
   steps.done("registerMs");
   traffic.follow(metadata);
   undo.push(() => metadata.close({ signOff: true, isWalEmpty: !wasKnown }));
-  const missingWalIds = reportOtherWals(orphaned, cluster.getOrphanedWals(walId), world);
+  const missingWalIds = reportOtherWals(orphaned, cluster.getOrphanedWals(walId), dependentWalIds, world);
   const zoneStreams = new ZoneStreams({ ...world, config, metadata, peers });
   world.bandwidth.getWalSentShare = zoneStreams.wal.getSentShare;
   traffic.walStreams = zoneStreams.wal;

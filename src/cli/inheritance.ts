@@ -17,6 +17,10 @@ export interface Inheritance extends WorldInheritance {
   readonly firstUsers: readonly FirstUser[];
   /** The WALs of all brokers on this machine, which the broker gets in its `StartOptions`. */
   readonly machineWals?: MachineWals | undefined;
+  /** True if `brokers=N` has counted this broker's node id up from that of the machine's first broker. */
+  readonly isIdCounted?: boolean;
+  /** The file in which the supervisor lists its brokers that are down (`machine/down-brokers.ts`). */
+  readonly downBrokersPath?: string | undefined;
   /** The command-line options of the original `weir start`. A child process needs them to read the configuration again. */
   readonly origin: StartOptions;
 }

@@ -4,6 +4,7 @@
  * `Trouble` error with its own code.
  */
 
+import { existsSync } from "node:fs";
 import { readThreadCpuMs } from "../base/system/boot-clock.ts";
 import { SystemClock } from "../base/system/system-clock.ts";
 import { SystemRandom } from "../base/system/system-random.ts";
@@ -12,6 +13,7 @@ import { stackOf, Trouble } from "../base/trouble.ts";
 import { listenToWork } from "../base/work/loop-work.ts";
 import { beginLife } from "../broker/life/life.ts";
 import { readDeviceOwners } from "../broker/search/wal-search.ts";
+import { NODE_ID_FOREIGN } from "../broker/start/counted-id.ts";
 import { makeSystemWorld } from "../broker/system-world.ts";
 import { tryFindCloud } from "../cloud/find-cloud.ts";
 import { SharedAzureReads } from "../cloud/shared-azure-reads.ts";
@@ -20,9 +22,11 @@ import type { Config } from "../config/config.ts";
 import type { ConfigWarning } from "../config/config-warnings.ts";
 import type { LoadedConfig } from "../config/load-config.ts";
 import type { BrokerShare } from "../config/several-brokers.ts";
-import { startBrokerProcess } from "../machine/broker-process.ts";
+import { getWalKind } from "../config/wal-kinds.ts";
+import { FINAL_LINE, STARTED_LINE, startBrokerProcess } from "../machine/broker-process.ts";
 import { ChosenIds, renderIdLine } from "../machine/chosen-ids.ts";
 import { resumeCompiling } from "../machine/compiler.ts";
+import { followDownBrokers, tryCreateDownBrokersFile } from "../machine/down-brokers.ts";
 import { prepareToRunAgain, releaseSignals } from "../machine/run-again.ts";
 import { type BrokerProcess, Supervisor } from "../machine/supervisor.ts";
 import { BrokerStates } from "../machine/systemd/broker-states.ts";
@@ -67,6 +71,8 @@ export async function runStart(options: StartOptions): Promise<number> {
   } catch (error) {
     if (!(error instanceof Trouble)) throw error;
     status.follow(() => ({ phase: "starting", status: `the start has failed: see ${error.code} in the journal` }));
+    // A later start would succeed while the other machine is stopped for a restart, and would take its node id.
+    if (error.code === NODE_ID_FOREIGN) writeLine(2, FINAL_LINE);
     if (!error.mayBeLate) throw error;
     // The cause of this configuration error may go away by itself, such as a missing file that appears later. So the exit code is 1 instead
     // of 2, because a supervisor does not restart a broker after exit code 2.
@@ -129,7 +135,9 @@ async function runBrokers(options: StartOptions, status: StartStatus): Promise<n
     return superviseBrokers(shares, { ...inheritance, machineWals }, logger, status, health).finally(notices.close);
   }
 
-  let mayNeedDevice = false;
+  const isAfterNotice = options.isAfterNotice === true;
+  // Until the start has read the WAL, it may hold records from before a crash. After a notice, this very process has drained it.
+  let mayNeedDevice = !isAfterNotice && mayHaveWal(config);
   const onDeviceJudged = (mayBeNeeded: boolean): void => {
     mayNeedDevice = mayBeNeeded;
   };
@@ -139,17 +147,18 @@ async function runBrokers(options: StartOptions, status: StartStatus): Promise<n
     logger.flush();
     process.exit(Number(hasStarted || mayNeedDevice));
   });
-  const isAfterNotice = options.isAfterNotice === true;
   if (isAfterNotice) releaseSignals();
-  const { firstUsers } = inheritance;
+  const { firstUsers, isIdCounted, downBrokersPath } = inheritance;
   const walDeleted = Promise.withResolvers<string>();
   const world = makeSystemWorld(config, logger, endWithBug, inheritance, {
     servesClients: true,
     recentLog,
     onWalDeleted: walDeleted.resolve,
   });
-  const start = { startedMs: PROCESS_STARTED_MS, firstUsers, machineWals, isAfterNotice };
-  const life = await beginLife(config, world, { ...start, onNodeId, onDeviceJudged });
+  const start = { startedMs: PROCESS_STARTED_MS, firstUsers, machineWals, isAfterNotice, isIdCounted };
+  const readDownNeighbours = downBrokersPath === undefined ? undefined : followDownBrokers(downBrokersPath, process.pid);
+  const life = await beginLife(config, world, { ...start, onNodeId, onDeviceJudged, readDownNeighbours });
+  if (isChild) writeLine(2, STARTED_LINE);
   resumeCompiling();
   loadAddon().favourThisThread();
   listenToWork(new LoopPauses({ ...world, readCpuMs: readThreadCpuMs }).noteWork);
@@ -179,6 +188,12 @@ async function runBrokers(options: StartOptions, status: StartStatus): Promise<n
   runAgain();
   writeLine(2, `weir: the broker stopped after a cloud termination notice, and could not be restarted`, "error");
   return 1;
+}
+
+/** Returns whether the broker has a WAL file or device. A missing block device counts, because it may only be detached. */
+function mayHaveWal({ wal }: Config): boolean {
+  const { path, filePath } = getWalKind(wal);
+  return filePath === undefined ? path !== undefined : existsSync(filePath);
 }
 
 async function readStart(options: StartOptions): Promise<Omit<LoadedConfig, "users"> & { readonly inheritance: Inheritance }> {
@@ -231,11 +246,20 @@ async function superviseBrokers(
   const started = new Set<number>();
   const processIds = new Map<number, number>();
   let inheritance = first;
+  const downFile = tryCreateDownBrokersFile();
+  const configure = (nodeId: number) => buildConfig(inheritance.values, brokers.find((broker) => broker.nodeId === nodeId)!.overrides);
   const start = (nodeId: number): BrokerProcess => {
     if (started.has(nodeId)) inheritance = followKeyStores(inheritance);
     started.add(nodeId);
-    const config = buildConfig(inheritance.values, brokers.find((broker) => broker.nodeId === nodeId)!.overrides);
-    const own = { ...inheritance, values: config.values, machineWals: nodeId === nodeIds[0] ? inheritance.machineWals : undefined };
+    const config = configure(nodeId);
+    const isFirst = nodeId === nodeIds[0];
+    const own: Inheritance = {
+      ...inheritance,
+      values: config.values,
+      machineWals: isFirst ? inheritance.machineWals : undefined,
+      isIdCounted: !isFirst && config.isSet("node.id"),
+      downBrokersPath: downFile?.path,
+    };
     const broker = states.watch(nodeId, (takeReport) =>
       startBrokerProcess(config.isSet("node.id") ? nodeId : undefined, own, config.memoryBytes, clock, (line) => {
         if (!takeReport(line) && !chosen.takeLine(nodeId, line)) writeError(line);
@@ -252,6 +276,8 @@ async function superviseBrokers(
     nodeIds,
     nameBroker,
     start,
+    hasWal: (nodeId) => mayHaveWal(configure(nodeId)),
+    onDown: (down) => downFile?.write(down),
     writeError,
     describeTrouble: renderTrouble,
     stopWithinMs: status.drainMs,

@@ -11,6 +11,10 @@ import type { BrokerEnd, BrokerProcess } from "./supervisor.ts";
 const LAST_WORDS_WITHIN_MS = 500;
 /** The prefix with which `terminal.ts` begins the line that says why a command ended. */
 const LAST_WORDS = "weir: ";
+/** A broker writes this line to stderr when it serves. */
+export const STARTED_LINE = "weir-started";
+/** A broker writes this line to stderr if its supervisor must not start it again. */
+export const FINAL_LINE = "weir-final";
 
 /**
  * Starts a broker process. `writeError` gets each line that the broker writes to stderr. Throws an error with the code
@@ -27,8 +31,12 @@ export function startBrokerProcess(
   const name = nodeId === undefined ? [] : ["--override", `node.id=${nodeId}`];
   const child = spawnOwnProgram(["start", "--child-of", String(process.pid), ...name], { inheritance, memoryBytes, stderr: "pipe" });
   const lastWords: string[] = [];
+  const started = Promise.withResolvers<void>();
+  let isFinal = false;
   const reading = readLines(child.stderr, (line) => {
-    if (line.startsWith(LAST_WORDS)) lastWords.push(line);
+    if (line === STARTED_LINE) started.resolve();
+    else if (line === FINAL_LINE) isFinal = true;
+    else if (line.startsWith(LAST_WORDS)) lastWords.push(line);
     else writeError(line);
   });
   const end = async (): Promise<BrokerEnd> => {
@@ -38,9 +46,10 @@ export function startBrokerProcess(
       exitCode: child.exitCode ?? undefined,
       signal: child.signalCode === null ? undefined : String(child.signalCode),
       lastWords: lastWords.join("\n"),
+      isFinal,
     };
   };
-  return { processId: child.pid, ended: end(), kill: (signal) => child.kill(signal) };
+  return { processId: child.pid, started: started.promise, ended: end(), kill: (signal) => child.kill(signal) };
 }
 
 async function readLines(stream: ReadableStream<Uint8Array>, take: (line: string) => void): Promise<void> {

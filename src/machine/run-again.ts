@@ -7,13 +7,12 @@
 import { dlopen, FFIType, ptr } from "bun:ffi";
 import { writeSync } from "node:fs";
 import { constants } from "node:os";
+import { tryCreateMemoryFile } from "./memory-file.ts";
 import { findSpareDirectory, INHERIT_FLAG, listRunningProgram, packInheritance } from "./own-program.ts";
 
 const STOP_SIGNALS = [constants.signals.SIGTERM, constants.signals.SIGINT];
 const SIG_DFL = 0;
 const STDIN = 0;
-/** A flag of memfd_create(2). Kernels with vm.memfd_noexec=2 require it, and older kernels reject it. */
-const MFD_NOEXEC_SEAL = 8;
 /** The number of the system call close_range, which is the same on x64 and arm64. Older C libraries have no function for it. */
 const SYS_CLOSE_RANGE = 436;
 const CLOSE_RANGE_CLOEXEC = 4;
@@ -26,7 +25,6 @@ function openLibc() {
     sigrelse: { args: [FFIType.i32], returns: FFIType.i32 },
     signal: { args: [FFIType.i32, FFIType.u64], returns: FFIType.u64 },
     syscall: { args: [FFIType.u64, FFIType.u64, FFIType.u64, FFIType.u64], returns: FFIType.i64 },
-    memfd_create: { args: [FFIType.ptr, FFIType.u32], returns: FFIType.i32 },
     dup2: { args: [FFIType.i32, FFIType.i32], returns: FFIType.i32 },
     execv: { args: [FFIType.ptr, FFIType.ptr], returns: FFIType.i32 },
   }).symbols;
@@ -62,9 +60,8 @@ export function prepareToRunAgain(args: readonly string[], inheritance: unknown)
 }
 
 function trySetStdin(libc: ReturnType<typeof openLibc>, bytes: Uint8Array): boolean {
-  const name = Buffer.from("weir-settings\0");
-  const plain = libc.memfd_create(name, 0);
-  const descriptor = plain >= 0 ? plain : libc.memfd_create(name, MFD_NOEXEC_SEAL);
+  const descriptor = tryCreateMemoryFile("weir-settings", { survivesExec: true });
+  if (descriptor === undefined) return false;
   try {
     // Write at an explicit position, which leaves the file's offset at 0. The new program then reads the settings from the beginning.
     return writeSync(descriptor, bytes, 0, bytes.length, 0) === bytes.length && libc.dup2(descriptor, STDIN) === STDIN;

@@ -83,7 +83,7 @@ export const EVENTS = {
     "The process was stopped, suspended or too busy to respond. Requests wait until the broker has caught up with the metadata log.",
   "broker.ended": "Another broker has left the cluster, or it was dead and its partitions were handed over.",
   "broker.keeps-copies":
-    "A stopping broker could not upload the WAL replicas that it stores for other brokers. It exits with code 1. Keep its device.",
+    "A stopping broker could not upload the WAL replicas that it stores for other brokers, and exits with code 1. Or a starting broker has left them on its old device. Keep that device.",
   "broker.keeps-partitions":
     "A stopping broker could not move its partitions. They wait for its next start, or until another broker recovers them.",
   "broker.wal-needed":
@@ -95,6 +95,9 @@ export const EVENTS = {
   "supervisor.restarts": "One of several brokers has exited unexpectedly. It is restarted after the delay that the line names.",
   "supervisor.watchdog":
     "The event loop of one of several brokers has not turned for the `WatchdogSec=` of the systemd unit. Its process is killed and restarted.",
+  "supervisor.gives-up":
+    "One of several brokers is not restarted, because its node id belongs to another machine. The other brokers keep running.",
+  "supervisor.undrained": "Some of several brokers have not drained at the stop, so the exit code is 1. Keep their WALs.",
   "supervisor.stopped": "All of several brokers have ended. The process is about to exit.",
   "suspicion.opened":
     "Another broker is suspected of failure, because it is silent or cannot use the object store. It must respond through the metadata log.",

@@ -70,9 +70,11 @@ export interface ClusterStep {
   readonly store: ObjectStore;
   readonly header: WalHeader;
   readonly found: FoundClusterId;
+  /** Throws if this broker must not take its node id, even after the id's present broker has stopped. */
+  readonly checkNodeId: (cluster: OpenedCluster) => void;
 }
 
-export async function openCluster({ config, world, store, header, found }: ClusterStep): Promise<OpenedCluster> {
+export async function openCluster({ config, world, store, header, found, checkNodeId }: ClusterStep): Promise<OpenedCluster> {
   const { claimedBy } = header;
   const isShared = config.get("cluster.brokers") === "many";
   const isGiven = config.isSet("node.id") || config.isSet("broker.id");
@@ -104,6 +106,7 @@ export async function openCluster({ config, world, store, header, found }: Clust
   refuseOtherNode(cluster.nodeId, config, header);
   refuseBucketBehind(cluster, header, store);
   await checkAskedId(config, world, cluster, header);
+  checkNodeId(cluster);
   const { clusterId } = cluster.image;
   if (cluster.previous !== undefined) {
     const { listeners, walId } = cluster.previous;
@@ -115,11 +118,12 @@ export async function openCluster({ config, world, store, header, found }: Clust
 /**
  * Logs, for each WAL that this node used earlier, whether it was safely replaced or is missing. Returns the ids of the missing WALs.
  * `before` lists the earlier WALs that partitions needed before this broker registered. `after` lists those that partitions still need.
- * These are the missing ones.
+ * These are the missing ones. `dependentWalIds` lists other brokers' WALs whose replicas are on this node's earlier device.
  */
 export function reportOtherWals(
   before: readonly WalState[],
   after: readonly WalState[],
+  dependentWalIds: readonly string[],
   { logger, restoreCommand }: World,
 ): readonly string[] {
   const missing = new Set(after.map(({ walId }) => walId));
@@ -130,6 +134,10 @@ export function reportOtherWals(
         `partitions are offline because the WAL with their newest records is not attached; if it is lost for good, stop this broker, run \`${restoreCommand}\` (while other brokers run: \`weir wal abandon ${walId}\`) and start it again`,
         { walId, nodeId },
       );
+    else if (dependentWalIds.length > 0)
+      logger.warn("broker.keeps-copies", "the WALs of other brokers still depend on their replicas on the old device, so keep it", {
+        walIds: dependentWalIds.join(","),
+      });
     else
       logger.info("wal.replaced", "everything of the old WAL is in the object store; its partitions continue with the new one", {
         walId,

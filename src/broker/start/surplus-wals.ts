@@ -12,6 +12,7 @@ import { getWalKind, tryWalKindAt } from "../../config/wal-kinds.ts";
 import { WAL_IN_USE_EXIT_CODE } from "../../machine/evacuator-process.ts";
 import { isRunning } from "../../metadata/broker-status.ts";
 import type { BrokerState } from "../../metadata/entities.ts";
+import type { ClusterImage } from "../../metadata/image.ts";
 import { isRebootOf } from "../../metadata/maps/reboots.ts";
 import type { WalHeader } from "../../storage/wal/wal-format.ts";
 import { saveRemains } from "../search/save-remains.ts";
@@ -29,8 +30,21 @@ export interface MachineWals {
 
 interface SurplusWal {
   readonly place: string;
-  readonly walId: string;
+  readonly header: WalHeader;
   readonly nodeId: number;
+}
+
+/** A leftover WAL of this machine that could not be uploaded. While it is needed, a stop must not end with exit code 0. */
+export interface KeptWal {
+  readonly place: string;
+  /** It can become false while the broker runs, as after `weir wal evacuate` or `weir wal abandon`. */
+  isNeeded(image: ClusterImage): boolean;
+}
+
+export interface SurplusOutcome {
+  /** The node ids of the brokers whose WALs are no longer needed. */
+  readonly retiredIds: readonly number[];
+  readonly kept: readonly KeptWal[];
 }
 
 /**
@@ -40,25 +54,29 @@ interface SurplusWal {
 const STALL_MS = 60_000;
 
 /**
- * Uploads the WALs on this machine for which no broker is started any more, and returns their brokers' node ids. A failed upload is only
- * logged, because this broker's own partitions must not wait for it.
+ * Uploads the WALs on this machine for which no broker is started any more. A failed upload does not fail the start, because this
+ * broker's own partitions must not wait for it.
  */
-export async function retireSurplusWals(step: RenewalStep, wals: MachineWals, retry: StartRetry): Promise<readonly number[]> {
-  const found = await findSurplus(step, wals);
+export async function retireSurplusWals(step: RenewalStep, wals: MachineWals, retry: StartRetry): Promise<SurplusOutcome> {
+  const kept: KeptWal[] = [];
+  const found = await findSurplus(step, wals, kept);
   const retired = await Promise.all(
     found.map((wal) =>
       retire(step, wal, retry).catch((error: unknown) => {
         const { code, message } = keepTrouble(error);
         // A locked WAL is not reported, because it is in use by a broker that was started separately.
-        if (code !== "wal-device-busy") reportNeeded(step, wal.place, message);
+        if (code === "wal-device-busy") return false;
+        reportNeeded(step, wal.place, message);
+        kept.push({ place: wal.place, isNeeded: (image) => isDeviceNeeded(image, wal.header) });
         return false;
       }),
     ),
   );
-  return found.filter((_, index) => retired[index]).map(({ nodeId }) => nodeId);
+  return { retiredIds: found.filter((_, index) => retired[index]).map(({ nodeId }) => nodeId), kept };
 }
 
-async function findSurplus(step: RenewalStep, wals: MachineWals): Promise<readonly SurplusWal[]> {
+/** Returns the leftover WALs that can be uploaded, and adds those that cannot to `kept`. */
+async function findSurplus(step: RenewalStep, wals: MachineWals, kept: KeptWal[]): Promise<readonly SurplusWal[]> {
   const { config, world, cluster } = step;
   const { image } = cluster;
   if (getWalKind(config.wal).path === undefined) return [];
@@ -75,7 +93,10 @@ async function findSurplus(step: RenewalStep, wals: MachineWals): Promise<readon
   return [...headers].flatMap(([place, header]) => {
     if (header instanceof Trouble) {
       const owners = neighbours.filter(({ nodeId }) => image.getMember(nodeId)?.walPlace === place);
-      if (owners.some(({ walId }) => holdsRecords(image, walId))) reportNeeded(step, place, header.message);
+      const isNeeded = (present: ClusterImage): boolean => owners.some(({ walId }) => holdsRecords(present, walId));
+      if (!isNeeded(image)) return [];
+      reportNeeded(step, place, header.message);
+      kept.push({ place, isNeeded });
       return [];
     }
     if (header.claimedBy?.clusterId !== image.clusterId || seenIds.has(header.claimedBy.nodeId)) return [];
@@ -84,10 +105,11 @@ async function findSurplus(step: RenewalStep, wals: MachineWals): Promise<readon
     if (isUnknownWal(image, header)) {
       const reason = "the metadata log does not know its WAL, so it may have records that are not in the object store";
       reportNeeded(step, place, reason, "check object.store; `weir wal verify` shows what the WAL holds");
+      kept.push({ place, isNeeded: () => true });
       return [];
     }
     const isOfMachine = image.getBroker(nodeId) === undefined || neighbours.some((neighbour) => neighbour.nodeId === nodeId);
-    if (isOfMachine) return [{ place, walId: header.walId, nodeId }];
+    if (isOfMachine) return [{ place, header, nodeId }];
     if (isDeviceNeeded(image, header)) reportNeeded(step, place, `broker ${nodeId} last ran on another machine, so it may be an old copy`);
     return [];
   });
@@ -139,7 +161,8 @@ async function readUnusedHeaders(
  * Uploads a leftover WAL for which no broker is started. It also uploads the replicas of other WALs on the same device. Returns false if
  * the WAL's broker is alive after all. Rejects with a `Trouble` error.
  */
-async function retire({ world, cluster }: RenewalStep, { place, walId, nodeId }: SurplusWal, retry: StartRetry): Promise<boolean> {
+async function retire({ world, cluster }: RenewalStep, { place, header, nodeId }: SurplusWal, retry: StartRetry): Promise<boolean> {
+  const { walId } = header;
   const { clock, logger, evacuators } = world;
   await retry.run("uploading the replicas beside a surplus WAL", () => saveRemains(place, cluster, world));
   const broker = cluster.image.getBroker(nodeId);

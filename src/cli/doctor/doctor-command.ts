@@ -12,7 +12,7 @@ import { makeSystemWorld } from "../../broker/system-world.ts";
 import type { World } from "../../broker/world.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import { LiveConfig } from "../../config/live-config.ts";
-import type { DeviceOwners } from "../../config/several-brokers.ts";
+import { type DeviceOwners, isSupervised } from "../../config/several-brokers.ts";
 import { getWalKind } from "../../config/wal-kinds.ts";
 import { listServing } from "../../metadata/broker-status.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
@@ -36,6 +36,7 @@ import { checkDirectRequests } from "./doctor-direct.ts";
 import { checkFindings } from "./doctor-findings.ts";
 import { checkBucketRules, checkZoneBucketRules } from "./doctor-lifecycle.ts";
 import { checkRoomForWals, namePortsToOpen } from "./doctor-machine.ts";
+import { checkNodeId } from "./doctor-node-id.ts";
 import { checkAdvertisedHosts, checkPeers, findRunningNodeId } from "./doctor-peers.ts";
 import { checkPorts, findRunningHttpListener } from "./doctor-ports.ts";
 import { type Check, failedBy, ok, warning } from "./doctor-rows.ts";
@@ -80,7 +81,7 @@ export async function runDoctor(options: StartOptions, output: OutputForm): Prom
   for (const { message } of listMachineWarnings(config, ownConfigs.length))
     rows.push(warning("machine", message, "see docs/scaling.md#several-brokers-on-one-machine"));
   for (const [broker, own] of ownConfigs) {
-    const found = await checkBroker(own, store, world, addon);
+    const found = await checkBroker(own, broker !== ownConfigs[0]![0], store, world, addon);
     const ofBroker = (row: Check): Check => (broker === undefined ? row : { ...row, broker });
     rows.push(...found.ofDevice.map(ofBroker));
     others.push(...found.ofNetwork.map(ofBroker));
@@ -117,8 +118,17 @@ export async function runDoctor(options: StartOptions, output: OutputForm): Prom
   return rows.some(({ verdict }) => verdict === "failed") ? 1 : 0;
 }
 
-/** Runs the device and network checks for one broker of this machine. The result's `nodeId` is that broker's node id, if it is known. */
-async function checkBroker(config: BrokerConfig, { image, serverUrl, folder }: StoreFindings, world: World, addon: Addon) {
+/**
+ * Runs the device and network checks for one broker of this machine. `isAdded` is false for the machine's first broker. The result's
+ * `nodeId` is that broker's node id, if it is known.
+ */
+async function checkBroker(
+  config: BrokerConfig,
+  isAdded: boolean,
+  { image, serverUrl, folder }: StoreFindings,
+  world: World,
+  addon: Addon,
+) {
   const reached = new LiveConfig(config);
   await chooseAdvertisedHost(reached, world.routes, serverUrl);
   const device = await checkDevice(config, world, addon, folder);
@@ -150,6 +160,7 @@ async function checkBroker(config: BrokerConfig, { image, serverUrl, folder }: S
     ...(await checkConnect(config, world)),
     ...(spansMachines(config, image, world) ? await checkAdvertisedHosts(reached, world.routes) : []),
     ...checkRack(config, image, nodeId),
+    ...(image === undefined || isRunning || !isDeviceUsable ? [] : await checkNodeId(config, image, isAdded, world)),
   ];
   return { ofDevice, ofNetwork, nodeId };
 }
@@ -190,7 +201,8 @@ async function tryStore(config: BrokerConfig, world: World): Promise<StoreFindin
   try {
     const store = await world.openObjectStore();
     const rows = await checkStore(config.objectStore, store, world, world.crc32c);
-    const cluster = isShared(config) && rows[0]?.verdict === "ok" ? await tryCluster(config, store, world) : { rows: [] };
+    const cluster =
+      (isShared(config) || isSupervised(config)) && rows[0]?.verdict === "ok" ? await tryCluster(config, store, world) : { rows: [] };
     const asked = rows[0]?.verdict === "ok" ? await checkAskedId(config, store, world) : [];
     const found = rows[0]?.verdict === "ok" ? await findClusterId({ ...world, store }).catch(ignoreTrouble) : undefined;
     await store.close();

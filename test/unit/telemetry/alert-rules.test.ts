@@ -81,6 +81,8 @@ const cases: Readonly<Record<string, readonly [readonly Broker[], ...string[]]>>
   "moves for brokers that join": [first({ [moves("join")]: `0+1x${MINUTES}` })],
   "a busy event loop": [[{ weir_event_loop_busy_ratio: 0.85 }, { weir_event_loop_busy_ratio: 0.7 }, {}], "WeirEventLoopBusy a"],
   "an event loop that is full for eight minutes": [first({ weir_event_loop_busy_ratio: "0.3+0x142 1+0x7" })],
+  "a neighbour that does not start": [first({ weir_machine_brokers_down: 1 }), "WeirBrokerDown a"],
+  "a neighbour that is just restarting": [first({ weir_machine_brokers_down: "0+0x149 1" })],
   "a saturated broker": [first({ weir_broker_saturated: 1 }), "WeirBrokerSaturated a"],
   "a slow broker": [first({ [mark("slow")]: 1 }), "WeirBrokerSlow a"],
   "a broker that cannot write": [first({ [mark("unwritable")]: 1 }), "WeirBrokerCannotWrite a", "WeirTooFewBrokers"],

@@ -93,7 +93,7 @@ describe("packaging/", () => {
     const rules = parsed.groups.flatMap((group) => group.rules);
     const page = await Bun.file(join(root, "docs/alerts.md")).text();
     const anchors = anchorsOf(page);
-    expect(rules.length).toBe(63);
+    expect(rules.length).toBe(64);
     expect(new Set(page.match(/(?<=`)Weir[A-Z]\w+(?=`)/g))).toEqual(new Set(rules.map(({ alert }) => alert)));
     for (const { alert, expr, annotations } of rules) {
       // Its series are those of kube-state-metrics. `alert-rules.test.ts` evaluates it.

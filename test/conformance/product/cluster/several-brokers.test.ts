@@ -2,7 +2,7 @@
  * `brokers=3`: one command runs three brokers. One that is killed is started again, all end with their supervisor, however that ends, and records are never lost.
  */
 import { expect } from "bun:test";
-import { cpSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { tryReadFile } from "../../../../src/base/system/try-read-file.ts";
 import { readMemoryLimitBytes } from "../../../../src/config/memory-limit.ts";
@@ -230,6 +230,54 @@ testIf(hasWeir, weirMissing)(
     await using weir = await WeirProcess.start({ ...options, settings: { ...options.settings, "cluster.brokers": "many" } });
     await weir.waitForLog("wal.surplus-needed");
     expect(weir.log()).toContain("wal-2, which must be kept: it is missing, or its WAL header is damaged");
+    expect(await weir.stop()).toBe(1);
+    expect(weir.log()).toMatch(/ broker\.stopped .*wal-2 must be kept/);
+  },
+  TIMEOUT_MS,
+);
+
+testIf(hasWeir, weirMissing)(
+  "a broker that cannot start after a crash is reported by its neighbour, and the stop does not exit with 0",
+  async () => {
+    using folder = new TemporaryFolder("several-brokers");
+    await using weir = await startWithRecordOnSecond(makeOptions(folder.path));
+    const second = findBrokers(weir).get(2)!;
+    // The broker's next start finds a folder in the place of its WAL.
+    process.kill(second, "SIGSTOP");
+    renameSync(join(folder.path, "wal-2"), join(folder.path, "kept"));
+    mkdirSync(join(folder.path, "wal-2"));
+    process.kill(second, "SIGKILL");
+    const read = async (path: string): Promise<string> => (await fetch(`http://127.0.0.1:${weir.httpPort}${path}`)).text();
+    const report = /broker 2 of this machine does not run: .*wal-2/;
+    await waitUntil("the neighbour has the last error", async () => report.test(await read("/readyz")));
+    expect(await read("/readyz?machine")).toMatch(report);
+    expect(await weir.readMetric("weir_machine_brokers_down")).toBe(1);
+    expect(await weir.stop()).toBe(1);
+    expect(weir.log()).toMatch(/ supervisor\.undrained .* nodeIds=2/);
+  },
+  TIMEOUT_MS,
+);
+
+testIf(hasWeir, weirMissing)(
+  "an added broker does not take the node id of another machine, and a start that has not read its WAL does not exit with 0",
+  async () => {
+    using folder = new TemporaryFolder("several-brokers");
+    const ports = getFreePortRun(8);
+    const describe = (wal: string, port: number, more: Record<string, string>): WeirOptions => {
+      const settings = { "cluster.brokers": "many", wal: `file:${join(folder.path, wal)}?size=64MiB`, ...more };
+      return { folder: folder.path, kafkaPort: port, httpPort: port + 2, settings };
+    };
+    await using other = await WeirProcess.start(describe("other", ports, { "node.id": "2" }));
+    await using locked = WeirProcess.spawn(describe("other", ports + 1, { "node.id": "2" }));
+    await locked.waitForLog("broker.waiting");
+    expect(await locked.stop()).toBe(1);
+
+    await using weir = WeirProcess.spawn(describe("wal", ports + 4, { "node.id": "1", brokers: "2" }));
+    await weir.waitForLog("supervisor.gives-up");
+    await weir.waitForLog("broker.started");
+    expect(weir.errorOutput()).toMatch(/^weir: .* node\.id=2, .*\(node-id-foreign\)\n$/);
+    expect(await other.stop()).toBe(0);
+    expect(await weir.stop()).toBe(0);
   },
   TIMEOUT_MS,
 );
