@@ -1,8 +1,11 @@
 /**
  * Checks that a module (a folder of src/) imports only modules below it, and that no two files import each other in a circle.
+ * It also checks the border of the core (`lib/core-border.ts`).
  * The order of the modules is the one of src/README.md; `allowedImports` below is where it is stated for the machine.
  */
 import { dirname, join, normalize } from "node:path/posix";
+import { BORDER_EXCEPTIONS } from "./border-exceptions.ts";
+import { checkBorder, listCrossings } from "./lib/core-border.ts";
 import { runMain } from "./lib/process.ts";
 import { blankComments, type Finding, lineOf, readSourceFiles, report, type SourceFile } from "./lib/source-files.ts";
 
@@ -173,6 +176,10 @@ export function findCycles(files: readonly SourceFile[]): Finding[] {
   return findings;
 }
 
-if (import.meta.main) {
-  await runMain(() => report("layers", checkLayers(readSourceFiles((path) => path.startsWith("src/") && /\.tsx?$/.test(path)))));
+function main(): number {
+  const files = readSourceFiles((path) => path.startsWith("src/") && /\.tsx?$/.test(path));
+  const crossings = listCrossings(new Map(files.map((file) => [file.path, importsOf(file).map(({ target }) => target)])));
+  return report("layers", [...checkLayers(files), ...checkBorder(crossings, BORDER_EXCEPTIONS)]);
 }
+
+if (import.meta.main) await runMain(main);

@@ -1,0 +1,56 @@
+/**
+ * The border of Weir's core, which is Kafka's log, groups, transactions, security, storage and the cluster. A file of the core imports no
+ * optional part, unless `../border-exceptions.ts` lists it.
+ */
+import type { Finding } from "./source-files.ts";
+
+/** The paths below src/ of each optional part. A path that ends with a slash is a folder, and any other one is the start of a file's name. */
+const OPTIONAL_PARTS: Readonly<Record<string, readonly string[]>> = {
+  links: ["link/", "broker/links/", "controller/links/", "metadata/links/", "protocol/links/", "api/own/link-", "api/produce/linked-"],
+  tables: ["table/", "broker/tables/", "config/tables/", "protocol/tables/", "metadata/maps/table-", "api/own/table-"],
+  registry: ["registry/", "schema/", "api/own/registry-", "api/produce/schema-", "protocol/registry-"],
+  relays: [
+    "zones/relay",
+    "zones/lanes/",
+    "zones/parcels/",
+    "zones/way-",
+    "zones/reach-",
+    "zones/stranded-",
+    "api/relay/",
+    "broker/wire-relay",
+  ],
+  tenants: ["api/tenants/", "security/tenants/", "protocol/tenants/", "metadata/maps/tenant", "api/own/tenant-", "server/tenant-"],
+  backups: ["backup/"],
+  findings: ["api/findings/", "config/findings/", "group/lag/", "protocol/lag/", "api/stats/"],
+  console: ["console/"],
+};
+
+/** Commands and their clients are neither core nor optional, and may import both. */
+const COMMANDS = ["main.ts", "cli/", "client/", "bench/", "audit/"];
+
+const isBelow = (path: string, starts: readonly string[]): boolean => starts.some((start) => path.startsWith(`src/${start}`));
+const findPart = (path: string): string | undefined => Object.keys(OPTIONAL_PARTS).find((part) => isBelow(path, OPTIONAL_PARTS[part]!));
+
+/** The optional parts that each file of the core imports, by its path below src/. */
+export type Crossings = Readonly<Record<string, readonly string[]>>;
+
+/** `imports` has the imported paths of each file. */
+export function listCrossings(imports: ReadonlyMap<string, readonly string[]>): Crossings {
+  const core = [...imports].filter(([path]) => findPart(path) === undefined && !isBelow(path, COMMANDS));
+  const entries = core.map(
+    ([path, targets]) => [path.slice("src/".length), [...new Set(targets.flatMap((each) => findPart(each) ?? []))].sort()] as const,
+  );
+  return Object.fromEntries(entries.filter(([, parts]) => parts.length > 0));
+}
+
+/** An exception that is no longer needed is a finding too, so the list only shrinks. */
+export function checkBorder(crossings: Crossings, exceptions: Crossings): Finding[] {
+  const listOnlyIn = (one: Crossings, other: Crossings, describe: (part: string) => string): Finding[] =>
+    Object.entries(one).flatMap(([path, parts]) =>
+      parts.filter((part) => other[path]?.includes(part) !== true).map((part) => ({ path: `src/${path}`, message: describe(part) })),
+    );
+  return [
+    ...listOnlyIn(crossings, exceptions, (part) => `the core must not import the optional part "${part}"; use a wrapper or a port`),
+    ...listOnlyIn(exceptions, crossings, (part) => `it no longer imports "${part}", so remove that from scripts/border-exceptions.ts`),
+  ];
+}
