@@ -57,7 +57,7 @@ export interface ConnectionView extends Who, Reader {
   /** Missing if the listener requires no SASL authentication. */
   readonly login?: LoginPort | undefined;
   /**
-   * Records what the client does, for diagnostics. It is missing if a zone proxy (relay) has forwarded the request, because the proxy
+   * Records what the client does, for diagnostics. It is missing if a relay has forwarded the request, because the relay
    * records the activity itself.
    */
   readonly activity?: ClientActivity | undefined;
@@ -97,8 +97,8 @@ export interface RequestContext {
    */
   readonly arrival?: Arrival | undefined;
   /**
-   * Set if another broker, acting as a zone proxy (relay), has forwarded the request. `mayOvertake` is true if this request may arrive
-   * ahead of an earlier batch of the same client. The proxy may have rejected that batch, or the batch may have gone to another broker.
+   * Set if another broker, acting as a relay, has forwarded the request. `mayOvertake` is true if this request may arrive
+   * ahead of an earlier batch of the same client. The relay may have rejected that batch, or the batch may have gone to another broker.
    * `isOnLane` is true if the records cross zones over the network, and not through the bucket.
    */
   readonly relayed?: { readonly mayOvertake: boolean; readonly isOnLane?: boolean };
@@ -118,7 +118,7 @@ export interface RequestContext {
    * event-loop iterations (`listings/split-work.ts`).
    */
   splitMs?: number;
-  /** Limits the large responses that are built at the same time. It is missing if a zone proxy (relay) has forwarded the request. */
+  /** Limits the large responses that are built at the same time. It is missing if a relay has forwarded the request. */
   readonly largeResponses?: LargeResponses;
   /**
    * The quotas that are charged for `splitMs`, the time that the request uses in later event-loop iterations. `request-time.ts` sets this

@@ -88,7 +88,7 @@ export interface ApiServices {
    * The lock on the WAL then rules out a failover while this broker runs.
    */
   readonly fencing: Fencing | undefined;
-  /** Forwards requests between availability zones, as a zone proxy. It is undefined if this broker has no zone, or is the only broker. */
+  /** Forwards requests between availability zones, as a relay. It is undefined if this broker has no zone, or is the only broker. */
   readonly relay: Relay | undefined;
   readonly zoneTraffic: ZoneTraffic;
 

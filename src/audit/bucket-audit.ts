@@ -9,7 +9,7 @@
  * - corrupt: Its size differs from the one in the metadata. `scrub.ts` verifies checksums.
  *
  * An unreferenced object is never referenced again, so an object that is referenced in both reads was so all the time. `member-audit.ts`
- * checks the pages (index objects) and the objects that they list.
+ * checks the pages and the objects that they list.
  */
 import type { Clock } from "../base/clock.ts";
 import type { ObjectState } from "../metadata/entities.ts";
@@ -111,7 +111,7 @@ async function reportDamage(
 
 /**
  * Waits for uploaded objects to appear in the metadata log, and returns those that do not. Such an object may be an orphan. It may also be
- * listed only in an index object (a page), or have been deleted meanwhile.
+ * listed only in a page, or have been deleted meanwhile.
  */
 async function awaitCommits(
   uncommitted: readonly ObjectInfo[],

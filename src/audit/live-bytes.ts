@@ -1,6 +1,6 @@
 /**
  * Counts the stored bytes that topics still use, by reading the index of each segment object that the metadata refers to. Old objects that
- * are listed in pages (index objects) have no unused parts, and are not read.
+ * are listed in pages have no unused parts, and are not read.
  */
 import { forEachAtOnce } from "../base/collections/lists.ts";
 import type { Crc32c } from "../base/crc32c.ts";

@@ -48,14 +48,14 @@ export class MemberAudit {
 
   /**
    * Records that the bucket's listing contains this object. Returns what the object is used for, according to the cluster metadata and its
-   * index objects (pages). Returns undefined if the walk in `begin` found no use.
+   * pages. Returns undefined if the walk in `begin` found no use.
    */
   markListed(object: ObjectInfo): WalkedUse | undefined {
     return this.#hasWalked ? this.#walked.markListed(object) : undefined;
   }
 
   /**
-   * Reports the index objects (pages) that cannot be read. Also reports each object that a page lists but that is missing or has the wrong
+   * Reports the pages that cannot be read. Also reports each object that a page lists but that is missing or has the wrong
    * size. `orphans` are objects that seem unreferenced, and the result says which of them a page lists after all. Objects whose keys are in
    * `reported` are not reported again.
    */

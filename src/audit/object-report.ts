@@ -1,5 +1,5 @@
 /**
- * Describes one segment object or index object (page). The report says who wrote it, what it contains, which parts are still in use, and
+ * Describes one segment object or page. The report says who wrote it, what it contains, which parts are still in use, and
  * whether its checksums are valid.
  */
 
@@ -37,7 +37,7 @@ export interface ObjectPart {
   readonly isWhole: boolean;
 }
 
-/** An object that a page (an index object) lists. The offsets are null if the page lists objects that a merge has replaced. */
+/** An object that a page lists. The offsets are null if the page lists objects that a merge has replaced. */
 export interface ListedMember {
   readonly key: string;
   readonly baseOffset: number | null;
@@ -74,13 +74,13 @@ export interface ObjectReport {
   readonly walId: string | undefined;
   readonly brokerEpoch: number | undefined;
   readonly use: ObjectUse;
-  /** The key of the metadata page (an index object in the bucket) that lists this object, if there is one. */
+  /** The key of the metadata page that lists this object, if there is one. */
   readonly page?: string;
   readonly parts: readonly ObjectPart[];
-  /** The objects that this object lists, if it is a page (an index object). */
+  /** The objects that this object lists, if it is a page. */
   readonly members?: readonly ListedMember[];
   /**
-   * If this object is a page (an index object), the partitions that use it. The page itself does not name them. An entry reads "orders-3
+   * If this object is a page, the partitions that use it. The page itself does not name them. An entry reads "orders-3
    * offsets 100 to 199". Each forked topic that shares the page has its own entry.
    */
   readonly usedBy?: readonly string[];

@@ -1,5 +1,5 @@
 /**
- * Visits every stored offset range of every partition. That includes the ranges that are listed in pages, the index objects in the bucket
+ * Visits every stored offset range of every partition. That includes the ranges that are listed in pages, the objects in the bucket
  * that hold old metadata. Then it visits the objects listed in unreferenced pages. Only the pages that are being walked are held in memory.
  *
  * During the walk, a broker may load a page's entries back into the cluster metadata, and delete the page. The page's partition is then
@@ -30,20 +30,20 @@ export interface PlacedRange {
   /** The partition that uses this offset range, or undefined if none does. */
   readonly log: WalkedLog | undefined;
   /**
-   * The chain of pages (index objects) through which the range is reached, beginning with the one that the cluster metadata refers to. It
+   * The chain of pages through which the range is reached, beginning with the one that the cluster metadata refers to. It
    * is empty if the metadata lists the range directly.
    */
   readonly pages: readonly SegmentObject[];
 }
 
-/** A page (an index object) that cannot be read. If several forked topics share it, it is reported once for each of them. */
+/** A page that cannot be read. If several forked topics share it, it is reported once for each of them. */
 export interface LostPage extends PlacedRange {
   /** A description of the page's damage, or undefined if the page is missing. */
   readonly damage: string | undefined;
 }
 
 export interface WalkOptions {
-  /** Called for each offset range. It is called for a page (an index object) too, before the ranges that the page lists. */
+  /** Called for each offset range. It is called for a page too, before the ranges that the page lists. */
   readonly visit: (placed: PlacedRange) => void;
   readonly isWanted?: (log: WalkedLog) => boolean;
   readonly onProgress?: ((text: string) => void) | undefined;
@@ -66,8 +66,8 @@ export function walkPages(cluster: AuditedCluster, options: WalkOptions): Promis
 }
 
 /**
- * Finds the offset ranges that are stored in the objects for which `isSought` is true. It searches the cluster metadata and its index
- * objects (pages), and returns the ranges by object key. An object is left out if the metadata lists it but no partition refers to it.
+ * Finds the offset ranges that are stored in the objects for which `isSought` is true. It searches the cluster metadata and its pages, and
+ * returns the ranges by object key. An object is left out if the metadata lists it but no partition refers to it.
  */
 export async function findPlaces(
   cluster: AuditedCluster,
@@ -83,7 +83,7 @@ export async function findPlaces(
 
 /**
  * Returns those offset ranges of `places` that their partitions still use, according to the newest cluster metadata. A range counts as used
- * if that cannot be checked because the page (index object) that lists it is unreadable.
+ * if that cannot be checked because the page that lists it is unreadable.
  */
 export async function selectInUse(cluster: AuditedCluster, places: readonly PlacedRange[]): Promise<readonly PlacedRange[]> {
   await cluster.log.readToEnd();
@@ -115,8 +115,7 @@ class PageWalk {
   readonly #cluster: AuditedCluster;
   readonly #options: WalkOptions;
   /**
-   * The topics and pages that have been walked. A topic is stored as its id and its partition count, and an unreferenced page (an index
-   * object) as its key.
+   * The topics and pages that have been walked. A topic is stored as its id and its partition count, and an unreferenced page as its key.
    */
   readonly #seen = new Set<string>();
   readonly #lost: LostPage[] = [];
@@ -172,7 +171,7 @@ class PageWalk {
   }
 
   /**
-   * Returns those of the unreadable pages (index objects) that are really lost. A page is lost if the newest cluster metadata still refers
+   * Returns those of the unreadable pages that are really lost. A page is lost if the newest cluster metadata still refers
    * to it, directly or through other pages. The other pages were deleted by a broker during the walk.
    */
   async #confirm(unread: readonly LostPage[]): Promise<readonly LostPage[]> {

@@ -1,5 +1,5 @@
 /**
- * Plans how to rebuild lost metadata pages, which are index objects that list old segment objects. It uses the indexes of the segment
+ * Plans how to rebuild lost metadata pages, which are objects that list old segment objects. It uses the indexes of the segment
  * objects that nothing refers to. `recovery/page-repair.ts` carries out the plan.
  *
  * Each segment object has a number in the metadata, and that number is lost with the page. A cloned topic uses the number to tell whether
@@ -24,7 +24,7 @@ export interface PlannedRepair {
   readonly stream: StreamId | undefined;
   readonly baseOffset: number;
   /**
-   * Pages are index objects in the bucket, and form a tree. These are the readable pages above the lost one, the topmost first. Their
+   * Pages form a tree. These are the readable pages above the lost one, the topmost first. Their
    * entries must be moved back into the metadata before the repair.
    */
   readonly path: readonly { readonly objectKey: string; readonly members: readonly PageMember[] }[];
@@ -36,7 +36,7 @@ export interface PlannedRepair {
 }
 
 /**
- * Returns a repair for each missing or damaged page, which is an index object that lists segment objects. Rejects with a `Trouble` error.
+ * Returns a repair for each missing or damaged page, which is an object that lists segment objects. Rejects with a `Trouble` error.
  */
 export async function planRepairs(
   cluster: AuditedCluster,
@@ -84,7 +84,7 @@ export async function planRepairs(
 }
 
 /**
- * Works out which offset ranges a lost page (an index object) listed. `unnamed` has the ranges of all objects that nothing refers to, in
+ * Works out which offset ranges a lost page listed. `unnamed` has the ranges of all objects that nothing refers to, in
  * offset order. Those that belong to the page's partition and lie within its offsets are removed from `unnamed` and returned.
  */
 function takeMembers({ range, log }: LostPage, unnamed: Set<UnnamedRange>): readonly UnnamedRange[] {
@@ -114,7 +114,7 @@ function findSharedEnd({ topicId, fork }: TopicState, storedAs: StreamId): numbe
 }
 
 /**
- * Turns the offset ranges that were found in the bucket into the entries of the rebuilt page (index object). Each entry is extended down to
+ * Turns the offset ranges that were found in the bucket into the entries of the rebuilt page. Each entry is extended down to
  * where the previous one ends. That closes the holes that log compaction leaves, for example. An entry that is itself a page keeps its own
  * offsets.
  */
@@ -129,15 +129,15 @@ function toMembers(found: readonly UnnamedRange[], users: readonly LostPage[], n
     }
     const baseOffset = object.page === undefined ? (found[at - 1]?.endOffset ?? users[0]!.range.baseOffset) : range.baseOffset;
     const { nodeId, walId } = users[0]!.range.object;
-    // Retention normally uses the upload time for records without a timestamp. That time was lost with the page (the index object being
-    // rebuilt), so the page's newest record timestamp is used instead.
+    // Retention normally uses the upload time for records without a timestamp. That time was lost with the page that is being rebuilt, so
+    // the page's newest record timestamp is used instead.
     const maxTimestampMs = range.maxTimestampMs < 0 ? users[0]!.range.maxTimestampMs : range.maxTimestampMs;
     return { ...range, baseOffset, maxTimestampMs, object: { ...object, nodeId, walId, number: numbers.takeFree(from, to, object.key) } };
   });
 }
 
 /**
- * Returns the offsets of a lost page (index object) that none of the found objects holds, to report them as lost. In a compacted topic,
+ * Returns the offsets of a lost page that none of the found objects holds, to report them as lost. In a compacted topic,
  * they include offsets that log compaction had removed from the beginning of an object's range.
  */
 function findHoles(user: LostPage, found: readonly UnnamedRange[]): readonly Reference[] {
@@ -150,7 +150,7 @@ function findHoles(user: LostPage, found: readonly UnnamedRange[]): readonly Ref
 }
 
 /**
- * Hands out object numbers for the entries of rebuilt pages (index objects). The metadata log numbers objects in rising order and never
+ * Hands out object numbers for the entries of rebuilt pages. The metadata log numbers objects in rising order and never
  * reuses a number. `limit` is the next number that it will assign. So a number below `limit` is safe to use if no known object has it.
  */
 class FreeNumbers {

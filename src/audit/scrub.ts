@@ -3,7 +3,7 @@
  * bucket takes days, so its position is saved continually, and the next run continues there. A new object whose key sorts before that
  * position is verified only in the next pass.
  *
- * The objects that are listed only in pages (index objects) are found by reading all pages once at the beginning. The audit, which runs
+ * The objects that are listed only in pages are found by reading all pages once at the beginning. The audit, which runs
  * first, has verified the pages themselves.
  */
 
@@ -66,7 +66,7 @@ export async function scrubBucket(options: ScrubOptions): Promise<Readonly<Objec
   const walked = new WalkedObjects();
   if (hasPages(log.image)) await walkPages(cluster, { visit: (placed) => walked.add(placed) });
   /**
-   * The missing or damaged objects that the cluster metadata does not list directly. Only an index object (a page) can list them. They are
+   * The missing or damaged objects that the cluster metadata does not list directly. Only a page can list them. They are
    * collected here, so that one walk over all pages looks them all up.
    */
   const members: Suspect[] = [];

@@ -1,5 +1,5 @@
 /**
- * A metadata page is an index object that lists segment objects. If one is lost, this file finds the objects that it may have listed. An
+ * A metadata page is an object that lists segment objects. If one is lost, this file finds the objects that it may have listed. An
  * object is a candidate if neither the metadata nor a readable page refers to it, unless the cleanup of abandoned uploads would delete it.
  */
 import { forEachAtOnce } from "../base/collections/lists.ts";
@@ -20,7 +20,7 @@ import { WalkedObjects } from "./walked-objects.ts";
 /** An offset range in an object that nothing refers to. The object's number and writer are unknown. */
 export interface UnnamedRange extends RangeEntry {
   /**
-   * The topic id and partition under which the object stores the records. An index object (page) has those of the first object that it
+   * The topic id and partition under which the object stores the records. A page has those of the first object that it
    * lists.
    */
   readonly storedAs: StreamId;
@@ -29,9 +29,9 @@ export interface UnnamedRange extends RangeEntry {
 export interface UnnamedSearch {
   readonly cluster: AuditedCluster;
   readonly crc32c: Crc32c;
-  /** The objects that the cluster metadata and all its readable pages (index objects) refer to. */
+  /** The objects that the cluster metadata and all its readable pages refer to. */
   readonly named: WalkedObjects;
-  /** Called for each entry of an unreferenced index object (page). A lost page may have listed that page. */
+  /** Called for each entry of an unreferenced page. A lost page may have listed that page. */
   readonly onMember: (member: PageMember) => void;
   readonly onProgress: (text: string) => void;
 }
@@ -40,7 +40,7 @@ const PARALLEL_REQUESTS = 32;
 const UNKNOWN = { number: 0, nodeId: 0, walId: "" };
 
 /**
- * Finds the unreferenced objects in the bucket, and returns their offset ranges in offset order. Index objects (pages) can be nested, so an
+ * Finds the unreferenced objects in the bucket, and returns their offset ranges in offset order. Pages can be nested, so an
  * unreferenced object may itself be a page. The result then has that page, but not the objects that it lists. Rejects if the object store
  * fails.
  */
@@ -76,7 +76,7 @@ async function forEachUnnamed({ cluster, named, onProgress }: UnnamedSearch, vis
 }
 
 /**
- * Reads an index object (page) that nothing refers to, and returns its entries. Returns undefined if the page is missing or damaged, or if
+ * Reads a page that nothing refers to, and returns its entries. Returns undefined if the page is missing or damaged, or if
  * any object that it lists is referenced elsewhere. In that last case the page is obsolete, and has come back from a backup.
  */
 async function readUnnamedPage(key: string, { cluster, crc32c, named }: UnnamedSearch): Promise<readonly PageMember[] | undefined> {
@@ -93,7 +93,7 @@ async function readUnnamedPage(key: string, { cluster, crc32c, named }: UnnamedS
 
 /**
  * Returns the offset range that an unreferenced object holds, or undefined if the object is unreadable. It also returns undefined for an
- * object with records of several partitions, because no index object (page) can have listed that.
+ * object with records of several partitions, because no page can have listed that.
  */
 async function describeObject(
   { key, sizeBytes }: Pick<ObjectInfo, "key" | "sizeBytes">,

@@ -1,5 +1,5 @@
 /**
- * A compact set of the segment objects that index objects in the bucket (metadata pages) list. It takes four bytes for each object, because
+ * A compact set of the segment objects that pages list. It takes four bytes for each object, because
  * a petabyte has 100 million objects, whose keys would not fit into memory. Each key contains a counter of the broker that wrote it. That
  * counter is the object's index in an array for that writer. The array entry holds a hash of the key and size, and what the object is used
  * for.
@@ -9,7 +9,7 @@ import type { PlacedRange } from "./page-walk.ts";
 
 /**
  * What an object can be used for. A table entry stores the index into this list plus 1. An object can be found with several uses, because
- * forked topics may share a page (index object) and use only part of what it lists. The use that comes first in this list then wins.
+ * forked topics may share a page and use only part of what it lists. The use that comes first in this list then wins.
  */
 const USES = ["referenced", "keptAfterMerge", "garbage"] as const;
 export type WalkedUse = (typeof USES)[number];

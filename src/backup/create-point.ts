@@ -82,7 +82,7 @@ function expiringBackup({ store }: Backup): Trouble {
 
 /**
  * Returns false if a bucket lifecycle rule seems to be deleting objects of the backup. It checks only the oldest objects of the previous
- * restore point, because such a rule removes those first. It also looks in the index objects (pages), because old objects may be listed
+ * restore point, because such a rule removes those first. It also looks in the pages, because old objects may be listed
  * only there.
  */
 async function isIntact(

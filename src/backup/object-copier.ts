@@ -2,7 +2,7 @@
  * Copies the segment objects that a metadata image refers to from one bucket to another. It verifies them, and writes only those that the
  * target lacks. It serves a backup, its verification and a restore. Only the objects in flight are held in memory.
  *
- * Invariant: a page (an index object that lists other objects) is written after all the objects that it lists. So a page in the target
+ * Invariant: a page (an object that lists other objects) is written after all the objects that it lists. So a page in the target
  * proves that those objects are there too.
  */
 import { describeReference, findReferences } from "../audit/references.ts";
@@ -25,19 +25,19 @@ export interface CopyOptions {
   /** The target of the copy. If it is undefined, the objects are only verified. */
   readonly to: ObjectStore | undefined;
   /**
-   * Returns true if the target bucket is known to have this object, so that no request is needed. For an index object (a page), true also
+   * Returns true if the target bucket is known to have this object, so that no request is needed. For a page, true also
    * means that the target has all objects that it lists.
    */
   readonly isKnown?: (object: SegmentObject) => boolean;
   /**
    * How to check whether the target bucket already has an object, unless `isKnown` says so:
-   * - "pages" (the default): it must exist with the right size. If an index object (a page) does, the objects that it lists are not
+   * - "pages" (the default): it must exist with the right size. If a page does, the objects that it lists are not
    *   checked.
    * - "sizes": each object, including those listed in pages, must exist with the right size.
    * - "checksums": each object is read back and verified.
    */
   readonly trusts?: "pages" | "sizes" | "checksums";
-  /** If this is set, a page (an index object) is written even if some of the objects that it lists are missing or damaged. */
+  /** If this is set, a page is written even if some of the objects that it lists are missing or damaged. */
   readonly acceptsFaults?: boolean;
 }
 
@@ -48,10 +48,10 @@ export interface Fault {
   readonly damage: string | undefined;
   /**
    * The object that the cluster metadata refers to directly, and that leads to the missing or damaged object. It is either that object
-   * itself, or the topmost index object (page) that lists it.
+   * itself, or the topmost page that lists it.
    */
   readonly root: SegmentObject;
-  /** The faulty object's entry in the index object (page) that lists it. It is undefined if the metadata refers to the object directly. */
+  /** The faulty object's entry in the page that lists it. It is undefined if the metadata refers to the object directly. */
   readonly member: PageMember | undefined;
 }
 
@@ -91,7 +91,7 @@ export class ObjectCopier {
   readonly #pool: BufferPool;
   /**
    * The numbers of the segment objects that this copier has already copied or found in the target bucket. Objects that are only listed in
-   * an index object (a page) are not tracked.
+   * a page are not tracked.
    */
   readonly #finished = new Set<number>();
   #result = newResult();
@@ -127,7 +127,7 @@ export class ObjectCopier {
   }
 
   /**
-   * Copies one object unless the target bucket has it. For an index object (a page), it first copies the objects that the page lists.
+   * Copies one object unless the target bucket has it. For a page, it first copies the objects that the page lists.
    * Resolves with whether the target now has all of them.
    */
   async #visit(object: SegmentObject, root: SegmentObject, member: PageMember | undefined, describe: () => string): Promise<boolean> {
@@ -252,7 +252,7 @@ async function readWhole(
 }
 
 /**
- * Visits the segment objects, many at a time, and then the pages (index objects). Only a few pages are visited at a time, because each
+ * Visits the segment objects, many at a time, and then the pages. Only a few pages are visited at a time, because each
  * starts many requests.
  */
 async function visitAll<Item>(list: () => Iterable<Item>, objectOf: (item: Item) => SegmentObject, visit: (item: Item) => Promise<void>) {
@@ -266,8 +266,7 @@ export function* listReferenced(image: ClusterImage): Generator<SegmentObject> {
 }
 
 /**
- * Counts the objects that a version of the cluster metadata refers to, and their bytes. That includes objects listed in index objects
- * (pages).
+ * Counts the objects that a version of the cluster metadata refers to, and their bytes. That includes objects listed in pages.
  */
 export function measureImage(image: ClusterImage): { readonly objects: number; readonly bytes: number } {
   let [objects, bytes] = [0, 0];

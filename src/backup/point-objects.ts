@@ -29,7 +29,7 @@ export function isClosedAt({ source }: Point, image: ClusterImage, key: string):
 }
 
 /**
- * Calls `visit` for each object that the cluster metadata refers to. If it returns true for an index object (a page), the page is read, and
+ * Calls `visit` for each object that the cluster metadata refers to. If it returns true for a page, the page is read, and
  * the objects that it lists are visited too. Resolves with the keys of the pages that are missing.
  */
 export async function walkObjects(
@@ -58,7 +58,7 @@ export async function walkObjects(
 }
 
 /**
- * Returns the keys of all objects that the metadata `image` refers to, directly or through index objects (pages). `store` is the backup.
+ * Returns the keys of all objects that the metadata `image` refers to, directly or through pages. `store` is the backup.
  * Rejects with the error code "backup-damaged" or `PAGE_DAMAGED`, or with an error of the object store.
  */
 export async function findReached(image: ClusterImage, store: ObjectStore, world: BackupWorld): Promise<KeySet> {

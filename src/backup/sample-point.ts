@@ -12,14 +12,14 @@ import { listReferenced } from "./object-copier.ts";
 import type { Point } from "./point-format.ts";
 
 export interface Sample {
-  /** The number of objects that were checked, including index objects (pages). */
+  /** The number of objects that were checked, including pages. */
   readonly objects: number;
   /** The first problem that would make a restore fail, such as "KEY is missing", where KEY is an object's key. */
   readonly fault: string | undefined;
 }
 
 /**
- * An object, and how many objects may be checked on its behalf. An index object (a page) passes that number on to the objects that it
+ * An object, and how many objects may be checked on its behalf. A page passes that number on to the objects that it
  * lists.
  */
 type Share = readonly [SegmentObject, number];
@@ -66,7 +66,7 @@ export async function samplePoint(backup: Backup, point: Point, { crc32c }: Back
 }
 
 /**
- * Distributes `samples` evenly over the objects, in order of age. A page (an index object) weighs as much as all the objects that it lists.
+ * Distributes `samples` evenly over the objects, in order of age. A page weighs as much as all the objects that it lists.
  * Objects that get no sample are left out.
  */
 function spread(objects: readonly SegmentObject[], samples: number): Share[] {

@@ -80,7 +80,7 @@ async function contradicts({ log: { image }, store }: AuditedCluster, backup: Ba
     return !isOld;
   });
   if (missing.length === 0) return false;
-  // The restore point's metadata does not refer directly to the objects in `missing`. But its index objects (pages) may list them, so
+  // The restore point's metadata does not refer directly to the objects in `missing`. But its pages may list them, so
   // search those too.
   const reached = await findReached(earlier, backup.store, world);
   return missing.some((key) => !reached.has(key));

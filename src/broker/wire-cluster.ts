@@ -91,7 +91,7 @@ export interface Cluster extends Service {
   readonly admin: ClusterAdmin;
   readonly leaving: Pick<Leaving, "follow" | "avoidFor" | "whenDue" | "status">;
   readonly fitness: Pick<Fitness, "describe">;
-  /** Counts the record bytes and requests that this broker has relayed as a zone proxy. They are part of the load that autoscalers see. */
+  /** Counts the record bytes and requests that this broker has relayed. They are part of the load that autoscalers see. */
   countRelayed(bytes: number, requests: number): void;
   readonly moves: Pick<MoveQueue, "renew" | "list">;
   /**

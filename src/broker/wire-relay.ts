@@ -1,5 +1,5 @@
 /**
- * Constructs the relay (zone proxy). It forwards the requests of clients in this broker's zone to leaders in other zones, and serves the
+ * Constructs the relay. It forwards the requests of clients in this broker's zone to leaders in other zones, and serves the
  * requests that other relays forward.
  */
 

@@ -63,7 +63,7 @@ export interface World {
   /** For tests: the size above which the internal logs of coordinators are rewritten. It is smaller than the default. */
   readonly rewriteAboveBytes?: number | undefined;
   /**
-   * For tests: the number of entries in each index object (page) that lists old segment objects. A small value gives a deep tree with few
+   * For tests: the number of entries in each page that lists old segment objects. A small value gives a deep tree with few
    * objects.
    */
   readonly pageWidth?: number | undefined;

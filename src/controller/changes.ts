@@ -144,7 +144,7 @@ export type MoveCause =
 export type UncleanedRelease = RecordBodies["uncleaned-released"];
 
 /**
- * Describes an uploaded index object (a page), which lists data objects so that their metadata need not stay in memory. `hash` is a
+ * Describes an uploaded page, which lists data objects so that their metadata need not stay in memory. `hash` is a
  * checksum of the list.
  */
 export interface WrittenPage {
@@ -181,14 +181,14 @@ export interface RetentionNote {
   readonly fork: { readonly topicId: string; readonly hiddenAtMs: number } | undefined;
 }
 
-/** The reconstructed contents of a missing or damaged index object (a page), which lists data objects in the bucket. */
+/** The reconstructed contents of a missing or damaged page, which lists data objects in the bucket. */
 export interface PageRepair {
   readonly objectKey: string;
   /** Any one partition that has records in the listed data objects. It is undefined if no partition uses those objects any more. */
   readonly stream: StreamId | undefined;
   readonly baseOffset: number;
   /**
-   * Index objects (pages) in the bucket form a tree, because one may list others. These are the ancestors of the damaged index object, from
+   * Pages in the bucket form a tree, because one may list others. These are the ancestors of the damaged page, from
    * the root down. Their contents are loaded into memory before the repair.
    */
   readonly path: readonly { readonly objectKey: string; readonly members: readonly PageMember[] }[];
@@ -252,18 +252,18 @@ export type Change =
       readonly cleaning?: RangeCompaction | undefined;
     }
   /**
-   * Saves memory by moving the metadata of a partition's consecutive offset ranges to an uploaded index object (a page). Only one reference
+   * Saves memory by moving the metadata of a partition's consecutive offset ranges to an uploaded page. Only one reference
    * to the page stays in memory. Clones of the topic that share those ranges get the same reference. If the controller rejects the change
    * with "page-refused", it marks the page for deletion.
    */
   | ({ readonly kind: "page-out" } & WrittenPage & PagedRun)
   /**
-   * Saves memory by moving the metadata of replaced data objects to one index object in the bucket (a page). A replaced object only waits
+   * Saves memory by moving the metadata of replaced data objects to one page. A replaced object only waits
    * to be deleted, because its records were copied into other objects.
    */
   | ({ readonly kind: "page-replaced"; readonly memberKeys: readonly string[] } & WrittenPage)
   /**
-   * Loads the metadata of data objects from an index object in the bucket (a page) back into memory. `stream` is any one partition that has
+   * Loads the metadata of data objects from a page back into memory. `stream` is any one partition that has
    * records in those objects, or undefined if no partition uses them any more.
    */
   | { readonly kind: "page-in"; readonly objectKey: string; readonly stream: StreamId | undefined; readonly members: readonly PageMember[] }
@@ -401,7 +401,7 @@ export type Request =
    */
   | { readonly kind: "suspect"; readonly accusation: Accusation }
   /**
-   * Replaces lost index objects (pages), which list data objects in the bucket, with reconstructed lists. The requesting process is not a
+   * Replaces lost pages, which list data objects in the bucket, with reconstructed lists. The requesting process is not a
    * registered broker, so it writes the metadata log entry itself. Each repair succeeds or fails separately.
    */
   | { readonly kind: "repair-pages"; readonly repairs: readonly PageRepair[] }

@@ -90,7 +90,7 @@ export interface OpenClusterOptions {
   /** The other buckets in this broker's settings, which are always searched for obsolete WAL objects. */
   readonly sideStores?: readonly string[];
   /**
-   * Overrides how many objects one metadata page lists. A page is an index object in the bucket that lists other objects or pages. Tests
+   * Overrides how many objects one metadata page lists. A page is an object in the bucket that lists other objects or pages. Tests
    * set this low, so that a few objects already make several levels of pages.
    */
   readonly pageWidth?: number | undefined;

@@ -1,5 +1,5 @@
 /**
- * Uploads metadata pages, and asks the controller to record them in the metadata log. A page is an index object that lists old segment
+ * Uploads metadata pages, and asks the controller to record them in the metadata log. A page is an object that lists old segment
  * objects, so that their metadata need not stay in memory (`metadata/pages/README.md`).
  */
 import type { Crc32c } from "../base/crc32c.ts";
@@ -16,7 +16,7 @@ import type { KeyTracker, ObjectChange } from "./key-tracker.ts";
 const PUT_DEADLINE_MS = 60_000;
 
 /**
- * Uploads index objects (pages), and asks the controller to commit them. A page lists data objects, so that brokers need not keep the
+ * Uploads pages, and asks the controller to commit them. A page lists data objects, so that brokers need not keep the
  * metadata of those objects in memory. Each method returns undefined on success, or the reason if the page is rejected. It throws if a
  * request fails or is aborted.
  */
@@ -37,7 +37,7 @@ export class PageWriter {
   }
 
   /**
-   * Uploads an index object (a page) that lists objects which await deletion, because their records were copied into other objects. Brokers
+   * Uploads a page that lists objects which await deletion, because their records were copied into other objects. Brokers
    * can then drop the metadata of the listed objects from memory.
    */
   writeReplaced(states: readonly ObjectState[], signal: AbortSignal): Promise<string | undefined> {

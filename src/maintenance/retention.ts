@@ -9,7 +9,7 @@
  *
  * A topic with an Iceberg table keeps the ranges that the table has not copied yet, for a limited time (`partition/record-hold.ts`).
  *
- * Old ranges may be listed in an index object in the bucket, called a page. If only a part of a page expires, the page is read, and its
+ * Old ranges may be listed in a page in the bucket. If only a part of a page expires, the page is read, and its
  * ranges are checked one by one. `paging/` loads it back into the in-memory metadata afterwards.
  *
  * The batches above a partition's newest checkpoint hold producer state that is stored nowhere else. So their objects stay in use until
@@ -65,7 +65,7 @@ interface TopicTrim {
 }
 
 /**
- * The contents of the index objects (pages) that a retention check has read from the bucket. It maps a partition, and then a page's key, to
+ * The contents of the pages that a retention check has read from the bucket. It maps a partition, and then a page's key, to
  * the old offset ranges that the page lists.
  */
 type ReadPages = ReadonlyMap<StreamKey, ReadonlyMap<string, readonly CommittedRange[]>>;
@@ -125,7 +125,7 @@ export function findRetainedStart(
 }
 
 /**
- * Expands a partition's offset ranges. Each range that points to an index object (a page) in `pages` is replaced by the ranges that this
+ * Expands a partition's offset ranges. Each range that points to a page in `pages` is replaced by the ranges that this
  * page lists.
  */
 function openPages(
@@ -267,8 +267,8 @@ export class Retention {
   }
 
   /**
-   * For each partition, asks its Iceberg table for the first offset that the table still needs. If that offset lies inside an index object
-   * (a page), all records of the page are kept until `paging/` has loaded it into memory.
+   * For each partition, asks its Iceberg table for the first offset that the table still needs. If that offset lies inside a page, all
+   * records of the page are kept until `paging/` has loaded it into memory.
    */
   async #askHold(held: readonly DueLog[]): Promise<Findings["limits"]> {
     const ask = async ({ topic, stream, offset }: DueLog) =>
@@ -277,7 +277,7 @@ export class Retention {
   }
 
   /**
-   * Fetches the index objects (pages) that cover the partitions' new log start offsets. A page lists offset ranges, and retention must
+   * Fetches the pages that cover the partitions' new log start offsets. A page lists offset ranges, and retention must
    * decide for each range whether to keep it.
    */
   async #readFrontPages(): Promise<ReadPages> {
@@ -295,7 +295,7 @@ export class Retention {
   }
 
   /**
-   * Reads the index objects (pages) that cover the partition's new log start offset. If a page cannot be read, its records are kept until
+   * Reads the pages that cover the partition's new log start offset. If a page cannot be read, its records are kept until
    * all of them have expired. The code in `paging/` reports such a page.
    */
   async #readFrontPagesOf(topic: TopicView, stream: StreamId): Promise<ReadonlyMap<string, readonly CommittedRange[]>> {

@@ -25,7 +25,7 @@ export const CROWDED = {
   /** In a cluster with very many partitions, the job that merges uploaded objects runs this many times in each `merge.interval.ms`. */
   mergesPerInterval: 12,
   /**
-   * In a cluster with very many partitions, one index object (a page) lists at most this many objects. Brokers write index objects to the
+   * In a cluster with very many partitions, one page lists at most this many objects. Brokers write pages to the
    * bucket so that they need not keep the metadata of older data in memory.
    */
   pageWidth: 8,

@@ -68,7 +68,7 @@ export interface ImageParts {
    */
   readonly changedPartitions: ReadonlyMap<string, ReadonlySet<number>>;
   /**
-   * The objects in the bucket whose metadata is in memory, by key. The metadata of the others was moved to index objects in the bucket, to
+   * The objects in the bucket whose metadata is in memory, by key. The metadata of the others was moved to pages in the bucket, to
    * save memory (`pages/README.md`).
    */
   readonly objects: ObjectMap;

@@ -17,12 +17,12 @@ export interface CommittedRange {
    */
   readonly storedAs?: StreamId;
   /**
-   * The size of the whole segment object that holds this range. It is set only for an old range whose metadata was read from an index
-   * object in the bucket (a page). For other ranges, `CommittedRangesPort.getObjectBytes` returns the size.
+   * The size of the whole segment object that holds this range. It is set only for an old range whose metadata was read from a page. For
+   * other ranges, `CommittedRangesPort.getObjectBytes` returns the size.
    */
   readonly objectBytes?: number;
   /**
-   * This is set if `objectKey` names an index object (a page) instead of a segment object. A page holds no records. It lists the smaller
+   * This is set if `objectKey` names a page instead of a segment object. A page holds no records. It lists the smaller
    * offset ranges that make up this range, and their objects (`CommittedRangesPort.readPage`).
    */
   readonly page?: { readonly depth: number; readonly hash: string; readonly hasYielded: boolean; readonly storedBytes?: number };
@@ -174,23 +174,23 @@ export interface CommittedRangesPort {
    */
   readonly imageSlot?: number;
   /**
-   * Returns the uploaded offset range that contains `offset`, or else the first one above it, or else undefined. The result may point to an
-   * index object that lists smaller ranges (`CommittedRange.page`).
+   * Returns the uploaded offset range that contains `offset`, or else the first one above it, or else undefined. The result may point to a
+   * page that lists smaller ranges (`CommittedRange.page`).
    */
   findRange(stream: StreamId, offset: number): CommittedRange | undefined;
   /**
-   * Returns all uploaded offset ranges of a partition that are in the in-memory metadata, in offset order. Some may point to index objects
+   * Returns all uploaded offset ranges of a partition that are in the in-memory metadata, in offset order. Some may point to pages
    * that list smaller ranges (`CommittedRange.page`).
    */
   getRanges(stream: StreamId): readonly CommittedRange[];
   /**
-   * Reads a page, which is an index object in the bucket that lists old offset ranges of a partition. Some of the listed ranges may point
+   * Reads a page, which lists old offset ranges of a partition. Some of the listed ranges may point
    * to further pages. Returns undefined if the page is not in the bucket, or if the partition was deleted. Rejects with a Trouble if the
    * page cannot be read.
    */
   readPage(stream: StreamId, range: CommittedRange): Promise<readonly CommittedRange[] | undefined>;
   /**
-   * Returns the offset ranges that an index object (a page) lists, or undefined if the page is not cached in memory. If `offset` is given,
+   * Returns the offset ranges that a page lists, or undefined if the page is not cached in memory. If `offset` is given,
    * the result may contain only the first range that ends above it.
    */
   getCachedPage(stream: StreamId, range: CommittedRange, offset?: number): readonly CommittedRange[] | undefined;

@@ -182,7 +182,7 @@ async function countEarlier({ log, open, ranges, wasCompacted }: JudgeStep): Pro
 
 /**
  * Returns whether the partition has more than MAX_COUNTED_BYTES between these offsets. It adds up the sizes of the stored offset ranges.
- * Older ranges may be listed in an index object in the bucket instead of in memory. They are looked up one by one too, so that the result
+ * Older ranges may be listed in a page in the bucket instead of in memory. They are looked up one by one too, so that the result
  * is the same either way.
  */
 async function isTooLong(ranges: CommittedRangesPort, log: PartitionLog, startOffset: number, lastOffset: number): Promise<boolean> {

@@ -427,7 +427,10 @@ export class TransactionShard implements LogShard {
     return promise;
   }
 
-  /** Writes the markers of a decided transaction, with endless retries, and then its CompleteCommit or CompleteAbort. Never rejects. */
+  /**
+   * Writes the markers of a decided transaction, and then its CompleteCommit or CompleteAbort. It retries until a partition rejects the
+   * epoch of the producer or of the coordinator. Never rejects.
+   */
   async #finish(entry: TransactionEntry, complete: TransactionFields): Promise<void> {
     const { markers, markerRetries, metrics } = this.#options;
     const { producerId, producerEpoch, clientVersion, state, lastUpdateTimestampMs } = entry.fields;

@@ -1,9 +1,9 @@
 /**
- * Records in the metadata log which brokers of other zones this broker cannot reach. Another broker of this zone then becomes their zone
- * proxy, which relays the requests of this zone's clients to them.
+ * Records in the metadata log which brokers of other zones this broker cannot reach. Another broker of this zone then becomes their relay,
+ * which relays the requests of this zone's clients to them.
  *
- * The list has a second use. If clients cannot reach a broker, it is cordoned with the reason `unproven`, and must not be a zone proxy. So
- * it lists all brokers of other zones as unreachable. The cordon alone would not be enough: all brokers must choose the same proxies, and
+ * The list has a second use. If clients cannot reach a broker, it is cordoned with the reason `unproven`, and must not be a relay. So
+ * it lists all brokers of other zones as unreachable. The cordon alone would not be enough: all brokers must choose the same relays, and
  * release 0.2.0 obeys the list but ignores the cordon.
  */
 import type { Clock } from "../base/clock.ts";
@@ -35,7 +35,7 @@ export class ReachWatch {
   #differsSinceMs = new Map<number, number>();
   /**
    * True while the metadata log says that this broker reaches no broker of another zone, regardless of whether it does. A broker claims
-   * that while it is cordoned as `unproven`, so that it is not chosen as a zone proxy. The flag stays set until the claim has been removed
+   * that while it is cordoned as `unproven`, so that it is not chosen as a relay. The flag stays set until the claim has been removed
    * from the log.
    */
   #isListForMark = false;

@@ -1,9 +1,9 @@
 /**
- * Chooses the zone proxies. Each partition leader (owner) gets one proxy broker (relay) in every other availability zone. The choice is a
+ * Chooses the relays. Each partition leader (owner) gets one relay in every other availability zone. The choice is a
  * pure function, so all brokers with the same input get the same result.
  *
  * It uses rendezvous hashing. The leader's node id is hashed with each candidate's, and the highest hash wins. Candidates that already
- * serve their fair share of leaders are skipped. So the proxies of a zone serve about equal numbers of leaders, and few assignments change
+ * serve their fair share of leaders are skipped. So the relays of a zone serve about equal numbers of leaders, and few assignments change
  * when a broker joins or leaves.
  */
 
@@ -16,8 +16,8 @@ export interface ZonedBroker {
 }
 
 /**
- * The node id of the zone proxy, by the leader's node id and then by zone. A zone is missing if none of its brokers can be that leader's
- * proxy.
+ * The node id of the relay, by the leader's node id and then by zone. A zone is missing if none of its brokers can be that leader's
+ * relay.
  */
 export type RelayMap = ReadonlyMap<number, ReadonlyMap<string, number>>;
 
@@ -36,8 +36,8 @@ function assign(owners: readonly number[], candidates: readonly ZonedBroker[]): 
   const relays = new Map<number, number>();
   const counts = new Map<number, number>();
   const share = owners.length / candidates.length;
-  // Assign a zone proxy to each leader in three rounds. Each round raises the number of leaders that one proxy may serve. The last round
-  // has no real limit. It handles the leaders that only full proxies can reach.
+  // Assign a relay to each leader in three rounds. Each round raises the number of leaders that one relay may serve. The last round
+  // has no real limit. It handles the leaders that only full relays can reach.
   for (const limit of [Math.floor(share), Math.ceil(share), owners.length]) {
     for (const owner of owners) {
       if (relays.has(owner)) continue;
@@ -52,7 +52,7 @@ function assign(owners: readonly number[], candidates: readonly ZonedBroker[]): 
 }
 
 /**
- * The rendezvous hash of a leader and a candidate for its zone proxy. Brokers of different releases must choose the same proxies, so this
+ * The rendezvous hash of a leader and a candidate for its relay. Brokers of different releases must choose the same relays, so this
  * function cannot change without a new cluster format.
  */
 function hashPair(owner: number, relay: number): number {

@@ -1,5 +1,5 @@
 /**
- * The current routes between zones: which topics are relayed, and which broker is the zone proxy for each leader (`relay-map.ts`).
+ * The current routes between zones: which topics are relayed, and which broker is the relay for each leader (`relay-map.ts`).
  *
  * It also remembers when a route has changed, because that can reorder a producer's batches. Its first batch may still be on the old route
  * when its second arrives on the new one. A partition that does not know the producer yet would accept the second batch first.
@@ -28,13 +28,13 @@ export interface RelayRoutesOptions {
 }
 
 /**
- * How long a broker keeps forwarding requests to a leader after another broker has replaced it as that leader's zone proxy. Clients need
- * this time to learn of the new proxy.
+ * How long a broker keeps forwarding requests to a leader after another broker has replaced it as that leader's relay. Clients need
+ * this time to learn of the new relay.
  */
 const HAND_OVER_MS = 5_000;
 /**
  * How long after a change of route a producer's first batch may still be under way on the old route. During this time,
- * `api/produce/batch-order.ts` keeps a later batch from overtaking it. A zone proxy whose machine is lost sends no TCP reset, and
+ * `api/produce/batch-order.ts` keeps a later batch from overtaking it. A relay whose machine is lost sends no TCP reset, and
  * librdkafka may wait 90 s for its response.
  */
 export const FIRST_BATCHES_MS = 120_000;
@@ -44,7 +44,7 @@ export class RelayRoutes {
   readonly #options: RelayRoutesOptions;
   /** The relay mode of each topic, by topic id. Topics with the mode "none" are left out. */
   readonly #modes = new Map<string, RelayMode>();
-  /** The ids of topics for which relaying was turned off while this process ran. Their consumers may still fetch from a zone proxy. */
+  /** The ids of topics for which relaying was turned off while this process ran. Their consumers may still fetch from a relay. */
   readonly #formerTopicIds = new Set<string>();
   /**
    * The cluster format level and the settings revision from which `#modes` was computed. If either changes, all modes are computed again.
@@ -56,9 +56,9 @@ export class RelayRoutes {
   readonly #modeChangedMs = new Map<string, number>();
   #map: RelayMap = new Map();
   #mapBasis = "";
-  /** For each leader's node id, the monotonic time at which one of its zone proxies last changed. */
+  /** For each leader's node id, the monotonic time at which one of its relays last changed. */
   readonly #routeChangedMs = new Map<number, number>();
-  /** Maps a leader's node id to the monotonic time at which this broker stopped being a zone proxy for that leader. */
+  /** Maps a leader's node id to the monotonic time at which this broker stopped being a relay for that leader. */
   readonly #replacedMs = new Map<number, number>();
 
   constructor(options: RelayRoutesOptions) {
@@ -76,7 +76,7 @@ export class RelayRoutes {
     return this.#modes.get(topicId) ?? "none";
   }
 
-  /** True if any topic is relayed, or was while this process ran. Consumers may then have been redirected to a zone proxy. */
+  /** True if any topic is relayed, or was while this process ran. Consumers may then have been redirected to a relay. */
   get wasInUse(): boolean {
     return this.isInUse || this.#formerTopicIds.size > 0;
   }
@@ -85,13 +85,13 @@ export class RelayRoutes {
     return this.#modes.has(topicId) || this.#formerTopicIds.has(topicId);
   }
 
-  /** Returns the node ids of a leader's zone proxies, by zone. The leader's own zone needs none. */
+  /** Returns the node ids of a leader's relays, by zone. The leader's own zone needs none. */
   getRelays(owner: number): ReadonlyMap<string, number> {
     return this.#map.get(owner) ?? NO_RELAYS;
   }
 
   /**
-   * Returns the node id of the leader to which this broker, as its zone proxy, forwards requests for the partition. Returns undefined if
+   * Returns the node id of the leader to which this broker, as its relay, forwards requests for the partition. Returns undefined if
    * this broker does not forward them.
    */
   findOwner(topic: TopicView, partition: number, isProduce: boolean): number | undefined {
@@ -103,7 +103,7 @@ export class RelayRoutes {
 
   /**
    * Returns whether the route of Produce requests has changed in the last two minutes. It has if relaying was turned on or off for the
-   * topic, or if a zone proxy of the leader `owner` has changed. A producer's earlier batch may then still be in flight on the old route.
+   * topic, or if a relay of the leader `owner` has changed. A producer's earlier batch may then still be in flight on the old route.
    */
   hasChangedLately(topic: TopicView, owner: number): boolean {
     if (this.#isWithin(this.#modeChangedMs.get(topic.topicId), FIRST_BATCHES_MS)) return true;
@@ -111,7 +111,7 @@ export class RelayRoutes {
   }
 
   /**
-   * Recomputes which topics are relayed and which brokers are the zone proxies. It runs at each change of the cluster metadata. While any
+   * Recomputes which topics are relayed and which brokers are the relays. It runs at each change of the cluster metadata. While any
    * topic is relayed, a timer must call it too, because a broker can be detected as down without such a change.
    */
   refresh(changedTopicIds: ReadonlySet<string> = new Set()): void {
@@ -150,7 +150,7 @@ export class RelayRoutes {
     const basis = JSON.stringify(brokers);
     if (basis !== this.#mapBasis) this.#replaceMap(mapRelays(brokers));
     this.#mapBasis = basis;
-    // The routes through a zone proxy count as changed as soon as the proxy is suspected of having failed. Other brokers may consider it
+    // The routes through a relay count as changed as soon as the relay is suspected of having failed. Other brokers may consider it
     // down and redirect its clients before this broker does.
     for (const [owner, relays] of this.#map) {
       if (relays.values().some((relay) => image.getSuspicion(relay) !== undefined)) this.#noteNow(this.#routeChangedMs, owner);

@@ -1,6 +1,6 @@
 /**
- * The services with which a broker acts as a zone proxy (relay): it forwards requests of clients in its availability zone to leaders in
- * other zones, and serves other proxies. A broker has them if it has a zone and may have peers.
+ * The services with which a broker acts as a relay: it forwards requests of clients in its availability zone to leaders in
+ * other zones, and serves other relays. A broker has them if it has a zone and may have peers.
  */
 
 import { PeriodicTasks } from "../base/periodic.ts";
@@ -55,10 +55,10 @@ export type RelayWay = "parcel" | "segment" | "lane" | "peer";
 
 /** The memory budgets of relaying. Each purpose has its own, because two brokers that relay for each other could otherwise deadlock. */
 export interface RelayBudgets {
-  /** The memory for the Produce requests that this broker forwards as a zone proxy. It is held until the leader has responded. */
+  /** The memory for the Produce requests that this broker forwards as a relay. It is held until the leader has responded. */
   readonly outgoing: MemoryBudget;
   /**
-   * The memory for fetched records that this leader sends to zone proxies. It is held until they are stored in a temporary object (parcel).
+   * The memory for fetched records that this leader sends to relays. It is held until they are stored in a temporary object (parcel).
    */
   readonly shipping: MemoryBudget;
 }
@@ -154,7 +154,7 @@ export class Relay {
     return this.#isDraining;
   }
 
-  /** Starts to accept the requests that zone proxies forward to this broker as the leader. */
+  /** Starts to accept the requests that relays forward to this broker as the leader. */
   serve(openHandler: OpenLaneHandler): void {
     const inbound = new InboundRelays(openHandler, {
       ...this.#options,

@@ -1,5 +1,5 @@
 /**
- * Holds fetched records at a zone proxy until they are sent to the consumer. A consumer that does not read its socket must not take memory
+ * Holds fetched records at a relay until they are sent to the consumer. A consumer that does not read its socket must not take memory
  * away from other consumers. So when memory is short, that consumer's records are dropped. They are read from the object store again when
  * it resumes.
  */

@@ -1,7 +1,7 @@
 /**
- * Brings consumers back from a zone proxy (relay) that has gone. The Go client franz-go stays with its preferred read replica for 30
+ * Brings consumers back from a relay that has gone. The Go client franz-go stays with its preferred read replica for 30
  * minutes, even if that replica is dead. Only a change of the leader or the leader epoch ends that earlier. So the leader raises the epoch
- * of each partition whose consumers it has sent to that proxy.
+ * of each partition whose consumers it has sent to that relay.
  */
 import { isRunning } from "../metadata/broker-status.ts";
 import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
@@ -28,7 +28,7 @@ const RETRY_AFTER_CHECKS = 40;
 
 export class StrandedReaders {
   readonly #options: StrandedReadersOptions;
-  /** The partitions whose consumers this leader has redirected to a zone proxy, by the proxy's node id. */
+  /** The partitions whose consumers this leader has redirected to a relay, by the relay's node id. */
   readonly #redirected = new Map<number, Map<StreamKey, Redirected>>();
   #checksToSkip = 0;
 
@@ -47,7 +47,7 @@ export class StrandedReaders {
       .set(streamKey({ topicId, partition }), { topicId, partition, leaderEpoch });
   }
 
-  /** Bumps the leader epoch of the partitions whose consumers were redirected to a zone proxy that is gone. Call it four times a second. */
+  /** Bumps the leader epoch of the partitions whose consumers were redirected to a relay that is gone. Call it four times a second. */
   async check(): Promise<void> {
     const { metadata, logger, isDown, renewLeaderEpochs } = this.#options;
     if (this.#checksToSkip-- > 0) return;
@@ -65,7 +65,7 @@ export class StrandedReaders {
     if (this.#listCurrent(gone).length > 0) this.#checksToSkip = RETRY_AFTER_CHECKS;
   }
 
-  /** Lists the partitions whose consumers were redirected to these zone proxies. It forgets those whose leader epoch has changed since. */
+  /** Lists the partitions whose consumers were redirected to these relays. It forgets those whose leader epoch has changed since. */
   #listCurrent(relays: readonly number[]): readonly Redirected[] {
     const { image } = this.#options.metadata;
     const current = new Map<StreamKey, Redirected>();

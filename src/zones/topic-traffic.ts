@@ -132,7 +132,7 @@ export class TopicTraffic {
     const counts = this.#topics.get(topicId) ?? this.#add(topicId);
     const path = this.#findPath(request);
     counts.shareFetched ??= newPaths();
-    // Records for share groups cross zones even if the topic is relayed. The proxy broker in the client's zone gets them directly from the
+    // Records for share groups cross zones even if the topic is relayed. The relay in the client's zone gets them directly from the
     // leader, not through the object store.
     counts.shareFetched[path === "relayed" ? "crossed" : path] += bytes;
   }

@@ -1,9 +1,9 @@
 /**
- * Lets a zone proxy (relay) read uploaded records from the object store itself. A zone proxy is a broker that forwards fetches to a leader
+ * Lets a relay read uploaded records from the object store itself. A relay is a broker that forwards fetches to a leader
  * in another zone.
  *
  * In place of the records, the leader returns their locations, as ranges of segment objects. It lists the aborted transactions at the same
- * moment. Objects never change, so the proxy reads what the leader would have read. A returned range always refers to an object with
+ * moment. Objects never change, so the relay reads what the leader would have read. A returned range always refers to an object with
  * records. It never refers to a page, which is an object that lists old ranges.
  */
 import type { PartitionLog } from "../../partition/partition-log.ts";
@@ -19,7 +19,7 @@ export interface NamedRanges extends Omit<ReadLimits, "emptyBatchBytes"> {
 
 const RANGES_MAX = 4;
 /**
- * A leader answers a zone proxy with the locations of records in the object store. At most this many aborted transactions may begin within
+ * A leader answers a relay with the locations of records in the object store. At most this many aborted transactions may begin within
  * those records, and the rest is cut off. Otherwise it might list thousands, although only the first records fit into one response.
  */
 const ABORTED_MAX = 64;
@@ -28,7 +28,7 @@ const ABORTED_MAX = 64;
  * Lists where the records from `fromOffset` on are stored, as ranges of segment objects. A broker that has forwarded the fetch can then
  * read them itself. `sizeBytes` is an estimate. Returns undefined in two cases:
  * - No uploaded record lies between `fromOffset` and `limits.endOffset`.
- * - The locations are not in memory, but in an index object in the bucket (a page) that has not been loaded.
+ * - The locations are not in memory, but in a page that has not been loaded.
  */
 export function nameRanges(
   committed: CommittedRangesPort,

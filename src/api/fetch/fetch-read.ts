@@ -78,7 +78,7 @@ export interface TargetRead {
    * forwarded by another broker, which reads the objects itself.
    */
   named: { readonly records: NamedRanges; readonly sizeBytes: number } | undefined;
-  /** The node id of the zone proxy (relay) that the client should read from. It is sent as the preferred read replica. */
+  /** The node id of the relay that the client should read from. It is sent as the preferred read replica. */
   replica: number | undefined;
   /** The offset at which the read continues. It is the fetch offset, or a later offset if no record lies between them. */
   fromOffset: number;
@@ -108,7 +108,7 @@ export interface FetchReadOptions {
   readonly maxBytes: number;
   /** The request's `minBytes`. With fewer bytes, the fetch would wait for more. */
   readonly minBytes?: number;
-  /** Returns the node id of the zone proxy (relay) from which the client should read this topic, if there is one. */
+  /** Returns the node id of the relay from which the client should read this topic, if there is one. */
   readonly findReplica?: ((topic: TopicView) => number | undefined) | undefined;
   /**
    * Returns true if the response should give the locations of this partition's uploaded records in the object store, instead of the records

@@ -18,7 +18,7 @@
  * - Overload: on a saturated network, a lagging consumer gets a share of the bandwidth (`flow/catch-up-share.ts`). Only bytes that are sent
  *   count towards it. While the event loop is busy, a consumer that is up to date gets fewer and larger responses
  *   (`flow/fetch-interval.ts`).
- * - Zones: for a relayed topic, the leader sends a client in another zone to the zone proxy there (KIP-392). The proxy fetches from the
+ * - Zones: for a relayed topic, the leader sends a client in another zone to the relay there (KIP-392). The relay fetches from the
  *   leader (`relay/relayed-fetch.ts`).
  * - Followers: Weir has none. A client that sends a replica id is served like a consumer. The fields for followers (log start offset,
  *   directory id, high watermark) are ignored.
@@ -187,7 +187,7 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
    */
   #followReplicas({ reads }: FetchRead, context: RequestContext, rackId: string): void {
     const { relay } = this.services;
-    // A client whose zone is unknown was never redirected to a zone proxy, so there is nothing to do.
+    // A client whose zone is unknown was never redirected to a relay, so there is nothing to do.
     if (relay?.routes.wasInUse !== true || this.services.zoneTraffic.clientZones.find(context, rackId) === undefined) return;
     for (const one of reads) {
       const { log, topic, target, replica, errorCode, isUnverified } = one;
@@ -203,7 +203,7 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
   }
 
   /**
-   * Returns a function that gives the preferred read replica for a topic. That replica is a zone proxy, a broker in the client's zone that
+   * Returns a function that gives the preferred read replica for a topic. That replica is a relay, a broker in the client's zone that
    * forwards fetches to this leader. Returns undefined if the client should read all of this broker's partitions here.
    */
   #chooseReplicas({ rackId }: FetchRequest, context: RequestContext): FetchReadOptions["findReplica"] {

@@ -76,7 +76,7 @@ function countsHere({ metadata: { image }, partitions, config }: Services, topic
 /**
  * Adds a topic's stored offset ranges to its usage. Each counts twice: as the size of its record batches, and as its compressed size in the
  * bucket.
- * - The compressed size is known exactly for an object that holds only this topic, and for the old ranges that an index object (a page)
+ * - The compressed size is known exactly for an object that holds only this topic, and for the old ranges that a page
  *   lists. Restarts and other topics do not affect it.
  * - Ranges in objects that are shared with other topics are assumed to compress by the same ratio as those.
  * - If no size is known exactly, the compression ratio of this broker's uploads is used.
@@ -146,9 +146,8 @@ class Sharing {
   }
 
   /**
-   * Returns whether any of the topics `topicIds` also refers to this stored range. A topic's old ranges are listed in index objects
-   * (pages), which are not read here. Instead, a page is assumed to list the range if the range was originally stored for that page's
-   * topic.
+   * Returns whether any of the topics `topicIds` also refers to this stored range. A topic's old ranges are listed in pages, which are not
+   * read here. Instead, a page is assumed to list the range if the range was originally stored for that page's topic.
    */
   #isHeld(topicIds: readonly string[], partition: number, range: Stored & Pick<CommittedRange, "storedAs">): boolean {
     return topicIds.some((topicId) => {

@@ -9,7 +9,7 @@
  * Clients retry in order. So a batch that keeps returning without its predecessor follows one that the client has given up, or that was
  * acknowledged long ago. No rule waits for a time, because the client's own timeout could be shorter.
  *
- * The predecessor may have taken another route if the partition has just moved here, if its zone proxy (relay) has just changed, or if the
+ * The predecessor may have taken another route if the partition has just moved here, if its relay has just changed, or if the
  * proxy says so. For example, Java's producer sends batch 2 to the new leader while batch 1 is still in flight at the old leader.
  *
  * The rules apply to transactional producers too. `partition/verification.ts` cannot protect them, because it sees only the batches that
@@ -34,7 +34,7 @@ export type BatchOrderServices = Pick<ApiServices, "clock" | "config" | "relay">
 
 /**
  * An unknown producer's batch is rejected this often in a row without any earlier batch, and then accepted. A wrong guess loses the
- * predecessor, so once is too little: a zone proxy could reject the predecessor's retry, and forward the batch behind it. Sarama makes only
+ * predecessor, so once is too little: a relay could reject the predecessor's retry, and forward the batch behind it. Sarama makes only
  * four attempts by default.
  */
 export const HELD_TIMES = 2;

@@ -301,8 +301,8 @@ export class LinkedProduce {
   }
 
   /**
-   * Closes the client's connection once its responses are sent. If a zone proxy (another broker) has forwarded the request, the client is
-   * connected to that proxy instead. This method then fails the request, which makes the proxy close the connection.
+   * Closes the client's connection once its responses are sent. If a relay (another broker) has forwarded the request, the client is
+   * connected to that relay instead. This method then fails the request, which makes the relay close the connection.
    */
   #end(produce: Produce): void {
     const { connection } = produce.context;

@@ -134,7 +134,7 @@ export class ProduceWaits {
     const atOnce = ready.some(hasValueCheck) ? storage.tryReserve(sizeBytes, ready.length, produce.context.connection) : undefined;
     if (atOnce !== undefined) return atOnce;
     // For a directly connected client, the timeout restarts whenever the queue of producers that wait for WAL space makes progress. A
-    // request forwarded by a zone proxy gets a fixed timeout instead. The proxy stops waiting after a while anyway, and the client behind
+    // request forwarded by a relay gets a fixed timeout instead. The relay stops waiting after a while anyway, and the client behind
     // it cannot end the wait by closing this connection.
     const queue = produce.context.relayed === undefined ? storage.admission : undefined;
     const timeout = new CallTimeout(clock, clampDeadline(timeoutMs), produce.context.connection.closed, undefined, queue);

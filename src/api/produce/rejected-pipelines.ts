@@ -7,7 +7,7 @@
  * the client retries both.
  *
  * This class wraps all other Produce handlers, at the broker that has the client's connection. So it sees the rejections of this broker, of
- * leaders that it forwards to as a zone proxy, and of a link's source cluster.
+ * leaders that it forwards to as a relay, and of a link's source cluster.
  */
 
 import { findTopicNameError } from "../../config/topics/topic-names.ts";

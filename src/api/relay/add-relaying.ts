@@ -1,6 +1,6 @@
 /**
- * Wraps the handlers of requests that must reach a partition's leader. This broker can then be a zone proxy (relay), which forwards such
- * requests from its own zone's clients to leaders in other zones. It can also serve the proxies of other zones.
+ * Wraps the handlers of requests that must reach a partition's leader. This broker can then be a relay, which forwards such
+ * requests from its own zone's clients to leaders in other zones. It can also serve the relays of other zones.
  */
 import { shareAcknowledgeApi } from "../../protocol/messages/share-acknowledge.ts";
 import { shareFetchApi } from "../../protocol/messages/share-fetch.ts";
@@ -17,7 +17,7 @@ import { TailShipper } from "./tail-shipper.ts";
 type Services = PollServices & Pick<ApiServices, "quotas" | "random" | "shares">;
 
 /**
- * Returns the handlers with forwarding to remote leaders added, and starts serving the requests of other zone proxies. `produce` is the
+ * Returns the handlers with forwarding to remote leaders added, and starts serving the requests of other relays. `produce` is the
  * Produce handler that only appends locally. The Produce and Fetch handlers in `handlers` already do their own forwarding.
  */
 export function addRelaying(

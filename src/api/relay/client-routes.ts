@@ -1,7 +1,7 @@
 /**
- * Directs a client to the zone proxy (relay) in its own availability zone. That is a broker which forwards requests to a leader in another
+ * Directs a client to the relay in its own availability zone. That is a broker which forwards requests to a leader in another
  * zone. The client is redirected through the leader and replicas in Metadata responses, and through the preferred read replica (KIP-392).
- * The leader epoch is always the real leader's. A client whose zone has no proxy uses the real leader.
+ * The leader epoch is always the real leader's. A client whose zone has no relay uses the real leader.
  */
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import { findBroker, findEndpoint } from "../answers.ts";
@@ -38,7 +38,7 @@ export function findLeaderFor(
 
 /**
  * Sends a consumer back to the partition's leader, by returning the leader's node id as the preferred read replica. This is for a broker
- * that may have been the consumer's read replica as a zone proxy, but now neither leads nor proxies the partition. In all other cases it
+ * that may have been the consumer's read replica as a relay, but now neither leads nor relays the partition. In all other cases it
  * returns undefined. An error would not work, because franz-go and KafkaJS stay with a read replica that returns NOT_LEADER_OR_FOLLOWER.
  */
 export function findWayBack(services: Services, context: RequestContext, topic: TopicView, target: FetchTarget): number | undefined {
@@ -52,8 +52,8 @@ export function findWayBack(services: Services, context: RequestContext, topic: 
 }
 
 /**
- * Returns a function that adds the zone proxies (relays) to each partition's replicas in a Metadata response, or undefined if the topic is
- * not relayed. The proxies of all zones are listed as in sync, even beyond the replication factor. That is because Metadata requests do not
+ * Returns a function that adds the relays to each partition's replicas in a Metadata response, or undefined if the topic is
+ * not relayed. The relays of all zones are listed as in sync, even beyond the replication factor. That is because Metadata requests do not
  * carry `client.rack`, and Java reads only from a listed replica.
  */
 export function routeReplicas(

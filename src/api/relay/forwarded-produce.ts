@@ -1,4 +1,4 @@
-/** Encodes and splits the Produce requests that a zone proxy (relay) forwards to leaders, and encodes and joins their responses. */
+/** Encodes and splits the Produce requests that a relay forwards to leaders, and encodes and joins their responses. */
 
 import { ByteReader, ByteWriter } from "../../metadata/byte-codec.ts";
 import { readList } from "../../metadata/layout.ts";
@@ -22,7 +22,7 @@ import { attachCause, findCause } from "../applications/error-notes.ts";
 
 export interface ProduceHead {
   /**
-   * True if this request may be overtaking an earlier batch of the same client. The zone proxy may have rejected that batch, or it may have
+   * True if this request may be overtaking an earlier batch of the same client. The relay may have rejected that batch, or it may have
    * gone to another broker.
    */
   readonly mayOvertake: boolean;
@@ -46,9 +46,9 @@ export function decodeProduceHead(bytes: Uint8Array): ProduceHead {
 const listAnswers = ({ responses }: ProduceResponse): PartitionProduceResponse[] => responses.flatMap((topic) => topic.partitionResponses);
 
 /**
- * Encodes a leader's Produce response for the zone proxy that has forwarded the request. If errors have machine-readable causes
- * (`ErrorCause`), a JSON array is appended to the Kafka response, with a cause or null for each partition. A proxy that runs Weir 0.3.0
- * ignores those bytes. A tagged field would not work: such a proxy would pass it on to its client, and Produce versions below 9 have no
+ * Encodes a leader's Produce response for the relay that has forwarded the request. If errors have machine-readable causes
+ * (`ErrorCause`), a JSON array is appended to the Kafka response, with a cause or null for each partition. A relay that runs Weir 0.3.0
+ * ignores those bytes. A tagged field would not work: such a relay would pass it on to its client, and Produce versions below 9 have no
  * tagged fields.
  */
 export function encodeProduceAnswer(response: ProduceResponse, apiVersion: number): Uint8Array {

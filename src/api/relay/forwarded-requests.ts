@@ -1,5 +1,5 @@
 /**
- * At a zone proxy (relay), forwards the requests that carry no records but must reach a partition's leader, such as ListOffsets. Each
+ * At a relay, forwards the requests that carry no records but must reach a partition's leader, such as ListOffsets. Each
  * leader gets a request with its own partitions, and the responses are joined into one.
  */
 

@@ -8,7 +8,7 @@ import type { ConnectionView } from "../handler.ts";
 
 interface Redirects {
   readonly sinceMs: number;
-  /** The number of times that the connection was redirected to a zone proxy, by partition. */
+  /** The number of times that the connection was redirected to a relay, by partition. */
   readonly counts: Map<string, number>;
   isIgnoring: boolean;
 }
@@ -36,7 +36,7 @@ export class IgnoredReplicas {
     return this.#findRecent(connection)?.isIgnoring === true;
   }
 
-  /** Records that the connection was told to read the partition from a zone proxy (relay). */
+  /** Records that the connection was told to read the partition from a relay. */
   note(connection: ConnectionView, partitionKey: string): void {
     const redirects = this.#findRecent(connection) ?? { sinceMs: this.#clock.monotonicMs(), counts: new Map(), isIgnoring: false };
     this.#redirects.set(connection, redirects);

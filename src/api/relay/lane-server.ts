@@ -1,6 +1,6 @@
 /**
- * Serves, at the leader, the requests that a zone proxy (relay) forwards. Each goes to the ordinary handler, with the client's principal,
- * groups and address. So ACLs, sequences, transactions and fencing are checked here. Only quotas are counted at the proxy.
+ * Serves, at the leader, the requests that a relay forwards. Each goes to the ordinary handler, with the client's principal,
+ * groups and address. So ACLs, sequences, transactions and fencing are checked here. Only quotas are counted at the relay.
  */
 
 import { whenDone } from "../../base/work/steps.ts";
@@ -28,7 +28,7 @@ import { PollServer, type PollServerParts } from "./poll-server.ts";
 import { notForwarded, tooLate } from "./relay-troubles.ts";
 
 export interface LaneServerParts extends PollServerParts {
-  /** This broker's own request handlers. They never forward a request, so a request passes through at most one zone proxy. */
+  /** This broker's own request handlers. They never forward a request, so a request passes through at most one relay. */
   readonly produce: PipelinedHandler<ProduceRequest, ProduceResponse>;
   readonly others: ReadonlyMap<number, SerialHandler<unknown, unknown>>;
 }
@@ -87,7 +87,7 @@ export class LaneServer implements LaneHandler {
       if (!isListing(response)) return encode(handler, response, apiVersion);
       return whenDone(encodeResponse(clock, api, response, context), (encoded): Uint8Array => encoded.toBytes());
     });
-    // The next forwarded request must wait until this one is decoded. A zone proxy sends ShareAcknowledge requests without waiting for
+    // The next forwarded request must wait until this one is decoded. A relay sends ShareAcknowledge requests without waiting for
     // responses, and a small one must not overtake a large one that is still being decoded.
     return { admitted: message instanceof Promise ? message : undefined, answer };
   }
@@ -125,9 +125,9 @@ export class LaneServer implements LaneHandler {
   }
 
   /**
-   * Appends the batches of a forwarded Produce request. It rejects those for a partition whose leader epoch has advanced since the zone
-   * proxy received the request. Such a partition may have moved away and back, and accepted later batches of the client meanwhile. `leads`
-   * has, for each partition, its current leader epoch minus the one that the proxy knew.
+   * Appends the batches of a forwarded Produce request. It rejects those for a partition whose leader epoch has advanced since the relay
+   * received the request. Such a partition may have moved away and back, and accepted later batches of the client meanwhile. `leads` has,
+   * for each partition, its current leader epoch minus the one that the relay knew.
    */
   #appendCurrent(
     request: ProduceRequest,

@@ -1,6 +1,6 @@
 /**
- * Manages, at a zone proxy (relay), the part of a client's Fetch that goes to one remote leader. It decides when to fetch from that leader,
- * whether to wait for it, and what to return. A fetch from the proxy to the leader is called a poll.
+ * Manages, at a relay, the part of a client's Fetch that goes to one remote leader. It decides when to fetch from that leader,
+ * whether to wait for it, and what to return. A fetch from the relay to the leader is called a poll.
  */
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
@@ -14,13 +14,13 @@ export interface RelayedTarget {
 }
 
 /**
- * The maximum number of requests that a zone proxy sends to one leader during one Fetch of a client. It prevents a busy loop if the
+ * The maximum number of requests that a relay sends to one leader during one Fetch of a client. It prevents a busy loop if the
  * leader's records cannot be loaded.
  */
 const POLLS_MAX = 4;
 
 export class OwnerFetch {
-  /** Sends this proxy's fetches to the partitions' leader. It is undefined if the leader cannot be reached. */
+  /** Sends this relay's fetches to the partitions' leader. It is undefined if the leader cannot be reached. */
   readonly #client: PollClient | undefined;
   readonly #wanted = new Map<PolledPartition, Wanted>();
   readonly #limits: Omit<PollLimits, "maxWaitMs">;
@@ -30,8 +30,8 @@ export class OwnerFetch {
   /** Whether the leader has had no records for the client's whole wait time. */
   #isExhausted = false;
   /**
-   * Tracks this zone proxy's request for fresh end offsets, which it sends to the leader if the known ones are too old (`renewOldEnds`). It
-   * sends at most one during a client's Fetch. Without that limit, one leader's offsets could expire again and again while the proxy waits
+   * Tracks this relay's request for fresh end offsets, which it sends to the leader if the known ones are too old (`renewOldEnds`). It
+   * sends at most one during a client's Fetch. Without that limit, one leader's offsets could expire again and again while the relay waits
    * for another, slow leader.
    */
   #renewal: "none" | "asked" | "answered" = "none";
@@ -73,7 +73,7 @@ export class OwnerFetch {
     const { isAwaited } = this;
     if (client.isPolling) {
       if (this.#pollCount > 0) return;
-      // A fetch that this proxy sent for an earlier request of the client is still pending at the leader. The current request takes it
+      // A fetch that this relay sent for an earlier request of the client is still pending at the leader. The current request takes it
       // over.
       client.onAnswered = onAnswered;
       if (isAwaited || leftMs <= 0 || this.#wanted.entries().some(([partition, wanted]) => !isAsked(partition, wanted))) client.endWait();
@@ -122,7 +122,7 @@ export class OwnerFetch {
   }
 
   /**
-   * Called when the client's Fetch request is complete. If this proxy's own fetch to the leader is still pending, it is not cancelled. Its
+   * Called when the client's Fetch request is complete. If this relay's own fetch to the leader is still pending, it is not cancelled. Its
    * result may serve the client's next request.
    */
   end(): void {
@@ -156,7 +156,7 @@ function hasStorageError(partition: PolledPartition, wanted: Wanted): boolean {
 }
 
 /**
- * Returns whether the proxy must ask the leader for the partition's high watermark and other log offsets before it can respond. That is so
+ * Returns whether the relay must ask the leader for the partition's high watermark and other log offsets before it can respond. That is so
  * if it has no records or error for the partition, and knows no high watermark at or above the fetch offset.
  */
 function lacksEnds(partition: PolledPartition, wanted: Wanted): boolean {

@@ -1,9 +1,9 @@
 /**
- * A broker can act as a zone proxy, which relays its clients' requests to leaders in other zones. This class sends the proxy's fetches,
+ * A broker can act as a relay, which forwards its clients' requests to leaders in other zones. This class sends the relay's fetches,
  * called polls, to one leader. A poll may outlast the client's Fetch request, if another leader responds first. Its result is then kept for
  * a second, and serves a later Fetch with the same position and leader epoch.
  *
- * The proxy knows nothing about a partition's log except what the leader has reported.
+ * The relay knows nothing about a partition's log except what the leader has reported.
  */
 import type { TimerHandle } from "../../base/clock.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
@@ -58,14 +58,14 @@ export interface PolledPartition {
 }
 
 export const RESULT_KEPT_MS = 1_000;
-/** After this proxy has failed to read from the bucket, it asks the leader to send records over the connection for this long. */
+/** After this relay has failed to read from the bucket, it asks the leader to send records over the connection for this long. */
 const DIRECT_MS = 5_000;
 const NO_HEAD = new Uint8Array(0);
 
 export class PollClient {
   readonly lane: RelayLane;
   /**
-   * True if this proxy has dropped records from this leader, because the client did not fetch them in time. The client's next Fetch then
+   * True if this relay has dropped records from this leader, because the client did not fetch them in time. The client's next Fetch then
    * waits for this leader. Otherwise a slow consumer would only ever get the records of other leaders.
    */
   isOwed = false;

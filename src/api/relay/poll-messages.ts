@@ -1,7 +1,7 @@
 /**
- * The wire format of a poll, which is the fetch that a zone proxy (relay) sends to a leader. Polls are incremental, like a fetch session:
+ * The wire format of a poll, which is the fetch that a relay sends to a leader. Polls are incremental, like a fetch session:
  * both brokers keep a list of the partitions. A poll carries only the changes to that list, and a response only the partitions with new
- * data. For each client connection, a proxy has at most one poll in flight to each leader.
+ * data. For each client connection, a relay has at most one poll in flight to each leader.
  */
 import { ByteReader, ByteWriter, DamagedBytes } from "../../metadata/byte-codec.ts";
 import { readList } from "../../metadata/layout.ts";
@@ -15,14 +15,14 @@ import type { AbortedStart, FetchTarget, LogEnds, TargetRead } from "../fetch/fe
 
 export interface PollPosition extends Pick<FetchTarget, "fetchOffset" | "maxBytes" | "currentLeaderEpoch" | "lastFetchedEpoch"> {
   /**
-   * True if the leader must read uploaded records itself, instead of returning their locations in the bucket. The zone proxy sets it after
+   * True if the leader must read uploaded records itself, instead of returning their locations in the bucket. The relay sets it after
    * it has found no records at those locations, or could not read them.
    */
   readonly ownerReads: boolean;
 }
 
 export interface PollChange {
-  /** The number by which the zone proxy and the leader refer to the partition. */
+  /** The number by which the relay and the leader refer to the partition. */
   readonly handle: number;
   /**
    * The partition that the number `handle` stands for. It is sent only when that number is first used, or is reused after a topic was
@@ -35,7 +35,7 @@ export interface PollChange {
 
 export interface Poll {
   readonly isReadCommitted: boolean;
-  /** True if the leader must send records over the connection and not through the bucket, because the zone proxy cannot read the bucket. */
+  /** True if the leader must send records over the connection and not through the bucket, because the relay cannot read the bucket. */
   readonly isDirect: boolean;
   readonly minBytes: number;
   readonly maxBytes: number;
@@ -43,7 +43,7 @@ export interface Poll {
 }
 
 /**
- * The batches that a leader returns to a zone proxy, from `firstOffset` (inclusive) to `nextOffset` (exclusive). `content` has their bytes,
+ * The batches that a leader returns to a relay, from `firstOffset` (inclusive) to `nextOffset` (exclusive). `content` has their bytes,
  * or their locations in temporary objects in the bucket (parcels).
  */
 export interface SentRecords {
@@ -84,7 +84,7 @@ export function encodePoll(poll: Poll): Uint8Array {
   return w.view();
 }
 
-/** Decodes a fetch that a zone proxy has sent to this leader. Throws DamagedBytes if it is malformed. */
+/** Decodes a fetch that a relay has sent to this leader. Throws DamagedBytes if it is malformed. */
 export function decodePoll(bytes: Uint8Array): Poll {
   const r = new ByteReader(bytes);
   const limits = { isReadCommitted: r.boolean(), isDirect: r.boolean(), minBytes: r.varint(), maxBytes: r.varint() };
@@ -132,7 +132,7 @@ export function findBytes(records: PollNews["records"]): Uint8Array | undefined 
   return records !== undefined && "content" in records && records.content instanceof Uint8Array ? records.content : undefined;
 }
 
-/** Decodes a leader's response to a zone proxy's fetch. Throws DamagedBytes if it is malformed. */
+/** Decodes a leader's response to a relay's fetch. Throws DamagedBytes if it is malformed. */
 export function decodePollAnswer(bytes: Uint8Array): readonly PollNews[] {
   const r = new ByteReader(bytes);
   const readEnds = (): LogEnds => {

@@ -1,4 +1,4 @@
-/** Loads fetched records at a zone proxy (relay): from temporary relay objects, from segment objects, or from the leader's response. */
+/** Loads fetched records at a relay: from temporary relay objects, from segment objects, or from the leader's response. */
 import { messageOf, Trouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
 import { BATCH_HEADER_BYTES, batchBaseOffset, batchLastOffsetDelta, batchSizeBytes } from "../../protocol/record-batch.ts";
@@ -11,7 +11,7 @@ import type { ApiServices } from "../services.ts";
 import type { SentRecords } from "./poll-messages.ts";
 
 /**
- * The reason why a zone proxy could not load records, named after what it does next.
+ * The reason why a relay could not load records, named after what it does next.
  * - "later": there was no memory for them, so it asks again.
  * - "owner-reads": the object ranges have no records, or an object is gone or damaged. The leader must read them.
  * - "direct": the bucket is failing or slow. The leader must send them over the connection.

@@ -1,5 +1,5 @@
 /**
- * Serves, at the leader, the fetches of a zone proxy (relay). It checks them like a consumer's, and returns the records, or where they are stored.
+ * Serves, at the leader, the fetches of a relay. It checks them like a consumer's, and returns the records, or where they are stored.
  */
 
 import { messageOf, Trouble } from "../../base/trouble.ts";
@@ -32,12 +32,12 @@ type Way = "parcel" | "lane" | "direct";
 
 interface PolledTarget extends FetchTarget, PollPosition {
   readonly handle: number;
-  /** The high watermark, last stable offset and log start offset that were last sent to the zone proxy for this fetch position. */
+  /** The high watermark, last stable offset and log start offset that were last sent to the relay for this fetch position. */
   told: LogEnds | undefined;
 }
 
 /**
- * The maximum size of the records in one response to a zone proxy's fetch. A larger response would need several temporary objects in the
+ * The maximum size of the records in one response to a relay's fetch. A larger response would need several temporary objects in the
  * bucket, and would gain nothing.
  */
 const POLL_BYTES_MAX = 16 * 1024 * 1024;
@@ -53,10 +53,10 @@ export class PollServer {
   /** The last records that the relay was told to read from the bucket, by partition handle. */
   readonly #relayed = new Map<number, { readonly fetchOffset: number; readonly bytes: number }>();
   /**
-   * The zone proxy's fetch positions by partition handle, in the order in which they are served. The order matters, because only the first
+   * The relay's fetch positions by partition handle, in the order in which they are served. The order matters, because only the first
    * partition may exceed its size limit (KIP-74).
-   * For fairness, a partition moves to the end once its fetch offset changes. It keeps its place until then, even if the proxy was told
-   * where its records are. The proxy may not have had room for their first batch in its response to the client.
+   * For fairness, a partition moves to the end once its fetch offset changes. It keeps its place until then, even if the relay was told
+   * where its records are. The relay may not have had room for their first batch in its response to the client.
    */
   readonly #targets = new Map<number, PolledTarget>();
   #stopWaiting = new AbortController();
@@ -109,7 +109,7 @@ export class PollServer {
   async #read(isDirect: boolean, options: FetchWaitOptions): Promise<FetchRead> {
     const services = this.#services;
     const targets = [...this.#targets.values()];
-    // The zone proxy may have learned that a partition has moved here before this broker has. So catch up with the metadata log first.
+    // The relay may have learned that a partition has moved here before this broker has. So catch up with the metadata log first.
     if (targets.some(({ topicId, partition }) => services.partitions.find(topicId, partition) === "not-owner"))
       await services.metadata.readOn();
     const read = await readWhenEnough(services, targets, options);

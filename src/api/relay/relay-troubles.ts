@@ -1,4 +1,4 @@
-/** The errors with which a zone proxy (relay) closes a client's connection, or a leader ends a relayed one. */
+/** The errors with which a relay closes a client's connection, or a leader ends a relayed one. */
 import { Trouble } from "../../base/trouble.ts";
 
 export function laneEnded(owner: number, reason: string | undefined): Trouble {

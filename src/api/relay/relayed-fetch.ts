@@ -1,5 +1,5 @@
 /**
- * Serves a Fetch at a zone proxy (relay). Its partitions may be led by this broker and by several others. All are fetched in parallel, and
+ * Serves a Fetch at a relay. Its partitions may be led by this broker and by several others. All are fetched in parallel, and
  * the first with data ends the wait.
  */
 import { ErrorCodes } from "../../protocol/error-codes.ts";
@@ -15,7 +15,7 @@ import { PollClient } from "./poll-client.ts";
 type Services = FetchWaitServices & Pick<ApiServices, "storage">;
 
 /**
- * How long a zone proxy waits for slow leaders beyond the client's maximum wait, before it responds without them. That is enough time to
+ * How long a relay waits for slow leaders beyond the client's maximum wait, before it responds without them. That is enough time to
  * fetch records again after their transfer through the bucket has failed.
  */
 const LATE_MS = 5_000;
@@ -32,7 +32,7 @@ export class RelayedFetch {
 
   /**
    * Fetches the partitions from their leaders, and returns the reads in the order of `targets`. Returns undefined if this broker is the
-   * zone proxy for none of them.
+   * relay for none of them.
    */
   tryRead(targets: readonly FetchTarget[], options: FetchWaitOptions): Promise<FetchRead> | undefined {
     if (!this.#relay.routes.isInUse) return undefined;
@@ -48,7 +48,7 @@ export class RelayedFetch {
   }
 
   /**
-   * Groups the partitions for which this broker is the zone proxy by the node id of their leader. Partitions that ACLs do not let the
+   * Groups the partitions for which this broker is the relay by the node id of their leader. Partitions that ACLs do not let the
    * client read are left out, so that the local read rejects them.
    */
   #listRelayed(
@@ -148,7 +148,7 @@ export class RelayedFetch {
   }
 }
 
-/** Converts errors about topic ids for a client that fetches by name. The zone proxy always asks the leader by topic id. */
+/** Converts errors about topic ids for a client that fetches by name. The relay always asks the leader by topic id. */
 function inClientTerms(one: TargetRead, { usesTopicIds }: FetchWaitOptions): TargetRead {
   const isAboutId = one.errorCode === ErrorCodes.UNKNOWN_TOPIC_ID || one.errorCode === ErrorCodes.INCONSISTENT_TOPIC_ID;
   if (isAboutId && !usesTopicIds) one.errorCode = ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION;

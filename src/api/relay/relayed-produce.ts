@@ -1,5 +1,5 @@
 /**
- * Serves a Produce at a zone proxy (relay). Batches for leaders in other zones travel over a lane or through parcels. All other
+ * Serves a Produce at a relay. Batches for leaders in other zones travel over a lane or through parcels. All other
  * batches go to the ordinary handler, which also counts the whole request against the client's quota. The client gets one response.
  *
  * If the outcome of a forwarded request is unknown, the client's connection is closed, and none of its later requests is forwarded.
@@ -67,8 +67,8 @@ export class RelayedProduce implements Handler {
   }
 
   /**
-   * Returns whether the producer's previous batch is missing from a partition that this broker leads. That batch may still be at a zone
-   * proxy. In that case, a metadata change has sent the producer to this broker, and this broker may not have read the change yet.
+   * Returns whether the producer's previous batch is missing from a partition that this broker leads. That batch may still be at a relay.
+   * In that case, a metadata change has sent the producer to this broker, and this broker may not have read the change yet.
    */
   #lacksPreviousBatch({ topicData }: ProduceRequest, context: RequestContext): boolean {
     const { routes } = this.#relay;

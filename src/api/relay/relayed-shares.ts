@@ -1,6 +1,6 @@
 /**
- * Serves ShareFetch and ShareAcknowledge at a zone proxy (relay), a broker that forwards requests to leaders in other zones. With
- * `weir.zone.relay=all`, Metadata names the proxy as the leader, so share consumers come here too. Their requests and records cross zones
+ * Serves ShareFetch and ShareAcknowledge at a relay, a broker that forwards requests to leaders in other zones. With
+ * `weir.zone.relay=all`, Metadata names the relay as the leader, so share consumers come here too. Their requests and records cross zones
  * over the network, and not through the bucket.
  *
  * The local handler gets every request, reduced to this broker's partitions, so that it checks the member and the session. The records in a
@@ -42,7 +42,7 @@ const NO_RECORDS = new Uint8Array(0);
 export class RelayedShares {
   readonly #services: Services;
   readonly #relay: Relay;
-  /** For each client's share session, the sessions that this proxy keeps at remote leaders, by the leader's node id. */
+  /** For each client's share session, the sessions that this relay keeps at remote leaders, by the leader's node id. */
   readonly #legs = new WeakMap<ShareSession, Map<number, ShareLeg>>();
 
   constructor(services: Services, relay: Relay) {
@@ -63,7 +63,7 @@ export class RelayedShares {
   }
 
   /**
-   * Splits a share request by the leaders of its partitions. Every remote leader at which this proxy already has a session for the client
+   * Splits a share request by the leaders of its partitions. Every remote leader at which this relay already has a session for the client
    * gets a part, even an empty one. Returns undefined if only this broker is involved.
    */
   #split(request: Request, context: RequestContext, wanted: Iterable<PartitionPlace>): Map<number, SharePart> | undefined {

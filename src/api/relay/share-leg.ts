@@ -1,5 +1,5 @@
 /**
- * The share session that a zone proxy (relay) keeps at one remote leader for a client. It has its own member id, because the member may
+ * The share session that a relay keeps at one remote leader for a client. It has its own member id, because the member may
  * also have a direct session with that leader, and the end of a session releases all of a member's locks.
  */
 import type { ApiDefinition } from "../../protocol/api-definition.ts";

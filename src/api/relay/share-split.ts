@@ -1,4 +1,4 @@
-/** Splits a ShareFetch or ShareAcknowledge between this broker and the remote leaders that it is a zone proxy for. */
+/** Splits a ShareFetch or ShareAcknowledge between this broker and the remote leaders that it is a relay for. */
 import type { AcknowledgeTopic } from "../../protocol/messages/share-acknowledge.ts";
 import type { ForgottenTopic } from "../../protocol/messages/share-fetch.ts";
 import { type StreamKey, streamKey } from "../../storage/types.ts";

@@ -22,7 +22,7 @@ interface Read {
 export interface Fetched {
   readonly bytes: number;
   readonly records: number;
-  /** The part of `bytes` that the leader has read itself. The rest is read from the object store by a zone proxy. */
+  /** The part of `bytes` that the leader has read itself. The rest is read from the object store by a relay. */
   readonly readBytes: number;
   readonly isForShareGroup?: boolean;
 }

@@ -71,7 +71,7 @@ export async function dropLostObjects(
 }
 
 /**
- * If an index object (a page) lists a lost object, directly or through other pages, this replaces the page in the metadata image by the
+ * If a page lists a lost object, directly or through other pages, this replaces the page in the metadata image by the
  * entries that it lists. Pages are immutable, so the lost object's entry can be edited only once it is in the image.
  */
 async function pageIn(page: SegmentObject, faults: readonly Fault[], repair: Repair): Promise<void> {

@@ -104,8 +104,8 @@ export async function restorePoint(options: RestoreOptions, world: BackupWorld):
   await refuseLateClaim(target);
   const store = new ScopedStore(target, claim.clusterId);
 
-  // Compare the size of every object, instead of trusting the index objects that the target already has. An earlier restore with `--force`
-  // may have written an index object without all the objects that it lists.
+  // Compare the size of every object, instead of trusting the pages that the target already has. An earlier restore with `--force`
+  // may have written a page without all the objects that it lists.
   const copying = { from: backup.store, to: store, acceptsFaults: isForced, trusts: "sizes" } as const;
   const { faults, faultCount } = await new ObjectCopier(copying, world).copy(image);
   if (faultCount > 0) await backup.refusePruned(point);

@@ -49,7 +49,7 @@ const IS_DROPPED: Readonly<Record<keyof typeof OwnResourceType, boolean>> = {
   TOPIC_HISTORY: false,
   CLUSTER_DEFAULT: false,
   // A restore keeps ENDED_EPOCHS and SETTLED_COUNT, because the cleanup of orphaned objects needs them. Without them, it would delete the
-  // objects that the metadata refers to only through index objects (pages).
+  // objects that the metadata refers to only through pages.
   ENDED_EPOCHS: false,
   SETTLED_COUNT: false,
   // The metadata of cluster links is not dropped here. In a separate step, the restore fails each link over and deletes it. That step keeps

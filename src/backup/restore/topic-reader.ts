@@ -46,7 +46,7 @@ const READ_BYTES = 4 * 1024 * 1024;
 const READ_ATTEMPTS = 3;
 
 /**
- * Lists a partition's offset ranges, with each page (an index object) replaced by the ranges that it lists. The first range begins at
+ * Lists a partition's offset ranges, with each page replaced by the ranges that it lists. The first range begins at
  * `fromOffset` at the earliest.
  */
 export async function listRanges(source: TopicSource, partition: number, fromOffset: number): Promise<readonly RangeEntry[]> {

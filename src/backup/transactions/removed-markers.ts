@@ -3,7 +3,7 @@
  * that the marker was uploaded, in the partition's saved producer state and in recently dropped objects.
  *
  * Log compaction, retention, DeleteRecords and the rewrite of a coordinator's log all remove markers. The normal search also misses the
- * markers of an undeleted topic, and those in objects that are listed only in index objects (pages).
+ * markers of an undeleted topic, and those in objects that are listed only in pages.
  */
 import type { AuditedCluster } from "../../audit/audited-cluster.ts";
 import { forEachAtOnce } from "../../base/collections/lists.ts";
@@ -54,7 +54,7 @@ const PARALLEL_READS = 16;
  */
 export function listNewestObjects(image: ClusterImage): readonly SegmentObject[] {
   const objects = Array.from(image.objects(), ({ object }) => object);
-  // Index objects (pages) hold no records, so they are left out. They are recognized by their key and not by `object.page`, because that
+  // Pages hold no records, so they are left out. They are recognized by their key and not by `object.page`, because that
   // field is cleared once a page's entries have moved back into the metadata.
   return objects.filter(({ number, key }) => !isPageKey(key) && number >= image.nextObjectNumber - MAX_REMOVED_OBJECTS);
 }
@@ -137,7 +137,7 @@ export class RemovedMarkers {
       if (transactionFirstOffset === NO_OFFSET) tracker.noteLastMarker(place, producerId, lastTimestampMs);
   }
 
-  /** Reads the index objects (pages) among `ranges`, and returns the recent segment objects that they list. */
+  /** Reads the pages among `ranges`, and returns the recent segment objects that they list. */
   async #listPaged(ranges: readonly RangeEntry[]): Promise<readonly SegmentObject[]> {
     const { cluster, image, sinceMs } = this.#options;
     const found: SegmentObject[] = [];
@@ -145,7 +145,7 @@ export class RemovedMarkers {
       if (object.page === undefined || maxTimestampMs < sinceMs) continue;
       const members = (await cluster.readPage(object)) ?? [];
       const recent = members.filter((member) => member.object.number >= image.nextObjectNumber - MAX_REMOVED_OBJECTS);
-      // Index objects (pages) are read newest first, and the search stops at the first one that lists no recently written object. The
+      // Pages are read newest first, and the search stops at the first one that lists no recently written object. The
       // timestamp check above is not enough, because with record timestamps in the future all pages would be read.
       if (recent.length === 0) break;
       found.push(...recent.map((member) => member.object).filter(({ page }) => page === undefined), ...(await this.#listPaged(recent)));

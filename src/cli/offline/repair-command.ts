@@ -1,5 +1,5 @@
 /**
- * `weir object repair`: recovers from missing or damaged pages, the index objects that list old segment objects. It puts the listed objects
+ * `weir object repair`: recovers from missing or damaged pages, the objects that list old segment objects. It puts the listed objects
  * back into the cluster metadata. Brokers may keep running.
  */
 import { describeReference } from "../../audit/references.ts";

@@ -145,7 +145,7 @@ export class StoreChecks {
 
 /**
  * Returns whether `key` may name a segment object that the cluster still uses. The metadata in memory lists only some of those objects.
- * Older ones are listed in index objects in the bucket (pages), which this function does not read. So it also returns true for any key that
+ * Older ones are listed in pages, which this function does not read. So it also returns true for any key that
  * can no longer be cleaned up as an abandoned upload (`isSettled`).
  */
 function mayBeLive(image: ClusterImage, key: string): boolean {

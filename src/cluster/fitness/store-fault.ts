@@ -66,8 +66,8 @@ const OWN_FAILURES = { count: 12, slowCount: 2, slowMs: 6_000 };
 const LASTING_FAILURES = { count: 24, slowCount: 6, slowMs: 18_000 };
 const WITH_FAILURES = { successes: 24, failures: 12 };
 /**
- * The maximum number of object store probes in one call of `step`. The probes that decide whether this broker is at fault are spread over
- * several calls, so that one good or bad second does not decide.
+ * The maximum number of this broker's own probes in one call of `#probeAgain`. They are spread over several calls, so that one good or bad
+ * second does not decide whether this broker is at fault.
  */
 const PROBES_PER_STEP = 4;
 const PROBE_WHILE_MARKED_MS = 5_000;

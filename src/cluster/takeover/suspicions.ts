@@ -84,8 +84,8 @@ interface Doubt {
   /** The earliest monotonic time at which a broker that seems to have failed may again be asked to prove that it is alive. */
   nextMs: number;
   /**
-   * True if the broker ignores pings, but has written to the metadata log. It has either reported another broker as unresponsive, or
-   * responded when it was reported itself. So it is alive, and the network between the brokers is at fault.
+   * True if pings do not reach the broker, but it has written to the metadata log. It has either reported another broker as
+   * unresponsive, or responded when it was reported itself. So it is alive, and the network between the brokers is at fault.
    */
   hasSpoken: boolean;
 }

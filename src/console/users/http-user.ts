@@ -5,7 +5,7 @@ import type { Who } from "../../security/authorizer.ts";
 
 /**
  * The first byte ("V") of a connection between brokers that carries the Kafka requests of HTTP users. It tells the receiving broker what
- * kind of connection this is. Connections for zone proxying and for WAL replicas begin with other bytes.
+ * kind of connection this is. Connections for relaying and for WAL replicas begin with other bytes.
  */
 export const USER_STREAM_BYTE = 0x56;
 

@@ -13,7 +13,7 @@
  * A *pass* deletes all objects that were garbage a grace period ago, in requests of up to 1,000 objects (`deletion-rate.ts`). If the store
  * rejects some objects of a request, the next pass retries them.
  *
- * To save memory, some objects are listed only in index objects in the bucket, called metadata pages. A pass loads the pages whose objects
+ * To save memory, some objects are listed only in pages in the bucket. A pass loads the pages whose objects
  * are due for deletion (`due-objects.ts`). It also moves the metadata of rewritten objects from memory to new pages (`replaced-paging.ts`).
  */
 
@@ -45,7 +45,7 @@ export interface GarbageCollectorDependencies extends Omit<SweepDependencies, "i
   readonly crc32c: Crc32c;
   readonly pageWriter: PageWriter;
   /**
-   * Overrides how many objects one metadata page lists. A page is an index object in the bucket that lists other objects or pages. Tests
+   * Overrides how many objects one metadata page lists. A page is an object in the bucket that lists other objects or pages. Tests
    * set this low, so that a few objects already make several levels of pages.
    */
   readonly pageWidth: number | undefined;
@@ -71,7 +71,7 @@ export interface GarbageCollectorDependencies extends Omit<SweepDependencies, "i
 }
 
 /**
- * To delete old data objects, the garbage collector must first load the index objects (metadata pages) that list them. One run spends at
+ * To delete old data objects, the garbage collector must first load the pages that list them. One run spends at
  * most this long on that. Otherwise deleting a large topic would hold up the deletion of all other unreferenced objects.
  */
 const PAGE_IN_FOR_MS = 60_000;
@@ -96,7 +96,7 @@ export class GarbageCollector {
    * selecting run.
    */
   #seen: Seen | undefined;
-  /** The keys of the unreferenced index objects (metadata pages) that the garbage collector's last run left for the next run. */
+  /** The keys of the unreferenced pages that the garbage collector's last run left for the next run. */
   #leftPageKeys: readonly string[] = [];
 
   constructor(dependencies: GarbageCollectorDependencies) {
@@ -157,7 +157,7 @@ export class GarbageCollector {
 
   /**
    * Counts the unreferenced objects that are not deleted yet. If `countsKept` is true, it counts those that are kept so that a rewrite of
-   * their data can be undone. If it is false, it counts all others. An index object (metadata page) that lists 100 objects counts as 100.
+   * their data can be undone. If it is false, it counts all others. A page that lists 100 objects counts as 100.
    */
   #countGarbage(countsKept: boolean): number {
     const keptAfterMs = this.#getKeptAfterMs();
@@ -215,7 +215,7 @@ export class GarbageCollector {
   }
 
   /**
-   * Moves the metadata of replaced objects into index objects in the bucket (pages), to save memory. An object is replaced when its data
+   * Moves the metadata of replaced objects into pages, to save memory. An object is replaced when its data
    * has been rewritten into other objects, and is then kept for a while before it is deleted. If a write fails, the next garbage collection
    * tries again.
    */

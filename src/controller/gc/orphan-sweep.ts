@@ -10,7 +10,7 @@
  * 3. The metadata as of entry 57 does not have A, so the sweep deletes A.
  * 4. A fenced process that still runs may upload more. So epoch 40 is swept again an hour later, and only then forgotten.
  *
- * A committed object can be missing from the metadata in memory too, if its metadata was moved to an index object in the bucket (a page).
+ * A committed object can be missing from the metadata in memory too, if its metadata was moved to a page.
  * So in a cluster with pages, each broker stores a *settled count*: all its objects with a lower sequence number are committed or marked
  * for deletion. The sweep skips those objects, and skips an epoch that has no such count (rules D2 and D3 of `metadata/pages/README.md`).
  *

@@ -1,6 +1,6 @@
 /**
  * After merging or log compaction has copied the records of a segment object, the old object stays in the bucket for
- * `replaced.object.retention.ms`. To save memory meanwhile, the metadata of many old objects moves into one index object in the bucket (a
+ * `replaced.object.retention.ms`. To save memory meanwhile, the metadata of many old objects moves into one page in the bucket (a
  * *page*). This file chooses the objects for each page.
  *
  * A page is loaded back into memory when its oldest object is due for deletion, so no deletion is delayed. The metadata of its other
@@ -23,7 +23,7 @@ export interface ReplacedPaging {
 }
 
 /**
- * Yields the objects for each new index object (page): `width` objects that merging or compaction replaced at about the same time. Replaced
+ * Yields the objects for each new page: `width` objects that merging or compaction replaced at about the same time. Replaced
  * objects stay in the bucket for `retentionMs`, and moving their metadata to pages saves memory meanwhile. Pages are grouped in the same
  * way, so one page can list `width` other pages.
  */

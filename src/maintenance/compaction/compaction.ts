@@ -7,7 +7,7 @@
  * partitions come first, `log.cleaner.threads` at a time. If no ordinary run is due, expired tombstones get a run of their own
  * (`compaction-notes.ts`).
  *
- * The metadata of old offset ranges may have moved from memory to index objects in the bucket, called pages. A run reads those ranges too.
+ * The metadata of old offset ranges may have moved from memory to pages in the bucket. A run reads those ranges too.
  * If a log has pages, a run rewrites only the ranges whose content changes, and loads only their metadata back into memory.
  *
  * A topic with an Iceberg table is compacted only up to the offset that the table has reached. If that offset is inside the already
@@ -338,8 +338,8 @@ export class Compaction {
   }
 
   /**
-   * Returns the partition's offset ranges, all of them pointing to segment objects. Old ranges whose metadata is in index objects in the
-   * bucket (pages) are read from there, except those below the log start offset. Rejects with a Trouble.
+   * Returns the partition's offset ranges, all of them pointing to segment objects. Old ranges whose metadata is in pages are read from
+   * there, except those below the log start offset. Rejects with a Trouble.
    */
   async #readRanges(stream: StreamId, listed = this.#getRanges(stream)): Promise<readonly CommittedRange[]> {
     const { metadata, ranges } = this.#options;

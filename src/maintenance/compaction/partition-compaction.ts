@@ -36,7 +36,7 @@ export interface CompactionPlan extends BatchPlan, Pick<RewriteRules, "keepsUnch
   readonly stream: StreamId;
   /**
    * The partition's offset ranges, from the start of its log. Each points directly to a segment object. Old ranges are normally listed only
-   * in index objects in the bucket (pages), and those have already been read.
+   * in pages, and those have already been read.
    */
   readonly ranges: readonly CommittedRange[];
   /** The partition's aborted transactions. The list does not change during the run. */

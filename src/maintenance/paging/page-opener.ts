@@ -1,5 +1,5 @@
 /**
- * The metadata of old offset ranges is moved from memory to index objects in the bucket, called pages. This class loads it back. That is
+ * The metadata of old offset ranges is moved from memory to pages in the bucket. This class loads it back. That is
  * needed before those ranges can be rewritten, and when a page may list deleted records (rule I4 in `metadata/pages/README.md`).
  */
 import { assert } from "../../base/assert.ts";
@@ -30,7 +30,7 @@ export class PageOpener {
   }
 
   /**
-   * Reads an index object in the bucket (a page), and has the controller put the offset ranges that it lists back into the in-memory
+   * Reads a page, and has the controller put the offset ranges that it lists back into the in-memory
    * metadata. Returns false if somebody else has already done so. Rejects with a Trouble.
    */
   async pageIn(stream: StreamId, { object, baseOffset }: RangeEntry): Promise<boolean> {
@@ -46,8 +46,8 @@ export class PageOpener {
   }
 
   /**
-   * Makes sure that the metadata of a partition's offsets [baseOffset, endOffset) is in memory. It loads the index objects in the bucket
-   * (pages) that list any of them, one at a time. Rejects with a Trouble.
+   * Makes sure that the metadata of a partition's offsets [baseOffset, endOffset) is in memory. It loads the pages that list any of them,
+   * one at a time. Rejects with a Trouble.
    */
   async uncover(stream: StreamId, baseOffset: number, endOffset: number): Promise<void> {
     for (let offset = baseOffset; offset < endOffset; ) {

@@ -1,5 +1,5 @@
 /**
- * To save memory, the metadata of old offset ranges is moved to index objects in the bucket, called pages (`README.md`). This file chooses
+ * To save memory, the metadata of old offset ranges is moved to pages in the bucket (`README.md`). This file chooses
  * the ranges to move, and the pages to load back into memory. The code has no side effects.
  */
 import { assert } from "../../base/assert.ts";
@@ -15,23 +15,23 @@ import { isGapRange } from "../../partition/offset-gap.ts";
 import type { StreamId } from "../../storage/types.ts";
 import { isYieldedKey } from "../../storage/upload/object-keys.ts";
 
-/** The number of offset ranges that a full page lists. A page is an index object in the bucket that holds the metadata of old ranges. */
+/** The number of offset ranges that a full page lists. A page is an object in the bucket that holds the metadata of old ranges. */
 export const PAGE_WIDTH = 32;
 /**
  * Objects that were uploaded uncompressed can be compressed later only while their metadata is in memory. A partition keeps the metadata of
- * at most this many times PAGE_WIDTH such objects in memory for that purpose. The rest may move to index objects in the bucket (pages).
+ * at most this many times PAGE_WIDTH such objects in memory for that purpose. The rest may move to pages.
  */
 const YIELDED_PAGES = 8;
 
 /**
- * The rules for choosing the offset ranges whose metadata moves from memory to index objects in the bucket (pages). `width` is the number
+ * The rules for choosing the offset ranges whose metadata moves from memory to pages. `width` is the number
  * of ranges in a full page. The functions are called only for ranges that point to segment objects, never for those that point to pages.
  */
 export interface PageRules {
   readonly width: number;
   /**
-   * How many of a partition's oldest offset ranges keep their metadata in memory, and do not move to an index object in the bucket (a
-   * page). Retention deletes these ranges next. The default is `width`, the number of ranges in a full page.
+   * How many of a partition's oldest offset ranges keep their metadata in memory, and do not move to a page. Retention deletes these ranges
+   * next. The default is `width`, the number of ranges in a full page.
    */
   readonly keptCount?: number;
   /**
@@ -51,7 +51,7 @@ export interface PageRules {
 }
 
 /**
- * Says whether the metadata of an offset range may move from memory to an index object in the bucket (a page):
+ * Says whether the metadata of an offset range may move from memory to a page:
  * - "waits": Not yet. It is expected to move later, together with the adjacent ranges.
  * - "stays": It is not expected to move.
  * - "with TOPIC_IDS": It may move. The ids are those of its topic and of the clones that share the range. Only ranges with the same ids can
@@ -70,7 +70,7 @@ interface Relative {
 }
 
 /**
- * Chooses the offset ranges of a partition whose metadata should now move from memory to index objects in the bucket (pages). Each returned
+ * Chooses the offset ranges of a partition whose metadata should now move from memory to pages. Each returned
  * list has adjacent ranges, and becomes one page. The lists do not overlap. After the move, each page is a single range, so a later call
  * may combine several pages into a page of the next level.
  */
@@ -86,13 +86,13 @@ export function planPageOuts(image: ClusterImage, stream: StreamId, rules: PageR
     if (verdict === "waits" || verdict === "stays") continue;
     const depth = depthOf(ranges[from]!.object);
     while (verdicts[to] === verdict && depthOf(ranges[to]!.object) === depth) to += 1;
-    // The ranges [from, to) are the candidates for new index objects (pages). The indexes `from - 1` and `to` are always valid, because the
+    // The ranges [from, to) are the candidates for new pages. The indexes `from - 1` and `to` are always valid, because the
     // metadata of a partition's first and newest range never moves to a page.
     const isDeeper = (at: number): boolean => depthOf(ranges[at]!.object) > depth;
     const isBorder = (at: number): boolean => isDeeper(at) || (verdicts[at] !== "waits" && verdicts[at] !== verdict);
     let shortest = Number.POSITIVE_INFINITY;
     if (isDeeper(from - 1) && isDeeper(to)) shortest = 1;
-    // These ranges may be too few to fill an index object (a page). They still get a page if their neighbours on both sides cannot join
+    // These ranges may be too few to fill a page. They still get a page if their neighbours on both sides cannot join
     // them. Ranges that are themselves pages must fill at least half of the new page. The reason is that the neighbours can often join
     // later, and pages that list only two pages would make the tree of pages deep.
     else if (isBorder(from - 1) && isBorder(to)) shortest = depth === 0 ? 2 : Math.max(2, rules.width / 2);
@@ -103,7 +103,7 @@ export function planPageOuts(image: ClusterImage, stream: StreamId, rules: PageR
 }
 
 /**
- * Asserts that the metadata of these adjacent offset ranges may move to an index object in the bucket (a page). They must have no deleted
+ * Asserts that the metadata of these adjacent offset ranges may move to a page. They must have no deleted
  * records (rule P3 in `metadata/pages/README.md`). A new leader must also be able to open the partition without reading the page.
  */
 function checkRun(topic: TopicState, partition: number, run: readonly RangeEntry[]): void {
@@ -121,7 +121,7 @@ function checkRun(topic: TopicState, partition: number, run: readonly RangeEntry
 }
 
 /**
- * Divides adjacent offset ranges into groups of `width`, one for each new index object (page). A remainder becomes a group only if it has
+ * Divides adjacent offset ranges into groups of `width`, one for each new page. A remainder becomes a group only if it has
  * at least `shortest` ranges. No group ends with a range that is only a gap in the offsets, because retention deletes a gap together with
  * the records after it.
  */
@@ -138,7 +138,7 @@ function* divide(ranges: readonly RangeEntry[], width: number, shortest: number)
 }
 
 /**
- * Returns a function that tells whether the metadata of an offset range may move from memory to an index object in the bucket (a page). The
+ * Returns a function that tells whether the metadata of an offset range may move from memory to a page. The
  * function must be called for each range of the partition, in offset order.
  */
 function makeJudge(image: ClusterImage, topic: TopicState, partition: number, rules: PageRules): (range: RangeEntry) => Verdict {
@@ -204,7 +204,7 @@ function findFront(topic: TopicState, partition: number): number {
 }
 
 /**
- * Returns whether a cloned topic might end its shared offsets in the middle of this index object (page), and so use only the page's first
+ * Returns whether a cloned topic might end its shared offsets in the middle of this page, and so use only the page's first
  * part. That is possible if the page is older than the clone, and is the last range that the clone shares with its source. Only reading the
  * page would show whether it extends beyond the shared offsets.
  */
@@ -231,7 +231,7 @@ function hasRange({ partitions }: TopicState, partition: number, { object, baseO
 }
 
 /**
- * Returns the index objects in the bucket (pages) whose offset ranges must be loaded back into memory. A page must be loaded if it may list
+ * Returns the pages whose offset ranges must be loaded back into memory. A page must be loaded if it may list
  * records that the partition no longer has, or records that retention deletes next (rule I4 in `metadata/pages/README.md`). A loaded page
  * may list further such pages, which a later call returns.
  */
@@ -255,7 +255,7 @@ export function planPageIns(image: ClusterImage, { topicId, partition }: StreamI
 }
 
 /**
- * Some objects are uploaded uncompressed, and compressed later by a merge. This returns a partition's index objects (pages) that list such
+ * Some objects are uploaded uncompressed, and compressed later by a merge. This returns a partition's pages that list such
  * objects, oldest first. A page must be loaded into memory before a merge can compress its objects. The result is empty while the in-memory
  * metadata already lists enough uncompressed objects to merge.
  */
@@ -268,7 +268,7 @@ export function findYieldedPages(image: ClusterImage, { topicId, partition }: St
     else if (isYieldedKey(range.object.key)) yieldedCount += 1;
   });
   if (topic === undefined || pages.length === 0 || yieldedCount >= YIELDED_PAGES * width) return [];
-  // If a topic and its clones share an index object (a page), only one of them writes that page, and only that topic may load it back into
+  // If a topic and its clones share a page, only one of them writes that page, and only that topic may load it back into
   // memory. If another topic loaded it, the writer's leader might lack the CPU time to compress the listed objects, and would move their
   // metadata out again.
   const family = listFamily(image, topic, partition);

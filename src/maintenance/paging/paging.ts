@@ -1,5 +1,5 @@
 /**
- * Saves memory by moving the metadata of old offset ranges to index objects in the bucket, called pages (`README.md`). It also loads a
+ * Saves memory by moving the metadata of old offset ranges to pages in the bucket (`README.md`). It also loads a
  * partition's oldest pages back when retention reaches them. Each broker does this for the partitions that it leads. The controller also
  * writes the pages of deleted topics that are kept for undeletion.
  *
@@ -60,7 +60,7 @@ const PAGES_AT_ONCE = 8;
  */
 const INDEXES_AT_ONCE = 4;
 const PROGRESS_MS = 30_000;
-/** If an index object in the bucket (a page) is missing or damaged, it is read again after this time. Each failed attempt logs an error. */
+/** If a page is missing or damaged, it is read again after this time. Each failed attempt logs an error. */
 const UNREADABLE_RETRY_MS = 600_000;
 
 export class Paging {
@@ -69,7 +69,7 @@ export class Paging {
   readonly #width: number;
   readonly #written: Counter;
   readonly #refused: Counter;
-  /** Maps the key of each missing or damaged index object (page) to the monotonic time at which it is read again. */
+  /** Maps the key of each missing or damaged page to the monotonic time at which it is read again. */
   readonly #unreadable = new Map<string, number>();
   #lastSpareMs = Number.NEGATIVE_INFINITY;
 
@@ -99,7 +99,7 @@ export class Paging {
 
   /**
    * Loads the metadata of old offset ranges back into memory, for those of this broker's partitions that need it. The metadata comes from
-   * index objects in the bucket (pages). A page that cannot be loaded is retried by the next call.
+   * pages. A page that cannot be loaded is retried by the next call.
    */
   async pageIn(): Promise<void> {
     const { metadata, ownership, clock, logger } = this.#options;
@@ -119,7 +119,7 @@ export class Paging {
   }
 
   /**
-   * Moves the metadata of old offset ranges from memory to index objects in the bucket (pages). It ends when nothing more can move, or when
+   * Moves the metadata of old offset ranges from memory to pages. It ends when nothing more can move, or when
    * the object store fails.
    */
   async pageOut(): Promise<void> {
@@ -163,7 +163,7 @@ export class Paging {
   }
 
   /**
-   * Returns the partition's next index object (page) to load from the bucket back into memory, or undefined if there is none. `due` has the
+   * Returns the partition's next page to load from the bucket back into memory, or undefined if there is none. `due` has the
    * keys of the pages that were already returned in this round, and the new key is added to it.
    */
   #findDue(stream: StreamId, due: Set<string>): RangeEntry | undefined {
@@ -262,7 +262,7 @@ export class Paging {
   }
 
   /**
-   * Moves the metadata of the adjacent offset ranges `run` from memory to a new index object in the bucket (a page). Returns false if that
+   * Moves the metadata of the adjacent offset ranges `run` from memory to a new page. Returns false if that
    * is no longer allowed, for example because the ranges have changed. Rejects with a Trouble, or with the abort reason if the broker is
    * closing.
    */

@@ -1,6 +1,6 @@
 /**
  * Checks that a segment object holds only the records of one offset range. That is required before the object's metadata moves from memory
- * to an index object in the bucket, called a page (rule P3 in `metadata/pages/README.md`). Objects that a page lists are never checked for
+ * to a page in the bucket (rule P3 in `metadata/pages/README.md`). Objects that a page lists are never checked for
  * deleted records, so any other records would stay in them for ever.
  *
  * An object's index is read at most once for this. It is not read at all if this process has written the object, or has read the index

@@ -4,7 +4,7 @@
  * read once, and again only when the references to the object have changed. So a cluster in which nothing is deleted causes no further
  * requests.
  *
- * The metadata of old objects may have moved to an index object in the bucket (a page). Such objects have no dead parts, so neither they
+ * The metadata of old objects may have moved to a page. Such objects have no dead parts, so neither they
  * nor the page are read (rules P3 and I4 of `metadata/pages/README.md`).
  *
  * The measurements are only in memory. A new process, or the new leader of a partition, measures again.

@@ -1,5 +1,5 @@
 /**
- * Stores, for each zone proxy, the leaders that it cannot reach. A zone proxy is a broker that forwards the requests of its zone's clients
+ * Stores, for each relay, the leaders that it cannot reach. A relay is a broker that forwards the requests of its zone's clients
  * to leaders in other zones. Each proxy writes its own list, which is valid only for its current broker epoch. The stored value is
  * `BROKER_EPOCH;NODE_ID,NODE_ID`. The list needs version 8 of the cluster's metadata format.
  */

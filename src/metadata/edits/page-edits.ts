@@ -67,7 +67,7 @@ export class PageEdits {
       const { ranges, logStartOffset } = this.#topics.requirePartition(topicId, index);
       const range = ranges.find(baseOffset);
       assert(range?.object.key === objectKey, `${topicId}-${index} has no range in ${objectKey}`);
-      // Move the offset ranges that an index object (a page) lists back into memory. Drop those below the log start offset, but only if the
+      // Move the offset ranges that a page lists back into memory. Drop those below the log start offset, but only if the
       // page held the partition's first ranges. An undeleted topic may still have ranges before the page, and dropping later ones would
       // leave a hole in its offsets.
       const isFirst = ranges.find(0)?.baseOffset === range.baseOffset;

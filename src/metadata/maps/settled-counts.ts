@@ -3,7 +3,7 @@
  * object of the broker with a lower number is either recorded in the metadata log or marked for deletion. So none of those objects is an
  * orphan, which is an uploaded object that the metadata log has never recorded.
  *
- * The counter protects old objects whose metadata has moved from memory to a list in the bucket, called a page (`../pages/README.md`):
+ * The counter protects old objects whose metadata has moved from memory to a page (`../pages/README.md`):
  * 1. A broker's counter is 500. Only its objects below 500 may move to a page, and object 120 does.
  * 2. The broker fails, and the controller searches the bucket for its orphans. It finds objects 120 and 503. Neither is in memory.
  * 3. The controller skips object 120, because it is below the counter. It deletes object 503 as an orphan.

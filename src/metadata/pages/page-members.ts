@@ -63,8 +63,8 @@ export function describePage(members: readonly PageMember[]): PageNote {
 }
 
 /**
- * Returns how many levels of index lie between a bucket object and the records. It is 0 for an object that holds records. It is 1 for an
- * index object (a metadata page) that lists such objects, 2 for an index object that lists an index of level 1, and so on.
+ * Returns how many levels of index lie between a bucket object and the records. It is 0 for an object that holds records. It is 1 for a
+ * page that lists such objects, 2 for a page that lists a page of level 1, and so on.
  */
 export function depthOf({ page }: SegmentObject): number {
   return page?.depth ?? 0;
@@ -72,7 +72,7 @@ export function depthOf({ page }: SegmentObject): number {
 
 /**
  * Returns one offset range that covers the consecutive ranges `members`: [0, 50) and [50, 80) give [0, 80). To save memory, the single
- * ranges are written to an index object in the bucket (`object`). Brokers then keep only the returned range, which points to that object.
+ * ranges are written to a page in the bucket (`object`). Brokers then keep only the returned range, which points to that object.
  */
 export function spanMembers(members: readonly RangeEntry[], object: SegmentObject): RangeEntry {
   return {

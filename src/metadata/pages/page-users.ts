@@ -1,5 +1,5 @@
 /**
- * Decides whether the metadata of a partition's old offset ranges may move from memory to an index object in the bucket (a page). It also
+ * Decides whether the metadata of a partition's old offset ranges may move from memory to a page. It also
  * finds the cloned topics that share those ranges. A partition leader checks this before it writes a page, and the controller checks it
  * again. `README.md` has the rules.
  */
@@ -21,13 +21,13 @@ export interface PageSource extends ConfigSource {
 }
 
 /**
- * Says whether the metadata of a partition's offset ranges may move from memory to an index object in the bucket (a page). If it may,
+ * Says whether the metadata of a partition's offset ranges may move from memory to a page. If it may,
  * `users` lists the partition's topic and all clones that share the ranges. Otherwise `refusal` gives the reason.
  */
 export type RunVerdict = { readonly users: readonly TopicState[] } | { readonly refusal: string };
 
 /**
- * Checks whether the index entries of consecutive offset ranges may move from memory to an index object in the bucket (a metadata page).
+ * Checks whether the index entries of consecutive offset ranges may move from memory to a page.
  * `README.md` explains the three conditions:
  * - P2: Only this partition, and clones of it with the same ranges, refer to the objects that hold the ranges.
  * - P4: No log compaction of these offsets can still be undone.
@@ -54,7 +54,7 @@ export function findUnsettled(source: ConfigSource, states: readonly ObjectState
 }
 
 /**
- * Lists the topics that refer to `page`. A page is an index object in the bucket. It lists the data objects for a range of a partition's
+ * Lists the topics that refer to `page`. A page is an object in the bucket. It lists the data objects for a range of a partition's
  * offsets, starting at `baseOffset`. Clones of a topic share its pages, and so do the hidden copies from which deleted topics can be
  * restored.
  */

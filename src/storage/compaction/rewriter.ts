@@ -47,7 +47,7 @@ export interface RewriteRules {
   readonly keepsUnchanged?: boolean;
   /**
    * Prepares the offsets [baseOffset, endOffset) for being replaced. The list of their segment objects may have been moved from memory to
-   * an index object in the bucket (a page). Offset ranges in a page cannot be replaced, so this moves them back into the in-memory
+   * a page. Offset ranges in a page cannot be replaced, so this moves them back into the in-memory
    * metadata. Rejects with a Trouble.
    */
   readonly uncover?: (baseOffset: number, endOffset: number) => Promise<void>;

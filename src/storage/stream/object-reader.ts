@@ -65,7 +65,7 @@ export class ObjectReader {
 
   /**
    * Returns a reader that shares this reader's cache, but knows only the given offset ranges of one partition. The ranges must point
-   * directly to segment objects, and not to index objects (pages).
+   * directly to segment objects, and not to pages.
    */
   within(ranges: readonly CommittedRange[]): ObjectReader {
     const findRange = (_: StreamId, offset: number) => ranges.find(({ endOffset }) => offset < endOffset);

@@ -1,5 +1,5 @@
 /**
- * Finds the segment object that holds an old offset. To save memory, the metadata of old offset ranges is stored in index objects in the
+ * Finds the segment object that holds an old offset. To save memory, the metadata of old offset ranges is stored in pages in the
  * bucket, called *pages* (`metadata/pages/`). Every search begins at the newest in-memory metadata. A page never changes, so its content is
  * valid as long as that metadata refers to it.
  */
@@ -13,14 +13,14 @@ export const PAGE_MISSING = "page-missing";
 export const PAGE_REMEDY =
   "Restore the object from the bucket's versions or a backup. Otherwise run `weir audit`, which says how to repair it.";
 
-/** Returns the error for an index object (a page) that is missing from the bucket, although the newest metadata still refers to it. */
+/** Returns the error for a page that is missing from the bucket, although the newest metadata still refers to it. */
 export function pageMissing(key: string): Trouble {
   const message = `page ${key} is not in the store, but the metadata log names it`;
   return new Trouble({ code: PAGE_MISSING, message, remedy: PAGE_REMEDY, retryable: true });
 }
 
 /**
- * Returns the offset range that contains `offset`, or else the first one above it. Index objects (pages) are searched only if they are
+ * Returns the offset range that contains `offset`, or else the first one above it. Pages are searched only if they are
  * cached. If the result points to a page, the caller must read that page to find the segment object.
  */
 export function findCachedRange(source: RangeSource, id: StreamId, offset: number): CommittedRange | undefined {
@@ -34,7 +34,7 @@ export function findCachedRange(source: RangeSource, id: StreamId, offset: numbe
 }
 
 /**
- * Returns the offset range that contains `offset`, or else the first one above it. It reads index objects (pages) from the bucket as
+ * Returns the offset range that contains `offset`, or else the first one above it. It reads pages from the bucket as
  * needed, so the result always points to a segment object. Rejects with a Trouble if a page cannot be read.
  */
 export async function resolveRange(source: RangeSource, id: StreamId, offset: number): Promise<CommittedRange | undefined> {
@@ -54,7 +54,7 @@ export async function resolveRange(source: RangeSource, id: StreamId, offset: nu
 }
 
 /**
- * Prefetches the index objects (pages) that are needed to find the segment object for `offset`. An error is ignored, because the reader
+ * Prefetches the pages that are needed to find the segment object for `offset`. An error is ignored, because the reader
  * that needs a page requests it again.
  */
 export function prefetchPages(source: RangeSource, id: StreamId, offset: number): void {
@@ -62,7 +62,7 @@ export function prefetchPages(source: RangeSource, id: StreamId, offset: number)
 }
 
 /**
- * Reads the offset ranges that an index object (`page`) lists. Pages can be nested. `root` is this page's top-level ancestor, which the
+ * Reads the offset ranges that a page (`page`) lists. Pages can be nested. `root` is this page's top-level ancestor, which the
  * in-memory metadata refers to. If the metadata no longer refers to `root`, the result is undefined, and the caller must restart its
  * search. Rejects with a Trouble if the page cannot be read.
  */

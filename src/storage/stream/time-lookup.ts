@@ -3,7 +3,7 @@
  * object's index has that of each block. So a lookup usually needs two ranged GETs, for one object's index and for one block. It needs more
  * only if the searched offsets begin or end inside a block, and the result is in another block.
  *
- * Old ranges are listed in index objects in the bucket (pages). The maximum timestamp of a page is known too, so a page is read only if it
+ * Old ranges are listed in pages. The maximum timestamp of a page is known too, so a page is read only if it
  * can contain the result.
  */
 import type { CommittedRange } from "../ports.ts";
@@ -89,23 +89,23 @@ export async function findGreatestTime(
 interface RangeWalk {
   /**
    * Returns offset ranges in the order in which to visit them. It is applied to the partition's ranges in the in-memory metadata, and to
-   * the ranges that each index object (page) lists.
+   * the ranges that each page lists.
    */
   order(ranges: readonly CommittedRange[]): readonly CommittedRange[];
   /**
-   * Returns whether an offset range should be searched. If it returns false for an index object (a page), all ranges that the page lists
+   * Returns whether an offset range should be searched. If it returns false for a page, all ranges that the page lists
    * are skipped.
    */
   isWanted(range: CommittedRange): boolean;
   /**
-   * Searches one offset range of a segment object. It is never called for an index object (a page). It may be called twice with the same
+   * Searches one offset range of a segment object. It is never called for a page. It may be called twice with the same
    * range.
    */
   visit(range: CommittedRange): Promise<void>;
 }
 
 /**
- * Visits a partition's uploaded offset ranges, and descends depth first into the index objects (pages) that list old ranges. The walk
+ * Visits a partition's uploaded offset ranges, and descends depth first into the pages that list old ranges. The walk
  * restarts if a page that it is reading has been removed from the metadata.
  */
 async function walkRanges({ id }: StreamLog, { ranges: source }: ObjectReader, { order, isWanted, visit }: RangeWalk): Promise<void> {

@@ -79,7 +79,7 @@ export function isMergedKey(key: string): boolean {
 }
 
 /**
- * Adds the suffix for an index object that lists other objects, called a page (`metadata/pages/README.md`). The suffix only helps people
+ * Adds the suffix for a page (`metadata/pages/README.md`). The suffix only helps people
  * and repair tools. The cluster's metadata decides whether an object is a page.
  */
 export function pageKey(key: string): string {

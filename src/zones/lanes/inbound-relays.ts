@@ -1,5 +1,5 @@
 /**
- * The connections that zone proxies (relays) have opened to this partition leader. Each carries the requests of several client connections,
+ * The connections that relays have opened to this partition leader. Each carries the requests of several client connections,
  * which are called lanes.
  */
 import type { ConnectionEvents, TransportConnection } from "../../base/transport.ts";
@@ -27,7 +27,7 @@ interface Inbound {
 export class InboundRelays {
   readonly #options: InboundRelaysOptions;
   readonly #openHandler: OpenLaneHandler;
-  /** The open connection from each zone proxy, by the proxy's node id. */
+  /** The open connection from each relay, by the relay's node id. */
   readonly #streams = new Map<number, LaneStream>();
 
   constructor(openHandler: OpenLaneHandler, options: InboundRelaysOptions) {
@@ -36,7 +36,7 @@ export class InboundRelays {
   }
 
   accept(relay: number, connection: TransportConnection): ConnectionEvents {
-    // A zone proxy that connects again has abandoned its previous connection, and has already failed the requests that were on it.
+    // A relay that connects again has abandoned its previous connection, and has already failed the requests that were on it.
     this.#streams.get(relay)?.close("the relay has opened another connection");
     const lanes = new Map<number, OwnerLane>();
     const stream: LaneStream = new LaneStream("owner", this.#options.clock, {

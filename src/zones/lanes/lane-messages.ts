@@ -1,16 +1,16 @@
 /**
- * The protocol between a zone proxy (relay) and a partition leader in another zone. One connection from the proxy to the leader carries the
+ * The protocol between a relay and a partition leader in another zone. One connection from the relay to the leader carries the
  * requests of all clients. The requests of one client connection form a *lane*, which has a number.
  *
- * The proxy begins the connection with the byte STREAM_BYTE. Each frame has a length (4 bytes, big-endian), a type, the lane's number, and
+ * The relay begins the connection with the byte STREAM_BYTE. Each frame has a length (4 bytes, big-endian), a type, the lane's number, and
  * the fields of its type, coded by `metadata/byte-codec.ts`. The encoding is compact, because these bytes are cross-zone traffic.
  *
  * | type | from   | name   | fields                                          | meaning                                                  |
  * |------|--------|--------|-------------------------------------------------|----------------------------------------------------------|
- * | 1    | proxy  | open   | principal, host, listener, client id            | a client connection has its first request for the leader |
- * | 2    | proxy  | ask    | number, API key, version, time left, head, body | a request, numbered within its lane                      |
- * | 3    | proxy  | bytes  | number, bytes                                   | the body that the leader has asked for with `want`       |
- * | 4    | proxy  | wake   |                                                 | the leader must answer a waiting Fetch now               |
+ * | 1    | relay  | open   | principal, host, listener, client id            | a client connection has its first request for the leader |
+ * | 2    | relay  | ask    | number, API key, version, time left, head, body | a request, numbered within its lane                      |
+ * | 3    | relay  | bytes  | number, bytes                                   | the body that the leader has asked for with `want`       |
+ * | 4    | relay  | wake   |                                                 | the leader must answer a waiting Fetch now               |
  * | 5    | leader | answer | number, bytes                                   | the response to a request                                |
  * | 6    | leader | want   | number                                          | the leader cannot read the body from the bucket          |
  * | 7    | both   | end    | reason                                          | no further request of the lane is started or answered    |
@@ -27,12 +27,12 @@ import { type ParcelPlace, readPlace, writePlace } from "../parcels/parcel-place
 import type { PackedAnswer } from "./repeated-batches.ts";
 
 /**
- * The first byte that a zone proxy sends on its connection to a partition leader, "R". It distinguishes the connection from those for WAL
+ * The first byte that a relay sends on its connection to a partition leader, "R". It distinguishes the connection from those for WAL
  * replication, which begin with other bytes.
  */
 export const STREAM_BYTE = 0x52;
 
-/** The Kafka client whose requests a zone proxy forwards to a partition leader. The leader authorizes them with this identity. */
+/** The Kafka client whose requests a relay forwards to a partition leader. The leader authorizes them with this identity. */
 export interface LaneClient {
   readonly principal: string;
   readonly host: string;
@@ -46,7 +46,7 @@ export interface LaneRequest {
   /** The time left for the request. The leader does not begin it after that, because its client has given up. */
   readonly leftMs: number;
   /**
-   * The header that the zone proxy adds to the client's request. It is always sent directly to the leader, even if the request's body
+   * The header that the relay adds to the client's request. It is always sent directly to the leader, even if the request's body
    * travels through a temporary object in a bucket (a parcel).
    */
   readonly head: Uint8Array;

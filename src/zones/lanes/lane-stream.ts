@@ -1,5 +1,5 @@
 /**
- * Frames the messages between a zone proxy and a leader (`lane-messages.ts`) on a connection. The messages of one event-loop iteration
+ * Frames the messages between a relay and a leader (`lane-messages.ts`) on a connection. The messages of one event-loop iteration
  * share a write.
  */
 import type { Clock } from "../../base/clock.ts";

@@ -1,4 +1,4 @@
-/** A zone proxy's connection to one leader, which carries the requests of many clients. After a failure a new channel replaces it. */
+/** A relay's connection to one leader, which carries the requests of many clients. After a failure a new channel replaces it. */
 import type { Clock } from "../../base/clock.ts";
 import { messageOf } from "../../base/trouble.ts";
 import { DamagedBytes } from "../../metadata/byte-codec.ts";

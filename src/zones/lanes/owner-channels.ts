@@ -1,5 +1,5 @@
 /**
- * Holds the connections over which this broker, as a zone proxy, relays its clients' requests to leaders in other zones. It also tracks the
+ * Holds the connections over which this broker, as a relay, forwards its clients' requests to leaders in other zones. It also tracks the
  * lanes on each connection. A lane carries the requests of one client connection to one leader.
  */
 import type { Clock } from "../../base/clock.ts";
@@ -21,7 +21,7 @@ export interface RelayedClient {
 }
 
 /**
- * A zone proxy counts a leader as unreachable if it has not answered a ping for this long. Pings are needed because a lost machine sends no
+ * A relay counts a leader as unreachable if it has not answered a ping for this long. Pings are needed because a lost machine sends no
  * TCP reset.
  */
 const SILENT_MS = 3_000;
@@ -73,7 +73,7 @@ export class OwnerChannels {
   }
 
   /**
-   * Returns whether this zone proxy sends records to the leader `owner` over the network instead of through the object store. It does so
+   * Returns whether this relay sends records to the leader `owner` over the network instead of through the object store. It does so
    * for 5 s after the leader has failed to read relayed records from there.
    */
   sendsDirectly(owner: number): boolean {

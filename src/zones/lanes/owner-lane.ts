@@ -1,5 +1,5 @@
 /**
- * Receives, at the leader, the requests that a zone proxy relays for one client connection (a lane). Their bodies are read from the object
+ * Receives, at the leader, the requests that a relay forwards for one client connection (a lane). Their bodies are read from the object
  * store in parallel, but the requests are started in order. If one cannot be started, the lane ends, so that no later request overtakes it.
  */
 import { AssertionFailure, assert } from "../../base/assert.ts";
@@ -31,7 +31,7 @@ export interface ArrivedRequest extends LaneRequest {
   readonly isFromParcel: boolean;
 }
 
-/** Serves, at the leader, the requests that a zone proxy relays for one client connection. */
+/** Serves, at the leader, the requests that a relay forwards for one client connection. */
 export interface LaneHandler {
   /**
    * Starts a relayed request. The connection's next request starts when the returned `admitted` resolves. If the returned `answer` rejects,
@@ -59,7 +59,7 @@ export interface OwnerLaneOptions {
   readonly parcels: Pick<ParcelReader, "read">;
   /**
    * The leader's memory budget for request bodies that it has read from the object store. They are held until the response. It is separate
-   * from this broker's budget as a zone proxy, because two brokers that relay to each other could otherwise deadlock.
+   * from this broker's budget as a relay, because two brokers that relay to each other could otherwise deadlock.
    */
   readonly incoming: MemoryBudget;
   readonly buffers: RelayBuffers;
@@ -74,7 +74,7 @@ export class OwnerLane {
   readonly #ending = new AbortController();
   readonly #handler: LaneHandler;
   /**
-   * The relayed requests whose body the leader could not read from the object store, by request number. Each waits for the zone proxy to
+   * The relayed requests whose body the leader could not read from the object store, by request number. Each waits for the relay to
    * send the body directly.
    */
   readonly #wanted = new Map<number, PromiseWithResolvers<Uint8Array>>();

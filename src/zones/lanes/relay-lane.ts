@@ -1,5 +1,5 @@
 /**
- * A lane is a zone proxy's path from one client connection to one leader. This file forwards a lane's requests. Their bodies travel with
+ * A lane is a relay's path from one client connection to one leader. This file forwards a lane's requests. Their bodies travel with
  * them, or through parcels. The requests keep the client's order, even if a later body is ready first. No request is sent twice.
  */
 import type { Clock, TimerHandle } from "../../base/clock.ts";
@@ -34,7 +34,7 @@ export type AskOutcome = Uint8Array | "not-sent" | "unknown";
 
 export type LaneEnd = "client" | "link" | "owner" | "timeout";
 
-/** A zone proxy's connection to a leader. This interface is what one relayed client connection (a lane) needs of it. */
+/** A relay's connection to a leader. This interface is what one relayed client connection (a lane) needs of it. */
 export interface LaneCarrier {
   /** Resolves when the connection to the leader is open, or when opening it has failed. */
   readonly whenSettled: Promise<void>;
@@ -52,8 +52,8 @@ interface Sent {
 }
 
 /**
- * How long a zone proxy waits for the leader's response beyond the request's own timeout. The margin allows for the worst case: the
- * leader's read of the body from the object store times out, and the proxy then has to send the body directly.
+ * How long a relay waits for the leader's response beyond the request's own timeout. The margin allows for the worst case: the
+ * leader's read of the body from the object store times out, and the relay then has to send the body directly.
  */
 const ANSWER_MARGIN_MS = 3 * PARCEL_DEADLINE_MS;
 

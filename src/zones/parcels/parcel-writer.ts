@@ -31,7 +31,7 @@ export interface ParcelWriterOptions extends ParcelBinOptions {
 }
 
 /**
- * The id of the section of a temporary object (parcel) that holds fetched records, which the zone proxies of all zones read. Every other
+ * The id of the section of a temporary object (parcel) that holds fetched records, which the relays of all zones read. Every other
  * section is for one broker, and has that broker's node id as its id.
  */
 export const READERS_SECTION = -1;
