@@ -26,10 +26,10 @@ export const EXCUSED: { readonly release: string; readonly tests: readonly Excus
     { ...BANS, title: "a banned address waits, others do not" },
     { ...BANS, title: "an address that sends no Kafka requests waits, too, where no login is asked for" },
     {
-      file: "test/long/zones/relayed-requests.test.ts",
-      title: "small batches need a parcel for each five, and those of the documented batch.size do not",
-      wrongResult: "A relay writes parcels although they cost more than the network, so relaying raises the bill.",
-      failure: /Expected: > 10/,
+      file: "test/long/zones/zones-page.test.ts",
+      title: "the commands of the page relay records between three zones, and print what it says",
+      wrongResult: "Three small records go through the bucket, whose requests cost thousands of times more than the fee that they avoid.",
+      failure: /relayed through the bucket +0 B/,
     },
   ],
 };

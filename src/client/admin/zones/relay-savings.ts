@@ -149,6 +149,7 @@ export function adviseRelaying(topic: Relaying & Pick<TopicZoneFields, "relay">)
   if (getRemoteBytes(paths) === 0) return paths.unknown > 0 ? "the zone of its clients is unknown" : "nothing crosses";
   if (getRemoteBytes(paths) === getRemoteBytes(topic.shareFetched)) return "only share groups cross, and relaying cannot save that";
   const present = relay === "reads" || relay === "all" ? relay : undefined;
+  if (present !== undefined && getBestSaving(topic) === 0 && saved[present] === 0) return `${present} costs and saves nothing at this load`;
   if (getBestSaving(topic) <= 0) return present === undefined ? "relaying would not pay" : `${present} does not pay`;
   const savedNow = present === undefined ? 0 : saved[present];
   return savedNow === getBestSaving(topic) ? `${present} pays` : `${bestMode(topic)} would pay${savedNow > 0 ? " more" : ""}`;

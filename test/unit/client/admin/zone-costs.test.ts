@@ -218,6 +218,12 @@ test("relayed bytes are priced by the way that they took", () => {
   expect(withTopics(topic("direct", 1, 1)).relayed).toBeUndefined();
 });
 
+test("records that do not shrink on a lane are no loss", () => {
+  const paths = { produced: { ...NOTHING, crossed: 1e6 }, onLanes: { produced: 1e6, fetched: 0 } };
+  const costs = withRelay({ bytes: 1e6, sentBytes: 1.01e6, laneBytes: 1e6 }, { ...topic("t", 0, 0, "all"), ...paths });
+  expect(costs.topics[0]?.advice).toBe("all costs and saves nothing at this load");
+});
+
 test("parcels that cannot be read save nothing, and are a warning", () => {
   const paths = { produced: { ...NOTHING, crossed: 1e12 }, onLanes: { produced: 1e12, fetched: 0 } };
   const costs = withRelay(
