@@ -37,6 +37,7 @@ import type { GroupGate, GroupUse, UsedTopics } from "./group-gate.ts";
 import type { GroupKinds } from "./group-kinds.ts";
 import type { GroupMemory, Joiner } from "./group-memory.ts";
 import { declareGroupMetrics, type GroupCounts, type GroupMetrics } from "./group-metrics.ts";
+import { listRunningFirst } from "./group-rank.ts";
 import {
   type ClientZone,
   type CommitRequest,
@@ -57,7 +58,6 @@ import {
   type TransactionalCommitRequest,
 } from "./group-types.ts";
 import { GroupHistory } from "./history/group-history.ts";
-import { listRunningFirst } from "./lag/lag-order.ts";
 import { isRefusal, LEFT_STATIC_EPOCH, type LeavingHeartbeat } from "./members/member-types.ts";
 import { GroupMoves, type MovePorts } from "./moves/group-moves.ts";
 import { type GetSampled, readLags, withoutGaps } from "./offsets/group-lag.ts";

@@ -28,9 +28,20 @@ import {
   PENDING_OFFSET_BYTES,
 } from "./group-sizes.ts";
 import type { CommitRequest, FullError } from "./group-types.ts";
-import { estimateWatchedBytes } from "./lag/lag-order.ts";
 import type { OffsetStore } from "./offsets/offset-store.ts";
 import type { PendingOffsets } from "./offsets/pending-offsets.ts";
+
+const WATCHED_GROUP_BYTES = 600;
+const WATCHED_TOPIC_BYTES = 1_000;
+const WATCHED_PARTITION_BYTES = 160;
+
+/**
+ * Estimates the bytes that the lag sampler and the console's history keep for a group. `offsets` is the summary of its committed offsets.
+ */
+export function estimateWatchedBytes(group: AnyGroup, offsets: { readonly size: number; readonly count: number }): number {
+  const [topics, partitions] = group.kind === "share" ? [group.index.initialized.size, group.stateCount] : [offsets.size, offsets.count];
+  return WATCHED_GROUP_BYTES + topics * WATCHED_TOPIC_BYTES + partitions * WATCHED_PARTITION_BYTES;
+}
 
 const KINDS = ["groups", "members", "offsets", "share_state"] as const;
 type Kind = (typeof KINDS)[number];

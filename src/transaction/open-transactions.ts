@@ -16,7 +16,7 @@ import type { PartitionRegistry } from "../partition/partition-registry.ts";
 import type { OpenTransaction } from "../partition/transaction-ports.ts";
 import { peerCall } from "../peer/peer-call.ts";
 import type { PeerNetwork } from "../peer/peer-network.ts";
-import type { OpenTransactionFields } from "../protocol/lag/lag-report.ts";
+import type { OpenTransactionFields } from "../protocol/open-transaction.ts";
 import type { TransactionOutcome, TransactionPlace } from "../protocol/transaction-abort.ts";
 import type { TransactionCoordinator } from "./transaction-coordinator.ts";
 import { NO_TIMEOUT_MS } from "./transaction-entry.ts";

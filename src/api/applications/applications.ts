@@ -28,7 +28,7 @@ import {
   toNameFilter,
 } from "../../protocol/clients/clients-report.ts";
 import { errorInfo } from "../../protocol/error-codes.ts";
-import type { RebalanceCause } from "../../protocol/lag/group-history.ts";
+import type { RebalanceCause } from "../../protocol/groups/group-history.ts";
 import type { WrittenError } from "../../protocol/writer.ts";
 import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
 import type { ForcedAbort } from "../../transaction/forced-aborts.ts";

@@ -7,7 +7,7 @@
  * partition that is new to the connection.
  */
 import { toJavaAddress } from "../../base/ip-address.ts";
-import { ANY_HOST, type ConsumedPartition, cutClientId, type Fetcher, type FetcherSource } from "../../group/lag/fetch-probes.ts";
+import { ANY_HOST, type ConsumedPartition, cutClientId, type Fetcher, type FetcherSource } from "../../group/fetcher-source.ts";
 import type { FetchRequest, FetchResponse } from "../../protocol/messages/fetch.ts";
 import type { ListOffsetsRequest } from "../../protocol/messages/list-offsets.ts";
 

@@ -2,7 +2,7 @@
  * Explains UNKNOWN_MEMBER_ID. The request shows whether the client considered itself a member of the consumer group. The group's history
  * shows why a former member was removed.
  */
-import type { RebalanceCause } from "../../protocol/lag/group-history.ts";
+import type { RebalanceCause } from "../../protocol/groups/group-history.ts";
 import type { OffsetCommitRequest } from "../../protocol/messages/offset-commit.ts";
 
 const NOT_A_MEMBER = {

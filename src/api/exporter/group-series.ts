@@ -8,7 +8,7 @@ import type { Clock } from "../../base/clock.ts";
 import type { TimeSlices } from "../../base/time-slices.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
 import type { CoordinatorShard } from "../../group/coordinator-shard.ts";
-import { listRunningFirst } from "../../group/lag/lag-order.ts";
+import { listRunningFirst } from "../../group/group-rank.ts";
 import type { LagSampler } from "../../group/lag/lag-sampler.ts";
 import type { Place } from "../../group/lag/partition-probes.ts";
 import type { ImageView, TopicView } from "../../metadata/cluster-metadata.ts";

@@ -5,9 +5,10 @@
 import type { Config } from "../../config/config.ts";
 import type { FindingCode } from "../../config/findings/finding-codes.ts";
 import { SILENCED, type Silence, tryReadSilence } from "../../config/findings/silences.ts";
+import type { HistoryFindingFields } from "../../protocol/groups/history-findings.ts";
 import { gradeGroupFinding, gradeHistoryFinding, gradeTransaction } from "../../protocol/lag/finding-grades.ts";
-import type { HistoryFindingFields } from "../../protocol/lag/history-findings.ts";
-import type { GroupFindingFields, OpenTransactionFields } from "../../protocol/lag/lag-report.ts";
+import type { GroupFindingFields } from "../../protocol/lag/lag-report.ts";
+import type { OpenTransactionFields } from "../../protocol/open-transaction.ts";
 import type { Application } from "../applications/application.ts";
 import type { Applications } from "../applications/applications.ts";
 

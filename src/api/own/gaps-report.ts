@@ -1,6 +1,6 @@
 /** Reports the ranges of offsets in a topic that have no records, to a client that may describe the topic. It opens no partition's log. */
 import { findGaps } from "../../partition/offset-gap.ts";
-import { GAPS_CALL, type GapsReport, type GapsRequest } from "../../protocol/lag/gaps-call.ts";
+import { GAPS_CALL, type GapsReport, type GapsRequest } from "../../protocol/topics/gaps-call.ts";
 import type { ApiServices } from "../services.ts";
 import { getVisibility, type OwnService } from "./own-service.ts";
 

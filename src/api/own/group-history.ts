@@ -1,7 +1,7 @@
 /** Reports a consumer group's history, and the problems diagnosed from it (findings), to a client that may describe the group. */
 import { ErrorCodes } from "../../protocol/error-codes.ts";
-import { GROUP_HISTORY_CALL, type GroupEventFields, type GroupHistoryFields } from "../../protocol/lag/group-history.ts";
-import type { HistoryFindingFields } from "../../protocol/lag/history-findings.ts";
+import { GROUP_HISTORY_CALL, type GroupEventFields, type GroupHistoryFields } from "../../protocol/groups/group-history.ts";
+import type { HistoryFindingFields } from "../../protocol/groups/history-findings.ts";
 import { groupErrorCode } from "../group-answers.ts";
 import type { RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";

@@ -17,11 +17,11 @@ import {
   type LagRequest,
   OLD_TRANSACTION_MS,
   OPEN_TRANSACTIONS_CALL,
-  type OpenTransactionFields,
   type PartitionLagFields,
   toFindingKind,
   weighTransaction,
 } from "../../protocol/lag/lag-report.ts";
+import type { OpenTransactionFields } from "../../protocol/open-transaction.ts";
 import { TRANSACTION_OUTCOME_CALL, type TransactionOutcome, type TransactionPlace } from "../../protocol/transaction-abort.ts";
 import { Silenced } from "../findings/silenced.ts";
 import type { RequestContext } from "../handler.ts";

@@ -3,7 +3,7 @@
  * without measuring their lag.
  */
 import { collectInSlices, sortInSlices } from "../../base/collections/in-slices.ts";
-import { LAST_COMMITS_CALL, type LastCommitFields } from "../../protocol/lag/lag-report.ts";
+import { LAST_COMMITS_CALL, type LastCommitFields } from "../../protocol/groups/last-commits-call.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 import { getVisibility, type OwnService, startReport } from "./own-service.ts";

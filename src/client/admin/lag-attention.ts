@@ -4,8 +4,8 @@
  */
 
 import { showElapsed } from "../../base/text/elapsed.ts";
+import type { HistoryFindingFields } from "../../protocol/groups/history-findings.ts";
 import { dropExplained, GROUP_CODES, gradeTransaction } from "../../protocol/lag/finding-grades.ts";
-import type { HistoryFindingFields } from "../../protocol/lag/history-findings.ts";
 import type { FindingsRequest } from "../../protocol/lag/lag-report.ts";
 import {
   countHeldBack,
@@ -14,9 +14,9 @@ import {
   groupTransactions,
   LAG_FINDINGS_CALL,
   type LagFindings,
-  type OpenTransactionFields,
   weighTransaction,
 } from "../../protocol/lag/lag-report.ts";
+import type { OpenTransactionFields } from "../../protocol/open-transaction.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 import { askBroker } from "../own-calls.ts";
 import { tryInTime } from "./ask-brokers.ts";

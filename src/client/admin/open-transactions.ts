@@ -1,9 +1,10 @@
 /** Lists the transactions that are open in partitions, says what to do about one, and aborts it. */
 import { mistake, Trouble } from "../../base/trouble.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
-import { OPEN_TRANSACTIONS_CALL, type OpenTransactionFields } from "../../protocol/lag/lag-report.ts";
+import { OPEN_TRANSACTIONS_CALL } from "../../protocol/lag/lag-report.ts";
 import { initProducerIdApi, newInitProducerIdRequest } from "../../protocol/messages/init-producer-id.ts";
 import { newWritableTxnMarker, writeTxnMarkersApi } from "../../protocol/messages/write-txn-markers.ts";
+import type { OpenTransactionFields } from "../../protocol/open-transaction.ts";
 import { STATS_CALL } from "../../protocol/stats-report.ts";
 import { ONLY_FIRST_OFFSET, ONLY_TRANSACTION, TRANSACTION_OUTCOME_CALL } from "../../protocol/transaction-abort.ts";
 import { expectNone, kafkaTrouble } from "../client-troubles.ts";

@@ -20,7 +20,7 @@ import { assert } from "../../base/assert.ts";
 import { SmallMap } from "../../base/collections/small-map.ts";
 import { copyBytes } from "../../base/copy-bytes.ts";
 import type { Timer } from "../../coordinator/timer-queue.ts";
-import type { RebalanceCause } from "../../protocol/lag/group-history.ts";
+import type { RebalanceCause } from "../../protocol/groups/group-history.ts";
 import {
   differs,
   type GroupError,

@@ -14,8 +14,8 @@ import type {
   ReplacementFields,
   RetentionFields,
   RewindFields,
-} from "../../protocol/lag/group-history.ts";
-import type { HistoryFindingFields } from "../../protocol/lag/history-findings.ts";
+} from "../../protocol/groups/group-history.ts";
+import type { HistoryFindingFields } from "../../protocol/groups/history-findings.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import type { ClientIdentity, JoinOrigin } from "../group-types.ts";
 import type { Rewind } from "../offsets/offset-store.ts";

@@ -3,7 +3,7 @@
  * clock.
  */
 import { cutText } from "../../base/text/cut-text.ts";
-import type { RebalanceCause } from "../../protocol/lag/group-history.ts";
+import type { RebalanceCause } from "../../protocol/groups/group-history.ts";
 import type { EventMember } from "../../protocol/report-schemas.ts";
 import type { ClientIdentity } from "../group-types.ts";
 

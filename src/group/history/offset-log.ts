@@ -2,8 +2,8 @@
  * Records two kinds of events in a group's history: its committed offsets have expired, or it has started at the end of a topic and so
  * skipped records.
  */
-import type { GroupEventFields, RetentionFields } from "../../protocol/lag/group-history.ts";
-import type { HistoryFindingFields } from "../../protocol/lag/history-findings.ts";
+import type { GroupEventFields, RetentionFields } from "../../protocol/groups/group-history.ts";
+import type { HistoryFindingFields } from "../../protocol/groups/history-findings.ts";
 import type { EventMember } from "../../protocol/report-schemas.ts";
 
 /** The most offset events that are kept for one group. */

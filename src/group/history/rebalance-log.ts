@@ -1,7 +1,7 @@
 /** The last rebalances and departed members of one group. Times are monotonic unless their name says otherwise. */
 import type { Clock } from "../../base/clock.ts";
-import type { GroupEventFields, RebalanceCause } from "../../protocol/lag/group-history.ts";
-import type { HistoryFindingFields } from "../../protocol/lag/history-findings.ts";
+import type { GroupEventFields, RebalanceCause } from "../../protocol/groups/group-history.ts";
+import type { HistoryFindingFields } from "../../protocol/groups/history-findings.ts";
 import { isAtPollTimeout } from "./client-reasons.ts";
 import {
   type Departure,

@@ -5,7 +5,7 @@
  * Most rules look for a series of short-lived members, in which each member joined after the previous one had gone, as in a crash loop. A
  * redeployment that kills ten old members is no such series, because they all joined before the first one went.
  */
-import type { HistoryFindingFields, RebalancePattern } from "../../protocol/lag/history-findings.ts";
+import type { HistoryFindingFields, RebalancePattern } from "../../protocol/groups/history-findings.ts";
 import type { Departure, HistoryGroup, HistoryMember, MemberTrigger } from "./history-types.ts";
 
 const MINUTE_MS = 60_000;

@@ -5,7 +5,7 @@
 import type { Clock } from "../../base/clock.ts";
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import { TREND_STEP_MS, TREND_STEPS, Trend } from "../../base/rates/trend.ts";
-import type { RecentFields } from "../../protocol/lag/group-history.ts";
+import type { RecentFields } from "../../protocol/groups/group-history.ts";
 
 /** The most groups whose events are kept. The group whose last event is oldest is evicted for a new one. */
 export const MAX_GROUPS = 1_000;

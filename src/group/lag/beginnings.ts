@@ -4,7 +4,7 @@
  */
 import { countRecords } from "../../base/collections/offset-gaps.ts";
 import { type GroupClientFields, type GroupFindingFields, UNCOMMITTED_MS } from "../../protocol/lag/lag-report.ts";
-import type { Fetcher } from "./fetch-probes.ts";
+import type { Fetcher } from "../fetcher-source.ts";
 import type { Bounds } from "./partition-probes.ts";
 import { findRetry, RETRYING_MS } from "./stall.ts";
 

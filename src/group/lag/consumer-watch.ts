@@ -6,10 +6,10 @@
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
 import type { GroupFindingFields } from "../../protocol/lag/lag-report.ts";
 import type { AnyGroup } from "../any-group.ts";
+import { ANY_HOST, type ConsumedPartition, cutClientId, type Fetcher } from "../fetcher-source.ts";
 import { AssignmentChecks } from "./assignment-checks.ts";
 import { Beginnings, type ProbedPartition } from "./beginnings.ts";
 import { type Consumer, listConsumers, toClientFields } from "./consumers.ts";
-import { ANY_HOST, type ConsumedPartition, cutClientId, type Fetcher } from "./fetch-probes.ts";
 import type { Bounds } from "./partition-probes.ts";
 import type { Position, WatchedTopic } from "./position.ts";
 

@@ -9,10 +9,10 @@ import type { AnyGroup } from "../any-group.ts";
 import type { ClassicGroup } from "../classic/classic-group.ts";
 import { metadataOf } from "../classic/group-roster.ts";
 import type { ConsumerGroup } from "../consumer/consumer-group.ts";
+import { cutClientId } from "../fetcher-source.ts";
 import type { StreamsGroup } from "../streams/streams-group.ts";
 import { splitTaskId } from "../streams/tasks.ts";
 import { listInputs } from "../streams/topology.ts";
-import { cutClientId } from "./fetch-probes.ts";
 
 export interface Consumer {
   readonly clientId: string;

@@ -11,7 +11,7 @@
  * No IO. All times are by the monotonic clock.
  */
 import type { GroupClientFields, StuckCause } from "../../protocol/lag/lag-report.ts";
-import type { Fetcher } from "./fetch-probes.ts";
+import type { Fetcher } from "../fetcher-source.ts";
 
 /** A consumer that waits at the end of a partition is expected to repeat its fetch within this time. */
 const FETCHING_MS = 60_000;

@@ -15,7 +15,7 @@ export interface TopicLag {
   readonly lag: number;
   /** How long the oldest unread record has waited, or undefined if that is not known yet. */
   readonly lagMs: number | undefined;
-  /** The group's priority when there are too many lags to expose, from `rankGroup` in `lag-order.ts`. A higher rank comes first. */
+  /** The group's priority when there are too many lags to expose, from `rankGroup` in `group-rank.ts`. A higher rank comes first. */
   readonly rank?: number;
 }
 

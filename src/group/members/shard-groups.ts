@@ -12,7 +12,7 @@ import type { Config } from "../../config/config.ts";
 import type { TimerQueue } from "../../coordinator/timer-queue.ts";
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
-import type { RebalanceCause } from "../../protocol/lag/group-history.ts";
+import type { RebalanceCause } from "../../protocol/groups/group-history.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import { type GroupMetrics, REBALANCED } from "../group-metrics.ts";
 import { encodeGroupTombstone } from "../group-records.ts";

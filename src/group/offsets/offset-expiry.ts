@@ -6,7 +6,7 @@
  */
 
 import type { TopicPartition } from "../../coordinator/topic-partition.ts";
-import type { RetentionFields } from "../../protocol/lag/group-history.ts";
+import type { RetentionFields } from "../../protocol/groups/group-history.ts";
 import type { AnyGroup } from "../any-group.ts";
 import type { CommittedOffset } from "../group-types.ts";
 import type { GroupOffsets } from "./offset-store.ts";

@@ -6,8 +6,9 @@
  * that exceeds its own timeout or departs from its own usual behaviour. Every other finding is only a note (decision 0073).
  */
 import type { FindingCode } from "../../config/findings/finding-codes.ts";
-import type { HistoryFindingFields } from "./history-findings.ts";
-import type { GroupFindingFields, OpenTransactionFields } from "./lag-report.ts";
+import type { HistoryFindingFields } from "../groups/history-findings.ts";
+import type { OpenTransactionFields } from "../open-transaction.ts";
+import type { GroupFindingFields } from "./lag-report.ts";
 
 export interface Grade {
   readonly severity: "warning" | "info";

@@ -2,8 +2,9 @@
 
 import { countRecords, GAP_STEP, type Gap } from "../../base/collections/offset-gaps.ts";
 import { GROUPS_TOPIC } from "../../config/topics/topic-names.ts";
-import { checked, EMPTY, json, ownCall, pickStrings } from "../own-tags.ts";
-import type { HistoryFindingFields } from "./history-findings.ts";
+import type { HistoryFindingFields } from "../groups/history-findings.ts";
+import type { OpenTransactionFields } from "../open-transaction.ts";
+import { checked, json, ownCall, pickStrings } from "../own-tags.ts";
 
 /** The age from which an open transaction is reported as a finding. It is the producers' default transaction timeout. */
 export const OLD_TRANSACTION_MS = 60_000;
@@ -57,40 +58,6 @@ export interface LagRequest {
   /** The groups whose lag is requested. Those of another coordinator are left out of the response. */
   readonly groups: readonly string[];
   readonly hasPartitions: boolean;
-}
-
-/** One open transaction in one partition. */
-export interface OpenTransactionFields {
-  readonly topic: string;
-  readonly partition: number;
-  readonly firstOffset: number;
-  /** The partition's high watermark. */
-  readonly endOffset: number;
-  /** The ranges of offsets that the partition has skipped, for example after a restore. Absent if there are none. */
-  readonly gaps?: readonly Gap[];
-  readonly ageMs: number;
-  /**
-   * The state of the open transaction:
-   * - ongoing: its producer has not ended it.
-   * - ending: it is committed or aborted, and its markers are being written.
-   * - hanging: no coordinator knows it, so it never times out.
-   * - copied: a cluster link copies the topic, and the transaction is open in the source cluster.
-   * - unknown: a coordinator has not responded.
-   */
-  readonly state: "ongoing" | "ending" | "hanging" | "copied" | "unknown";
-  /** The transaction's producer. It is null if the user has neither READ on the topic nor DESCRIBE on the transactional id. */
-  readonly producer: { readonly id: number; readonly epoch: number; readonly coordinatorEpoch: number } | null;
-  /** The transactional id, or null if it is not known or if the user lacks DESCRIBE on it. */
-  readonly transactionalId: string | null;
-  /** The node id of the transaction's coordinator, if it is known. */
-  readonly coordinator: number | null;
-  /** The time until the transaction times out. It is null if it has no timeout, or if that is not known. */
-  readonly timesOutInMs: number | null;
-  /**
-   * The transaction's start time, as its coordinator has recorded it. Together with the producer id, it identifies the transaction. Earlier
-   * releases leave it out.
-   */
-  readonly startTimestampMs?: number | undefined;
 }
 
 /** Counts the records that read_committed consumers cannot read yet because of an open transaction. */
@@ -221,18 +188,6 @@ export const GROUP_LAG_CALL = ownCall<LagRequest, { readonly groups: readonly Gr
   checked(({ groups, hasPartitions }) => ({ groups: pickStrings(groups), hasPartitions: hasPartitions === true })),
   json(),
 );
-
-/** A group that has offsets and no members. */
-export interface LastCommitFields {
-  readonly group: string;
-  readonly committedAtMs: number;
-}
-
-/**
- * Asks a broker which of its empty consumer groups have committed offsets most recently. The response has the latest commit first. The
- * broker does not measure any lag for this request.
- */
-export const LAST_COMMITS_CALL = ownCall<null, { readonly groups: readonly LastCommitFields[] }>(10_149, EMPTY, json());
 
 /** Requests the open transactions in the partitions that a broker leads. If `topics` is null, all topics are included. */
 export const OPEN_TRANSACTIONS_CALL = ownCall<

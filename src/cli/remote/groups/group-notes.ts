@@ -8,7 +8,7 @@ import { readGroupApplications } from "../../../client/admin/findings/find-appli
 import type { Finding } from "../../../client/admin/findings/finding.ts";
 import { readKnownFindings } from "../../../client/admin/findings/known-findings.ts";
 import { describeGroupEvent, readGroupHistory } from "../../../client/admin/groups/group-history.ts";
-import type { GroupEventFields, GroupHistoryFields } from "../../../protocol/lag/group-history.ts";
+import type { GroupEventFields, GroupHistoryFields } from "../../../protocol/groups/group-history.ts";
 import { type Cell, counted, renderTable } from "../../output.ts";
 import type { BrokerSession } from "../broker-session.ts";
 import { CELL_CHARACTERS, SENTENCE_CHARACTERS, showText } from "../client-text.ts";

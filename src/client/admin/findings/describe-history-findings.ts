@@ -2,8 +2,8 @@
 
 import { cutText } from "../../../base/text/cut-text.ts";
 import { showElapsed } from "../../../base/text/elapsed.ts";
+import type { HistoryFindingFields, RebalancePattern } from "../../../protocol/groups/history-findings.ts";
 import { gradeHistoryFinding } from "../../../protocol/lag/finding-grades.ts";
-import type { HistoryFindingFields, RebalancePattern } from "../../../protocol/lag/history-findings.ts";
 import type { Attention } from "../attention.ts";
 import { describeRetention } from "../groups/group-history.ts";
 

@@ -4,7 +4,7 @@
  */
 import { sumSteps } from "../../../base/rates/trend.ts";
 import { TOOL_CLIENT_IDS } from "../../../protocol/clients/clients-report.ts";
-import type { GroupHistoryFields, RecentFields, ReplacementFields, RewindFields } from "../../../protocol/lag/group-history.ts";
+import type { GroupHistoryFields, RecentFields, ReplacementFields, RewindFields } from "../../../protocol/groups/group-history.ts";
 import type { KafkaClient } from "../../kafka-client.ts";
 import type { Application, ApplicationError } from "../clients/add-applications.ts";
 import { dropSteps, listStepTimes, type Trends, toSeries } from "../clients/application-trend.ts";

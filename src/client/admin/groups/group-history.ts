@@ -7,7 +7,7 @@ import {
   type RebalanceCause,
   type RetentionFields,
   type RewindFields,
-} from "../../../protocol/lag/group-history.ts";
+} from "../../../protocol/groups/group-history.ts";
 import type { KafkaClient } from "../../kafka-client.ts";
 import { askBroker } from "../../own-calls.ts";
 

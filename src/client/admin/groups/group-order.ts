@@ -1,6 +1,6 @@
 /** Orders groups by their status, so that thousands of abandoned groups do not hide those that matter. */
 import { ignoreTrouble } from "../../../base/trouble.ts";
-import { LAST_COMMITS_CALL } from "../../../protocol/lag/lag-report.ts";
+import { LAST_COMMITS_CALL } from "../../../protocol/groups/last-commits-call.ts";
 import type { KafkaClient } from "../../kafka-client.ts";
 import { askBroker } from "../../own-calls.ts";
 import { readKnownFindings } from "../findings/known-findings.ts";

@@ -4,7 +4,7 @@
  */
 import { GAP_STEP, type Gap } from "../../../base/collections/offset-gaps.ts";
 import { ignoreTrouble } from "../../../base/trouble.ts";
-import { GAPS_CALL } from "../../../protocol/lag/gaps-call.ts";
+import { GAPS_CALL } from "../../../protocol/topics/gaps-call.ts";
 import type { KafkaClient } from "../../kafka-client.ts";
 import { askBroker } from "../../own-calls.ts";
 

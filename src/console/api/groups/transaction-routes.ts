@@ -3,8 +3,8 @@
 import { createRoute } from "@hono/zod-openapi";
 import { type GetApplications, readTransactionApplications } from "../../../client/admin/findings/find-applications.ts";
 import { adviseOnTransaction, countOfflinePartitions, readOpenTransactions } from "../../../client/admin/open-transactions.ts";
-import type { OpenTransactionFields } from "../../../protocol/lag/lag-report.ts";
 import { countHeldBack } from "../../../protocol/lag/lag-report.ts";
+import type { OpenTransactionFields } from "../../../protocol/open-transaction.ts";
 import { type ApiRouter, answers, PROBLEMS } from "../api-router.ts";
 import { takePage } from "../paging.ts";
 import { type OpenTransaction, OpenTransactionList, TransactionQuery } from "./group-schemas.ts";

@@ -3,7 +3,8 @@ import { Silenced } from "../../../../src/api/findings/silenced.ts";
 import { findBrokerConfigError } from "../../../../src/config/checks/setting-errors.ts";
 import { findSilencesError, SILENCED, tryReadSilence, writeSilence } from "../../../../src/config/findings/silences.ts";
 import { splitList } from "../../../../src/config/values.ts";
-import type { GroupFindingFields, OpenTransactionFields } from "../../../../src/protocol/lag/lag-report.ts";
+import type { GroupFindingFields } from "../../../../src/protocol/lag/lag-report.ts";
+import type { OpenTransactionFields } from "../../../../src/protocol/open-transaction.ts";
 import { fakeConfig } from "../../support/fake-config.ts";
 import { Rig } from "../applications/rig.ts";
 

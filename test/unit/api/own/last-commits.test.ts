@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { LAST_COMMITS_MAX } from "../../../../src/api/own/last-commits.ts";
-import { LAST_COMMITS_CALL } from "../../../../src/protocol/lag/lag-report.ts";
+import { LAST_COMMITS_CALL } from "../../../../src/protocol/groups/last-commits-call.ts";
 import { describeClusterApi, newDescribeClusterRequest } from "../../../../src/protocol/messages/describe-cluster.ts";
 import { commit, joinAndSync, makeHarness } from "../groups-harness.ts";
 

@@ -6,9 +6,9 @@ import { REPORT_CALL } from "../../../../src/protocol/bug-report-call.ts";
 import { CLIENT_FINDINGS_CALL } from "../../../../src/protocol/clients/client-findings-report.ts";
 import { CLIENTS_CALL } from "../../../../src/protocol/clients/clients-report.ts";
 import { COSTS_CALL } from "../../../../src/protocol/cost-report.ts";
-import { GAPS_CALL } from "../../../../src/protocol/lag/gaps-call.ts";
-import { GROUP_HISTORY_CALL } from "../../../../src/protocol/lag/group-history.ts";
-import { GROUP_LAG_CALL, LAG_FINDINGS_CALL, LAST_COMMITS_CALL, OPEN_TRANSACTIONS_CALL } from "../../../../src/protocol/lag/lag-report.ts";
+import { GROUP_HISTORY_CALL } from "../../../../src/protocol/groups/group-history.ts";
+import { LAST_COMMITS_CALL } from "../../../../src/protocol/groups/last-commits-call.ts";
+import { GROUP_LAG_CALL, LAG_FINDINGS_CALL, OPEN_TRANSACTIONS_CALL } from "../../../../src/protocol/lag/lag-report.ts";
 import { LINK_CALL } from "../../../../src/protocol/links/link-call.ts";
 import type { OwnCall } from "../../../../src/protocol/own-tags.ts";
 import { PROFILE_CALL } from "../../../../src/protocol/profile-call.ts";
@@ -18,6 +18,7 @@ import { DROP_TABLE_CALL, RESUME_TABLE_CALL, TABLES_CALL } from "../../../../src
 import { TENANT_CALL } from "../../../../src/protocol/tenants/tenant-call.ts";
 import { TENANT_COSTS_CALL } from "../../../../src/protocol/tenants/tenant-costs.ts";
 import { DELETED_TOPICS_CALL } from "../../../../src/protocol/topics/deleted-topics.ts";
+import { GAPS_CALL } from "../../../../src/protocol/topics/gaps-call.ts";
 import { RESTORE_CALL } from "../../../../src/protocol/topics/restore-call.ts";
 import { TRANSACTION_OUTCOME_CALL } from "../../../../src/protocol/transaction-abort.ts";
 

@@ -2,7 +2,7 @@
 import { describeHistoryFinding } from "../../../../src/client/admin/findings/describe-history-findings.ts";
 import { GroupHistory } from "../../../../src/group/history/group-history.ts";
 import type { HistoryGroup, HistoryMember } from "../../../../src/group/history/history-types.ts";
-import type { RebalanceCause } from "../../../../src/protocol/lag/group-history.ts";
+import type { RebalanceCause } from "../../../../src/protocol/groups/group-history.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { RecordingLogger } from "../../support/recording-telemetry.ts";
 

@@ -5,7 +5,7 @@ import { describeGroupEvent } from "../../../../src/client/admin/groups/group-hi
 import { judgeLag } from "../../../../src/client/admin/lag-attention.ts";
 import type { GroupHistory } from "../../../../src/group/history/group-history.ts";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
-import { GROUP_HISTORY_CALL } from "../../../../src/protocol/lag/group-history.ts";
+import { GROUP_HISTORY_CALL } from "../../../../src/protocol/groups/group-history.ts";
 import { LAG_FINDINGS_CALL } from "../../../../src/protocol/lag/lag-report.ts";
 import { leaveGroupApi, newLeaveGroupRequest } from "../../../../src/protocol/messages/leave-group.ts";
 import { offsetCommitApi } from "../../../../src/protocol/messages/offset-commit.ts";

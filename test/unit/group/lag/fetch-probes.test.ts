@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test";
-import { type ConsumedPartition, type Fetcher, FetchProbes, type FetchProbesOptions } from "../../../../src/group/lag/fetch-probes.ts";
+import type { ConsumedPartition, Fetcher } from "../../../../src/group/fetcher-source.ts";
+import { FetchProbes, type FetchProbesOptions } from "../../../../src/group/lag/fetch-probes.ts";
 import { NO_PEERS } from "../../support/api-harness.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 

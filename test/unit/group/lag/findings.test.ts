@@ -7,11 +7,11 @@ import {
   groupTransactions,
   LAG_FINDINGS_CALL,
   OPEN_TRANSACTIONS_CALL,
-  type OpenTransactionFields,
 } from "../../../../src/protocol/lag/lag-report.ts";
 import { consumerGroupHeartbeatApi, newConsumerGroupHeartbeatRequest } from "../../../../src/protocol/messages/consumer-group-heartbeat.ts";
 import { newDescribeClusterResponse } from "../../../../src/protocol/messages/describe-cluster.ts";
 import { leaveGroupApi } from "../../../../src/protocol/messages/leave-group.ts";
+import type { OpenTransactionFields } from "../../../../src/protocol/open-transaction.ts";
 import { commit, joinAndSync, leaveRequest } from "../../api/groups-harness.ts";
 import { NO_PEERS } from "../../support/api-harness.ts";
 import { end, init, rounds } from "../../support/transaction-world.ts";

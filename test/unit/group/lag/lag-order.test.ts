@@ -1,6 +1,6 @@
 // Slow: `npm test` leaves this file to CI.
 import { expect, test } from "bun:test";
-import { listRunningFirst } from "../../../../src/group/lag/lag-order.ts";
+import { listRunningFirst } from "../../../../src/group/group-rank.ts";
 import { byUrgency } from "../../../../src/group/lag/watched-group.ts";
 import { commit, joinAndSync } from "../../api/groups-harness.ts";
 import { LagWorld } from "./lag-world.ts";

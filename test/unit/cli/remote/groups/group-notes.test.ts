@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { renderHistory } from "../../../../../src/cli/remote/groups/group-notes.ts";
 import { renderOwners } from "../../../../../src/cli/remote/groups/transaction-command.ts";
-import type { GroupEventFields } from "../../../../../src/protocol/lag/group-history.ts";
+import type { GroupEventFields } from "../../../../../src/protocol/groups/group-history.ts";
 
 function makeRebalance(text: string, durationMs: number | null = 3200): GroupEventFields {
   const member = { memberId: text, clientId: text, host: text };
