@@ -1,21 +1,18 @@
 /**
- * Constructs the group and transaction coordinators, and connects them with each other and with the coordinators on other brokers. The
- * schema registry is built from the same parts.
+ * Constructs the group and transaction coordinators, and connects them with each other and with the coordinators on other brokers.
  */
 
 import { isWalMissing } from "../cluster/membership.ts";
 import { GROUPS_TOPIC } from "../config/topics/topic-names.ts";
 import type { MarkerWriter } from "../coordinator/marker-writer.ts";
-import { GroupCoordinator } from "../group/group-coordinator.ts";
+import { GroupCoordinator, type GroupCoordinatorOptions } from "../group/group-coordinator.ts";
 import type { TransactionGate, TransactionMarker } from "../partition/transaction-ports.ts";
-import { Registry } from "../registry/registry.ts";
-import type { Authorizer } from "../security/authorizer.ts";
 import { ClusterGate } from "../transaction/cluster-gate.ts";
 import { ClusterMarkerWriter } from "../transaction/cluster-marker-writer.ts";
 import { confirmReplies } from "../transaction/confirmed-peers.ts";
 import { LocalMarkerWriter } from "../transaction/local-marker-writer.ts";
-import { Reconciliation } from "../transaction/reconciliation.ts";
-import { TransactionCoordinator } from "../transaction/transaction-coordinator.ts";
+import { Reconciliation, type ReconciliationOptions } from "../transaction/reconciliation.ts";
+import { TransactionCoordinator, type TransactionCoordinatorOptions } from "../transaction/transaction-coordinator.ts";
 import { type ServingParts, toCommonOptions } from "./parts.ts";
 import type { Service } from "./services.ts";
 import { type WiredShares, wireShares } from "./wire-shares.ts";
@@ -33,7 +30,12 @@ export interface Coordinators extends WiredShares, Service {
   loadOwned(): void;
 }
 
-export function wireCoordinators(parts: ServingParts): Coordinators {
+/** What the coordinators must know about cluster links. */
+type LinkQuestions = Pick<GroupCoordinatorOptions, "findMirror"> &
+  Pick<TransactionCoordinatorOptions, "isRetiredProducerId"> &
+  Pick<ReconciliationOptions, "hasHarmlessGaps">;
+
+export function wireCoordinators(parts: ServingParts, { findMirror, isRetiredProducerId, hasHarmlessGaps }: LinkQuestions): Coordinators {
   const { metadata, fencing } = parts;
   const peers = fencing === undefined ? parts.peers : confirmReplies(parts.peers, fencing.confirmations);
   const common = toCommonOptions(parts);
@@ -45,6 +47,7 @@ export function wireCoordinators(parts: ServingParts): Coordinators {
   const groups = new GroupCoordinator({
     ...common,
     gate,
+    findMirror,
     shareState: shareParts.shareState,
     shareOwners: shareParts.shareOwners,
     // Normally a broker checks that it has not been failed over before it answers another broker. The group coordinator gets the
@@ -62,9 +65,10 @@ export function wireCoordinators(parts: ServingParts): Coordinators {
     ...common,
     markers: new ClusterMarkerWriter({ local: markers, peers, metadata, nodeId }),
     keepsHistory: () => isWalMissing(metadata.image, parts.peers, nodeId),
+    isRetiredProducerId,
   });
   const clusterGate = new ClusterGate({ ...common, local: transactions, peers });
-  const reconciliation = new Reconciliation({ ...common, peers, transactions, markers });
+  const reconciliation = new Reconciliation({ ...common, peers, transactions, markers, hasHarmlessGaps });
   return {
     ...shareParts,
     groups,
@@ -91,16 +95,4 @@ export function wireCoordinators(parts: ServingParts): Coordinators {
       shareParts.shareCoordinator.close();
     },
   };
-}
-
-export function wireRegistry(parts: ServingParts, authorizer: Authorizer): Registry {
-  const { world, peers, fencing } = parts;
-  return new Registry({
-    ...toCommonOptions(parts),
-    peers,
-    confirmations: fencing?.confirmations,
-    authorizer,
-    release: { version: world.version, commitId: world.commit },
-    getDecoder: () => world.getSchemaDecoder(),
-  });
 }

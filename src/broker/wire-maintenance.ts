@@ -7,7 +7,7 @@ import { Merging } from "../maintenance/merging.ts";
 import { PageOpener } from "../maintenance/paging/page-opener.ts";
 import { Paging } from "../maintenance/paging/paging.ts";
 import { WholeObjects } from "../maintenance/paging/whole-objects.ts";
-import { Retention } from "../maintenance/retention.ts";
+import { Retention, type RetentionOptions } from "../maintenance/retention.ts";
 import type { RecordHold } from "../partition/record-hold.ts";
 import { type ServingParts, toCommonOptions } from "./parts.ts";
 import type { Service } from "./services.ts";
@@ -16,13 +16,13 @@ import type { Service } from "./services.ts";
  * Constructs the background jobs for retention, merging segment objects, log compaction, and moving old metadata to the bucket. The jobs
  * are scheduled at once, so there is no need to call `start` on the result.
  */
-export function wireMaintenance(parts: ServingParts, hold: RecordHold): Service {
+export function wireMaintenance(parts: ServingParts, hold: RecordHold, isCopy: RetentionOptions["isCopy"]): Service {
   const common = { ...toCommonOptions(parts), hold };
   common.partitions.holdCopies(hold);
   const { metadata, storage, clock, crc32c } = common;
   const limit = new MergeLimit({ ...common, getUploadedBytes: () => storage.uploadedBytes });
   const limiter = new RateLimiter(clock, () => limit.getBytesPerSecond());
-  const retention = new Retention(common);
+  const retention = new Retention({ ...common, isCopy });
   const merger = storage.createMerger(metadata, limiter);
   const wholeObjects = new WholeObjects(crc32c);
   storage.onObjectWritten((key, bytes) => wholeObjects.noteWritten(key, bytes));

@@ -28,6 +28,7 @@ import { getWalKind, isMirror, usesPeers } from "../config/wal-kinds.ts";
 import { StopGate } from "../console/access/stop-gate.ts";
 import type { OpenedCluster } from "../controller/open-cluster-metadata.ts";
 import { ClientState } from "../flow/client-state.ts";
+import { LINK_EFFECTS } from "../link/link-effects.ts";
 import type { DownNeighbours } from "../machine/down-brokers.ts";
 import type { HttpAddress } from "../metadata/maps/broker-notes.ts";
 import { listHeldBy } from "../metadata/takeovers/remote-wals.ts";
@@ -74,11 +75,12 @@ import { chooseFirstSide, wireSides } from "./wal/wire-sides.ts";
 import { observeClientState } from "./wire-client-state.ts";
 import { type Membership, wireCluster, wireMembership } from "./wire-cluster.ts";
 import { wireConsole } from "./wire-console.ts";
-import { wireCoordinators, wireRegistry } from "./wire-coordinators.ts";
+import { wireCoordinators } from "./wire-coordinators.ts";
 import { wireHandlers } from "./wire-handlers.ts";
 import { type HttpHandlers, type HttpStatus, makeHttpAuthenticator, startHttp } from "./wire-http.ts";
 import { wireLag } from "./wire-lag.ts";
 import { wireMaintenance } from "./wire-maintenance.ts";
+import { wireRegistry } from "./wire-registry.ts";
 import { wireRelay } from "./wire-relay.ts";
 import { type Logins, wireLogins, wireSecurity } from "./wire-security.ts";
 import { followConfigs, makeServer, withRealPorts } from "./wire-server.ts";
@@ -366,7 +368,7 @@ function wireServices(early: EarlyParts, status: Status): BrokerParts {
     compression.decompress(codec, bytes.subarray(start, end), maxBytes, world.blockCodecs);
   const parts = { ...early, decompress };
   const services = new Services();
-  const coordinators = services.add("handed-over", wireCoordinators(parts));
+  const coordinators = services.add("handed-over", wireCoordinators(parts, LINK_EFFECTS));
   const recovered = new RecoveredOpening({
     ...world,
     metadata,
@@ -377,7 +379,7 @@ function wireServices(early: EarlyParts, status: Status): BrokerParts {
   services.add("begun", early.firstTopics);
   const waiters = new FetchWaiters(world.clock);
   const tables = wireTables(parts, () => registry, services);
-  services.add("handed-over", wireMaintenance(parts, tables.hold));
+  services.add("handed-over", wireMaintenance(parts, tables.hold, LINK_EFFECTS.isCopy));
   const cluster = services.add("ended", wireCluster(parts, early.membership, early.replicas.holder, early.mirror));
   const security = services.add("begun", wireSecurity(parts, early.logins));
   const registry = services.add("handed-over", wireRegistry(parts, security.authorizer));

@@ -27,8 +27,6 @@ import type { LogShard, ShardState } from "../coordinator/shard-set.ts";
 import type { Timer, TimerQueue } from "../coordinator/timer-queue.ts";
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
 import { reportUnreadable } from "../coordinator/unreadable-records.ts";
-import { getGroupState, isFollowed } from "../metadata/links/group-states.ts";
-import { LINKED_GROUPS } from "../metadata/links/link-maps.ts";
 import type { TransactionMarker } from "../partition/transaction-ports.ts";
 import { type AnyGroup, type AnyMemberGroup, findMember } from "./any-group.ts";
 import { ClassicGroup } from "./classic/classic-group.ts";
@@ -546,17 +544,17 @@ export class CoordinatorShard implements GroupHost, LogShard {
     const { groupId } = group;
     // Share groups are skipped. Their acknowledgements are stored in __share_group_state, and do not expire.
     if (this.#groups.get(groupId) !== group || group.kind === "share") return;
-    const { settings, metrics, image } = this.#options;
+    const { settings, metrics, image, findMirror } = this.#options;
     const [nowMs, retentionMs] = [this.#options.clock.earliestWallMs(), settings.offsetsRetentionMs];
-    const linked = LINKED_GROUPS.get(image(), groupId);
+    const mirror = findMirror(image(), groupId);
     const isPending = (at: TopicPartition): boolean => {
       if (this.pending.has(groupId, at)) return true;
-      if (linked === undefined) return false;
+      if (mirror === undefined) return false;
       // A cluster link mirrors this group's offsets, but commits an offset only when it changes. So an offset must not expire while the
       // link still mirrors it. When a topic's consumers move to this cluster, the link commits all the group's offsets for that topic a
       // last time. Retention counts from that commit, because the group may have been empty on this cluster for much longer.
       const { topicId, commitTimestampMs } = this.offsets.get(groupId, at)!;
-      return isFollowed(getGroupState(image(), linked, topicId)) || nowMs - commitTimestampMs < retentionMs;
+      return mirror.isFollowed(topicId) || nowMs - commitTimestampMs < retentionMs;
     };
     const context = { nowMs, retentionMs, isPending };
     const { expired, isAll } = findExpiredOffsets(group, this.offsets.ofGroup(groupId), context);
@@ -648,8 +646,8 @@ export class CoordinatorShard implements GroupHost, LogShard {
    * retry within that time.
    */
   getInitialDelayMs({ groupId, generation }: GroupView): number {
-    const { settings, image } = this.#options;
-    const hasJustMoved = generation === 0 && LINKED_GROUPS.get(image(), groupId)?.state === "moved";
+    const { settings, image, findMirror } = this.#options;
+    const hasJustMoved = generation === 0 && findMirror(image(), groupId)?.hasMoved === true;
     return hasJustMoved ? Math.min(settings.initialRebalanceDelayMs, HELD_JOIN_MS) : settings.initialRebalanceDelayMs;
   }
 

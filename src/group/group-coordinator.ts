@@ -33,7 +33,7 @@ import { PatternMatches } from "./consumer/pattern-matches.ts";
 import { TopicWatch } from "./consumer/topic-watch.ts";
 import { CoordinatorShard } from "./coordinator-shard.ts";
 import { describeGroup } from "./describe-group.ts";
-import type { GroupGate, GroupUse, UsedTopics } from "./group-gate.ts";
+import type { FindMirror, GroupGate, GroupUse, UsedTopics } from "./group-gate.ts";
 import type { GroupKinds } from "./group-kinds.ts";
 import type { GroupMemory, Joiner } from "./group-memory.ts";
 import { declareGroupMetrics, type GroupCounts, type GroupMetrics } from "./group-metrics.ts";
@@ -73,6 +73,7 @@ export interface GroupCoordinatorOptions extends CoordinatorOptions, MovePorts {
   readonly gate: TransactionGate;
   readonly shareState: ShareStatePort;
   readonly shareOwners: ShareOwnersPort;
+  readonly findMirror: FindMirror;
   readonly onBug: (error: unknown) => void;
 }
 

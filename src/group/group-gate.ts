@@ -2,6 +2,7 @@
  * A cluster link mirrors groups from a source cluster. This interface holds back requests for such a group while it may still be active on
  * the source, so that it does not consume on both clusters. `link/groups/` implements it.
  */
+import type { ImageView } from "../metadata/cluster-metadata.ts";
 import type { GroupError } from "./group-types.ts";
 
 /**
@@ -34,6 +35,17 @@ export interface GroupGate {
    */
   tryHold(groupId: string, use: GroupUse, listTopics: () => UsedTopics): Promise<GroupError | undefined> | undefined;
 }
+
+/** The state of a group whose offsets a cluster link mirrors or has mirrored. */
+export interface GroupMirror {
+  /** True if the group now consumes at least one topic in this cluster. */
+  readonly hasMoved: boolean;
+  /** Returns whether the link still mirrors the group's offsets for this topic. */
+  isFollowed(topicId: string): boolean;
+}
+
+/** Returns undefined for a group that no cluster link has mirrored. */
+export type FindMirror = (image: ImageView, groupId: string) => GroupMirror | undefined;
 
 /** Whether a group is in use at its coordinator. */
 export interface GroupPresence {

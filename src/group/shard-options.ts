@@ -13,6 +13,7 @@ import type { Decompress } from "../partition/batch/batch-validation.ts";
 import type { TransactionGate } from "../partition/transaction-ports.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 import type { PatternMatches } from "./consumer/pattern-matches.ts";
+import type { FindMirror } from "./group-gate.ts";
 import type { GroupMetrics } from "./group-metrics.ts";
 import type { GroupHistory } from "./history/group-history.ts";
 
@@ -49,6 +50,7 @@ export interface ShardOptions {
   maxGroupBytes(): number;
   readonly clientState: Pick<ClientState, "budgets">;
   image(): ImageView;
+  readonly findMirror: FindMirror;
   /** Returns a version number of the cluster's set of topics. It increases when topics are created, deleted or get more partitions. */
   topicsVersion(): number;
   onGroupDeleted?(groupId: string): void;

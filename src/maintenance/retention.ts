@@ -22,8 +22,7 @@ import { forEachAtOnce } from "../base/collections/lists.ts";
 import { type PeriodicOptions, PeriodicTasks } from "../base/periodic.ts";
 import { TimeSlices } from "../base/time-slices.ts";
 import { ignoreTrouble, Trouble } from "../base/trouble.ts";
-import type { LogStart, PartitionView, TopicView } from "../metadata/cluster-metadata.ts";
-import { findCopy } from "../metadata/links/link-maps.ts";
+import type { ImageView, LogStart, PartitionView, TopicView } from "../metadata/cluster-metadata.ts";
 import { isGapRange } from "../partition/offset-gap.ts";
 import { getRetryMs } from "../partition/producers/idle-producers.ts";
 import type { RecordHold } from "../partition/record-hold.ts";
@@ -36,6 +35,8 @@ export interface RetentionOptions extends PeriodicOptions, RetentionGuardOptions
   readonly ranges: CommittedRangesPort;
   readonly topicRules: TopicRulesCache;
   readonly hold?: RecordHold;
+  /** Returns whether the topic is a cluster link's copy. Retention deletes nothing from it. */
+  readonly isCopy: (image: ImageView, topicId: string) => boolean;
 }
 
 /** The retention limits of a topic. As in Kafka, -1 means no limit. */
@@ -237,8 +238,8 @@ export class Retention {
    * source (`partition/copies/copy-upkeep.ts`).
    */
   #getRules(topic: TopicView, limit?: number): RetentionRules {
-    const { metadata, topicRules } = this.#options;
-    const rules = findCopy(metadata.image, topic.topicId) === undefined ? topicRules.get(topic) : KEEPS_ALL;
+    const { metadata, topicRules, isCopy } = this.#options;
+    const rules = isCopy(metadata.image, topic.topicId) ? KEEPS_ALL : topicRules.get(topic);
     return limit === undefined ? rules : { retentionMs: rules.retentionMs, retentionBytes: rules.retentionBytes, limit };
   }
 
@@ -375,7 +376,7 @@ export class Retention {
     if (offset > view.logStartOffset) {
       assert(offset <= listed.at(-1)!.endOffset, "retention never drops the tail", offset);
       assert(offset <= (limit ?? offset), "retention keeps what a table holds", offset, limit);
-      assert(findCopy(this.#options.metadata.image, topicId) === undefined, "only its source moves the start of a copy", topic.name);
+      assert(!this.#options.isCopy(this.#options.metadata.image, topicId), "only its source moves the start of a copy", topic.name);
     } else if (releaseBelow < first.endOffset) return undefined;
     return { topicId, partition, leaderEpoch: view.leaderEpoch, offset, releaseBelow };
   }

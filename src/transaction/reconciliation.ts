@@ -21,7 +21,6 @@ import { TRANSACTIONS_TOPIC } from "../config/topics/topic-names.ts";
 import type { MarkerWriter } from "../coordinator/marker-writer.ts";
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
 import type { ClusterMetadata, ImageView, PartitionView } from "../metadata/cluster-metadata.ts";
-import { LINKED_TOPICS } from "../metadata/links/link-maps.ts";
 import { SKIPPED_OFFSETS } from "../partition/offset-gap.ts";
 import type { Ownership } from "../partition/ownership.ts";
 import type { PartitionLog } from "../partition/partition-log.ts";
@@ -49,6 +48,8 @@ export interface ReconciliationOptions {
   readonly transactions: TransactionCoordinator;
   /** The marker writer for the partitions of this broker. */
   readonly markers: MarkerWriter;
+  /** Returns whether the topic's offsets may have jumped between `before` and `image` although no WAL was lost. */
+  readonly hasHarmlessGaps: (image: ImageView, before: ImageView, topicId: string) => boolean;
   readonly onBug: (error: unknown) => void;
 }
 
@@ -142,18 +143,14 @@ export class Reconciliation {
    * them.
    */
   #followGaps(topicIds: ReadonlySet<string>): void {
-    const { metadata, partitions, transactions } = this.#options;
+    const { metadata, partitions, transactions, hasHarmlessGaps } = this.#options;
     const before = this.#image;
     const { image } = metadata;
     this.#image = image;
     if (image.getTopic(TRANSACTIONS_TOPIC) === undefined) return;
     const lost: TopicPartition[] = [];
     for (const topicId of topicIds.has("*") ? Array.from(image.topics(), (topic) => topic.topicId) : topicIds) {
-      // A large jump in offsets normally means a lost WAL. But a cluster link's mirror topic can also get such jumps from its source
-      // cluster, or from a failover of the link, so it is skipped. Such a jump may be uploaded only after the topic has stopped being a
-      // mirror. So the topic is also skipped if it was a mirror in the previous metadata.
-      const entry = LINKED_TOPICS.get(image, topicId) ?? LINKED_TOPICS.get(before, topicId);
-      if (entry !== undefined && entry.hasLostWal !== true) continue;
+      if (hasHarmlessGaps(image, before, topicId)) continue;
       const { name: topic = "", partitionCount = 0 } = before.getTopicById(topicId) ?? {};
       for (const partition of image.listChangedPartitions(before, topicId)) {
         if (partition >= partitionCount) break;

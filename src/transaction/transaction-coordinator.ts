@@ -22,7 +22,7 @@ import { ShardSet } from "../coordinator/shard-set.ts";
 import { TimerQueue } from "../coordinator/timer-queue.ts";
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
 import type { ClientState } from "../flow/client-state.ts";
-import { isEarlyProducerId } from "../metadata/links/early-producer-ids.ts";
+import type { ImageView } from "../metadata/cluster-metadata.ts";
 import type { TransactionGate, VerificationRequest } from "../partition/transaction-ports.ts";
 import { TRANSACTION_STATES } from "../protocol/transaction-states.ts";
 import { ForcedAborts } from "./forced-aborts.ts";
@@ -56,6 +56,8 @@ export interface TransactionCoordinatorOptions extends CoordinatorOptions {
    * transactions ended (`reconciliation.ts`).
    */
   readonly keepsHistory?: LogRewritesOptions["keepsHistory"];
+  /** Returns whether a producer must get a new id, because the source cluster of a cluster link may have assigned the same one. */
+  readonly isRetiredProducerId: (image: ImageView, producerId: number) => boolean;
   readonly onBug: (error: unknown) => void;
 }
 
@@ -146,7 +148,7 @@ export class TransactionCoordinator implements TransactionGate {
         forcedAborts: this.forcedAborts,
         maxBatchBytes: () => readMaxBatchBytes(this.#options, TRANSACTIONS_TOPIC),
         serverVersion: () => this.#serverVersion(),
-        isRetired: (producerId) => isEarlyProducerId(metadata.image, producerId),
+        isRetired: (producerId) => this.#options.isRetiredProducerId(metadata.image, producerId),
         allocateProducerId: () => metadata.allocateProducerId(config.getNumber("request.timeout.ms")),
       },
       log,

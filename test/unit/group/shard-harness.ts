@@ -9,6 +9,7 @@ import { TopicWatch } from "../../../src/group/consumer/topic-watch.ts";
 import { CoordinatorShard } from "../../../src/group/coordinator-shard.ts";
 import { declareGroupMetrics, type GroupCounts } from "../../../src/group/group-metrics.ts";
 import { GroupHistory } from "../../../src/group/history/group-history.ts";
+import { LINK_EFFECTS } from "../../../src/link/link-effects.ts";
 import { CrashingLog, LOG_TOPIC_ID, loadFully, NOTHING, type Remains, show } from "../coordinator/crashing-log.ts";
 import { makeClientState } from "../support/client-state.ts";
 import { fakeConfig } from "../support/fake-config.ts";
@@ -100,6 +101,7 @@ export class ShardHarness {
         maxGroupBytes: () => 1 << 20,
         clientState: around.clientState,
         image: () => metadata.image,
+        findMirror: LINK_EFFECTS.findMirror,
         topicsVersion: () => watch.version,
         patterns: new PatternMatches(clock, watch),
         shareState: around.shareState,

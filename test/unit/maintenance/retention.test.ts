@@ -2,6 +2,7 @@
 
 import { describe, expect, spyOn, test } from "bun:test";
 import { Trouble } from "../../../src/base/trouble.ts";
+import { LINK_EFFECTS } from "../../../src/link/link-effects.ts";
 import { findRetainedStart, Retention } from "../../../src/maintenance/retention.ts";
 import { Ownership } from "../../../src/partition/ownership.ts";
 import type { RecordHold } from "../../../src/partition/record-hold.ts";
@@ -89,7 +90,18 @@ function setUp(configs: Record<string, string>, ...times: readonly (readonly num
   const ownership = new Ownership({ metadata, nodeId: 1 });
   const hold: RecordHold = { covers: () => false, findLimit: () => Promise.reject(new Error("it covers no topic")) };
   const topicRules = new TopicRulesCache(config);
-  const retention = new Retention({ metadata, ownership, ranges, topicRules, hold, config, clock, logger, onBug });
+  const retention = new Retention({
+    metadata,
+    ownership,
+    ranges,
+    topicRules,
+    hold,
+    isCopy: LINK_EFFECTS.isCopy,
+    config,
+    clock,
+    logger,
+    onBug,
+  });
   const startOf = (partition: number) => metadata.image.getPartition(topic.topicId, partition)?.logStartOffset;
   return { clock, metadata, logger, retention, topic, startOf, hold };
 }

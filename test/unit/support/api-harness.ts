@@ -16,6 +16,7 @@ import { FetchInterval } from "../../../src/flow/fetch-interval.ts";
 import { GroupCoordinator } from "../../../src/group/group-coordinator.ts";
 import type { MovePorts } from "../../../src/group/moves/group-moves.ts";
 import type { Forwarder } from "../../../src/link/forward/forwarder.ts";
+import { LINK_EFFECTS } from "../../../src/link/link-effects.ts";
 import type { LinkServices } from "../../../src/link/link-services.ts";
 import { StoreUsage } from "../../../src/objectstore/store-usage.ts";
 import { Ownership } from "../../../src/partition/ownership.ts";
@@ -196,6 +197,7 @@ export class ApiHarnessOver<Held extends Storage> {
     const shareState = new ClusterShareState({ ...shared, local: shareCoordinator, peers: NO_PEERS, nodeId: config.nodeId });
     const groups = new GroupCoordinator({
       ...shared,
+      ...LINK_EFFECTS,
       gate,
       peers: parts.groupPeers ?? NO_PEERS,
       reachSlot: async () => {},
@@ -215,7 +217,7 @@ export class ApiHarnessOver<Held extends Storage> {
       writeMarker: (partition: number, marker: TransactionMarker) => groups.writeMarker(partition, marker),
     };
     const markers = new LocalMarkerWriter({ ...shared, groups: offsetMarkers });
-    const coordinator: TransactionCoordinator = new TransactionCoordinator({ ...shared, markers });
+    const coordinator: TransactionCoordinator = new TransactionCoordinator({ ...shared, ...LINK_EFFECTS, markers });
     const clientMetrics = new ClientMetrics({
       ...shared,
       maxBytes: config.getNumber("telemetry.max.bytes"),
