@@ -62,7 +62,6 @@ export const BORDER_EXCEPTIONS: Crossings = {
   "config/topics/weir-topic-settings.ts": ["tables"],
   "config/values.ts": ["findings"],
   "config/weir-settings.ts": ["findings", "tables"],
-  "controller/broker-metadata.ts": ["links"],
   "controller/changes.ts": ["links"],
   "controller/evaluate.ts": ["links", "tables", "tenants"],
   "controller/undelete-rules.ts": ["tables"],

@@ -29,9 +29,8 @@ import type {
 import { ImageCommittedRanges } from "../metadata/committed-ranges.ts";
 import { type BrokerState, resolveTopic, type WalState } from "../metadata/entities.ts";
 import type { ClusterImage } from "../metadata/image.ts";
-import type { LinkEdit, LinkEditor, LinkRefusal } from "../metadata/links/link-edits.ts";
-import { PRODUCER_ID_FLOOR } from "../metadata/links/link-maps.ts";
 import type { SlotCopy } from "../metadata/log/metadata-log.ts";
+import { PRODUCER_ID_FLOOR } from "../metadata/maps/producer-id-floor.ts";
 import type { PageMember } from "../metadata/pages/page-members.ts";
 import type { PageReader } from "../metadata/pages/page-reader.ts";
 import type { RangeEntry } from "../metadata/range-run.ts";
@@ -91,7 +90,7 @@ const PRODUCER_IDS_PER_BLOCK = 1_000;
 type ProducerIdBlock = Extract<ChangeOutcome, { kind: "producer-ids" }>;
 const SIGN_OFF_WITHIN_MS = 2_000;
 
-export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommitPort, ObjectReplacementPort {
+export class BrokerMetadata implements ClusterMetadata, ObjectCommitPort, ObjectReplacementPort {
   readonly committedRanges: CommittedRangesPort;
   readonly pages: PageReader;
   /** A child process of this broker may be recovering a failed broker's WAL. This forwards that process's requests to the controller. */
@@ -215,7 +214,7 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
   createTopics(topics: readonly NewTopic[], deadlineMs: number): Promise<readonly TopicOutcome[]> {
     return this.#addPartitions(topics, deadlineMs, async (topic, found, ticket) => {
       const topicId = randomUuid(this.#deps.random);
-      const retention = this.#undelete?.getRetention(topic.configs);
+      const retention = this.getFirstRetention(topic.configs);
       const outcome = await this.#change({ kind: "create-topic", topicId, topic, ...(retention && { retention }), ...found }, ticket);
       return toTopicOutcome(outcome, () => this.image.getTopicById(topicId) ?? viewOf(topicId, topic));
     });
@@ -294,10 +293,15 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
     return outcome.accepted;
   }
 
-  async editLinks(edit: LinkEdit, deadlineMs: number): Promise<LinkRefusal | undefined> {
-    const retention = edit.op === "add-topic" ? this.#undelete?.getRetention(edit.topic.configs) : undefined;
-    const outcome = await this.#submit({ kind: "edit-links", edit, ...(retention && { retention }) }, deadlineMs);
-    return outcome.kind === "refused" ? { code: outcome.code, message: outcome.message } : undefined;
+  /** Requests a change that has no method here, and resolves with the controller's outcome, even if that is a rejection. */
+  submit(change: Change, deadlineMs: number): Promise<ChangeOutcome> {
+    const ticket = Symbol();
+    return this.#withDeadline(this.#deps.channel.submit(change, ticket), deadlineMs, ticket);
+  }
+
+  /** Returns the retention to record with a new topic that has these settings, or undefined if nothing is kept for undeletion. */
+  getFirstRetention(configs: ReadonlyMap<string, string>): TopicRetention | undefined {
+    return this.#undelete?.getRetention(configs);
   }
 
   /**
@@ -542,7 +546,7 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
 
   /** Sends a metadata change to the controller. Returns undefined if the change was made, or the reason if the controller rejects it. */
   async #ask(change: Change, deadlineMs?: number): Promise<string | undefined> {
-    const outcome = await (deadlineMs === undefined ? this.#deps.channel.submit(change) : this.#submit(change, deadlineMs));
+    const outcome = await (deadlineMs === undefined ? this.#deps.channel.submit(change) : this.submit(change, deadlineMs));
     return outcome.kind === "refused" ? outcome.message : undefined;
   }
 
@@ -569,11 +573,6 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
     const found = finding === undefined ? {} : { responders: await finding };
     const waitedMs = finding === undefined ? 0 : Math.min(deadlineMs, clock.monotonicMs() - beganMs);
     return this.#withDeadline(Promise.all(items.map((item) => add(item, found, ticket))), deadlineMs, ticket, waitedMs);
-  }
-
-  #submit(change: Change, deadlineMs: number): Promise<ChangeOutcome> {
-    const ticket = Symbol();
-    return this.#withDeadline(this.#deps.channel.submit(change, ticket), deadlineMs, ticket);
   }
 
   #changeWithin(change: Change, deadlineMs: number): Promise<ChangeOutcome> {

@@ -3,6 +3,7 @@
 import { planTopic } from "../../api/topics/topic-creation.ts";
 import { findUndeleteBlocker } from "../../api/topics/topic-undelete.ts";
 import { messageOf, Trouble } from "../../base/trouble.ts";
+import { ControllerLinkEditor } from "../../controller/links/controller-link-editor.ts";
 import { LinkAdmin } from "../../link/admin/link-admin.ts";
 import { LinkController } from "../../link/controller/link-controller.ts";
 import { FollowingTimes } from "../../link/copy/following-times.ts";
@@ -16,6 +17,7 @@ import { PermissionsTask } from "../../link/permissions/permissions-task.ts";
 import { Resync } from "../../link/resync/resync-command.ts";
 import { SchemasTask } from "../../link/schemas/schemas-task.ts";
 import type { NewTopic } from "../../metadata/cluster-metadata.ts";
+import type { LinkEditor } from "../../metadata/links/link-edits.ts";
 import { findKeepingObstacle } from "../../metadata/undelete/kept-tables.ts";
 import type { Registry } from "../../registry/registry.ts";
 import { type ServingParts, toCommonOptions } from "../parts.ts";
@@ -40,7 +42,8 @@ const PEERS_DEADLINE_MS = 10_000;
 /** Constructs the services of cluster links. Those that run in the background are added to `services`. */
 export function wireLinks(inputs: LinkInputs, services: Services): LinkServices {
   const { world, config, metadata, owned, peers, security, registry } = inputs;
-  const common = toCommonOptions(inputs);
+  const editor = new ControllerLinkEditor(metadata);
+  const common = { ...toCommonOptions(inputs), editor };
   const sources = wireSources(inputs);
   const localCopies = services.add("answered", new OwnedCopies({ ...common, sources }));
   const clusterCopies = new PeerCopies({ ...common, owned: localCopies, peers });
@@ -50,7 +53,7 @@ export function wireLinks(inputs: LinkInputs, services: Services): LinkServices 
   owned.handOver.beforeFreeze((partitions) => forwarder.holdForMove(partitions));
   inputs.coordinators.deadLetters.forwardWith(forwardLetters(forwarder, metadata));
   const groups = wireGroups(inputs, { sources, clusterCopies }, services);
-  const permissions = new PermissionsTask({ metadata, authorizer: security.authorizer, logger: world.logger });
+  const permissions = new PermissionsTask({ metadata, editor, authorizer: security.authorizer, logger: world.logger });
   const findsEarlyBroker = () => findsEarlyRelease(inputs);
   const resync = new Resync({ ...common, peers, sources, loadTable: inputs.tables.loadOwn, findsEarlyBroker });
   wireSchemas(registry, clusterCopies);
@@ -64,13 +67,18 @@ export function wireLinks(inputs: LinkInputs, services: Services): LinkServices 
     resync: (link, patterns, acceptsLoss) => resync.run(link, patterns, acceptsLoss),
     prepareUndelete: (topicIds) => prepareUndelete(inputs, topicIds),
   };
-  return { commands: wireLinkController(inputs, ports, services), forwarder };
+  return { commands: wireLinkController(inputs, editor, ports, services), forwarder };
 }
 
 /** Returns the handler of `weir link` commands. */
-function wireLinkController({ config, world, metadata, peers }: ServingParts, ports: LinkPorts, services: Services): LinkAdmin {
+function wireLinkController(
+  { config, world, metadata, peers }: ServingParts,
+  editor: LinkEditor,
+  ports: LinkPorts,
+  services: Services,
+): LinkAdmin {
   const { clock, random, logger, metrics, onBug } = world;
-  const common = { clock, random, logger, metadata, ports };
+  const common = { clock, random, logger, metadata, editor, ports };
   const findTopicError = (topic: NewTopic): string | undefined => {
     const configs = [...topic.configs].map(([name, value]) => ({ name, value }));
     const planned = planTopic({ config, metadata }, { ...topic, assignments: [], configs }, { isVisible: () => false });

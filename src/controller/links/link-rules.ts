@@ -20,10 +20,10 @@ import {
   listLinkedGroups,
   listLinkedTopics,
   listLinks,
-  PRODUCER_ID_FLOOR,
   toDeletedResource,
 } from "../../metadata/links/link-maps.ts";
 import { isResourceOfLink, LINKED_PERMISSIONS } from "../../metadata/links/linked-permissions.ts";
+import { PRODUCER_ID_FLOOR } from "../../metadata/maps/producer-id-floor.ts";
 import { type ChangeOutcome, refused, refusedByFormat } from "../changes.ts";
 import type { DraftEditor } from "../registration.ts";
 import type { RecordEditor } from "../removal-rules.ts";

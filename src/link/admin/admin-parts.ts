@@ -17,7 +17,8 @@ export interface AdminParts {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  readonly metadata: ClusterMetadata & LinkEditor;
+  readonly metadata: ClusterMetadata;
+  readonly editor: LinkEditor;
   readonly ports: LinkPorts;
   readonly askLinkController: AskLinkController;
 }
@@ -36,8 +37,8 @@ export interface NamedTopic {
 export const REPORT_DEADLINE_MS = 1_500;
 
 /** Writes a change of the links to the metadata log. If the controller refuses it, this rejects with a Trouble. */
-export async function edit({ metadata }: AdminParts, change: LinkEdit): Promise<void> {
-  const refused = await metadata.editLinks(change, EDIT_DEADLINE_MS);
+export async function edit({ editor }: AdminParts, change: LinkEdit): Promise<void> {
+  const refused = await editor.editLinks(change, EDIT_DEADLINE_MS);
   if (refused !== undefined) throw nonRetryable(refused.code, refused.message);
 }
 

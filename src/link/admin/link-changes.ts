@@ -64,7 +64,7 @@ function expectTenant(image: ImageView, name: string): void {
 }
 
 export async function createLink(parts: AdminParts, name: string, definition: LinkDefinition, isDryRun: boolean): Promise<LinkAnswer> {
-  const { metadata, clock, random, logger } = parts;
+  const { metadata, editor, clock, random, logger } = parts;
   if (!allows(metadata.image, "links")) throw nonRetryable("cluster-format-old", describeFormatNeed("links", "A link"));
   const { tenant } = definition;
   if (tenant !== undefined) expectTenant(metadata.image, tenant);
@@ -82,7 +82,7 @@ export async function createLink(parts: AdminParts, name: string, definition: Li
       hasCopiedRights: false,
       hasSwitched: false,
     };
-    const refused = await metadata.editLinks({ op: "create", link, producerIdFloor: drawProducerIdFloor(random) }, EDIT_DEADLINE_MS);
+    const refused = await editor.editLinks({ op: "create", link, producerIdFloor: drawProducerIdFloor(random) }, EDIT_DEADLINE_MS);
     if (refused === undefined) logger.info("link.created", "a cluster link was created", { link: name, sourceClusterId });
     else if (refused.code !== "link-exists") throw nonRetryable(refused.code, refused.message);
     else if (!isSame(LINKS.get(metadata.image, name) ?? wanted, wanted)) throw linkExists(name);
@@ -138,12 +138,12 @@ export async function pollNow(parts: AdminParts, link: string, topics: readonly 
 
 /** Deletes a link. Only topics that are still copies are deleted with it. Promoted topics stay. */
 export async function deleteLink(parts: AdminParts, link: Link, deletesTopics: boolean, acceptsLoss: boolean): Promise<TopicResult[]> {
-  const { metadata, clock, logger } = parts;
+  const { metadata, editor, clock, logger } = parts;
   const { name } = link;
   /** Maps the name of each deleted topic to whether it can be undeleted. */
   const deleted = new Map<string, boolean>();
   for (let round = 1; ; round++) {
-    const refused = await metadata.editLinks({ op: "delete", name }, EDIT_DEADLINE_MS);
+    const refused = await editor.editLinks({ op: "delete", name }, EDIT_DEADLINE_MS);
     if (refused === undefined) break;
     if (refused.code !== "link-has-topics") throw nonRetryable(refused.code, refused.message);
     if (!deletesTopics)
@@ -165,7 +165,7 @@ export async function deleteLink(parts: AdminParts, link: Link, deletesTopics: b
         remedy: `repeat \`weir link delete ${name} --delete-topics\``,
       };
       const edits = some.map(({ topicId, entry }) => ({ topicId, revision: entry.revision, set: { state: "stopped", stop } as const }));
-      if ((await metadata.editLinks({ op: "change-topics", edits, nowMs: clock.latestWallMs() }, EDIT_DEADLINE_MS)) !== undefined) break;
+      if ((await editor.editLinks({ op: "change-topics", edits, nowMs: clock.latestWallMs() }, EDIT_DEADLINE_MS)) !== undefined) break;
       const topicIds = some.map(({ topicId }) => topicId);
       // Upload the topics' records from the WAL, so that the deletion can be undone. This was already done once before copying stopped, but
       // more records may have been copied since.

@@ -16,7 +16,8 @@ import { type ClusterCopies, EDIT_DEADLINE_MS } from "../link-ports.ts";
 
 export interface GoneTopicsOptions {
   readonly clock: Clock;
-  readonly metadata: Pick<ClusterMetadata, "image"> & LinkEditor;
+  readonly metadata: Pick<ClusterMetadata, "image">;
+  readonly editor: LinkEditor;
   readonly ports: { readonly clusterCopies: Pick<ClusterCopies, "report"> };
 }
 
@@ -37,7 +38,7 @@ export class GoneTopics {
    * the source's topics. Rejects with a Trouble.
    */
   async follow(link: string, isListed: (topic: string) => boolean): Promise<void> {
-    const { metadata, ports, clock } = this.#options;
+    const { metadata, editor, ports, clock } = this.#options;
     const { image } = metadata;
     const topics = [...listLinkedTopics(image, link)].flatMap(([topicId, entry]) => {
       const name = image.getTopicById(topicId)?.name;
@@ -62,7 +63,7 @@ export class GoneTopics {
     for (const some of groupBySize(edits, TOPICS_AT_ONCE, () => 1)) {
       // The edit is rejected if one of its topics has changed its state meanwhile. That is ignored, because the next poll of the source
       // tries again.
-      await metadata.editLinks({ op: "change-topics", edits: some, nowMs: clock.latestWallMs() }, EDIT_DEADLINE_MS);
+      await editor.editLinks({ op: "change-topics", edits: some, nowMs: clock.latestWallMs() }, EDIT_DEADLINE_MS);
     }
   }
 }

@@ -12,7 +12,8 @@ import type { Logger } from "../../telemetry/telemetry.ts";
 export interface StateWatchOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly metadata: Pick<ClusterMetadata, "image"> & LinkEditor;
+  readonly metadata: Pick<ClusterMetadata, "image">;
+  readonly editor: LinkEditor;
   readonly onBug: (error: unknown) => void;
 }
 
@@ -67,10 +68,10 @@ export class StateWatch {
   }
 
   #endLater(topicId: string, revision: number, delayMs: number): void {
-    const { clock, metadata, onBug } = this.#options;
+    const { clock, editor, onBug } = this.#options;
     const end = async () => {
       const edits = [{ topicId, revision, set: { state: "copying" } } as const];
-      const isDecided = await metadata
+      const isDecided = await editor
         .editLinks({ op: "change-topics", edits, nowMs: clock.latestWallMs() }, PROMOTION_LIMIT_MS)
         .then(() => true, ignoreTrouble);
       if (this.#timers.get(topicId) !== timer) return;

@@ -32,7 +32,8 @@ import { listSourceTopics, readSourceSettings, type SourceTopic } from "./source
 export interface TopicTaskOptions extends GoneTopicsOptions {
   readonly config: Config;
   readonly random: Random;
-  readonly metadata: ClusterMetadata & LinkEditor;
+  readonly metadata: ClusterMetadata;
+  readonly editor: LinkEditor;
   /** Validates a new topic as CreateTopics would. Returns the error message, or undefined if the topic is valid. */
   findTopicError(topic: NewTopic): string | undefined;
 }
@@ -124,7 +125,7 @@ export class TopicTask implements LinkTask {
 
   async poll(polled: Link, source: KafkaClient, signal: AbortSignal): Promise<TaskReport> {
     const listed = await listSourceTopics(source, null);
-    const link = await updateOwnTenants(this.#options.metadata, polled, source);
+    const link = await updateOwnTenants(this.#options, polled, source);
     this.#copiedBack = await this.#readCopiedBack(link, source, [...listed.keys()]);
     this.#listed = listed;
     this.#hasListed = true;
@@ -187,7 +188,7 @@ export class TopicTask implements LinkTask {
   }
 
   async #create(link: Link, listed: SourceTopic, settings: readonly SourceSetting[]): Promise<LinkProblem | undefined> {
-    const { metadata, clock, random, findTopicError } = this.#options;
+    const { editor, clock, random, findTopicError } = this.#options;
     const { name, replicationFactor, highestEpoch, topicId: sourceTopicId } = listed;
     // A topic that the source is restoring from a backup is not linked yet. It gets another topic id at the end of the restore, and that
     // would stop its copy.
@@ -200,7 +201,7 @@ export class TopicTask implements LinkTask {
     const remedy = "remove the cause, or leave the topic out with --exclude";
     if (error !== undefined) return { code: "link-topic-invalid", message: `the topic cannot be created here: ${error}`, remedy };
     const entry = { link: link.name, sourceTopicId, firstTerm: highestEpoch + LEADER_EPOCH_DISTANCE };
-    return metadata.editLinks(
+    return editor.editLinks(
       { op: "add-topic", topicId: randomUuid(random), topic, nowMs: clock.latestWallMs(), ...entry },
       EDIT_DEADLINE_MS,
     );

@@ -17,7 +17,8 @@ import type { Sources } from "../link-ports.ts";
 
 export interface CopyOptions {
   readonly sources: Sources;
-  readonly metadata: Pick<ClusterMetadata, "image" | "onChange"> & LinkEditor;
+  readonly metadata: Pick<ClusterMetadata, "image" | "onChange">;
+  readonly editor: LinkEditor;
   readonly ownership: Pick<Ownership, "leaderEpochOf" | "onChange">;
   readonly partitions: Pick<PartitionRegistry, "open">;
   readonly topicRules: TopicRulesCache;

@@ -8,7 +8,7 @@ import { type Link, listLinkedTopics, SOURCE_END_STEP } from "../../metadata/lin
 import { type ClusterCopies, isFollowing, type LinkTask, type PartitionCopy, type TaskReport } from "../link-ports.ts";
 import type { CopyOptions } from "./copy-context.ts";
 
-export interface FollowingTimesOptions extends Pick<CopyOptions, "metadata" | "topicRules" | "clock"> {
+export interface FollowingTimesOptions extends Pick<CopyOptions, "metadata" | "editor" | "topicRules" | "clock"> {
   readonly copies: Pick<ClusterCopies, "report">;
 }
 
@@ -26,7 +26,7 @@ export class FollowingTimes implements LinkTask {
   }
 
   async poll({ name }: Pick<Link, "name">): Promise<TaskReport> {
-    const { metadata, topicRules, clock, copies } = this.#options;
+    const { metadata, editor, topicRules, clock, copies } = this.#options;
     const nowMs = clock.earliestWallMs();
     const topics = [...listLinkedTopics(metadata.image, name)].flatMap(([topicId, { state, revision, followingAtMs, sourceEnds }]) => {
       const topic = metadata.image.getTopicById(topicId);
@@ -56,7 +56,7 @@ export class FollowingTimes implements LinkTask {
     for (let at = 0; at < edits.length; at += TOPICS_AT_ONCE) {
       // The controller rejects the edit if one of its topics has changed state meanwhile. A rejection is ignored, because this task runs
       // again in 5 s.
-      await metadata.editLinks({ op: "change-topics", edits: edits.slice(at, at + TOPICS_AT_ONCE), nowMs }, DEADLINE_MS);
+      await editor.editLinks({ op: "change-topics", edits: edits.slice(at, at + TOPICS_AT_ONCE), nowMs }, DEADLINE_MS);
     }
     return {};
   }

@@ -383,11 +383,11 @@ export class LinkCopier implements FetcherOwner {
   }
 
   async #writeStops(): Promise<void> {
-    const { metadata, clock, logger } = this.#options;
+    const { editor, clock, logger } = this.#options;
     for (const [topicId, { phase, entry, topic, stop }] of this.#stops) {
       if (phase !== "ended" && entry.state !== "stopped") {
         const edits = [{ topicId, revision: entry.revision, set: { state: "stopped", stop: stop! } } as const];
-        const writing = metadata.editLinks({ op: "change-topics", edits, nowMs: clock.latestWallMs() }, STOP_DEADLINE_MS);
+        const writing = editor.editLinks({ op: "change-topics", edits, nowMs: clock.latestWallMs() }, STOP_DEADLINE_MS);
         if ((await writing.catch(toProblem)) !== undefined) continue;
         const fields = { link: this.#link.name, topic, code: stop!.code, remedy: stop!.remedy };
         logger.error("link.topic-stopped", `a cluster link has stopped copying a topic: ${stop!.message}`, fields);

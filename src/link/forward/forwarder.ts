@@ -7,7 +7,8 @@
 import type { Clock } from "../../base/clock.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
-import { isCopy, LINKED_TOPICS, LINKS, type Link, type LinkedTopic, PRODUCER_ID_FLOOR } from "../../metadata/links/link-maps.ts";
+import { isCopy, LINKED_TOPICS, LINKS, type Link, type LinkedTopic } from "../../metadata/links/link-maps.ts";
+import { PRODUCER_ID_FLOOR } from "../../metadata/maps/producer-id-floor.ts";
 import type { CheckedBatch } from "../../partition/batch/batch-validation.ts";
 import type { PartitionLog } from "../../partition/partition-log.ts";
 import { type StreamId, type StreamKey, streamKey } from "../../storage/types.ts";

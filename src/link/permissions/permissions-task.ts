@@ -28,7 +28,8 @@ import { describeMissingTenants, readMissingTenants, tryReadMembership } from ".
 import { findAclObstacle, idOf, itemsOf, readSourceAcls, readSourceQuotas, toRight, warnOfLeftPermissions } from "./source-permissions.ts";
 
 export interface PermissionsTaskOptions {
-  readonly metadata: Pick<ClusterMetadata, "image" | "alterConfigs"> & LinkEditor;
+  readonly metadata: Pick<ClusterMetadata, "image" | "alterConfigs">;
+  readonly editor: LinkEditor;
   readonly authorizer: Pick<Authorizer, "isEnabled">;
   readonly logger: Logger;
 }
@@ -68,13 +69,13 @@ export class PermissionsTask implements LinkTask {
   }
 
   async poll(link: Link, source: KafkaClient, signal: AbortSignal): Promise<TaskReport> {
-    const { metadata, authorizer, logger } = this.#options;
+    const { metadata, editor, authorizer, logger } = this.#options;
     if (!this.#isDue(link)) return {};
     const acls = link.acls === "none" ? "absent" : await readSourceAcls(source);
     const obstacle = findAclObstacle(acls, authorizer.isEnabled);
     if (obstacle !== undefined) return { problems: [obstacle] };
     const missing = await readMissingTenants(source, metadata.image, link.tenant === undefined ? itemsOf(acls) : []);
-    const scope = await updateOwnTenants(metadata, link, source);
+    const scope = await updateOwnTenants(this.#options, link, source);
     const quotas = await readSourceQuotas(source);
     const usable = { acls: itemsOf(acls).filter((acl) => !missing.has(tryReadMembership(acl) ?? "")), quotas: itemsOf(quotas) };
     const narrowed = narrowPermissions(usable, link.tenant, listOtherTenants(metadata.image, scope));
@@ -98,7 +99,7 @@ export class PermissionsTask implements LinkTask {
     }
     const warnings = [...warnOfLeftPermissions(acls, quotas), ...narrowed.warnings];
     if (link.hasCopiedRights || !this.#isDue(link)) return { warnings, ...(problems.length > 0 && { problems }) };
-    const refusal = await metadata.editLinks({ op: "update", name: link.name, set: { hasCopiedRights: true } }, WRITE_WITHIN_MS);
+    const refusal = await editor.editLinks({ op: "update", name: link.name, set: { hasCopiedRights: true } }, WRITE_WITHIN_MS);
     return { warnings, problems: refusal === undefined ? [] : [refusal] };
   }
 

@@ -16,7 +16,7 @@ import type { KafkaClient, TopicInfo } from "../../client/kafka-client.ts";
 import { SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";
 import { findForkError } from "../../controller/fork-check.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
-import type { LinkEdit } from "../../metadata/links/link-edits.ts";
+import type { LinkEdit, LinkEditor } from "../../metadata/links/link-edits.ts";
 import { findCopy, type Link, listLinkedTopics } from "../../metadata/links/link-maps.ts";
 import { isInScope } from "../../metadata/links/link-scope.ts";
 import { TABLE_BINDINGS } from "../../metadata/maps/table-bindings.ts";
@@ -35,6 +35,7 @@ import { planTable, type ResyncedTable, type TablePlan } from "./table-plan.ts";
 
 export interface ResyncParts extends OwnerParts {
   readonly nodeId: number;
+  readonly editor: LinkEditor;
   readonly peers: PeerNetwork;
   readonly random: Random;
   readonly logger: Logger;
@@ -249,7 +250,7 @@ export class Resync implements LinkTask {
   }
 
   async #edit(edit: LinkEdit): Promise<void> {
-    const refusal = await this.#parts.metadata.editLinks(edit, EDIT_DEADLINE_MS);
+    const refusal = await this.#parts.editor.editLinks(edit, EDIT_DEADLINE_MS);
     if (refusal !== undefined) throw new Trouble({ ...refusal, retryable: false });
   }
 }

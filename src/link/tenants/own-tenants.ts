@@ -35,14 +35,14 @@ export async function findOwnTenants(
 
 /** Adds to the link's metadata any further tenants that it may copy into, and returns the updated link. Rejects with a Trouble. */
 export async function updateOwnTenants(
-  metadata: Pick<ClusterMetadata, "image"> & LinkEditor,
+  { metadata, editor }: { readonly metadata: Pick<ClusterMetadata, "image">; readonly editor: LinkEditor },
   link: Link,
   source: KafkaClient,
 ): Promise<Link> {
   const found = await findOwnTenants(metadata.image, link, source, listOtherTenants(metadata.image, link));
   if (found.length === 0) return link;
   const tenants = [...new Set([...(LINKS.get(metadata.image, link.name)?.tenants ?? []), ...found])];
-  const refusal = await metadata.editLinks({ op: "update", name: link.name, set: { tenants } }, EDIT_DEADLINE_MS);
+  const refusal = await editor.editLinks({ op: "update", name: link.name, set: { tenants } }, EDIT_DEADLINE_MS);
   if (refusal !== undefined) throw new Trouble({ ...refusal, retryable: true });
   return { ...link, tenants };
 }

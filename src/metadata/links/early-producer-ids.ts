@@ -12,7 +12,8 @@
  *   its sequence numbers.
  */
 import type { ConfigSource } from "../maps/metadata-map.ts";
-import { EARLY_PRODUCER_IDS, PRODUCER_ID_FLOOR } from "./link-maps.ts";
+import { PRODUCER_ID_FLOOR } from "../maps/producer-id-floor.ts";
+import { EARLY_PRODUCER_IDS } from "./link-maps.ts";
 
 export function isEarlyProducerId(source: ConfigSource, producerId: number): boolean {
   return producerId >= 0 && producerId < (EARLY_PRODUCER_IDS.get(source, null) ?? 0);

@@ -180,18 +180,6 @@ export const LINKED_TOPICS = jsonMap<LinkedTopic>(OwnResourceType.LINKED_TOPIC);
 /** Maps a group id to the state of a consumer group whose offsets a cluster link copies or has copied. */
 export const LINKED_GROUPS = jsonMap<LinkedGroup>(OwnResourceType.LINKED_GROUP);
 
-/**
- * Stores the high value to which this cluster's producer id counter jumped when its first cluster link was created. The jump keeps new
- * producer ids apart from the lower ids in batches that are copied from a source cluster. The entry is stored under the empty link name,
- * which no real link can have.
- */
-export const PRODUCER_ID_FLOOR = new MetadataMap<null, number>({
-  type: OwnResourceType.LINK,
-  resource: () => "",
-  name: () => "producer-id-floor",
-  codec: NUMBER,
-});
-
 export function toDeletedResource(link: string): string {
   return `${link}/deleted`;
 }

@@ -1,9 +1,10 @@
 /** A failover and the way back, with real copies. */
+
 import { expect, spyOn, test } from "bun:test";
 import { alterShareStarts, readShareStarts } from "../../../src/client/admin/groups/share-offsets.ts";
 import { deleteTopic } from "../../../src/client/admin/topic-changes.ts";
 import { askOverKafka } from "../../../src/client/registry/over-kafka.ts";
-import { BrokerMetadata } from "../../../src/controller/broker-metadata.ts";
+import { ControllerLinkEditor } from "../../../src/controller/links/controller-link-editor.ts";
 import { endTransaction, joinTransaction, openProducer, sendRecord } from "./link-clients.ts";
 import { readLog } from "./link-reads.ts";
 import { type Region, TwoRegions } from "./two-regions.ts";
@@ -126,8 +127,12 @@ test("the registry goes to the second region and back, and no id gets a second s
 
 test("the registry takes schemas again after a resync that has failed in its last step", () => {
   const { east, west } = failOverSchemas();
-  const { editLinks } = BrokerMetadata.prototype;
-  using _refusing = spyOn(BrokerMetadata.prototype, "editLinks").mockImplementation(function (this: BrokerMetadata, edit, deadlineMs) {
+  const { editLinks } = ControllerLinkEditor.prototype;
+  using _refusing = spyOn(ControllerLinkEditor.prototype, "editLinks").mockImplementation(function (
+    this: ControllerLinkEditor,
+    edit,
+    deadlineMs,
+  ) {
     return editLinks.call(this, edit.op === "finish-resync" ? { ...edit, endOffsets: [-1] } : edit, deadlineMs);
   });
   expect(east.command({ verb: "resync", name: west.name, topics: ["_schemas"] }).topics).toMatchObject([{ outcome: "refused" }]);

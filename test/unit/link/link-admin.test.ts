@@ -128,10 +128,11 @@ test("a topic that is linked just after the link controller's report is promoted
     clusterCopies: { catchUp: async () => [{ topicId: "id", partition: 0, logStartOffset: 0, endOffset: 0 }] },
     switchedGroups: { afterSwitch: async () => {} },
   };
-  const metadata = { image, readOn: () => undefined, editLinks: async () => undefined };
+  const metadata = { image, readOn: () => undefined };
   const parts = {
     clock: new ManualClock(),
     metadata,
+    editor: { editLinks: async () => undefined },
     ports,
     askLinkController: async () => ({ unlinked: [{ topic: "t", problem: null }] }),
   };

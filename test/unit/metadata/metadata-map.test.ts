@@ -5,14 +5,7 @@ import { isPinned, PINS } from "../../../src/metadata/balance/pins.ts";
 import { QUARANTINES } from "../../../src/metadata/balance/quarantines.ts";
 import { readUnreached, UNREACHED } from "../../../src/metadata/balance/unreached.ts";
 import type { BrokerState } from "../../../src/metadata/entities.ts";
-import {
-  DELETED_AFTER_SWITCH,
-  EARLY_PRODUCER_IDS,
-  LINKED_GROUPS,
-  LINKED_TOPICS,
-  LINKS,
-  PRODUCER_ID_FLOOR,
-} from "../../../src/metadata/links/link-maps.ts";
+import { DELETED_AFTER_SWITCH, EARLY_PRODUCER_IDS, LINKED_GROUPS, LINKED_TOPICS, LINKS } from "../../../src/metadata/links/link-maps.ts";
 import { LINKED_PERMISSIONS } from "../../../src/metadata/links/linked-permissions.ts";
 import {
   EMPTY_WAL_NOTES,
@@ -27,6 +20,7 @@ import { ENDED_EPOCHS, electionNotes, isAwaitingSweep } from "../../../src/metad
 import { EVENTS, FAILURES } from "../../../src/metadata/maps/event-maps.ts";
 import { MetadataMap, NUMBER } from "../../../src/metadata/maps/metadata-map.ts";
 import { PARCEL_BUCKETS, PARCEL_SWEEPS } from "../../../src/metadata/maps/parcel-buckets.ts";
+import { PRODUCER_ID_FLOOR } from "../../../src/metadata/maps/producer-id-floor.ts";
 import { isRebootOf, REBOOTS } from "../../../src/metadata/maps/reboots.ts";
 import { SETTLED_COUNTS } from "../../../src/metadata/maps/settled-counts.ts";
 import { TABLE_BINDINGS } from "../../../src/metadata/maps/table-bindings.ts";

@@ -1,5 +1,7 @@
 import { expect, test } from "bun:test";
+import { ControllerLinkEditor } from "../../../src/controller/links/controller-link-editor.ts";
 import { findCopyRefusal } from "../../../src/metadata/links/copy-refusals.ts";
+import type { LinkEdit } from "../../../src/metadata/links/link-edits.ts";
 import { LEADER_EPOCH_DISTANCE, LINKED_TOPICS, type LinkedState } from "../../../src/metadata/links/link-maps.ts";
 import { patchOffsetAndEpoch } from "../../../src/partition/batch/batch-layout.ts";
 import { makeMarker } from "../../../src/partition/batch/control-batch.ts";
@@ -35,8 +37,8 @@ async function startCopy() {
   const cluster = new MovingCluster();
   const broker = await cluster.drive(cluster.start(1));
   const topicId = "V0VJUkxJTktURVNUMDAwMQ";
-  const edit = async (change: Parameters<typeof broker.metadata.editLinks>[0]) =>
-    expect(await cluster.drive(broker.metadata.editLinks(change, 10_000))).toBeUndefined();
+  const edit = async (change: LinkEdit) =>
+    expect(await cluster.drive(new ControllerLinkEditor(broker.metadata).editLinks(change, 10_000))).toBeUndefined();
   const settings = { from: "source:9092", topics: [], excludes: [], forwards: false, hasCopiedRights: true, hasSwitched: false };
   await edit({
     op: "create",

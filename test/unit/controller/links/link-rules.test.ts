@@ -1,16 +1,12 @@
 /** Links in the metadata log. */
+
 import { expect, test } from "bun:test";
 import { randomUuid } from "../../../../src/base/random.ts";
 import { SystemRandom } from "../../../../src/base/system/system-random.ts";
+import { ControllerLinkEditor } from "../../../../src/controller/links/controller-link-editor.ts";
 import type { LinkEdit } from "../../../../src/metadata/links/link-edits.ts";
-import {
-  LEADER_EPOCH_DISTANCE,
-  LINKED_TOPICS,
-  LINKS,
-  type Link,
-  type LinkedState,
-  PRODUCER_ID_FLOOR,
-} from "../../../../src/metadata/links/link-maps.ts";
+import { LEADER_EPOCH_DISTANCE, LINKED_TOPICS, LINKS, type Link, type LinkedState } from "../../../../src/metadata/links/link-maps.ts";
+import { PRODUCER_ID_FLOOR } from "../../../../src/metadata/maps/producer-id-floor.ts";
 import { TABLE_BINDINGS } from "../../../../src/metadata/maps/table-bindings.ts";
 import { MemoryStore } from "../../../../src/objectstore/memory-store.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
@@ -27,7 +23,7 @@ async function setUp() {
   const clock = new ManualClock();
   const store = new MemoryStore(clock);
   const broker = await drive(clock, startBroker({ store, clock }));
-  const edit = async (change: LinkEdit) => (await drive(clock, broker.editLinks(change, DEADLINE_MS)))?.code;
+  const edit = async (change: LinkEdit) => (await drive(clock, new ControllerLinkEditor(broker).editLinks(change, DEADLINE_MS)))?.code;
   const addTopic = async (name: string, link = "old") => {
     const topic = { name, partitionCount: 2, replicationFactor: 1, configs: new Map() };
     const topicId = randomUuid(new SystemRandom());

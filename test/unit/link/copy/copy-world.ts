@@ -49,7 +49,7 @@ export class CopyWorld {
   copies: OwnedCopies;
   readonly #options: CopyWorldOptions;
   readonly #series = new Map<string, () => Iterable<Series>>();
-  readonly #editLinks = async (edit: LinkEdit) => void (edit.op === "change-topics" && this.change(edit.edits[0]!.set));
+  readonly #editor = { editLinks: async (edit: LinkEdit) => void (edit.op === "change-topics" && this.change(edit.edits[0]!.set)) };
 
   constructor(options: CopyWorldOptions = {}) {
     const { partitions = 1, topicConfigs, isOld = false } = options;
@@ -99,16 +99,16 @@ export class CopyWorld {
 
   /** One poll of the link controller. */
   async storeFollowingTime(): Promise<void> {
-    const metadata = Object.assign(this.metadata, { editLinks: this.#editLinks });
+    const parts = { metadata: this.metadata, editor: this.#editor, clock: this.clock };
     const copies = { report: async (link: string) => this.copies.report(link) };
-    await new FollowingTimes({ metadata, copies, clock: this.clock, topicRules: new TopicRulesCache(fakeConfig()) }).poll({ name: "old" });
+    await new FollowingTimes({ ...parts, copies, topicRules: new TopicRulesCache(fakeConfig()) }).poll({ name: "old" });
   }
 
   /** Two polls of the link controller, and the time in which the owner follows them. */
   async followListing(isListed: boolean): Promise<void> {
-    const metadata = Object.assign(this.metadata, { editLinks: this.#editLinks });
+    const parts = { metadata: this.metadata, editor: this.#editor, clock: this.clock };
     const clusterCopies = { report: async (link: string) => this.copies.report(link) };
-    const gone = new GoneTopics({ metadata, ports: { clusterCopies }, clock: this.clock });
+    const gone = new GoneTopics({ ...parts, ports: { clusterCopies } });
     for (let poll = 0; poll < 2; poll++) await gone.follow("old", () => isListed);
     await this.run(500);
   }
@@ -145,7 +145,8 @@ export class CopyWorld {
     const copies = new OwnedCopies({
       bandwidth: new Bandwidth(clock),
       ...{ clock, storage, logger, wal, config, crc32c, onBug, sources: this.source, random: new SeededRandom(2) },
-      metadata: Object.assign(fake, { editLinks: this.#editLinks }),
+      metadata: fake,
+      editor: this.#editor,
       ownership: new Ownership({ metadata: fake, nodeId: fake.nodeId }),
       partitions: { open: async (_topicId, partition) => this.logs[partition]! },
       topicRules: new TopicRulesCache(config),

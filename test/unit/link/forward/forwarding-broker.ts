@@ -17,9 +17,9 @@ import {
   LINKS,
   type Link,
   type LinkedTopic,
-  PRODUCER_ID_FLOOR,
 } from "../../../../src/metadata/links/link-maps.ts";
 import type { MetadataMap } from "../../../../src/metadata/maps/metadata-map.ts";
+import { PRODUCER_ID_FLOOR } from "../../../../src/metadata/maps/producer-id-floor.ts";
 import { patchOffsetAndEpoch, readStoredBatch } from "../../../../src/partition/batch/batch-layout.ts";
 import type { PartitionLog } from "../../../../src/partition/partition-log.ts";
 import { viewOf } from "../../../../src/protocol/big-endian.ts";

@@ -1,5 +1,7 @@
 /** The copy of ACLs and quotas, into a real metadata log. */
+
 import { expect, test } from "bun:test";
+import { ControllerLinkEditor } from "../../../../src/controller/links/controller-link-editor.ts";
 import { TopicTask } from "../../../../src/link/controller/topic-task.ts";
 import { PermissionsTask } from "../../../../src/link/permissions/permissions-task.ts";
 import { planPermissions } from "../../../../src/link/plan/plan-permissions.ts";
@@ -46,11 +48,13 @@ async function setUp(acls: AclMode, isEnabled = true) {
   const rig = new SourceRig();
   const { clock } = rig;
   const metadata = await drive(clock, startBroker({ store: new MemoryStore(clock), clock }));
+  const editor = new ControllerLinkEditor(metadata);
   const link = { ...LINK, acls, createdAtMs: 1, hasCopiedRights: false, hasSwitched: false };
-  await drive(clock, metadata.editLinks({ op: "create", link, producerIdFloor: 2 ** 44 }, DEADLINE_MS));
-  const task = new PermissionsTask({ metadata, authorizer: { isEnabled }, logger: new RecordingLogger() });
+  await drive(clock, editor.editLinks({ op: "create", link, producerIdFloor: 2 ** 44 }, DEADLINE_MS));
+  const task = new PermissionsTask({ metadata, editor, authorizer: { isEnabled }, logger: new RecordingLogger() });
   const topics = new TopicTask({
     metadata,
+    editor,
     clock,
     config: fakeConfig(),
     random: new SeededRandom(1),
@@ -59,18 +63,18 @@ async function setUp(acls: AclMode, isEnabled = true) {
   });
   const getLink = () => LINKS.get(metadata.image, "old")!;
   return {
-    ...{ clock, metadata, getLink, source: rig.at("kafka") },
+    ...{ clock, metadata, editor, getLink, source: rig.at("kafka") },
     planTenants: (acls: readonly Acl[], names: readonly string[]) =>
       drive(clock, planTenants(metadata.image, rig.sources.open(link), acls, names)),
     pollTopics: () => drive(clock, topics.poll(getLink(), rig.sources.open(link), new AbortController().signal)),
     poll: () => drive(clock, task.poll(getLink(), rig.sources.open(link), new AbortController().signal)),
-    update: (set: Partial<LinkSettings>) => drive(clock, metadata.editLinks({ op: "update", name: "old", set }, DEADLINE_MS)),
+    update: (set: Partial<LinkSettings>) => drive(clock, editor.editLinks({ op: "update", name: "old", set }, DEADLINE_MS)),
     listUsers: () => Array.from(readAcls(metadata.image), ({ principal }) => principal.slice(5)).sort(),
   };
 }
 
 test("follow changes and removes only what the link has added", async () => {
-  const { clock, metadata, source, poll, listUsers } = await setUp("follow");
+  const { clock, metadata, editor, source, poll, listUsers } = await setUp("follow");
   const own = [...ACLS.planChanges(metadata.image, [[reads("own"), true]]), ...QUOTAS.planChanges(metadata.image, [[rateOf("own"), 5]])];
   await drive(clock, metadata.alterConfigs(own, DEADLINE_MS));
   const listRates = () => ["a", "b", "own"].map((user) => QUOTAS.get(metadata.image, rateOf(user)));
@@ -86,7 +90,7 @@ test("follow changes and removes only what the link has added", async () => {
     ["b", "own"],
     [undefined, 9, 5],
   ]);
-  await drive(clock, metadata.editLinks({ op: "delete", name: "old" }, DEADLINE_MS));
+  await drive(clock, editor.editLinks({ op: "delete", name: "old" }, DEADLINE_MS));
   expect([listUsers(), [...listLinkedPermissions(metadata.image, "old")]]).toEqual([["b", "own"], []]);
 });
 

@@ -1,7 +1,9 @@
 /** The registry while `_schemas` is a copy, and after its switch. */
+
 import { expect, test } from "bun:test";
 import { randomUuid } from "../../../../src/base/random.ts";
 import { SCHEMAS_TOPIC } from "../../../../src/config/topics/topic-names.ts";
+import { ControllerLinkEditor } from "../../../../src/controller/links/controller-link-editor.ts";
 import type { LinkEdit } from "../../../../src/metadata/links/link-edits.ts";
 import { LINKED_TOPICS } from "../../../../src/metadata/links/link-maps.ts";
 import { isRegistryTopic } from "../../../../src/metadata/registry-notes.ts";
@@ -18,7 +20,8 @@ test.each([
 ] as const)("the slot in which _schemas is %s adopts it, and the id after 7 is %d", async (state, nextId) => {
   const clock = new ManualClock();
   const metadata = await drive(clock, startBroker({ store: new MemoryStore(clock), clock }));
-  const edit = async (change: LinkEdit) => expect(await drive(clock, metadata.editLinks(change, DEADLINE_MS))).toBeUndefined();
+  const edit = async (change: LinkEdit) =>
+    expect(await drive(clock, new ControllerLinkEditor(metadata).editLinks(change, DEADLINE_MS))).toBeUndefined();
   const link = { name: "old", from: null, sourceClusterId: "c", topics: [], excludes: [], forwards: false, acls: "none" as const };
   await edit({ op: "create", link: { ...link, createdAtMs: 1, hasCopiedRights: true, hasSwitched: false }, producerIdFloor: 2 ** 44 });
   const topicId = randomUuid(new SeededRandom(1));
