@@ -84,6 +84,4 @@ export const BORDER_EXCEPTIONS: Crossings = {
   "share/dead-letters/letter-records.ts": ["tenants"],
   "share/dead-letters/letter-targets.ts": ["tenants"],
   "zones/compression/zone-streams.ts": ["tenants"],
-  "zones/topic-traffic.ts": ["relays"],
-  "zones/zone-traffic.ts": ["relays"],
 };

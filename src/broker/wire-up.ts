@@ -48,6 +48,7 @@ import { WAL_BLOCK_BYTES } from "../storage/wal/wal-device.ts";
 import type { WalHeader } from "../storage/wal/wal-format.ts";
 import { LiveLogLevel } from "../telemetry/log-level.ts";
 import { ZoneStreams } from "../zones/compression/zone-streams.ts";
+import { SharedParcels } from "../zones/parcels/shared-parcels.ts";
 import { ZoneTraffic } from "../zones/zone-traffic.ts";
 import { Broker, type BrokerParts } from "./broker.ts";
 import { probeAfterQuarantine } from "./fitness/probe-after-quarantine.ts";
@@ -169,7 +170,7 @@ export async function buildBroker(startConfig: Config, world: World, options: St
   const steps = new StepTimes(clock, startedMs);
   try {
     // Step 1 of startup: check the Kafka listeners, open the HTTP listeners, and lock the WAL if it exists.
-    const traffic = new ZoneTraffic(config, world);
+    const traffic = new ZoneTraffic(config, world, new SharedParcels(config));
     const stateLimits = deriveClientStateLimits(config.memoryBytes, config.get("cluster.brokers") === "one");
     const clientState = new ClientState({ ...world, limits: stateLimits });
     const server = makeServer(config, world, traffic, clientState);

@@ -11,8 +11,6 @@ import { type ExpressWalFields, type ParcelCountFields, type RecordPathFields, U
 import { WalObjectCount } from "../storage/wal/sides/object-count.ts";
 import type { ClientZones, ZoneClient } from "./client-zones.ts";
 import type { KnownZones } from "./known-zones.ts";
-import { ParcelCount } from "./parcels/parcel-count.ts";
-import type { ParcelTiming } from "./parcels/parcel-timing.ts";
 
 /**
  * When the traffic counters have entries for this many topics, those of deleted topics are removed. After that, this cleanup runs whenever
@@ -33,11 +31,17 @@ interface CountedTopic {
   readonly isInternal: boolean;
 }
 
+/** Estimates the parcels that relays would write for the bytes of other zones. `parcels/shared-parcels.ts` implements it. */
+export interface ParcelEstimate {
+  readonly counts: ParcelCountFields;
+  add(bytes: number, nowMs: number, isFetch: boolean): void;
+}
+
 export interface TopicTrafficParts {
   readonly clock: Clock;
   readonly zones: KnownZones;
   readonly clientZones: ClientZones;
-  readonly parcelTiming: ParcelTiming;
+  readonly parcels: ParcelEstimate;
   /**
    * The minimum interval between two PUTs of a WAL in S3 Express One Zone (`wal=express:`). It is used to estimate the number of those
    * PUTs.
@@ -62,7 +66,6 @@ export class TopicTraffic {
   readonly carried = { bucketBytes: 0, laneBytes: 0 };
   readonly #parts: TopicTrafficParts;
   readonly #topics = new Map<string, TopicCounts>();
-  readonly #parcels = { reads: new ParcelCount(), all: new ParcelCount() };
   readonly #walObjects: WalObjectCount;
   #sweepEntries = FIRST_SWEEP_ENTRIES;
 
@@ -94,7 +97,7 @@ export class TopicTraffic {
 
   /** The number of parcels that the bytes of all topics would take. */
   get sharedParcels(): ParcelCountFields {
-    return { reads: this.#parcels.reads.count, all: this.#parcels.all.count };
+    return this.#parts.parcels.counts;
   }
 
   get expressWal(): Omit<ExpressWalFields, "prices"> {
@@ -121,10 +124,8 @@ export class TopicTraffic {
     if (path === "local" || path === "unknown") return;
     if (request.relayed !== undefined) this.carried[path === "relayed" ? "bucketBytes" : "laneBytes"] += bytes;
     if (request.relayed?.isOnLane === true) counts.onLanes[isFetch ? "fetched" : "produced"] += bytes;
-    const { clock, parcelTiming } = this.#parts;
-    const nowMs = clock.monotonicMs();
-    if (isFetch) this.#parcels.reads.add(bytes, nowMs, parcelTiming);
-    this.#parcels.all.add(bytes, nowMs, parcelTiming);
+    const { clock, parcels } = this.#parts;
+    parcels.add(bytes, clock.monotonicMs(), isFetch);
   }
 
   #countShared(request: CountedRequest, { topicId, isInternal }: CountedTopic, bytes: number): void {

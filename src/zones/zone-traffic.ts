@@ -8,15 +8,14 @@
 import type { Clock } from "../base/clock.ts";
 import type { ConnectionMeter, TransportConnection } from "../base/transport.ts";
 import type { Config } from "../config/config.ts";
-import { findOwnBucket, getExpressIntervalMs } from "../config/zones/zone-buckets.ts";
+import { getExpressIntervalMs } from "../config/zones/zone-buckets.ts";
 import type { ImageView } from "../metadata/cluster-metadata.ts";
 import type { ZonePairFields } from "../protocol/cost-report.ts";
 import type { Metrics } from "../telemetry/telemetry.ts";
 import { ClientZones } from "./client-zones.ts";
 import type { CompressedStreams } from "./compression/zone-streams.ts";
 import { KnownZones } from "./known-zones.ts";
-import { chooseTimings } from "./parcels/parcel-timing.ts";
-import { TopicTraffic } from "./topic-traffic.ts";
+import { type ParcelEstimate, TopicTraffic } from "./topic-traffic.ts";
 import { WireMeter } from "./wire-meter.ts";
 
 type Kind = ZonePairFields["kind"];
@@ -45,15 +44,14 @@ export class ZoneTraffic {
   readonly #totals: Record<Kind, Map<string, { sentBytes: number; receivedBytes: number }>> = { clients: new Map(), brokers: new Map() };
   #metadata: { readonly image: ImageView } | undefined;
 
-  constructor(config: Config, { clock, metrics }: { readonly clock: Clock; readonly metrics: Metrics }) {
+  constructor(config: Config, { clock, metrics }: { readonly clock: Clock; readonly metrics: Metrics }, parcels: ParcelEstimate) {
     this.clientZones = new ClientZones(config);
     this.#zones = new KnownZones(config.rack);
-    const hasZoneBucket = findOwnBucket(config) !== undefined;
     this.topics = new TopicTraffic({
       clock,
       zones: this.#zones,
       clientZones: this.clientZones,
-      parcelTiming: chooseTimings(config, hasZoneBucket)[hasZoneBucket ? "zone" : "cluster"],
+      parcels,
       expressMs: getExpressIntervalMs(config),
       exists: (topicId) => this.#metadata?.image.getTopicById(topicId) !== undefined,
     });

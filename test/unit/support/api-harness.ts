@@ -46,6 +46,7 @@ import { LiveLogLevel } from "../../../src/telemetry/log-level.ts";
 import type { Metrics } from "../../../src/telemetry/telemetry.ts";
 import { LocalMarkerWriter } from "../../../src/transaction/local-marker-writer.ts";
 import { TransactionCoordinator } from "../../../src/transaction/transaction-coordinator.ts";
+import { SharedParcels } from "../../../src/zones/parcels/shared-parcels.ts";
 import { ZoneTraffic } from "../../../src/zones/zone-traffic.ts";
 import { blockCodecs } from "../protocol/block-codecs.ts";
 import { makeClientState } from "./client-state.ts";
@@ -163,7 +164,7 @@ export class ApiHarnessOver<Held extends Storage> {
       ranges,
       crc32c: tableCrc32c,
     });
-    const zoneTraffic = new ZoneTraffic(config, { clock, metrics: NO_METRICS });
+    const zoneTraffic = new ZoneTraffic(config, { clock, metrics: NO_METRICS }, new SharedParcels(config));
     zoneTraffic.follow(metadata);
     const shared = {
       clientState,

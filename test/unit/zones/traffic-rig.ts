@@ -1,8 +1,10 @@
 /** The counters of broker 1, in a cluster whose brokers 1, 2 and 3 are in the zones a, b and c. */
+
 import type { TransportConnection } from "../../../src/base/transport.ts";
 import { parseZoneBuckets } from "../../../src/config/zones/zone-buckets.ts";
 import type { ImageView } from "../../../src/metadata/cluster-metadata.ts";
 import type { Metrics } from "../../../src/telemetry/telemetry.ts";
+import { SharedParcels } from "../../../src/zones/parcels/shared-parcels.ts";
 import { ZoneTraffic } from "../../../src/zones/zone-traffic.ts";
 import { fakeConfig } from "../support/fake-config.ts";
 import { ManualClock } from "../support/manual-clock.ts";
@@ -11,7 +13,8 @@ import { NO_METRICS } from "../support/recording-telemetry.ts";
 export function makeTraffic(settings: Readonly<Record<string, string>> = {}, metrics: Metrics = NO_METRICS) {
   const clock = new ManualClock();
   const zoneBuckets = parseZoneBuckets(settings["zone.buckets"] ?? "", "the test", "memory:");
-  const traffic = new ZoneTraffic({ ...fakeConfig({ "broker.rack": "a", ...settings }), zoneBuckets }, { clock, metrics });
+  const config = { ...fakeConfig({ "broker.rack": "a", ...settings }), zoneBuckets };
+  const traffic = new ZoneTraffic(config, { clock, metrics }, new SharedParcels(config));
   const topicIds = new Set<string>();
   let slot = 0;
   const setRacks = (racks: readonly string[]): void => {
