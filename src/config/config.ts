@@ -6,7 +6,7 @@ import type { StorePlace } from "../objectstore/kinds/store-kind.ts";
 import type { SizeLimits } from "./limits.ts";
 import type { ListenerSecurity, SecurityProtocol, TlsConfig } from "./security/listener-security.ts";
 import type { SettingName } from "./settings.ts";
-import type { TableConfig } from "./tables/table-config.ts";
+import type { TableConfig } from "./table-config.ts";
 
 export interface ListenerConfig {
   /** The listener's name, such as "PLAINTEXT" or "EXTERNAL". */

@@ -52,6 +52,14 @@ export interface GroupSetting<BrokerName extends string = string> extends KafkaD
  */
 export type SettingMeaning = "used" | "reported" | "none" | "kraft";
 
+/** The validation of a list whose entries have a syntax of their own. */
+export interface EntryCheck {
+  /** What the entries are, in the plural, for error messages. */
+  readonly noun: string;
+  /** Returns an error message or undefined. `stored` has the entries that are already set for the whole cluster. */
+  findError(entries: readonly string[], stored?: readonly string[]): string | undefined;
+}
+
 export interface Setting<Name extends string = string> extends KafkaSetting<Name> {
   readonly origin: "kafka" | "weir";
   readonly meaning: SettingMeaning;
@@ -59,6 +67,7 @@ export interface Setting<Name extends string = string> extends KafkaSetting<Name
   readonly note: string;
   /** Kafka's default, if Weir's is different. It is undefined if the defaults are equal, or if only Weir has this setting. */
   readonly kafkaDefault?: string | null;
+  readonly entryCheck?: EntryCheck;
 }
 
 /** Declares a setting that Kafka does not have. */

@@ -2,7 +2,6 @@
 import { hideSecrets } from "../base/hide-secrets.ts";
 import { mistake, type Trouble } from "../base/trouble.ts";
 import { parseAmount, parseSettingValue } from "../base/units.ts";
-import { findSilencesError, SILENCED } from "./findings/silences.ts";
 import { MOST_BROKERS } from "./limits.ts";
 import type { Setting } from "./setting.ts";
 
@@ -86,8 +85,9 @@ export function normaliseValue(setting: Setting, raw: string, source: string): s
     }
     case "list": {
       for (const element of splitList(value)) if (!isListed(setting, element)) throw fail();
-      const error = setting.name === SILENCED ? findSilencesError(splitList(value)) : undefined;
-      if (error !== undefined) throw badValue(setting.name, raw, `a list of silenced findings (${error})`, source);
+      const { entryCheck } = setting;
+      const error = entryCheck?.findError(splitList(value));
+      if (error !== undefined) throw badValue(setting.name, raw, `a list of ${entryCheck!.noun} (${error})`, source);
       return splitList(value).join(",");
     }
     default:

@@ -8,7 +8,7 @@ import { keepTrouble, type Trouble } from "../../base/trouble.ts";
 import type { Config } from "../../config/config.ts";
 import { readAuthorizerSettings } from "../../config/security/authorizer-settings.ts";
 import { readConsoleAccess } from "../../config/security/console-access.ts";
-import type { OutsideCatalogConfig } from "../../config/tables/table-config.ts";
+import type { OutsideCatalogConfig } from "../../config/table-config.ts";
 import { readTableMode } from "../../config/tables/topic-table.ts";
 import { allows, describeFormatNeed } from "../../metadata/cluster-format.ts";
 import type { ImageView, TopicView } from "../../metadata/cluster-metadata.ts";

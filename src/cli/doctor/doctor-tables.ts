@@ -4,7 +4,7 @@
  */
 import type { World } from "../../broker/world.ts";
 import type { Config } from "../../config/config.ts";
-import type { OutsideCatalogConfig } from "../../config/tables/table-config.ts";
+import type { OutsideCatalogConfig } from "../../config/table-config.ts";
 import type { StorePlace } from "../../objectstore/kinds/store-kind.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { OutsideCatalog } from "../../table/catalog/outside/outside-catalog.ts";

@@ -5,13 +5,12 @@
 
 import { LISTENER_LIMITS, listenerKeyOf } from "../accept-limits.ts";
 import type { Config } from "../config.ts";
-import { findSilencesError, SILENCED } from "../findings/silences.ts";
 import { KAFKA_GROUP_SETTINGS } from "../kafka-group-settings.ts";
 import type { KafkaSettingName } from "../kafka-settings.ts";
 import { REST_PROXY_MODE } from "../rest-proxy-setting.ts";
 import { NAME_RULES, SERVICE_NAME } from "../security/kerberos-settings.ts";
 import type { GroupSetting, Setting } from "../setting.ts";
-import { SETTINGS } from "../settings.ts";
+import { SETTINGS, type SettingName } from "../settings.ts";
 import { STORED_LEVEL } from "../sources/stored-names.ts";
 import { splitList } from "../values.ts";
 import { WEIR_GROUP_SETTINGS } from "../weir-settings.ts";
@@ -46,6 +45,9 @@ const BOUND_AT_START = /^(listeners|listener\..*|principal\.builder\.class|sasl\
  * would keep using the old value.
  */
 const KERBEROS_IN_USE: readonly string[] = [NAME_RULES, SERVICE_NAME];
+
+/** The dynamic settings that cannot be set for a single broker. */
+const SAME_FOR_ALL: readonly SettingName[] = ["zone.relay", REST_PROXY_MODE, "findings.silenced"];
 
 export function groupSettings(): Iterable<GroupSetting<KafkaSettingName>> {
   return GROUP_SETTINGS.values();
@@ -117,10 +119,12 @@ export function findBrokerConfigError(config: Config, configs: ReadonlyMap<strin
   if (!isForOne && perBroker.length > 0) {
     return `Cannot update these configs at default cluster level, broker id must be specified: ${showSet(perBroker)}`;
   }
-  const shared = isForOne ? ["zone.relay", REST_PROXY_MODE, SILENCED].find((name) => configs.has(name)) : undefined;
+  const shared = isForOne ? SAME_FOR_ALL.find((name) => configs.has(name)) : undefined;
   if (shared !== undefined) return `All brokers must agree on ${shared}. Set it for the whole cluster, without a broker id.`;
-  const ofSilences = findSilencesError(splitList(configs.get(SILENCED) ?? ""), splitList(config.getDynamic(SILENCED).forAll ?? ""));
-  if (ofSilences !== undefined) return `Invalid value for configuration ${SILENCED}: ${ofSilences}`;
+  for (const [name, text] of configs) {
+    const error = SETTINGS.get(name)?.entryCheck?.findError(splitList(text), splitList(config.getDynamic(name).forAll ?? ""));
+    if (error !== undefined) return `Invalid value for configuration ${name}: ${error}`;
+  }
   const secrets = names.filter(isSecret);
   if (secrets.length > 0) {
     const reason = "This server stores no passwords or keys in its metadata. Set them in the configuration file of each broker";

@@ -18,6 +18,7 @@ export const SILENCED_SETTING = {
     "Findings that brokers neither report nor count, as CODE:group:GROUP or CODE:application:CLIENT_ID. Names are percent-encoded. `weir cluster silence` and the console change it for the whole cluster.",
   ),
   updateMode: "cluster-wide",
+  entryCheck: { noun: "silenced findings", findError: findSilencesError },
 } as const;
 
 export interface Silence {

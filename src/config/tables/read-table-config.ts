@@ -3,8 +3,8 @@ import { mistake } from "../../base/trouble.ts";
 import type { Config } from "../config.ts";
 import type { SettingName } from "../settings.ts";
 import { parseObjectStore } from "../storage-urls.ts";
+import type { OutsideCatalogConfig, TableConfig } from "../table-config.ts";
 import { badValue } from "../values.ts";
-import type { OutsideCatalogConfig, TableConfig } from "./table-config.ts";
 import { type OtherPlaces, parseTableStore } from "./table-store.ts";
 
 type Settings = OtherPlaces & Pick<Config, "getNumber" | "getBoolean" | "getStatic"> & { sourceOf(name: string): string };

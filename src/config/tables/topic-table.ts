@@ -1,7 +1,8 @@
 /** Reads the `weir.table*` settings, which keep a topic as an Iceberg table, and checks them in combination. */
+
+import { MAX_TABLE_NAME_LENGTH, TABLE_NAME, type TableMode, type TopicTable } from "../table-config.ts";
 import { getTopicValue } from "../topic-settings.ts";
 import { RECORD_PARTS } from "../topics/record-parts.ts";
-import { MAX_TABLE_NAME_LENGTH, TABLE_NAME, type TableMode, type TopicTable } from "./table-config.ts";
 
 export const TABLE_SETTING = "weir.table";
 export const TABLE_NAME_SETTING = "weir.table.name";

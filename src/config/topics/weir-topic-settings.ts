@@ -6,7 +6,7 @@
  * `api/topics/table-topic.ts` rejects that with its own message.
  */
 import { atLeast, between } from "../checks/setting-checks.ts";
-import { MAX_TABLE_NAME_LENGTH, TABLE_MODES, TABLE_NAME } from "../tables/table-config.ts";
+import { MAX_TABLE_NAME_LENGTH, TABLE_MODES, TABLE_NAME } from "../table-config.ts";
 import { acts, type TopicSetting } from "../topic-setting.ts";
 import { RELAY_MODES } from "../zones/traffic-settings.ts";
 import { RECORD_PARTS } from "./record-parts.ts";

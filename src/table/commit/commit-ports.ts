@@ -2,7 +2,7 @@
 import { type Backoff, drawPauseMs } from "../../base/backoff.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Random } from "../../base/random.ts";
-import type { TableConfig } from "../../config/tables/table-config.ts";
+import type { TableConfig } from "../../config/table-config.ts";
 import type { BrokerView, ClusterMetadata, ImageView, PartitionView } from "../../metadata/cluster-metadata.ts";
 import type { TopicState } from "../../metadata/entities.ts";
 import type { MapSource } from "../../metadata/maps/metadata-map.ts";

@@ -4,7 +4,7 @@
  */
 import { toShellWord } from "../../base/text/shell-word.ts";
 import { escapeControls, nonRetryable, Trouble } from "../../base/trouble.ts";
-import type { TopicTable } from "../../config/tables/table-config.ts";
+import type { TopicTable } from "../../config/table-config.ts";
 import { TABLE_NAME_SETTING, TABLE_SETTING } from "../../config/tables/topic-table.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import { TABLE_BINDINGS, type TableBinding } from "../../metadata/maps/table-bindings.ts";

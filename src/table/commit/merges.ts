@@ -9,7 +9,7 @@ import { assert } from "../../base/assert.ts";
 import { type Backoff, drawPauseMs } from "../../base/backoff.ts";
 import { isSameList } from "../../base/collections/lists.ts";
 import { Trouble } from "../../base/trouble.ts";
-import type { TopicTable } from "../../config/tables/table-config.ts";
+import type { TopicTable } from "../../config/table-config.ts";
 import { listServing } from "../../metadata/broker-status.ts";
 import type { OpenFile } from "../iceberg/tables.ts";
 import type { JobFile, MergeJob } from "../jobs/table-job.ts";

@@ -6,7 +6,7 @@
 import { assert } from "../../base/assert.ts";
 import type { TimerHandle } from "../../base/clock.ts";
 import { keepTrouble, Trouble } from "../../base/trouble.ts";
-import type { TopicTable } from "../../config/tables/table-config.ts";
+import type { TopicTable } from "../../config/table-config.ts";
 import { TABLE_BINDINGS, type TableBinding } from "../../metadata/maps/table-bindings.ts";
 import type { TableVersion } from "../iceberg/tables.ts";
 import type { TableJob } from "../jobs/table-job.ts";

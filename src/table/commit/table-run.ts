@@ -5,7 +5,7 @@
  */
 import { assert } from "../../base/assert.ts";
 import type { Trouble } from "../../base/trouble.ts";
-import type { TopicTable } from "../../config/tables/table-config.ts";
+import type { TopicTable } from "../../config/table-config.ts";
 import { MIN_KEPT_MS } from "../iceberg/history.ts";
 import type { Lifetimes } from "../iceberg/tables.ts";
 import type { TableJob } from "../jobs/table-job.ts";

@@ -4,7 +4,7 @@
  * rows.
  */
 import { isObject } from "../../base/text/json.ts";
-import type { TableMode } from "../../config/tables/table-config.ts";
+import type { TableMode } from "../../config/table-config.ts";
 import { isPrimitiveType } from "../../schema/columns/column-types.ts";
 import type { ColumnType, Field, TableSchema } from "../../schema/columns/table-schema.ts";
 import { FIRST_SCHEMA, KAFKA_PARTITION, KAFKA_TYPED_KEY } from "../rows/kafka-columns.ts";

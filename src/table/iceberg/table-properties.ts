@@ -21,7 +21,7 @@
  * | `weir.snapshot`, `weir.sequence`, `weir.rows` | the id, sequence number and rows of Weir's last snapshot, to notice a rollback |
  */
 import { tryParseJson } from "../../base/text/json.ts";
-import { TABLE_MODES } from "../../config/tables/table-config.ts";
+import { TABLE_MODES } from "../../config/table-config.ts";
 import type { OffsetGap } from "../../protocol/tables/table-report.ts";
 import { KEY_HISTORY, type KeyHistory } from "../rows/key-history.ts";
 import type { CompactionMark, TableOrigin } from "./tables.ts";

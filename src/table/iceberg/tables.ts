@@ -4,7 +4,7 @@
  * The methods reject with a `Trouble` error. If the error is not retryable, the table must stop, and the error says how to fix the problem.
  * When a change fails, it may have been applied anyway, so the caller loads the table again.
  */
-import type { TableMode, TopicTable } from "../../config/tables/table-config.ts";
+import type { TableMode, TopicTable } from "../../config/table-config.ts";
 import type { OffsetGap } from "../../protocol/tables/table-report.ts";
 import type { TableSchema } from "../../schema/columns/table-schema.ts";
 import type { DataFile } from "../files/data-file.ts";

@@ -1,5 +1,5 @@
 /** The interface that turns records into rows of an Iceberg table. It runs in the worker process. */
-import type { TableMode } from "../../config/tables/table-config.ts";
+import type { TableMode } from "../../config/table-config.ts";
 import type { RowGroup } from "../../schema/columns/row-group.ts";
 import type { TableSchema } from "../../schema/columns/table-schema.ts";
 import type { SchemaSource } from "../../schema/schema.ts";

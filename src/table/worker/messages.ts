@@ -20,7 +20,7 @@
  * | step | `Step` | none |
  * | damaged, exhausted, bug | a message, instead of an answer | none. The parent ends the worker. |
  */
-import type { TableMode } from "../../config/tables/table-config.ts";
+import type { TableMode } from "../../config/table-config.ts";
 import { LENGTH_BYTES } from "../../machine/child-frames.ts";
 import type { TableSchema } from "../../schema/columns/table-schema.ts";
 import type { RecordPart, SchemaId } from "../../schema/wire-format.ts";

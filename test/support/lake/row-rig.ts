@@ -1,6 +1,6 @@
 /** A row builder with a registry in memory, and a catalog that accepts each wanted schema and renumbers it. */
 import { strict as assert } from "node:assert";
-import type { TableMode } from "../../../src/config/tables/table-config.ts";
+import type { TableMode } from "../../../src/config/table-config.ts";
 import { findEvolutionError } from "../../../src/schema/columns/check-evolution.ts";
 import { printType } from "../../../src/schema/columns/print-type.ts";
 import type { Field, TableSchema } from "../../../src/schema/columns/table-schema.ts";

@@ -1,6 +1,6 @@
 /** Writes real Parquet files into a table through `Tables`, as jobs and a committer do, and knows which rows the table must have. */
 import { SystemRandom } from "../../../src/base/system/system-random.ts";
-import type { TableMode } from "../../../src/config/tables/table-config.ts";
+import type { TableMode } from "../../../src/config/table-config.ts";
 import type { DataFile } from "../../../src/table/files/data-file.ts";
 import { DELETES_ENDING, getRowsEnding, makeTaggedName } from "../../../src/table/files/file-names.ts";
 import type { TableFiles } from "../../../src/table/files/table-files.ts";

@@ -6,7 +6,7 @@ import type { Clock } from "../../../base/clock.ts";
 import { readProcessEnvironment } from "../../../base/system/process-environment.ts";
 import { ignoreTrouble, messageOf, Trouble } from "../../../base/trouble.ts";
 import { withDeadline } from "../../../base/waits/deadline.ts";
-import type { OutsideCatalogConfig } from "../../../config/tables/table-config.ts";
+import type { OutsideCatalogConfig } from "../../../config/table-config.ts";
 import type { CredentialWatch } from "../../../objectstore/credential-watch.ts";
 import { SourceError } from "../../../objectstore/http/credential-source.ts";
 import type { StorePlace } from "../../../objectstore/kinds/store-kind.ts";

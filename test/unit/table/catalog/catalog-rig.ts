@@ -1,7 +1,7 @@
 /** Brokers' catalogs on one metadata log and one store in memory. */
 import { wireCatalog } from "../../../../src/broker/tables/wire-catalog.ts";
 import { parseObjectStore } from "../../../../src/config/storage-urls.ts";
-import type { TableConfig } from "../../../../src/config/tables/table-config.ts";
+import type { TableConfig } from "../../../../src/config/table-config.ts";
 import { MemoryStore } from "../../../../src/objectstore/memory-store.ts";
 import { type SendCall, type StoreCall, StoreDecorator } from "../../../../src/objectstore/store-decorator.ts";
 import type { LoadedTable } from "../../../../src/table/catalog/catalog.ts";

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { sendHttp } from "../../../../src/base/system/system-web.ts";
 import { keepTrouble, type Trouble } from "../../../../src/base/trouble.ts";
 import { parseObjectStore } from "../../../../src/config/storage-urls.ts";
-import type { OutsideCatalogConfig } from "../../../../src/config/tables/table-config.ts";
+import type { OutsideCatalogConfig } from "../../../../src/config/table-config.ts";
 import type { SourceError } from "../../../../src/objectstore/http/credential-source.ts";
 import type { TableSchema } from "../../../../src/schema/columns/table-schema.ts";
 import { DROPPED_KEPT_MS } from "../../../../src/table/catalog/dropped-tables.ts";

@@ -1,7 +1,7 @@
 /** Committers of several brokers on the real `IcebergTables`, under the simulator's clock. Metadata, catalog, files and jobs are fakes. */
 import { drainMicrotasks } from "bun:jsc";
 import { withDeadline } from "../../../../src/base/waits/deadline.ts";
-import type { OutsideCatalogConfig } from "../../../../src/config/tables/table-config.ts";
+import type { OutsideCatalogConfig } from "../../../../src/config/table-config.ts";
 import { TABLE_POINTERS } from "../../../../src/metadata/maps/table-pointers.ts";
 import { type PeerNetwork, unreachable } from "../../../../src/peer/peer-network.ts";
 import type { TableFields } from "../../../../src/protocol/tables/table-report.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import type { TableMode } from "../../../../src/config/tables/table-config.ts";
+import type { TableMode } from "../../../../src/config/table-config.ts";
 import { findResultError } from "../../../../src/table/commit/check-result.ts";
 import { Draft, type EndedJob } from "../../../../src/table/commit/draft.ts";
 import type { DataFile } from "../../../../src/table/files/data-file.ts";

@@ -1,7 +1,7 @@
 /** One table on the fakes, with what committers, jobs and other engines do to it. */
 import { LruCache } from "../../../../src/base/collections/lru-cache.ts";
 import { keepTrouble, type Trouble } from "../../../../src/base/trouble.ts";
-import type { TableMode } from "../../../../src/config/tables/table-config.ts";
+import type { TableMode } from "../../../../src/config/table-config.ts";
 import { type DataFile, FULL_FILE_BYTES } from "../../../../src/table/files/data-file.ts";
 import { DELETES_ENDING, getRowsEnding, makeTaggedName, parseFileName } from "../../../../src/table/files/file-names.ts";
 import { IcebergTables } from "../../../../src/table/iceberg/iceberg-tables.ts";

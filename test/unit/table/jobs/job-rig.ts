@@ -1,6 +1,6 @@
 /** The real jobs over a fake log and files in memory, with the worker in this process. It also plays the committer. */
 import { Trouble } from "../../../../src/base/trouble.ts";
-import type { TableMode } from "../../../../src/config/tables/table-config.ts";
+import type { TableMode } from "../../../../src/config/table-config.ts";
 import type { ProcessListener, StreamingProcess } from "../../../../src/machine/confined-process.ts";
 import { loadAddon } from "../../../../src/native/load-addon.ts";
 import { readStoredBatch } from "../../../../src/partition/batch/batch-layout.ts";

@@ -1,5 +1,5 @@
 /** The typed view of the settings for Iceberg tables, which other modules read. */
-import type { StorePlace } from "../../objectstore/kinds/store-kind.ts";
+import type { StorePlace } from "../objectstore/kinds/store-kind.ts";
 
 export const TABLE_MODES = ["append", "upsert", "debezium"] as const;
 export type TableMode = (typeof TABLE_MODES)[number];
