@@ -11,7 +11,6 @@ import { type Lease, NO_LEASE } from "../cluster/lease.ts";
 import { MachineReadiness } from "../cluster/machine-readiness.ts";
 import type { ListenerConfig } from "../config/config.ts";
 import { describeConsole } from "../config/security/console-access.ts";
-import type { StopGate } from "../console/access/stop-gate.ts";
 import { takenOverTrouble } from "../controller/broker-channel.ts";
 import type { DownNeighbours } from "../machine/down-brokers.ts";
 import type { LocalListener } from "../machine/status-socket.ts";
@@ -20,7 +19,6 @@ import type { FetchWaiters } from "../partition/waiters/fetch-waiters.ts";
 import { type Condition, toCondition, toText } from "../protocol/causes/conditions.ts";
 import type { StorageState } from "../storage/storage.ts";
 import { SIDE_SEALED } from "../storage/wal/sides/wal-side.ts";
-import type { Relay } from "../zones/relay.ts";
 import type { StoreWatchers } from "./life/wire-store-checks.ts";
 import type { ServingParts } from "./parts.ts";
 import type { Services } from "./services.ts";
@@ -46,6 +44,18 @@ const GROUP_MOVES_MS = 2_000;
  */
 const DISTRUSTING_DRAIN_MS = 2_000;
 
+/** What a graceful shutdown needs of this broker's relay. */
+interface StoppingRelay {
+  /** Resolves when the forwarded requests are answered, or after `withinMs`. */
+  drain(withinMs: number): Promise<void>;
+  readonly writer: { deleteAll(): Promise<void> };
+}
+
+interface HttpRequests {
+  /** Rejects new requests. Resolves when those that change something are answered, or after `withinMs`. */
+  close(withinMs: number): Promise<void>;
+}
+
 /**
  * The components that a broker's graceful shutdown and its readiness checks use directly. All other components are registered in
  * `services`.
@@ -62,9 +72,9 @@ export interface BrokerParts extends ServingParts {
   readonly waiters: FetchWaiters;
   readonly cluster: Cluster;
   readonly coordinators: Coordinators;
-  readonly relay: Relay | undefined;
+  readonly relay: StoppingRelay | undefined;
   readonly http: HttpListeners | undefined;
-  readonly stopGate: StopGate;
+  readonly stopGate: HttpRequests;
   readonly handlers: readonly ApiHandler[];
   /** The leftover WALs of this machine that this broker could not upload at its start. */
   readonly keptWals?: readonly KeptWal[];

@@ -4,7 +4,6 @@ import { BufferPool } from "../../base/buffer-pool.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import type { BlockJobs } from "../../base/jobs.ts";
-import type { SearchTools } from "../../console/api/records/search-job.ts";
 import type { CompactionTools } from "../../maintenance/compaction/compaction-job.ts";
 import { trimBatch } from "../../maintenance/reclaiming/batch-trimming.ts";
 import type { KeyTables } from "../../native/addon.ts";
@@ -14,7 +13,8 @@ import * as compression from "../../protocol/compression.ts";
 import type { MergeTools } from "../../storage/merge/merge-job.ts";
 import { REWRITE_MEMORY_IDLE_MS } from "../../storage/segment/repack-block.ts";
 
-export type JobTools = MergeTools & CompactionTools & SearchTools;
+/** The type of `JOB_KINDS` checks that these tools cover the needs of every kind of job. */
+export type JobTools = MergeTools & CompactionTools & Pick<JobToolParts, "clock" | "blockCodecs">;
 
 export interface JobToolParts {
   readonly clock: Clock;

@@ -3,8 +3,8 @@
 import { AssertionFailure } from "../../base/assert.ts";
 import type { AcceptEvents, Transport } from "../../base/transport.ts";
 import { codeOf } from "../../base/trouble.ts";
+import type { HostAndPort } from "../../config/config.ts";
 import { FALLBACK_HTTP_PORTS } from "../../config/http-fallback.ts";
-import type { HttpServer } from "../../console/http-listener.ts";
 import type { World } from "../world.ts";
 
 /**
@@ -21,11 +21,11 @@ export const NOBODY: AcceptEvents = {
 
 export const FIXED_PORT_REMEDY = "set http.listener for a fixed port";
 
-export function openOnFreePort(
+export function openOnFreePort<Server extends HostAndPort>(
   wanted: number,
-  open: (port: number) => HttpServer | undefined,
+  open: (port: number) => Server | undefined,
   { transport, logger }: Pick<World, "transport" | "logger">,
-): HttpServer | undefined {
+): Server | undefined {
   for (const port of [wanted, ...FALLBACK_HTTP_PORTS]) {
     const server = openUnlessTaken(transport, port, () => open(port));
     if (server === "taken") continue;
