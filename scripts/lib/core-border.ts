@@ -20,9 +20,21 @@ const OPTIONAL_PARTS: Readonly<Record<string, readonly string[]>> = {
     "broker/wire-relay",
   ],
   tenants: ["api/tenants/", "security/tenants/", "protocol/tenants/", "metadata/maps/tenant", "api/own/tenant-", "server/tenant-"],
-  backups: ["backup/"],
-  findings: ["api/findings/", "config/findings/", "group/lag/", "protocol/lag/", "api/stats/"],
-  console: ["console/"],
+  backups: ["backup/", "api/own/restore-"],
+  findings: [
+    "api/findings/",
+    "config/findings/",
+    "group/lag/",
+    "protocol/lag/",
+    "api/stats/",
+    "api/exporter/",
+    "api/own/client-findings-",
+    "api/own/lag-",
+    "api/own/stats-",
+    "broker/wire-lag",
+    "broker/wire-stats",
+  ],
+  console: ["console/", "broker/wire-console"],
 };
 
 /** Commands and their clients are neither core nor optional, and may import both. */
