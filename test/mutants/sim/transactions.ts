@@ -28,8 +28,8 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
     scenario: "crowded",
     harm: "EndTxn is answered before the decision is durable",
     file: "src/transaction/transaction-shard.ts",
-    find: "    if (failure !== undefined) resolve(failure);\n    return promise;\n  }\n\n  /** Writes the markers",
-    replace: "    resolve(failure ?? identityOf(next));\n    return promise;\n  }\n\n  /** Writes the markers",
+    find: "    if (failure !== undefined) resolve(failure);\n    return promise;\n  }\n\n  /**\n   * Writes the markers",
+    replace: "    resolve(failure ?? identityOf(next));\n    return promise;\n  }\n\n  /**\n   * Writes the markers",
   },
   {
     name: "timeout-without-epoch",
