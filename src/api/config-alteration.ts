@@ -19,7 +19,7 @@ import { isCopiedSetting } from "../link/controller/copied-settings.ts";
 import { findTopicFormatError } from "../metadata/cluster-format.ts";
 import type { ConfigChange } from "../metadata/cluster-metadata.ts";
 import { nameLink } from "../metadata/links/copy-refusals.ts";
-import { findCopy } from "../metadata/links/link-maps.ts";
+import { findCopy } from "../metadata/topics/copied-topics.ts";
 import { describeRestoring, isRestoring } from "../metadata/topics/restoring-topics.ts";
 import { ConfigResourceType } from "../protocol/config-resource.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";

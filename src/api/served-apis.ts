@@ -85,8 +85,12 @@ import { StreamsGroupTopologyDescriptionUpdateHandler } from "./handlers/93-stre
 import { UnregisterControllerHandler } from "./handlers/94-unregister-controller.ts";
 import { createOwnHandlers } from "./own/own-calls.ts";
 import { guardHandlers } from "./permissions.ts";
+import { LinkedProduce } from "./produce/linked-produce.ts";
 import { RejectedPipelines } from "./produce/rejected-pipelines.ts";
+import { SchemaDemands } from "./produce/schema-demands.ts";
+import { UnknownTopics } from "./produce/unknown-topics.ts";
 import { addRelaying } from "./relay/add-relaying.ts";
+import { ReadReplicas } from "./relay/read-replicas.ts";
 import { RelayedProduce } from "./relay/relayed-produce.ts";
 import { timeHandlers } from "./request-time.ts";
 import type { ApiServices } from "./services.ts";
@@ -101,10 +105,11 @@ export function createApiHandlers(services: ApiServices): readonly ApiHandler[] 
     findTenantPrefix: (topicName) => findNamePrefix(services.metadata.image, topicName),
     hasTenant: (tenant) => TENANTS.get(services.metadata.image, tenant) !== undefined,
   };
-  const produce = new ProduceHandler(services);
+  const appending = new ProduceHandler(services, new SchemaDemands(services));
+  const produce = new UnknownTopics(services, new LinkedProduce(services, appending));
   const handlers: ApiHandler[] = [
-    new RejectedPipelines(relay === undefined ? produce : new RelayedProduce(services, relay, produce), produce.order),
-    new FetchHandler(services),
+    new RejectedPipelines(relay === undefined ? produce : new RelayedProduce(services, relay, produce), appending.order),
+    new FetchHandler(services, relay && new ReadReplicas(services, relay)),
     new ListOffsetsHandler(services),
     new MetadataHandler(services),
     new OffsetCommitHandler(services),

@@ -23,7 +23,7 @@ import { type PeriodicOptions, PeriodicTasks } from "../base/periodic.ts";
 import { TimeSlices } from "../base/time-slices.ts";
 import { ignoreTrouble, Trouble } from "../base/trouble.ts";
 import type { LogStart, PartitionView, TopicView } from "../metadata/cluster-metadata.ts";
-import { findCopy } from "../metadata/links/link-maps.ts";
+import { findCopy } from "../metadata/topics/copied-topics.ts";
 import { isGapRange } from "../partition/offset-gap.ts";
 import { getRetryMs } from "../partition/producers/idle-producers.ts";
 import type { RecordHold } from "../partition/record-hold.ts";

@@ -4,12 +4,11 @@
  * Markers of committed transactions may follow under that epoch. Nothing else in the bucket records a gap.
  */
 
-import { countRecords, GAP_STEP, type Gap, type Gaps, hasGap } from "../base/collections/offset-gaps.ts";
+import { countRecords, GAP_STEP, type Gap, type Gaps, hasGap, SHORTEST_GAP } from "../base/collections/offset-gaps.ts";
 import type { PartitionView } from "../metadata/cluster-metadata.ts";
 import type { ClusterImage } from "../metadata/image.ts";
-import { hasOnlyCopies, LEADER_EPOCH_DISTANCE, LINKED_TOPICS } from "../metadata/links/link-maps.ts";
+import { hasOnlyCopies, LEADER_EPOCH_DISTANCE, LINKED_TOPICS } from "../metadata/topics/copied-topics.ts";
 import { isRestoring } from "../metadata/topics/restoring-topics.ts";
-import { SHORTEST_GAP } from "../protocol/lag/lag-report.ts";
 import { BATCH_HEADER_BYTES } from "../protocol/record-batch.ts";
 import type { CommittedRange } from "../storage/ports.ts";
 import type { StoredBatch } from "./batch/batch-layout.ts";

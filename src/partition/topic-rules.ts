@@ -42,6 +42,13 @@ export interface SchemaDemand {
   readonly scope: string;
 }
 
+/** A schema id in a produced batch that is not in the cache, so that the registry must confirm it before the batch is appended. */
+export interface UnverifiedId {
+  readonly demand: SchemaDemand;
+  /** The numeric id, or the GUID. */
+  readonly id: number | string;
+}
+
 /** `weir.schema.check`: each produced value must match its schema. */
 export interface ValueDemand extends SchemaDemand {
   readonly mode: "refuse" | "warn";

@@ -6,9 +6,9 @@
 
 import { tryReadTenantName } from "../config/topics/tenant-names.ts";
 import { SCHEMAS_TOPIC } from "../config/topics/topic-names.ts";
-import { findCopy } from "../metadata/links/link-maps.ts";
 import { findTenantOfMember } from "../metadata/maps/tenants.ts";
 import { toTenantSchemasTopic } from "../metadata/registry-notes.ts";
+import { findCopy } from "../metadata/topics/copied-topics.ts";
 import { answerError, type RegistryAnswer, RegistryErrorCodes, type RegistryRequest } from "../protocol/registry-request.ts";
 import type { Counter } from "../telemetry/telemetry.ts";
 import type { Forwarding } from "./cluster/forwarding.ts";

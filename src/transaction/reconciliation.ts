@@ -21,7 +21,7 @@ import { TRANSACTIONS_TOPIC } from "../config/topics/topic-names.ts";
 import type { MarkerWriter } from "../coordinator/marker-writer.ts";
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
 import type { ClusterMetadata, ImageView, PartitionView } from "../metadata/cluster-metadata.ts";
-import { LINKED_TOPICS } from "../metadata/links/link-maps.ts";
+import { LINKED_TOPICS } from "../metadata/topics/copied-topics.ts";
 import { SKIPPED_OFFSETS } from "../partition/offset-gap.ts";
 import type { Ownership } from "../partition/ownership.ts";
 import type { PartitionLog } from "../partition/partition-log.ts";

@@ -54,6 +54,7 @@ export interface FetchTarget {
 }
 
 export type LogEnds = Pick<PartitionLog, "highWatermark" | "lastStableOffset" | "logStartOffset">;
+export const UNKNOWN_ENDS: LogEnds = { highWatermark: -1, lastStableOffset: -1, logStartOffset: -1 };
 export type AbortedStart = Pick<AbortedTransaction, "producerId" | "firstOffset">;
 
 export interface TargetRead {

@@ -20,7 +20,7 @@
  * - Schemas: the registry's `_schemas` accepts no records (POLICY_VIOLATION). A topic may demand registered schema ids, or values that
  *   match their schema (`produce/schema-demands.ts`).
  * - Cluster links: a batch for a topic that is copied from another cluster is forwarded to that cluster, or gets POLICY_VIOLATION
- *   (`produce/linked-produce.ts`).
+ *   (`produce/linked-produce.ts`, which wraps this handler).
  * - ACLs are checked before the topic's existence. A partition that fails these checks takes no part in the transaction.
  * - Failover: a duplicate batch, and an error about a producer's sequence, epoch or transaction, are decided from memory without a write.
  *   So the broker first proves that no failover has fenced it. A broker whose lease has expired appends nothing.
@@ -32,6 +32,7 @@
 
 import { UNKNOWN_OWNER } from "../../flow/state/state-owners.ts";
 import type { ImageView, TopicView } from "../../metadata/cluster-metadata.ts";
+import { findTopicRefusal } from "../../metadata/topics/topic-refusals.ts";
 import {
   type BatchProducer,
   type BatchRefusal,
@@ -50,19 +51,18 @@ import {
   newTopicProduceResponse,
   type PartitionProduceResponse,
   type ProduceRequest,
-  type ProduceResponse,
   produceApi,
   type TopicProduceResponse,
 } from "../../protocol/messages/produce.ts";
 import type { Reservation } from "../../storage/types.ts";
-import { beginAfter, type PipelinedHandler, type RequestContext } from "../handler.ts";
+import type { RequestContext } from "../handler.ts";
 import { isAllowed, mayUseRecords, PERMISSIONS } from "../permissions.ts";
 import { BatchOrder, type BatchOrderServices } from "../produce/batch-order.ts";
 import { makeContentCodecs } from "../produce/content-codecs.ts";
-import { LinkedProduce } from "../produce/linked-produce.ts";
 import { NewProducers } from "../produce/new-producers.ts";
 import {
   answerNotAppended,
+  type CopyWrites,
   describeRefusal,
   finishProduce,
   newAnswer,
@@ -72,30 +72,30 @@ import {
   refuseUnavailable,
 } from "../produce/produce-answers.ts";
 import { hasSeveralProducers, needsVerification, type VerifiedAppend } from "../produce/produce-verification.ts";
-import { hasLease, hasUnverifiedIds, listAsked, type ProduceWaitServices, ProduceWaits } from "../produce/produce-waits.ts";
-import { type SchemaDemandServices, SchemaDemands } from "../produce/schema-demands.ts";
+import {
+  hasLease,
+  hasUnverifiedIds,
+  listAsked,
+  type ProduceWaitServices,
+  ProduceWaits,
+  type SchemaChecks,
+} from "../produce/produce-waits.ts";
+import type { Begun, ProduceServer } from "../produce/produce-wrapper.ts";
 import { codeOfUnavailable, findProducedTopic } from "../served-log.ts";
 import type { ApiServices } from "../services.ts";
 import { type RecordCountServices, RecordCounts } from "../topics/record-counts.ts";
-import { findPolicyError } from "../topics/registry-topic.ts";
 
 type Services = BatchOrderServices &
   ProduceWaitServices &
   RecordCountServices &
-  SchemaDemandServices &
-  Pick<ApiServices, "blockCodecs" | "clientState" | "crc32c" | "links" | "stats" | "topicRules">;
+  Pick<ApiServices, "authorizer" | "blockCodecs" | "clientState" | "crc32c" | "decompress" | "quotas" | "topicRules">;
 
 const NOT_OWNER: AppendOutcome = { kind: "not-owner" };
 
 /** The only client id that Kafka allows to write to internal topics, which hold the coordinators' state. */
 const ADMIN_CLIENT_ID = "__admin_client";
 
-interface Begun {
-  readonly admitted: Promise<void> | undefined;
-  readonly answer: Promise<ProduceResponse | undefined>;
-}
-
-export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceResponse> {
+export class ProduceHandler implements ProduceServer {
   readonly kind = "pipelined";
   /**
    * The request's buffer can be reused after the response, because its batches have been copied into the WAL's write buffer by then. The
@@ -106,82 +106,40 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
   readonly minVersion = 3;
   readonly maxVersion = 13;
   readonly order: BatchOrder;
+  readonly counts: RecordCounts;
   readonly #services: Services;
   readonly #content: Pick<ValidationContext, "scanRecords" | "compress">;
   readonly #newProducers: NewProducers;
-  readonly #schemas: SchemaDemands;
-  readonly #counts: RecordCounts;
+  readonly #schemas: SchemaChecks;
   readonly #waits: ProduceWaits;
-  /** Handles writes to topics that a link copies from another cluster. It is undefined until the cluster has had a link. */
-  #linked: LinkedProduce | undefined;
 
-  constructor(services: Services) {
+  constructor(services: Services, schemas: SchemaChecks) {
     this.#services = services;
     this.#content = makeContentCodecs(services.blockCodecs);
     this.order = new BatchOrder(services);
     this.#newProducers = new NewProducers(services);
-    this.#schemas = new SchemaDemands(services);
-    this.#counts = new RecordCounts(services);
-    this.#waits = new ProduceWaits(services, this.order, this.#schemas, this.#appendAll.bind(this));
+    this.#schemas = schemas;
+    this.counts = new RecordCounts(services);
+    this.#waits = new ProduceWaits(services, this.order, schemas, this.#appendAll.bind(this));
   }
 
-  begin(request: ProduceRequest, context: RequestContext): Begun {
-    const { image } = this.#services.metadata;
-    for (const topic of request.topicData) {
-      if (findProducedTopic(image, topic, context.apiVersion) === undefined) return this.#beginAfterReading(request, context);
-    }
-    return this.#begin(request, context);
-  }
-
-  /**
-   * Starts a Produce request that names an unknown topic. It first catches up with the metadata log, because another broker may have
-   * created the topic a moment ago.
-   */
-  #beginAfterReading(request: ProduceRequest, context: RequestContext): Begun {
-    const reading = this.#services.metadata.readOn();
-    return reading === undefined ? this.#begin(request, context) : beginAfter(reading, () => this.#begin(request, context));
-  }
-
-  #begin(request: ProduceRequest, context: RequestContext): Begun {
-    const { forwarder } = this.#services.links;
-    if (!forwarder.isInUse) return this.#beginNow(request, context);
-    this.#linked ??= new LinkedProduce(this.#services, forwarder, this.order, this.#counts);
-    const wait = this.#linked.findWait(request, context);
-    return wait === undefined ? this.#beginNow(request, context) : this.#beginHeld(request, context, this.#linked, wait);
-  }
-
-  #beginHeld(request: ProduceRequest, context: RequestContext, linked: LinkedProduce, wait: Promise<unknown>): Begun {
-    const begun = linked.hold(request, context, wait, () => this.#beginNow(request, context));
-    return { admitted: begun.then(({ admitted }) => admitted), answer: begun.then(({ answer }) => answer) };
-  }
-
-  #beginNow(request: ProduceRequest, context: RequestContext): Begun {
-    const produce = this.#prepare(request, context);
+  /** Checks the request, appends its batches at once or after a wait, and responds when they are durable. */
+  begin(request: ProduceRequest, context: RequestContext, copies?: CopyWrites): Begun {
+    const produce = this.#prepare(request, context, copies);
     const asked = listAsked(produce);
-    if (asked.length === 0) return { admitted: undefined, answer: finishProduce(this.#services, produce) };
     const isTransactional = asked.some(isTransactionalAppend);
-    if (isTransactional && hasSeveralProducers(asked))
-      return { admitted: undefined, answer: finishProduce(this.#services, refuseSeveralProducers(produce)) };
-    const isOpen = produce.refused.length === 0 && produce.appends.every(isReady);
-    const reservation =
-      isOpen && hasLease(this.#services) && !(isTransactional && needsVerification(produce.appends))
-        ? this.#services.storage.tryReserve(produce.bytes, produce.appends.length, context.connection)
-        : undefined;
-    if (reservation !== undefined) {
+    if (isTransactional && hasSeveralProducers(asked)) refuseSeveralProducers(produce);
+    else if (asked.length > 0) {
+      const reservation = this.#tryReserve(produce, isTransactional);
+      if (reservation === undefined) return this.#waits.appendWhenPossible(produce);
       this.#appendAll(produce, reservation, produce.arrivedMs);
-      return { admitted: undefined, answer: finishProduce(this.#services, produce) };
     }
-    return this.#beginWaiting(produce, request.timeoutMs);
-  }
-
-  #beginWaiting(produce: Produce, timeoutMs: number): Begun {
-    const admitted = this.#waits.appendWhenPossible(produce, timeoutMs);
-    return { admitted, answer: admitted.then(() => finishProduce(this.#services, produce)) };
+    return { admitted: undefined, answer: finishProduce(this.#services, produce) };
   }
 
   // --- checks ---
 
-  #prepare(request: ProduceRequest, context: RequestContext): Produce {
+  #prepare(request: ProduceRequest, context: RequestContext, copies: CopyWrites | undefined): Produce {
     const { metadata, quotas } = this.#services;
     const { image } = metadata;
     const topics: TopicProduceResponse[] = [];
@@ -190,6 +148,7 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
     const produce: Produce = {
       request,
       context,
+      copies,
       arrivedMs: this.#services.clock.latestWallMs(),
       acks,
       timeoutMs: request.timeoutMs,
@@ -200,6 +159,7 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
       bytes: 0,
       needsDurability: false,
       fromMemory: undefined,
+      deciding: undefined,
     };
     const firstCheck = inspectBatches(request);
     const refusedTransaction = firstCheck === "transactional" && !this.#mayUseTransaction(transactionalId, context);
@@ -239,10 +199,10 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
   #preparePartition(produce: Produce, topic: TopicView, answer: PartitionProduceResponse, records: Records | null, image: ImageView): void {
     const { partitions, topicRules, crc32c, decompress } = this.#services;
     const { scanRecords, compress } = this.#content;
-    const refusal = findPolicyError(topic, "write");
+    const refusal = findTopicRefusal(topic, "write");
     if (refusal !== undefined) {
-      answer.errorCode = refusal.code;
-      answer.errorMessage = refusal.message;
+      answer.errorCode = ErrorCodes.POLICY_VIOLATION;
+      answer.errorMessage = refusal;
       return;
     }
     const found = partitions.findForAppend(topic.topicId, answer.index);
@@ -270,9 +230,8 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
       return;
     }
     const rules = topicRules.get(topic);
-    const linked = this.#linked?.wasLinked(topic, answer.index, found) === true ? this.#linked : undefined;
-    const batchRules =
-      linked === undefined ? rules : linked.chooseRules(topic, records as Uint8Array, rules, answer, produce.context.connection);
+    const copies = produce.copies?.wasLinked(topic, answer.index, found) === true ? produce.copies : undefined;
+    const batchRules = copies === undefined ? rules : copies.chooseRules(produce, topic, answer, records as Uint8Array, rules);
     if (batchRules === undefined) return;
     const valid = validateFramedBatch(records as Uint8Array, batchRules, context);
     const checked =
@@ -286,7 +245,7 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
     produce.appends.push({
       topic,
       answer,
-      batch: linked === undefined ? checked : linked.adopt(topic, checked),
+      batch: copies?.adopt(topic, checked) ?? checked,
       log: found,
       guard: NO_GUARD,
     });
@@ -295,12 +254,19 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
 
   // --- append ---
 
+  /** Reserves space in the WAL, if the request has nothing else to wait for. */
+  #tryReserve({ appends, refused, bytes, context }: Produce, isTransactional: boolean): Reservation | undefined {
+    if (refused.length > 0 || !appends.every(isReady) || !hasLease(this.#services)) return undefined;
+    if (isTransactional && needsVerification(appends)) return undefined;
+    return this.#services.storage.tryReserve(bytes, appends.length, context.connection);
+  }
+
   /**
    * Appends all batches of the request to their partitions, and releases the space that was reserved for them in the WAL. It is
    * synchronous, so no other request runs between the first append and the last.
    */
   #appendAll(produce: Produce, reservation: Reservation, nowMs: number): void {
-    this.#linked?.send(produce);
+    produce.copies?.send(produce);
     for (const append of produce.appends) {
       const { log, batch, answer, guard } = append;
       if (log === undefined || answer.errorCode !== ErrorCodes.NONE) continue;
@@ -317,7 +283,7 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
         answer.baseOffset = BigInt(outcome.baseOffset);
         answer.logAppendTimeMs = batch.logAppendTimeMs === -1 ? -1n : BigInt(batch.logAppendTimeMs);
         answer.logStartOffset = BigInt(log.logStartOffset);
-        this.#counts.countProduced(produce.context, append.topic, batch.bytes.length, batch.hasKeys);
+        this.counts.countProduced(produce.context, append.topic, batch.bytes.length, batch.hasKeys);
       } else {
         const isEarly = outcome.kind === "out-of-order" && this.order.isEarly(append, log, produce.context);
         answerNotAppended(produce, append, log, isEarly ? NOT_OWNER : outcome, this.#services.metadata.image);

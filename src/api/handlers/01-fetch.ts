@@ -19,7 +19,7 @@
  *   count towards it. While the event loop is busy, a consumer that is up to date gets fewer and larger responses
  *   (`flow/fetch-interval.ts`).
  * - Zones: for a relayed topic, the leader sends a client in another zone to the relay there (KIP-392). The relay fetches from the
- *   leader (`relay/relayed-fetch.ts`).
+ *   leader (`fetch/fetch-routes.ts`).
  * - Followers: Weir has none. A client that sends a replica id is served like a consumer. The fields for followers (log start offset,
  *   directory id, high watermark) are ignored.
  */
@@ -36,29 +36,23 @@ import {
   type PartitionData,
 } from "../../protocol/messages/fetch.ts";
 import { CLOSING_EPOCH, OPENING_EPOCH } from "../../protocol/session-epoch.ts";
-import { streamKey } from "../../storage/types.ts";
 import type { Counter } from "../../telemetry/telemetry.ts";
 import { listNodeEndpoints } from "../answers.ts";
 import { describePartition, groupByTopic } from "../fetch/fetch-answer.ts";
-import { type FetchRead, type FetchReadOptions, type FetchTarget, releaseRead, type TargetRead } from "../fetch/fetch-read.ts";
+import { type FetchRead, type FetchTarget, releaseRead, type TargetRead, UNKNOWN_ENDS } from "../fetch/fetch-read.ts";
+import type { FetchRoutes } from "../fetch/fetch-routes.ts";
 import { FetchSessions, NO_SESSION, type OpenFetch } from "../fetch/fetch-sessions.ts";
 import { countTargets, listForgotten, listTargets } from "../fetch/fetch-targets.ts";
 import { type FetchWaitOptions, type FetchWaitServices, readWhenEnough } from "../fetch/fetch-wait.ts";
 import { RepeatedFetches } from "../fetch/repeated-fetches.ts";
 import type { PartitionResult } from "../fetch/session-partitions.ts";
 import { BaseHandler, hasClosed, type RequestContext } from "../handler.ts";
-import { findLeaderFor, findRelayFor, findWayBack } from "../relay/client-routes.ts";
-import { IgnoredReplicas } from "../relay/ignored-replicas.ts";
-import { RelayedFetch } from "../relay/relayed-fetch.ts";
 import type { ApiServices } from "../services.ts";
 import { measureRead, type RecordCountServices, RecordCounts } from "../topics/record-counts.ts";
 
 type Services = FetchWaitServices &
   RecordCountServices &
-  Pick<ApiServices, "admin" | "clientState" | "fetchInterval" | "quotas" | "random" | "relay" | "storage">;
-
-const REPLICAS_FROM_VERSION = 11;
-const UNKNOWN_ENDS = { highWatermark: -1, lastStableOffset: -1, logStartOffset: -1 };
+  Pick<ApiServices, "clientState" | "fetchInterval" | "quotas" | "random" | "storage">;
 
 export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchResponse> {
   readonly api: typeof fetchApi;
@@ -69,12 +63,11 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
   readonly #counts: RecordCounts;
   readonly #sessions: FetchSessions;
   readonly #repeated: RepeatedFetches;
-  readonly #relayed: RelayedFetch | undefined;
-  readonly #ignored: IgnoredReplicas;
+  readonly #routes: FetchRoutes | undefined;
   readonly #maxBytes: number;
   readonly #bytesOut: Counter;
 
-  constructor(services: Services) {
+  constructor(services: Services, routes: FetchRoutes | undefined) {
     super(services);
     const { config, clock, random, metrics, waiters } = services;
     this.#counts = new RecordCounts(services);
@@ -85,8 +78,7 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
       read: () => ({ items: this.#sessions.size, limitItems }),
       listOwners: () => this.#sessions.listOpeners(),
     });
-    this.#relayed = services.relay && new RelayedFetch(services, services.relay);
-    this.#ignored = new IgnoredReplicas(clock);
+    this.#routes = routes;
     this.#maxBytes = config.getNumber("fetch.max.bytes");
     this.#bytesOut = metrics.counter("weir_fetched_bytes_total", "Bytes of record batches returned to fetches.");
     this.#repeated = new RepeatedFetches({ services, counts: this.#counts, bytesOut: this.#bytesOut, serve: this.#serve.bind(this) });
@@ -108,9 +100,9 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
    * client's share of a saturated network.
    */
   #mayShare(request: FetchRequest, context: RequestContext): boolean {
-    const { relay, storage } = this.services;
+    const { storage } = this.services;
     const { sessionId, sessionEpoch } = request;
-    if (sessionId !== NO_SESSION || relay?.routes.wasInUse === true) return false;
+    if (sessionId !== NO_SESSION || this.#routes?.wasInUse === true) return false;
     if (storage.admission.catchUp.findLimit(context.connection) !== undefined) return false;
     return sessionEpoch === CLOSING_EPOCH || (sessionEpoch === OPENING_EPOCH && !this.#sessions.hasRoom(countTargets(request)));
   }
@@ -152,7 +144,7 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
       maxWaitMs: request.maxWaitMs,
       waitedMs: waitedMs + Math.max(paceMs, 0),
       stopWaiting: context.stopWaiting ?? context.connection.closed,
-      findReplica: this.#chooseReplicas(request, context),
+      findReplica: this.#routes?.chooseReplicas(context, request.rackId),
     };
     const pauseMs = Math.max(Math.ceil(share?.pauseMs ?? 0), paceMs);
     if (pauseMs > 0) await waiters.wait([], 1, pauseMs, options.stopWaiting);
@@ -161,7 +153,7 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
       releaseRead(read);
       return undefined;
     }
-    if (context.apiVersion >= REPLICAS_FROM_VERSION) this.#followReplicas(read, context, request.rackId);
+    this.#routes?.followReplicas(read, context, request.rackId);
     const behind = listBehind(read);
     catchUp.noteResponse(context.connection, read.bytes, behind);
     if (read.bytes > 0 && behind === undefined && !read.reads.some(isRelayed)) fetchInterval.noteUpToDate(context.connection);
@@ -171,47 +163,13 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
   #read(fetch: OpenFetch, options: FetchWaitOptions): Promise<FetchRead> {
     const services = this.services;
     if (fetch.kind === "incremental") {
-      // A fetch normally skips the idle partitions of its session. But if brokers proxy fetches for clients in their zone, it reads all
-      // partitions. With proxies, a client may have to be sent to another broker although the partition's log has not changed.
-      if (services.relay?.routes.isInUse !== true) return readWhenEnough(services, fetch, options);
+      // A fetch normally skips the idle partitions of its session. With relays it reads all of them, because a client may have to be sent to
+      // another broker although the partition's log has not changed.
+      if (this.#routes?.isInUse !== true) return readWhenEnough(services, fetch, options);
       fetch.session.partitions.wakeAll();
     }
     const targets = fetch.kind === "incremental" ? fetch.session.partitions.listAwake() : fetch.targets;
-    return this.#relayed?.tryRead(targets, options) ?? readWhenEnough(services, targets, options);
-  }
-
-  /**
-   * Handles preferred read replicas, which in Weir are brokers that proxy fetches for clients in their zone. If this broker leads a
-   * partition, it records each client that it sends to a proxy. If it has stopped being a partition's proxy, it redirects the client away
-   * from itself.
-   */
-  #followReplicas({ reads }: FetchRead, context: RequestContext, rackId: string): void {
-    const { relay } = this.services;
-    // A client whose zone is unknown was never redirected to a relay, so there is nothing to do.
-    if (relay?.routes.wasInUse !== true || this.services.zoneTraffic.clientZones.find(context, rackId) === undefined) return;
-    for (const one of reads) {
-      const { log, topic, target, replica, errorCode, isUnverified } = one;
-      if (log !== undefined && replica !== undefined && !isUnverified) {
-        relay.stranded.note(replica, log);
-        this.#ignored.note(context.connection, streamKey(log));
-      }
-      if (errorCode !== ErrorCodes.NOT_LEADER_OR_FOLLOWER || topic === undefined) continue;
-      const hasRoute = relay.routes.findOwner(topic, target.partition, false) !== undefined;
-      one.replica = hasRoute ? undefined : findWayBack(this.services, context, topic, target);
-      if (one.replica !== undefined) Object.assign(one, { errorCode: ErrorCodes.NONE, ends: UNKNOWN_ENDS, isUnverified: false });
-    }
-  }
-
-  /**
-   * Returns a function that gives the preferred read replica for a topic. That replica is a relay, a broker in the client's zone that
-   * forwards fetches to this leader. Returns undefined if the client should read all of this broker's partitions here.
-   */
-  #chooseReplicas({ rackId }: FetchRequest, context: RequestContext): FetchReadOptions["findReplica"] {
-    const { relay, config } = this.services;
-    if (relay?.routes.isInUse !== true || context.apiVersion < REPLICAS_FROM_VERSION) return undefined;
-    if (rackId === "" && this.#ignored.isIgnoring(context.connection)) return undefined;
-    const replica = findRelayFor(this.services, context, config.nodeId, rackId);
-    return replica === undefined ? undefined : (topic) => (relay.routes.getMode(topic) === "none" ? undefined : replica);
+    return this.#routes?.tryRead(targets, options) ?? readWhenEnough(services, targets, options);
   }
 
   #answer(fetch: OpenFetch, read: FetchRead, context: RequestContext, isReadCommitted: boolean): FetchResponse {
@@ -256,7 +214,7 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
       if (one.isUnverified || (errorCode !== ErrorCodes.NOT_LEADER_OR_FOLLOWER && errorCode !== ErrorCodes.FENCED_LEADER_EPOCH)) return;
       const view = topic === undefined ? undefined : image.getPartition(topic.topicId, target.partition);
       if (topic === undefined || view === undefined) return;
-      const leaderId = findLeaderFor(this.services, context, topic, view.ownerNodeId);
+      const leaderId = this.#routes?.findLeader(context, topic, view.ownerNodeId) ?? view.ownerNodeId;
       (partitions[index] as PartitionData).currentLeader = { leaderId, leaderEpoch: view.leaderEpoch };
       leaders.push(leaderId);
     });

@@ -11,7 +11,7 @@
  */
 
 import type { TopicPartition } from "../../coordinator/topic-partition.ts";
-import { findCopy } from "../../metadata/links/link-maps.ts";
+import { findCopy } from "../../metadata/topics/copied-topics.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
   type AddPartitionsToTxnRequest,

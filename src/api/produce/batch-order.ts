@@ -10,7 +10,7 @@
  * acknowledged long ago. No rule waits for a time, because the client's own timeout could be shorter.
  *
  * The predecessor may have taken another route if the partition has just moved here, if its relay has just changed, or if the
- * proxy says so. For example, Java's producer sends batch 2 to the new leader while batch 1 is still in flight at the old leader.
+ * relay says so. For example, Java's producer sends batch 2 to the new leader while batch 1 is still in flight at the old leader.
  *
  * The rules apply to transactional producers too. `partition/verification.ts` cannot protect them, because it sees only the batches that
  * get as far as the transaction's verification. Nothing here is persisted, because no batch stays in flight when the process ends.

@@ -1,6 +1,6 @@
 /**
- * Handles Produce for a topic that a cluster link copies, or has copied, from a source cluster. A batch for such a copy is validated, and
- * then forwarded to the source.
+ * Wraps the Produce handler, for topics that a cluster link copies, or has copied, from a source cluster. A batch for such a copy is
+ * validated, and then forwarded to the source.
  *
  * - Waiting: while a topic is being promoted to a writable topic, or its partition is moving to another broker, the whole request waits
  *   before it is validated. Later requests of the same connection wait behind it, so the batches stay in order.
@@ -22,7 +22,8 @@ import { type ForwardOutcome, isFailure, notWritten, unknown } from "../../link/
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import { mayNameLink } from "../../metadata/links/copy-refusals.ts";
 import { findSubstituteId } from "../../metadata/links/early-producer-ids.ts";
-import { findCopy, LEADER_EPOCH_DISTANCE, LINKS } from "../../metadata/links/link-maps.ts";
+import { LINKS } from "../../metadata/links/link-maps.ts";
+import { findCopy, LEADER_EPOCH_DISTANCE, type LinkedTopic } from "../../metadata/topics/copied-topics.ts";
 import { patchProducerId } from "../../partition/batch/batch-layout.ts";
 import { type BatchRules, readBatchProducer } from "../../partition/batch/batch-validation.ts";
 import type { PartitionLog } from "../../partition/partition-log.ts";
@@ -32,15 +33,14 @@ import { BATCH_HEADER_BYTES } from "../../protocol/record-batch.ts";
 import { type StreamId, type StreamKey, streamKey } from "../../storage/types.ts";
 import { clampDeadline } from "../answers.ts";
 import type { ConnectionView, RequestContext } from "../handler.ts";
+import type { ProduceHandler } from "../handlers/00-produce.ts";
 import { findProducedTopic } from "../served-log.ts";
 import type { ApiServices } from "../services.ts";
 import { CopyChecks } from "../topics/copy-check.ts";
-import type { RecordCounts } from "../topics/record-counts.ts";
-import type { BatchOrder } from "./batch-order.ts";
-import type { PendingAppend, Produce } from "./produce-answers.ts";
-import type { ProducedBatch } from "./schema-demands.ts";
+import type { CopyWrites, PendingAppend, Produce, ProducedBatch } from "./produce-answers.ts";
+import { type Begun, ProduceWrapper } from "./produce-wrapper.ts";
 
-type Services = Pick<ApiServices, "clock" | "crc32c" | "metadata" | "partitions">;
+type Services = Pick<ApiServices, "clock" | "crc32c" | "links" | "metadata" | "partitions">;
 
 /** The maximum time for which a Produce request waits for a linked topic to become writable. Promoting the topic takes at most 10 s. */
 const HOLD_MS = 12_000;
@@ -80,21 +80,24 @@ interface Queue {
   isBroken: boolean;
 }
 
-export class LinkedProduce {
+export class LinkedProduce extends ProduceWrapper<ProduceHandler> implements CopyWrites {
   readonly #services: Services;
   readonly #forwarder: Forwarder;
-  readonly #order: BatchOrder;
-  readonly #counts: RecordCounts;
   readonly #checks: CopyChecks;
   readonly #queues = new WeakMap<ConnectionView, Map<StreamKey, Queue>>();
   readonly #behindSinceMs = new WeakMap<PartitionLog, number>();
 
-  constructor(services: Services, forwarder: Forwarder, order: BatchOrder, counts: RecordCounts) {
+  constructor(services: Services, inner: ProduceHandler) {
+    super(inner);
     this.#services = services;
-    this.#forwarder = forwarder;
-    this.#order = order;
-    this.#counts = counts;
+    this.#forwarder = services.links.forwarder;
     this.#checks = new CopyChecks(services);
+  }
+
+  begin(request: ProduceRequest, context: RequestContext): Begun {
+    if (!this.#forwarder.isInUse) return this.inner.begin(request, context);
+    const wait = this.#findWait(request, context);
+    return wait === undefined ? this.inner.begin(request, context, this) : toBegun(this.#hold(request, context, wait));
   }
 
   /**
@@ -109,20 +112,20 @@ export class LinkedProduce {
 
   /**
    * Delays a Produce request for a linked topic, for example until the topic's promotion has ended. It waits for `first`, a result of
-   * `findWait`, and then for whatever else `findWait` returns. It calls `begin` when there is nothing more to wait for, or after a timeout.
+   * `#findWait`, and then for whatever else that returns. The request begins when there is nothing more to wait for, or after a timeout.
    */
-  async hold<Begun>(request: ProduceRequest, context: RequestContext, first: Promise<unknown>, begin: () => Begun): Promise<Begun> {
+  async #hold(request: ProduceRequest, context: RequestContext, first: Promise<unknown>): Promise<Begun> {
     const { clock } = this.#services;
     const untilMs = clock.monotonicMs() + Math.min(timeoutOf(request), HOLD_MS);
-    for (let wait: Promise<unknown> | undefined = first; wait !== undefined; wait = this.findWait(request, context)) {
+    for (let wait: Promise<unknown> | undefined = first; wait !== undefined; wait = this.#findWait(request, context)) {
       await withDeadline(clock, Math.max(0, untilMs - clock.monotonicMs()), wait);
       if (clock.monotonicMs() >= untilMs || isAbandoned(request, context)) break;
     }
-    return begin();
+    return this.inner.begin(request, context, this);
   }
 
   /** Returns what the request must wait for, such as the end of a promotion. Returns undefined if it can begin now. */
-  findWait({ topicData }: ProduceRequest, context: RequestContext): Promise<unknown> | undefined {
+  #findWait({ topicData }: ProduceRequest, context: RequestContext): Promise<unknown> | undefined {
     for (const data of topicData) {
       const topic = findProducedTopic(this.#services.metadata.image, data, context.apiVersion);
       if (topic === undefined) continue;
@@ -145,8 +148,7 @@ export class LinkedProduce {
     if (entry === undefined) return earlier;
     if (entry.state === "promoting" || this.#forwarder.isMoving(id)) return this.#forwarder.awaitChange();
     const producer = records instanceof Uint8Array && records.length >= BATCH_HEADER_BYTES ? readBatchProducer(records) : undefined;
-    if (entry.state === "stopped" || LINKS.get(metadata.image, entry.link)?.forwards !== true || producer?.isTransactional)
-      return this.#checks.findWait(context.connection);
+    if (!isForwarding(this.#services, entry) || producer?.isTransactional) return this.#checks.findWait(context.connection);
     // The partition's log is not open yet. The cluster link opens the logs that it copies into, so this request only polls until that has
     // happened.
     if (log === undefined) return clock.sleep(POLL_MS);
@@ -167,18 +169,15 @@ export class LinkedProduce {
 
   // --- checks ---
 
-  /**
-   * Returns the rules by which a batch for a linked topic is validated. If the batch is rejected, this sets the error in `answer` and
-   * returns undefined. A batch that will be forwarded is neither recompressed nor given an append time here, because the source cluster
-   * does that.
-   */
+  /** A batch that will be forwarded is neither recompressed nor given an append time here, because the source cluster does that. */
   chooseRules(
+    produce: Produce,
     topic: TopicView,
+    answer: PartitionProduceResponse,
     records: Uint8Array,
     rules: BatchRules,
-    answer: PartitionProduceResponse,
-    connection: ConnectionView,
   ): BatchRules | undefined {
+    const { connection } = produce.context;
     const { image } = this.#services.metadata;
     const { producerId, isTransactional } = readBatchProducer(records);
     const refusal = findLinkRefusal(this.#services, topic, isTransactional);
@@ -197,10 +196,7 @@ export class LinkedProduce {
     return { ...rules, targetCodec: undefined, isLogAppendTime: false, ...(rules.isLogAppendTime && anyTime) };
   }
 
-  /**
-   * Tags a validated batch with "append" or "forward". It is forwarded to the source cluster if a cluster link copies the topic. The
-   * batch's producer id is replaced if a link's source cluster may have assigned the same id.
-   */
+  /** The batch is forwarded if a cluster link copies the topic. Its producer id is replaced if a link's source may have assigned the same id. */
   adopt(topic: TopicView, batch: ProducedBatch): ProducedBatch {
     const { metadata, crc32c } = this.#services;
     const producerId = findSubstituteId(metadata.image, batch.producerId) ?? batch.producerId;
@@ -210,7 +206,6 @@ export class LinkedProduce {
 
   // --- forwarding ---
 
-  /** Forwards or rejects the batches of linked topics. The caller appends those that have no error and are marked "append". */
   send(produce: Produce): void {
     if (produce.appends.some(isLinked)) this.#send(produce);
   }
@@ -238,7 +233,7 @@ export class LinkedProduce {
       });
       return queue.last;
     });
-    produce.forwarding = Promise.all(answers);
+    produce.deciding = Promise.all([produce.deciding, ...answers]);
   }
 
   #decide(produce: Produce, append: PendingAppend, log: PartitionLog): Forward | undefined {
@@ -270,7 +265,7 @@ export class LinkedProduce {
       return retry(EARLIER_FAILED);
     }
     if (entry === undefined || link === undefined) return undefined;
-    if (this.#order.holdsBack(append, log, context)) return refuse(answer, ErrorCodes.NOT_LEADER_OR_FOLLOWER, null);
+    if (this.inner.order.holdsBack(append, log, context)) return refuse(answer, ErrorCodes.NOT_LEADER_OR_FOLLOWER, null);
     return { link, entry, topicName: topic.name, log, batch, isWanted: () => !hasFailed() && !isAbandoned(produce, context), onFailure };
   }
 
@@ -284,19 +279,19 @@ export class LinkedProduce {
     if (isFailure(outcome)) {
       const code = outcome.kind === "unknown" ? ErrorCodes.REQUEST_TIMED_OUT : ErrorCodes.NOT_ENOUGH_REPLICAS;
       refuse(answer, code, describeFailure(this.#services, topic, outcome.message));
-      this.#order.noteRefused([append]);
+      this.inner.order.noteRefused([append]);
       this.#end(produce);
     } else if (outcome.kind === "refused") {
       const { errorCode, errorMessage, recordErrors, logStartOffset } = outcome.answer;
       Object.assign(answer, { errorCode, errorMessage, recordErrors, logStartOffset });
-      this.#order.noteRejected(append);
+      this.inner.order.noteRejected(append);
     } else if (outcome.kind === "duplicate") answer.errorCode = ErrorCodes.DUPLICATE_SEQUENCE_NUMBER;
     else {
       answer.baseOffset = BigInt(outcome.baseOffset);
       answer.logAppendTimeMs = outcome.logAppendTimeMs;
       answer.logStartOffset = BigInt(log.logStartOffset);
-      this.#order.noteAppended(append);
-      this.#counts.countProduced(produce.context, topic, batch.bytes.length, batch.hasKeys);
+      this.inner.order.noteAppended(append);
+      this.inner.counts.countProduced(produce.context, topic, batch.bytes.length, batch.hasKeys);
     }
   }
 
@@ -318,12 +313,13 @@ export class LinkedProduce {
  * Returns the reason why a client may not write to a topic that a link copies. Returns undefined if the topic is not a copy, or if the
  * batch can be forwarded to the source.
  */
-export function findLinkRefusal({ metadata }: Services, { name, topicId }: TopicView, isTransactional: boolean): string | undefined {
+function findLinkRefusal(services: Services, { name, topicId }: TopicView, isTransactional: boolean): string | undefined {
+  const { metadata } = services;
   const entry = findCopy(metadata.image, topicId);
   if (entry === undefined) return undefined;
   const { link, state } = entry;
   const [copy, promote] = [`The topic ${name} is a copy that the link ${link} writes`, `\`weir link promote ${link} --topic ${name}\``];
-  const isForwarded = state !== "stopped" && LINKS.get(metadata.image, link)?.forwards === true;
+  const isForwarded = isForwarding(services, entry);
   if (isForwarded && !isTransactional) return undefined;
   if (!mayNameLink(metadata.image, name)) {
     return `The topic ${name} is a copy, and takes no ${isForwarded ? "transactions" : "writes"}. Produce to its source, or ask an operator to promote it.`;
@@ -331,6 +327,14 @@ export function findLinkRefusal({ metadata }: Services, { name, topicId }: Topic
   if (state === "stopped") return `${copy}, and the copy has stopped. \`weir link status ${link}\` shows the reason and the remedy.`;
   if (isTransactional) return `${copy}, and transactions are not forwarded. Stop this application, run ${promote}, and start it again.`;
   return `${copy}. Produce to its source, or run \`weir link update ${link} --forward\` or ${promote}.`;
+}
+
+function isForwarding({ metadata }: Services, { state, link }: LinkedTopic): boolean {
+  return state !== "stopped" && LINKS.get(metadata.image, link)?.forwards === true;
+}
+
+function toBegun(begun: Promise<Begun>): Begun {
+  return { admitted: begun.then(({ admitted }) => admitted), answer: begun.then(({ answer }) => answer) };
 }
 
 function refuse(answer: PartitionProduceResponse, errorCode: number, message: string | null): undefined {

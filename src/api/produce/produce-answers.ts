@@ -5,8 +5,9 @@
 import { assert } from "../../base/assert.ts";
 import { Trouble } from "../../base/trouble.ts";
 import type { ImageView, TopicView } from "../../metadata/cluster-metadata.ts";
-import type { BatchRefusal, RefusalReason } from "../../partition/batch/batch-validation.ts";
+import type { BatchRefusal, BatchRules, CheckedBatch, RefusalReason } from "../../partition/batch/batch-validation.ts";
 import type { AppendOutcome, PartitionLog } from "../../partition/partition-log.ts";
+import type { UnverifiedId, ValueDemand } from "../../partition/topic-rules.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
   newPartitionProduceResponse,
@@ -19,7 +20,6 @@ import { attachCause, attachReasonText } from "../applications/error-notes.ts";
 import type { RequestContext } from "../handler.ts";
 import type { ApiServices, Fencing } from "../services.ts";
 import { refuseLateAppend, type VerifiedAppend } from "./produce-verification.ts";
-import type { ProducedBatch } from "./schema-demands.ts";
 
 type Services = Pick<ApiServices, "fencing" | "metadata" | "stats" | "storage">;
 
@@ -45,6 +45,18 @@ const TEMPORARY_REJECTIONS: ReadonlySet<number> = new Set([
 export const isTemporaryRejection = (errorCode: number): boolean => TEMPORARY_REJECTIONS.has(errorCode);
 
 /**
+ * A validated batch, with the work that remains before it is appended.
+ * - `unverified` lists schema ids that the registry has yet to confirm. If the field is set, `SchemaChecks.confirm` must accept the batch
+ *   first. A batch with `valueCheck` always has this field, even if the list is empty.
+ * - `linked` is set by `CopyWrites.adopt`. It says whether the batch is appended here or forwarded.
+ */
+export type ProducedBatch = CheckedBatch & {
+  readonly unverified?: readonly UnverifiedId[];
+  readonly valueCheck?: ValueDemand;
+  readonly linked?: "append" | "forward";
+};
+
+/**
  * A batch that waits to be appended. `log` is undefined until the partition is open. If the batch is rejected meanwhile, its `answer` has
  * an error code.
  */
@@ -56,10 +68,30 @@ export type PendingAppend = VerifiedAppend & { readonly batch: ProducedBatch; lo
  */
 export type RefusedAppend = VerifiedAppend & { readonly refusal: BatchRefusal; log: PartitionLog | undefined };
 
+/** Decides about the batches for partitions that are or were copies of another cluster's. `linked-produce.ts` implements it. */
+export interface CopyWrites {
+  /** Returns whether records were ever copied into the partition. If not, its batch is not shown to `chooseRules` and `adopt`. */
+  wasLinked(topic: TopicView, partition: number, log: PartitionLog | undefined): boolean;
+  /** Returns the rules by which the batch is validated. If the batch is rejected, this sets the error in `answer` and returns undefined. */
+  chooseRules(
+    produce: Produce,
+    topic: TopicView,
+    answer: PartitionProduceResponse,
+    records: Uint8Array,
+    rules: BatchRules,
+  ): BatchRules | undefined;
+  /** Tags a validated batch with "append" or "forward". */
+  adopt(topic: TopicView, batch: ProducedBatch): ProducedBatch;
+  /** Forwards or rejects the tagged batches. The caller appends those that have no error and are marked "append". */
+  send(produce: Produce): void;
+}
+
 /** The state of one Produce request in progress. */
 export interface Produce {
   readonly request: ProduceRequest;
   readonly context: RequestContext;
+  /** It is undefined if the cluster has never had a link. */
+  readonly copies: CopyWrites | undefined;
   /** The wall-clock time at which the request arrived. */
   readonly arrivedMs: number;
   readonly acks: number;
@@ -76,8 +108,8 @@ export interface Produce {
    * the broker must confirm that no failover has fenced it.
    */
   fromMemory: PartitionProduceResponse[] | undefined;
-  /** Resolves when the source cluster of a cluster link has responded to the batches that were forwarded to it. */
-  forwarding?: Promise<unknown> | undefined;
+  /** Resolves when `copies` has decided the responses for its batches, such as those that it has forwarded. */
+  deciding: Promise<unknown> | undefined;
   /** An error that closes the connection instead of a response being sent. */
   failure?: Trouble;
 }
@@ -126,14 +158,13 @@ export function refuseUnavailable(
 }
 
 /** Rejects a whole request that has transactional batches of several producers, as Kafka does. */
-export function refuseSeveralProducers(produce: Produce): Produce {
+export function refuseSeveralProducers(produce: Produce): void {
   for (const topic of produce.response.responses) {
     for (const answer of topic.partitionResponses) {
       answer.errorCode = ErrorCodes.INVALID_PRODUCER_ID_MAPPING;
       answer.errorMessage = "Transactional records contained more than one producer ID";
     }
   }
-  return produce;
 }
 
 export function answerNotAppended(
@@ -174,7 +205,7 @@ export function noteFromMemory(produce: Produce, answer: PartitionProduceRespons
 
 /** Resolves to the Produce response once it may be sent, normally when its batches are durable. With acks=0 it resolves to undefined. */
 export function finishProduce(services: Services, produce: Produce): Promise<ProduceResponse | undefined> {
-  if (produce.forwarding !== undefined) return finishForwarded(services, produce, produce.forwarding);
+  if (produce.deciding !== undefined) return finishWhenDecided(services, produce);
   services.stats?.rejectedWrites?.note(produce.response);
   if (produce.failure !== undefined) return Promise.reject(produce.failure);
   if (produce.acks === 0) return finishUnacknowledged(produce);
@@ -184,9 +215,9 @@ export function finishProduce(services: Services, produce: Produce): Promise<Pro
   return confirm(services, produce, fencing, produce.fromMemory);
 }
 
-async function finishForwarded(services: Services, produce: Produce, forwarding: Promise<unknown>): Promise<ProduceResponse | undefined> {
-  await forwarding;
-  produce.forwarding = undefined;
+async function finishWhenDecided(services: Services, produce: Produce): Promise<ProduceResponse | undefined> {
+  await produce.deciding;
+  produce.deciding = undefined;
   return finishProduce(services, produce);
 }
 

@@ -1,27 +1,33 @@
 /** The slow path of Produce. A request waits here for its partitions to open, for its transaction, its schemas, or WAL buffer space. */
 
 import { CallTimeout } from "../../base/waits/call-timeout.ts";
+import type { BatchRefusal, CheckedBatch } from "../../partition/batch/batch-validation.ts";
 import { PartitionLog } from "../../partition/partition-log.ts";
+import type { SchemaDemand, ValueDemand } from "../../partition/topic-rules.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
+import type { PartitionProduceResponse } from "../../protocol/messages/produce.ts";
 import type { Reservation } from "../../storage/types.ts";
 import { clampDeadline, troubleCode } from "../answers.ts";
+import type { RequestContext } from "../handler.ts";
 import { findServedLog } from "../served-log.ts";
 import type { ApiServices } from "../services.ts";
 import type { BatchOrder } from "./batch-order.ts";
 import {
   describeRefusal,
+  finishProduce,
   noteFromMemory,
   type PendingAppend,
   type Produce,
+  type ProducedBatch,
   type RefusedAppend,
   refuseUnavailable,
 } from "./produce-answers.ts";
 import { needsVerification, verifyAppends } from "./produce-verification.ts";
-import type { SchemaDemands } from "./schema-demands.ts";
+import type { Begun } from "./produce-wrapper.ts";
 
 export type ProduceWaitServices = Pick<
   ApiServices,
-  "clock" | "config" | "fencing" | "gate" | "logger" | "metadata" | "partitions" | "storage"
+  "clock" | "config" | "fencing" | "gate" | "logger" | "metadata" | "partitions" | "stats" | "storage"
 >;
 
 /** A transaction verification that ends with one of these codes has failed neither the producer nor its transaction. */
@@ -31,15 +37,25 @@ const PASSES_VERIFICATION: ReadonlySet<number> = new Set([
   ErrorCodes.CONCURRENT_TRANSACTIONS,
 ]);
 
+/** Validates the records of topics that demand schemas. `schema-demands.ts` implements it. */
+export interface SchemaChecks {
+  /** Checks what needs no wait. The result has `unverified` if `confirm` must follow. */
+  check(batch: CheckedBatch, demands: readonly SchemaDemand[], valueCheck: ValueDemand | undefined): ProducedBatch | BatchRefusal;
+  /** Returns a permanent rejection, if there is one. A retriable error is instead written into the partition's response. It never rejects. */
+  confirm(produce: Produce, append: PendingAppend, timeoutMs: number): Promise<BatchRefusal | undefined>;
+  /** Checks the values of a batch after its append, for `weir.schema.check=warn`. It never rejects. */
+  watch(batch: ProducedBatch, answer: PartitionProduceResponse, context: RequestContext): Promise<void>;
+}
+
 type AppendAll = (produce: Produce, reservation: Reservation, nowMs: number) => void;
 
 export class ProduceWaits {
   readonly #services: ProduceWaitServices;
   readonly #order: BatchOrder;
-  readonly #schemas: SchemaDemands;
+  readonly #schemas: SchemaChecks;
   readonly #appendAll: AppendAll;
 
-  constructor(services: ProduceWaitServices, order: BatchOrder, schemas: SchemaDemands, appendAll: AppendAll) {
+  constructor(services: ProduceWaitServices, order: BatchOrder, schemas: SchemaChecks, appendAll: AppendAll) {
     this.#services = services;
     this.#order = order;
     this.#schemas = schemas;
@@ -47,10 +63,15 @@ export class ProduceWaits {
   }
 
   /**
-   * Appends the request's batches once their partitions are open, their checks have passed and the WAL has space. The promise never
-   * rejects. Failures become the error codes of the partitions.
+   * Appends the request's batches once their partitions are open, their checks have passed and the WAL has space. Failures become the error
+   * codes of the partitions.
    */
-  async appendWhenPossible(produce: Produce, timeoutMs: number): Promise<void> {
+  appendWhenPossible(produce: Produce): Begun {
+    const admitted = this.#admit(produce, produce.timeoutMs);
+    return { admitted, answer: admitted.then(() => finishProduce(this.#services, produce)) };
+  }
+
+  async #admit(produce: Produce, timeoutMs: number): Promise<void> {
     await this.#openAndAppend(produce, timeoutMs);
     this.#order.noteRefused(produce.appends);
   }

@@ -12,34 +12,25 @@
 
 import { findTopicNameError } from "../../config/topics/topic-names.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
-import { type ProduceRequest, type ProduceResponse, produceApi } from "../../protocol/messages/produce.ts";
-import type { ConnectionView, PipelinedHandler, RequestContext } from "../handler.ts";
+import type { ProduceRequest, ProduceResponse } from "../../protocol/messages/produce.ts";
+import type { ConnectionView, RequestContext } from "../handler.ts";
 import type { BatchOrder } from "./batch-order.ts";
+import { type Begun, type ProduceServer, ProduceWrapper } from "./produce-wrapper.ts";
 
-type Handler = PipelinedHandler<ProduceRequest, ProduceResponse>;
 type Answer = Promise<ProduceResponse | undefined>;
 
-export class RejectedPipelines implements Handler {
-  readonly kind = "pipelined";
-  readonly isFrameFreeAfterAnswer: boolean;
-  readonly api = produceApi;
-  readonly minVersion: number;
-  readonly maxVersion: number;
-  readonly #inner: Handler;
+export class RejectedPipelines extends ProduceWrapper {
   /** The pending responses of each connection, in the order of their requests. */
   readonly #open = new WeakMap<ConnectionView, Set<Answer>>();
   readonly #order: BatchOrder;
 
-  constructor(inner: Handler, order: BatchOrder) {
+  constructor(inner: ProduceServer, order: BatchOrder) {
+    super(inner);
     this.#order = order;
-    this.#inner = inner;
-    this.isFrameFreeAfterAnswer = inner.isFrameFreeAfterAnswer === true;
-    this.minVersion = inner.minVersion;
-    this.maxVersion = inner.maxVersion;
   }
 
-  begin(request: ProduceRequest, context: RequestContext): ReturnType<Handler["begin"]> {
-    const begun = this.#inner.begin(request, context);
+  begin(request: ProduceRequest, context: RequestContext): Begun {
+    const begun = this.inner.begin(request, context);
     if (request.acks === 0) return begun;
     const { connection } = context;
     const open = this.#open.getOrInsertComputed(connection, newSet);

@@ -8,49 +8,27 @@
  */
 
 import type { BatchRefusal, CheckedBatch } from "../../partition/batch/batch-validation.ts";
-import type { PartitionLog } from "../../partition/partition-log.ts";
 import type { SchemaDemand, ValueDemand } from "../../partition/topic-rules.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
-import type { PartitionProduceResponse, ProduceResponse } from "../../protocol/messages/produce.ts";
-import type { BatchCheck, TryAgain, UnverifiedId } from "../../registry/validation/batch-check.ts";
+import type { PartitionProduceResponse } from "../../protocol/messages/produce.ts";
+import type { BatchCheck, TryAgain } from "../../registry/validation/batch-check.ts";
 import type { ValueChecks } from "../../registry/validation/value-checks.ts";
 import type { Counter } from "../../telemetry/telemetry.ts";
 import type { RequestContext } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
+import type { PendingAppend, Produce, ProducedBatch } from "./produce-answers.ts";
+import type { SchemaChecks } from "./produce-waits.ts";
 import { SchemaWarnings } from "./schema-warnings.ts";
 
-export type SchemaDemandServices = Pick<
+type SchemaDemandServices = Pick<
   ApiServices,
   "clock" | "config" | "decompress" | "logger" | "metadata" | "metrics" | "quotas" | "registry" | "startChecker"
 >;
 
-/**
- * A validated batch, with the work that remains before it is appended.
- * - `unverified` lists schema ids that the registry has yet to confirm. If the field is set, `confirm` must accept the batch first. A batch
- *   with `valueCheck` always has this field, even if the list is empty.
- * - `linked` is set for a topic of a cluster link. It says whether the batch is appended here or forwarded (`linked-produce.ts`).
- */
-export type ProducedBatch = CheckedBatch & {
-  readonly unverified?: readonly UnverifiedId[];
-  readonly valueCheck?: ValueDemand;
-  readonly linked?: "append" | "forward";
-};
-
-interface Request {
-  readonly context: RequestContext;
-  readonly response: ProduceResponse;
-}
-
-interface Append {
-  readonly batch: ProducedBatch;
-  readonly answer: PartitionProduceResponse;
-  readonly log: PartitionLog | undefined;
-}
-
 const REASONS = ["no-id", "not-registered", "content", "unavailable"] as const;
 type Reason = (typeof REASONS)[number];
 
-export class SchemaDemands {
+export class SchemaDemands implements SchemaChecks {
   readonly #services: SchemaDemandServices;
   readonly #refusals: ReadonlyMap<Reason, Counter>;
   readonly #lookUps: Counter;
@@ -88,11 +66,12 @@ export class SchemaDemands {
     return found === undefined ? batch : { ...batch, unverified: found };
   }
 
-  /**
-   * Checks the batch's schema ids with the registry, and its values in the child process that validates records. It returns a permanent
-   * rejection, if there is one. A retriable error is instead written into the partition's response. The promise never rejects.
-   */
-  async confirm({ context, response }: Request, { batch, answer, log }: Append, timeoutMs: number): Promise<BatchRefusal | undefined> {
+  /** Checks the batch's schema ids with the registry, and its values in the child process that validates records. */
+  async confirm(
+    { context, response }: Produce,
+    { batch, answer, log }: PendingAppend,
+    timeoutMs: number,
+  ): Promise<BatchRefusal | undefined> {
     const { bytes, unverified, valueCheck } = batch;
     // The retry of a batch that is already stored is not checked again, because its schema may have changed since.
     if (unverified === undefined || log?.isDuplicate(batch) === true) return undefined;
@@ -106,10 +85,7 @@ export class SchemaDemands {
     return found === undefined || log?.isDuplicate(batch) === true ? undefined : this.#reject(found, "content", valueCheck, answer);
   }
 
-  /**
-   * Checks the values of a batch after its append, for `weir.schema.check=warn`. The checker's time counts against the producer's quota. It
-   * never rejects.
-   */
+  /** The checker's time counts against the producer's quota. */
   async watch({ bytes, valueCheck }: ProducedBatch, answer: PartitionProduceResponse, context: RequestContext): Promise<void> {
     this.#countTime(context, await this.#warnings.watch(bytes, valueCheck!, answer));
   }

@@ -15,8 +15,9 @@ import type { Relay, RelayWay } from "../../zones/relay.ts";
 import type { LentBytes, RelayBuffers } from "../../zones/relay-buffers.ts";
 import { FIRST_BATCHES_MS } from "../../zones/relay-routes.ts";
 import { clampDeadline, listNodeEndpoints } from "../answers.ts";
-import { beginAfter, type ConnectionView, type PipelinedHandler, type RequestContext } from "../handler.ts";
+import { beginAfter, type ConnectionView, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
+import { type Begun, type ProduceServer, ProduceWrapper } from "../produce/produce-wrapper.ts";
 import { findProducedTopic } from "../served-log.ts";
 import type { ApiServices } from "../services.ts";
 import { findLeaderFor } from "./client-routes.ts";
@@ -25,24 +26,14 @@ import { laneEnded, notForwarded } from "./relay-troubles.ts";
 
 type Services = Pick<ApiServices, "authorizer" | "clock" | "metadata" | "partitions" | "relay" | "zoneTraffic">;
 
-type Handler = PipelinedHandler<ProduceRequest, ProduceResponse>;
-type Begun = ReturnType<Handler["begin"]>;
-
 /** The destination of the partitions that this broker handles itself. The other destinations are the node ids of leaders. */
 const HERE = -1;
 /** The timeout of a request with acks=0. The client waits for no response, so the request's own timeout is meaningless. */
 const UNACKNOWLEDGED_MS = 30_000;
 
-export class RelayedProduce implements Handler {
-  readonly kind = "pipelined";
-  /** The request's buffer can be reused after the response, because forwarded batches are copied. */
-  readonly isFrameFreeAfterAnswer = true;
-  readonly api = produceApi;
-  readonly minVersion: number;
-  readonly maxVersion: number;
+export class RelayedProduce extends ProduceWrapper {
   readonly #services: Services;
   readonly #relay: Relay;
-  readonly #own: Handler;
   /**
    * For each connection, the monotonic time at which this broker last rejected a batch instead of forwarding it. That happens if it does
    * not know the topic yet, for example. The connection's next batches may be forwarded, and so overtake the rejected batch.
@@ -50,12 +41,10 @@ export class RelayedProduce implements Handler {
   readonly #refusedMs = new WeakMap<ConnectionView, number>();
   readonly #broken = new WeakSet<ConnectionView>();
 
-  constructor(services: Services, relay: Relay, own: Handler) {
+  constructor(services: Services, relay: Relay, inner: ProduceServer) {
+    super(inner);
     this.#services = services;
     this.#relay = relay;
-    this.#own = own;
-    this.minVersion = own.minVersion;
-    this.maxVersion = own.maxVersion;
   }
 
   begin(request: ProduceRequest, context: RequestContext): Begun {
@@ -98,7 +87,7 @@ export class RelayedProduce implements Handler {
       const topic = this.#findTopic(data, context);
       return topic !== undefined && routes.getMode(topic) === "all";
     };
-    if (isKnown && !(routes.isInUse && request.topicData.some(isRelayed))) return this.#own.begin(request, context);
+    if (isKnown && !(routes.isInUse && request.topicData.some(isRelayed))) return this.inner.begin(request, context);
     const mayForward = this.#mayForward(request, context);
     const { keys, parts } = splitProduce(request, (data, partition) => (mayForward ? this.#findOwner(data, partition, context) : HERE));
     // All parts are encoded before any of them begins, because encoding can throw. Otherwise some parts could be under way, and nobody
@@ -106,7 +95,7 @@ export class RelayedProduce implements Handler {
     const forwarded = [...parts].flatMap(([owner, part]) =>
       owner === HERE ? [] : { owner, part, body: encode(part, context, this.#relay.buffers) },
     );
-    const own = this.#own.begin(parts.get(HERE) ?? { ...request, topicData: [] }, context);
+    const own = this.inner.begin(parts.get(HERE) ?? { ...request, topicData: [] }, context);
     const all = new Map([[HERE, own]]);
     for (const { owner, part, body } of forwarded) all.set(owner, this.#forward(owner, part, body, context));
     const waits = [...all.values()].flatMap(({ admitted }) => admitted ?? []);

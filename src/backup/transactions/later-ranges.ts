@@ -3,8 +3,8 @@
  */
 import type { PartitionState, TopicState } from "../../metadata/entities.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
-import { findCopy } from "../../metadata/links/link-maps.ts";
 import type { RangeEntry } from "../../metadata/range-run.ts";
+import { findCopy } from "../../metadata/topics/copied-topics.ts";
 import { MAX_EMPTY_OFFSETS, NO_TIMESTAMP } from "../../partition/batch/empty-batch.ts";
 import { type StreamId, streamKey } from "../../storage/types.ts";
 import { isMergedKey, isPageKey } from "../../storage/upload/object-keys.ts";

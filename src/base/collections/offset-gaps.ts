@@ -11,6 +11,12 @@
 export const GAP_STEP = 2 ** 31;
 
 /**
+ * The minimum size of an offset gap. That is a range of offsets that a partition skips after a cluster link's failover, a restore or the
+ * loss of a WAL.
+ */
+export const SHORTEST_GAP = 2 * GAP_STEP;
+
+/**
  * An offset range [start, end) that contains a gap of skipped offsets. If the gap's exact position is unknown, the range is wider than the
  * gap, and contains records too. Their number is the range's length modulo `GAP_STEP`. For example, a length of 2^31 + 5 means one gap and
  * 5 records.

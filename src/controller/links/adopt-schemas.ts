@@ -4,8 +4,8 @@
  */
 
 import { SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";
-import type { LinkedState } from "../../metadata/links/link-maps.ts";
 import { IDS_SKIPPED_AT_FAILOVER, REGISTRY_NOTES, REGISTRY_SETTING } from "../../metadata/registry-notes.ts";
+import type { LinkedState } from "../../metadata/topics/copied-topics.ts";
 import type { RecordEditor } from "../removal-rules.ts";
 
 export function adoptSchemas(editor: RecordEditor, topicId: string, state: LinkedState): void {

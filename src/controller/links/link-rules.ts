@@ -10,13 +10,8 @@ import {
   DELETED_AFTER_SWITCH,
   DELETED_ENTRIES,
   EARLY_PRODUCER_IDS,
-  findCopy,
-  hasOnlyCopies,
-  isCopy,
   LINKED_GROUPS,
-  LINKED_TOPICS,
   LINKS,
-  type LinkedTopic,
   listLinkedGroups,
   listLinkedTopics,
   listLinks,
@@ -24,6 +19,7 @@ import {
   toDeletedResource,
 } from "../../metadata/links/link-maps.ts";
 import { isResourceOfLink, LINKED_PERMISSIONS } from "../../metadata/links/linked-permissions.ts";
+import { findCopy, hasOnlyCopies, isCopy, LINKED_TOPICS, type LinkedTopic } from "../../metadata/topics/copied-topics.ts";
 import { type ChangeOutcome, refused, refusedByFormat } from "../changes.ts";
 import type { DraftEditor } from "../registration.ts";
 import type { RecordEditor } from "../removal-rules.ts";

@@ -5,7 +5,8 @@
 import { keepTrouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
-import { isCopy, LINKS, type Link } from "../../metadata/links/link-maps.ts";
+import { LINKS, type Link } from "../../metadata/links/link-maps.ts";
+import { isCopy } from "../../metadata/topics/copied-topics.ts";
 import type { TopicResult } from "../../protocol/links/link-call.ts";
 import { type AdminParts, chooseTopics, edit, findStarts, listTopics, reportCopies } from "./admin-parts.ts";
 import { sumProgress } from "./link-status.ts";

@@ -2,8 +2,9 @@
 
 import { countRecords } from "../../base/collections/offset-gaps.ts";
 import { keepTrouble, Trouble } from "../../base/trouble.ts";
-import { isCopy, type Link } from "../../metadata/links/link-maps.ts";
+import type { Link } from "../../metadata/links/link-maps.ts";
 import { listOtherTenants } from "../../metadata/links/link-scope.ts";
+import { isCopy } from "../../metadata/topics/copied-topics.ts";
 import type { CopyProgress, LinkedTopicStatus, LinkProblem, LinkStatus } from "../../protocol/links/link-reports.ts";
 import type { LinkControllerReport } from "../controller/controller-call.ts";
 import { isDeletedAtSource } from "../copy/stops.ts";

@@ -16,7 +16,8 @@ import { ignoreTrouble, keepTrouble, nonRetryable, Trouble } from "../../base/tr
 import { withDeadline } from "../../base/waits/deadline.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import type { LinkedTopicEdit } from "../../metadata/links/link-edits.ts";
-import { isCopy, type Link } from "../../metadata/links/link-maps.ts";
+import type { Link } from "../../metadata/links/link-maps.ts";
+import { isCopy } from "../../metadata/topics/copied-topics.ts";
 import type { TopicResult } from "../../protocol/links/link-call.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import { matchesAny } from "../../protocol/links/topic-patterns.ts";

@@ -6,7 +6,7 @@ import type { Clock, TimerHandle } from "../../base/clock.ts";
 import { ignoreTrouble } from "../../base/trouble.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
 import type { LinkEditor } from "../../metadata/links/link-edits.ts";
-import { LINKED_TOPICS, type LinkedTopic } from "../../metadata/links/link-maps.ts";
+import { LINKED_TOPICS, type LinkedTopic } from "../../metadata/topics/copied-topics.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 
 export interface StateWatchOptions {

@@ -8,15 +8,9 @@ import { RESTORE_SETTING } from "../../config/topic-settings.ts";
 import { SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";
 import type { ClusterMetadata, NewTopic, TopicView } from "../../metadata/cluster-metadata.ts";
 import type { LinkEditor } from "../../metadata/links/link-edits.ts";
-import {
-  DELETED_AFTER_SWITCH,
-  findCopy,
-  LEADER_EPOCH_DISTANCE,
-  LINKED_TOPICS,
-  type Link,
-  listLinkedTopics,
-} from "../../metadata/links/link-maps.ts";
+import { DELETED_AFTER_SWITCH, type Link, listLinkedTopics } from "../../metadata/links/link-maps.ts";
 import { isInScope } from "../../metadata/links/link-scope.ts";
+import { findCopy, LEADER_EPOCH_DISTANCE, LINKED_TOPICS } from "../../metadata/topics/copied-topics.ts";
 import { type LinkProblem, SETTING_LOWERED } from "../../protocol/links/link-reports.ts";
 import { isChosen, tryGetSourceName } from "../../protocol/links/topic-patterns.ts";
 import { EDIT_DEADLINE_MS, type LinkTask, type TaskReport } from "../link-ports.ts";

@@ -1,6 +1,6 @@
 /** Validates and appends the batches that a cluster link has fetched for one partition. It reads headers and checksums, and no records. */
 import { dropWholeGaps } from "../../base/collections/offset-gaps.ts";
-import type { LinkStop } from "../../metadata/links/link-maps.ts";
+import type { LinkStop } from "../../metadata/topics/copied-topics.ts";
 import { type CopiedBatch, checkCopiedBatch } from "../../partition/copies/copied-batch.ts";
 import { getInt32, getInt64Number } from "../../protocol/big-endian.ts";
 import { BATCH_HEADER_BYTES, BATCH_LOG_OVERHEAD, CONTROL_BIT, LAST_OFFSET_DELTA_AT, LENGTH_AT } from "../../protocol/record-batch.ts";

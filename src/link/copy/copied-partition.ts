@@ -5,7 +5,7 @@
 
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import { countRecords, type Gaps } from "../../base/collections/offset-gaps.ts";
-import type { LinkedTopic, LinkStop } from "../../metadata/links/link-maps.ts";
+import type { LinkedTopic, LinkStop } from "../../metadata/topics/copied-topics.ts";
 import type { PartitionLog } from "../../partition/partition-log.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import type { StreamId } from "../../storage/types.ts";

@@ -12,7 +12,7 @@ import { ignoreTrouble, Trouble } from "../../base/trouble.ts";
 import type { ClientConnection } from "../../client/client-connection.ts";
 import { kafkaTrouble } from "../../client/client-troubles.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
-import type { LinkStop } from "../../metadata/links/link-maps.ts";
+import type { LinkStop } from "../../metadata/topics/copied-topics.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import { type FetchResponse, fetchApi, type PartitionData } from "../../protocol/messages/fetch.ts";

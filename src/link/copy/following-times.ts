@@ -4,7 +4,8 @@
  * longer than `delete.retention.ms`. The task also records the approximate end offsets of the source's partitions, for a failover.
  */
 import type { LinkedTopicEdit } from "../../metadata/links/link-edits.ts";
-import { type Link, listLinkedTopics, SOURCE_END_STEP } from "../../metadata/links/link-maps.ts";
+import { type Link, listLinkedTopics } from "../../metadata/links/link-maps.ts";
+import { SOURCE_END_STEP } from "../../metadata/topics/copied-topics.ts";
 import { type ClusterCopies, isFollowing, type LinkTask, type PartitionCopy, type TaskReport } from "../link-ports.ts";
 import type { CopyOptions } from "./copy-context.ts";
 

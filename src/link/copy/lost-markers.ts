@@ -13,7 +13,7 @@
  * A gap may be too short for all markers. A transaction is then left open only if a later gap has room before its producer's next batch. No
  * state is stored except the markers, so a new leader also aborts it in time.
  */
-import type { LinkStop } from "../../metadata/links/link-maps.ts";
+import type { LinkStop } from "../../metadata/topics/copied-topics.ts";
 import { readMarker } from "../../partition/batch/control-batch.ts";
 import { type CopiedBatch, checkCopiedBatch } from "../../partition/copies/copied-batch.ts";
 import { MARKER_BATCH_BYTES, type OpenTransaction } from "../../partition/transaction-ports.ts";

@@ -2,8 +2,9 @@
 import { RateLimiter } from "../../base/rates/rate-limiter.ts";
 import { ignoreTrouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
-import { findCopy, LINKED_TOPICS, LINKS } from "../../metadata/links/link-maps.ts";
+import { LINKS } from "../../metadata/links/link-maps.ts";
 import { OwnResourceType } from "../../metadata/own-resources.ts";
+import { findCopy, LINKED_TOPICS } from "../../metadata/topics/copied-topics.ts";
 import { type StreamId, type StreamKey, streamKey } from "../../storage/types.ts";
 import type { LocalCopies, PartitionCopy } from "../link-ports.ts";
 import { CopiedPartition } from "./copied-partition.ts";

@@ -2,7 +2,7 @@
  * The errors with which a cluster link stops copying a topic, because the source has deleted, truncated or compacted it. See also
  * `partition/copies/`.
  */
-import type { LinkedTopic, LinkStop } from "../../metadata/links/link-maps.ts";
+import type { LinkedTopic, LinkStop } from "../../metadata/topics/copied-topics.ts";
 import type { CopiedPartition } from "./copied-partition.ts";
 
 type CopiedTopic = Pick<CopiedPartition, "entry" | "topic">;

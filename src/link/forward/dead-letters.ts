@@ -3,7 +3,8 @@
  * like any produced batch. If that is not possible, they wait.
  */
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
-import { findCopy, LINKS, type Link } from "../../metadata/links/link-maps.ts";
+import { LINKS, type Link } from "../../metadata/links/link-maps.ts";
+import { findCopy } from "../../metadata/topics/copied-topics.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
 import { errorInfo } from "../../protocol/error-codes.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";

@@ -9,7 +9,7 @@ import { ignoreTrouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
-import { findCopy, LINKED_TOPICS } from "../../metadata/links/link-maps.ts";
+import { findCopy, LINKED_TOPICS } from "../../metadata/topics/copied-topics.ts";
 import type { Ownership } from "../../partition/ownership.ts";
 import { peerCall } from "../../peer/peer-call.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";

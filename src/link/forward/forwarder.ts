@@ -7,7 +7,8 @@
 import type { Clock } from "../../base/clock.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
-import { isCopy, LINKED_TOPICS, LINKS, type Link, type LinkedTopic, PRODUCER_ID_FLOOR } from "../../metadata/links/link-maps.ts";
+import { LINKS, type Link, PRODUCER_ID_FLOOR } from "../../metadata/links/link-maps.ts";
+import { isCopy, LINKED_TOPICS, type LinkedTopic } from "../../metadata/topics/copied-topics.ts";
 import type { CheckedBatch } from "../../partition/batch/batch-validation.ts";
 import type { PartitionLog } from "../../partition/partition-log.ts";
 import { type StreamId, type StreamKey, streamKey } from "../../storage/types.ts";
@@ -56,7 +57,7 @@ const PROMOTION_WAIT_MS = 10_000;
 const LEAST_COPY_WAIT_MS = 1_000;
 
 export class Forwarder {
-  /** Whether the cluster has ever had a cluster link. While this is false, the Produce handler skips the forwarder. */
+  /** Whether the cluster has ever had a cluster link. While this is false, Produce skips the forwarder. */
   isInUse = false;
   readonly #options: ForwarderOptions;
   readonly #routes: SourceRoutes;

@@ -6,17 +6,14 @@ import type { ImageView, TopicView } from "../../metadata/cluster-metadata.ts";
 import { isFollowed, listGroupStates } from "../../metadata/links/group-states.ts";
 import {
   type GroupTopicState,
-  hasOnlyCopies,
-  isCopy,
   LINKED_GROUPS,
-  LINKED_TOPICS,
   LINKS,
   type Link,
   type LinkedGroup,
-  type LinkedState,
   listLinkedTopics,
 } from "../../metadata/links/link-maps.ts";
 import { isInScope, listTopicPrefixes } from "../../metadata/links/link-scope.ts";
+import { hasOnlyCopies, isCopy, LINKED_TOPICS, type LinkedState } from "../../metadata/topics/copied-topics.ts";
 import type { LinkedGroupStatus } from "../../protocol/links/link-reports.ts";
 import { isChosen } from "../../protocol/links/topic-patterns.ts";
 import { type ClusterCopies, isFollowing, type PartitionCopy } from "../link-ports.ts";

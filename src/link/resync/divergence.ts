@@ -6,7 +6,7 @@
  * compaction may have removed them. A table still has the rows of such records, so this file also accepts matching leader epochs as
  * evidence.
  */
-import { LEADER_EPOCH_DISTANCE } from "../../metadata/links/link-maps.ts";
+import { LEADER_EPOCH_DISTANCE } from "../../metadata/topics/copied-topics.ts";
 import { readStoredBatch, type StoredBatch } from "../../partition/batch/batch-layout.ts";
 import { readMarker } from "../../partition/batch/control-batch.ts";
 import { MAX_EMPTY_OFFSETS } from "../../partition/batch/empty-batch.ts";

@@ -5,9 +5,10 @@
 import { ignoreTrouble } from "../../base/trouble.ts";
 import { SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
-import { findCopy, type Link, listLinks } from "../../metadata/links/link-maps.ts";
+import { type Link, listLinks } from "../../metadata/links/link-maps.ts";
 import { isOwnTenant } from "../../metadata/links/link-scope.ts";
 import { listLinkedPermissions } from "../../metadata/links/linked-permissions.ts";
+import { findCopy } from "../../metadata/topics/copied-topics.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import { ACLS, readAcls } from "../../security/acl-store.ts";
 import { describe } from "../../security/acl-text.ts";

@@ -5,7 +5,7 @@
 import type { TopicView } from "../cluster-metadata.ts";
 import type { ConfigSource } from "../maps/metadata-map.ts";
 import { findTenantOfName } from "../maps/tenants.ts";
-import { findCopy } from "./link-maps.ts";
+import { findCopy } from "../topics/copied-topics.ts";
 
 const REMEDIES = {
   grow: "Add the partitions at the source, or promote the topic first.",

@@ -7,7 +7,8 @@
  * - "resynced": The topic was replaced by a fresh copy of its source (a resync). Any state can change to this one, and "moved" can follow.
  */
 import type { ConfigSource, ResourceSource } from "../maps/metadata-map.ts";
-import { type GroupTopicState, LINKED_TOPICS, type LinkedGroup, listLinkedTopics } from "./link-maps.ts";
+import { LINKED_TOPICS } from "../topics/copied-topics.ts";
+import { type GroupTopicState, type LinkedGroup, listLinkedTopics } from "./link-maps.ts";
 
 /** Returns whether the cluster link still copies the group's offsets for the topic. */
 export function isFollowed(state: GroupTopicState | undefined): boolean {

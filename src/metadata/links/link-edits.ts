@@ -1,6 +1,7 @@
 /** The changes of cluster links that a broker can request from the controller. Each is applied atomically, in one metadata log entry. */
 import type { NewTopic } from "../cluster-metadata.ts";
-import type { Link, LinkedState, LinkedTopic } from "./link-maps.ts";
+import type { LinkedState, LinkedTopic } from "../topics/copied-topics.ts";
+import type { Link } from "./link-maps.ts";
 
 export type LinkSettings = Pick<Link, "from" | "topics" | "excludes" | "forwards" | "acls" | "tenants" | "hasCopiedRights" | "hasSwitched">;
 

@@ -7,7 +7,8 @@
 import type { ImageView } from "../cluster-metadata.ts";
 import type { ConfigSource, ResourceSource } from "../maps/metadata-map.ts";
 import { findTenantOfName, listLiveTenants, toTenantPrefix } from "../maps/tenants.ts";
-import { LINKED_TOPICS, type Link, listLinkedTopics } from "./link-maps.ts";
+import { LINKED_TOPICS } from "../topics/copied-topics.ts";
+import { type Link, listLinkedTopics } from "./link-maps.ts";
 
 export type LinkScope = Pick<Link, "tenant" | "tenants" | "topics">;
 

@@ -3,7 +3,7 @@
  * stored unchanged. Its records are not read, except in a control batch.
  */
 import type { Crc32c } from "../../base/crc32c.ts";
-import type { LinkStop } from "../../metadata/links/link-maps.ts";
+import type { LinkStop } from "../../metadata/topics/copied-topics.ts";
 import { getInt8, getInt32, getUint32, viewOf } from "../../protocol/big-endian.ts";
 import {
   ATTRIBUTES_AT,

@@ -10,7 +10,7 @@ import type { Clock } from "../../base/clock.ts";
 import type { PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
 import { Trouble } from "../../base/trouble.ts";
 import type { ClusterMetadata, LogStart } from "../../metadata/cluster-metadata.ts";
-import { findCopy, isCopy, LINKED_TOPICS } from "../../metadata/links/link-maps.ts";
+import { findCopy, isCopy, LINKED_TOPICS } from "../../metadata/topics/copied-topics.ts";
 import { findRestoreMark } from "../../metadata/topics/restoring-topics.ts";
 import type { Storage } from "../../storage/storage.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";

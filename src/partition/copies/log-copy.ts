@@ -6,7 +6,7 @@
  * previous end, even if the batch itself begins later.
  */
 import type { Crc32c } from "../../base/crc32c.ts";
-import { SOURCE_END_STEP } from "../../metadata/links/link-maps.ts";
+import { SOURCE_END_STEP } from "../../metadata/topics/copied-topics.ts";
 import { viewOf } from "../../protocol/big-endian.ts";
 import type { Reservation } from "../../storage/types.ts";
 import { patchOffsetAndEpoch, readStoredBatch, type StoredBatch } from "../batch/batch-layout.ts";

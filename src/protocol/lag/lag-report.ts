@@ -1,6 +1,6 @@
 /** Weir's own requests for consumer lag and open transactions. Brokers of earlier releases do not know these calls. */
 
-import { countRecords, GAP_STEP, type Gap } from "../../base/collections/offset-gaps.ts";
+import { countRecords, type Gap } from "../../base/collections/offset-gaps.ts";
 import { GROUPS_TOPIC } from "../../config/topics/topic-names.ts";
 import { checked, EMPTY, json, ownCall, pickStrings } from "../own-tags.ts";
 import type { HistoryFindingFields } from "./history-findings.ts";
@@ -14,12 +14,6 @@ export const OLD_TRANSACTION_MS = 60_000;
 export const STUCK_MS = 300_000;
 /** The time without a commit after which a group that keeps fetching is reported. Sinks often commit only a few times an hour. */
 export const UNCOMMITTED_MS = 3_600_000;
-
-/**
- * The minimum size of an offset gap. That is a range of offsets that a partition skips after a cluster link's failover, a restore or the
- * loss of a WAL.
- */
-export const SHORTEST_GAP = 2 * GAP_STEP;
 
 export interface PartitionLagFields {
   readonly topic: string;

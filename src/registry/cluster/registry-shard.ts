@@ -16,8 +16,8 @@ import { BATCH_HEADROOM_BYTES, buildPlainBatch, inBatches, recordBytes } from ".
 import { orSetAside, replayRecords, type SetAside } from "../../coordinator/replay-records.ts";
 import type { ShardLog } from "../../coordinator/shard-log.ts";
 import type { LogShard, ShardState } from "../../coordinator/shard-set.ts";
-import { findCopy } from "../../metadata/links/link-maps.ts";
 import { getRegistryNote, isRegistryTopic } from "../../metadata/registry-notes.ts";
+import { findCopy } from "../../metadata/topics/copied-topics.ts";
 import { readStoredBatch } from "../../partition/batch/batch-layout.ts";
 import { viewOf } from "../../protocol/big-endian.ts";
 import { CONTROL_BIT } from "../../protocol/record-batch.ts";

@@ -12,7 +12,7 @@ import { SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
 import { getRegistryNote } from "../../metadata/registry-notes.ts";
 import type { BatchRefusal, Decompress, RecordError } from "../../partition/batch/batch-validation.ts";
-import type { SchemaDemand } from "../../partition/topic-rules.ts";
+import type { SchemaDemand, UnverifiedId } from "../../partition/topic-rules.ts";
 import { SCHEMA_ID_HEADERS, type SchemaId } from "../../schema/wire-format.ts";
 import type { Counter } from "../../telemetry/telemetry.ts";
 import type { RegistryPort } from "../registry.ts";
@@ -26,12 +26,6 @@ export interface BatchCheckOptions {
   readonly clock: Clock;
   readonly decompress: Decompress;
   readonly lookUps: Counter;
-}
-
-/** A schema id in a produced batch that is not in the cache, so that the registry must confirm it before the batch is appended. */
-export interface UnverifiedId {
-  readonly demand: SchemaDemand;
-  readonly id: SchemaId;
 }
 
 export interface TryAgain {

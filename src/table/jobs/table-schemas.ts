@@ -9,10 +9,11 @@ import { readSchemaChoice, toMessageSetting, toSchemaSetting } from "../../confi
 import { getTopicValue } from "../../config/topic-settings.ts";
 import { SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";
 import type { ClusterMetadata, TopicView } from "../../metadata/cluster-metadata.ts";
-import { findCopy, LINKS } from "../../metadata/links/link-maps.ts";
+import { LINKS } from "../../metadata/links/link-maps.ts";
 import { toLinkPrefix } from "../../metadata/links/link-scope.ts";
 import { SOURCE_NAMES } from "../../metadata/maps/topic-history.ts";
 import { getRegistryNote } from "../../metadata/registry-notes.ts";
+import { findCopy } from "../../metadata/topics/copied-topics.ts";
 import { isChosen } from "../../protocol/links/topic-patterns.ts";
 import { RegistryErrorCodes } from "../../protocol/registry-request.ts";
 import type { RegistryPort } from "../../registry/registry.ts";

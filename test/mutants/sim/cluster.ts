@@ -11,11 +11,15 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     scenario: "cluster",
     minutes: 0.02,
     harm: "a broker refuses what is sent to a topic that another has just created, and takes what comes behind it",
-    file: "src/api/handlers/00-produce.ts",
+    file: "src/api/produce/unknown-topics.ts",
     find: "= this.#services.metadata.readOn();",
     replace: "= undefined as Promise<void> | undefined;",
     also: [
-      { find: "if (answer.errorCode !== ErrorCodes.NONE) this.order.noteEarly(", replace: "if (index < 0) this.order.noteEarly(" },
+      {
+        file: "src/api/handlers/00-produce.ts",
+        find: "if (answer.errorCode !== ErrorCodes.NONE) this.order.noteEarly(",
+        replace: "if (index < 0) this.order.noteEarly(",
+      },
       // So that it is met often, brokers learn of a new topic only by their polls.
       {
         file: "src/cluster/membership.ts",

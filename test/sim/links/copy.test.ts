@@ -1,6 +1,6 @@
 /** The copy between two whole clusters. `test/unit/link/copy/` has the faults of a source. */
 import { expect, test } from "bun:test";
-import { LINKED_TOPICS } from "../../../src/metadata/links/link-maps.ts";
+import { LINKED_TOPICS } from "../../../src/metadata/topics/copied-topics.ts";
 import { TwoRegions } from "./two-regions.ts";
 
 test("a copy stays exact across moves and a takeover, forwards writes, and is promoted with all records", () => {

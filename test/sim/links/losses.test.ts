@@ -2,7 +2,7 @@
 /** What a copy and its failover show when log compaction, retention or a lost WAL has removed something. */
 import { expect, test } from "bun:test";
 import { deleteRecords } from "../../../src/client/admin/topic-changes.ts";
-import { LINKED_TOPICS } from "../../../src/metadata/links/link-maps.ts";
+import { LINKED_TOPICS } from "../../../src/metadata/topics/copied-topics.ts";
 import { SKIPPED_OFFSETS } from "../../../src/partition/offset-gap.ts";
 import { abandonWal } from "../../../src/recovery/abandonment.ts";
 import { SCRIPTED_SIZES } from "../scripted-world.ts";

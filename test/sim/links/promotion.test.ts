@@ -4,7 +4,7 @@ import { expect, test } from "bun:test";
 import type { KafkaClient } from "../../../src/client/kafka-client.ts";
 import { askLinks } from "../../../src/client/links/ask-links.ts";
 import { UNKNOWN_OUTCOME_MS } from "../../../src/link/forward/unknown-outcomes.ts";
-import { LINKED_TOPICS } from "../../../src/metadata/links/link-maps.ts";
+import { LINKED_TOPICS } from "../../../src/metadata/topics/copied-topics.ts";
 import { ErrorCodes } from "../../../src/protocol/error-codes.ts";
 import { produceApi } from "../../../src/protocol/messages/produce.ts";
 import { produceRequest } from "../../support/raw-client.ts";

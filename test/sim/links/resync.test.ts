@@ -2,7 +2,8 @@
 import { expect, test } from "bun:test";
 import { commitOffsets } from "../../../src/client/admin/groups/committed-offsets.ts";
 import { askLinks } from "../../../src/client/links/ask-links.ts";
-import { LINKED_GROUPS, LINKED_TOPICS } from "../../../src/metadata/links/link-maps.ts";
+import { LINKED_GROUPS } from "../../../src/metadata/links/link-maps.ts";
+import { LINKED_TOPICS } from "../../../src/metadata/topics/copied-topics.ts";
 import { isChosen } from "../../../src/protocol/links/topic-patterns.ts";
 import { produceBatch } from "../../support/raw-client.ts";
 import { encodeBatch } from "../../support/record-batch.ts";

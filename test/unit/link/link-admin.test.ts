@@ -8,7 +8,7 @@ import { Promotion } from "../../../src/link/admin/promotion.ts";
 import { translateSettings } from "../../../src/link/controller/copied-settings.ts";
 import type { PartitionCopy } from "../../../src/link/link-ports.ts";
 import { NEWEST_FORMAT } from "../../../src/metadata/cluster-format.ts";
-import { LINKED_TOPICS } from "../../../src/metadata/links/link-maps.ts";
+import { LINKED_TOPICS } from "../../../src/metadata/topics/copied-topics.ts";
 import { ErrorCodes } from "../../../src/protocol/error-codes.ts";
 import type { LinkStatus } from "../../../src/protocol/links/link-reports.ts";
 import { Operation } from "../../../src/security/authorizer.ts";

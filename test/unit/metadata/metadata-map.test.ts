@@ -9,7 +9,6 @@ import {
   DELETED_AFTER_SWITCH,
   EARLY_PRODUCER_IDS,
   LINKED_GROUPS,
-  LINKED_TOPICS,
   LINKS,
   PRODUCER_ID_FLOOR,
 } from "../../../src/metadata/links/link-maps.ts";
@@ -41,6 +40,7 @@ import { REGISTRY_NOTES } from "../../../src/metadata/registry-notes.ts";
 import { ASSIGNMENTS, getAssignment } from "../../../src/metadata/replica-assignments.ts";
 import { changeResource, type ResourceConfigs } from "../../../src/metadata/resource-configs.ts";
 import { SWEEP_NOTES } from "../../../src/metadata/takeovers/sweep-notes.ts";
+import { LINKED_TOPICS } from "../../../src/metadata/topics/copied-topics.ts";
 import { ACLS } from "../../../src/security/acl-store.ts";
 import { CREDENTIALS } from "../../../src/security/credential-store.ts";
 import { QUOTAS } from "../../../src/security/quota-entity.ts";

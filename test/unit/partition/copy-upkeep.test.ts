@@ -1,7 +1,7 @@
 /** The log start of a link's copy follows that of its source. */
 import { expect, test } from "bun:test";
 import { PeriodicTasks } from "../../../src/base/periodic.ts";
-import { LINKED_TOPICS } from "../../../src/metadata/links/link-maps.ts";
+import { LINKED_TOPICS } from "../../../src/metadata/topics/copied-topics.ts";
 import { CopyUpkeep } from "../../../src/partition/copies/copy-upkeep.ts";
 import type { PartitionLog } from "../../../src/partition/partition-log.ts";
 import { FakeMetadata } from "../support/fake-metadata.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { findCopyRefusal } from "../../../src/metadata/links/copy-refusals.ts";
-import { LEADER_EPOCH_DISTANCE, LINKED_TOPICS, type LinkedState } from "../../../src/metadata/links/link-maps.ts";
+import { LEADER_EPOCH_DISTANCE, LINKED_TOPICS, type LinkedState } from "../../../src/metadata/topics/copied-topics.ts";
 import { patchOffsetAndEpoch } from "../../../src/partition/batch/batch-layout.ts";
 import { makeMarker } from "../../../src/partition/batch/control-batch.ts";
 import { checkCopiedBatch } from "../../../src/partition/copies/copied-batch.ts";

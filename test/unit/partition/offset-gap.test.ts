@@ -2,8 +2,8 @@
 import { expect, test } from "bun:test";
 import { countRecords, subtractGaps } from "../../../src/base/collections/offset-gaps.ts";
 import type { PartitionState } from "../../../src/metadata/entities.ts";
-import { LEADER_EPOCH_DISTANCE } from "../../../src/metadata/links/link-maps.ts";
 import { RangeRun } from "../../../src/metadata/range-run.ts";
+import { LEADER_EPOCH_DISTANCE } from "../../../src/metadata/topics/copied-topics.ts";
 import { findStoredGaps } from "../../../src/metadata/topics/stored-gaps.ts";
 import { LeaderEpochs } from "../../../src/partition/leader-epochs.ts";
 import { findGaps } from "../../../src/partition/offset-gap.ts";

@@ -5,9 +5,9 @@
  */
 import { readTableMode, readTableName, TABLE_NAME_SETTING } from "../../../config/tables/topic-table.ts";
 import type { ImageView, TopicView } from "../../../metadata/cluster-metadata.ts";
-import { findCopy } from "../../../metadata/links/link-maps.ts";
 import { TABLE_BINDINGS } from "../../../metadata/maps/table-bindings.ts";
 import { findNamePrefix, findTenantOfMember, type Tenant, toTenantPrefix } from "../../../metadata/maps/tenants.ts";
+import { findCopy } from "../../../metadata/topics/copied-topics.ts";
 import { ConfigResourceType } from "../../../protocol/config-resource.ts";
 import { type AdoptionFinding, type AdoptionPlan, joinPlans, listSorted } from "../../../protocol/tenants/adoption.ts";
 import { type Acl, EVERY_USER, PatternType, Permission, WILDCARD } from "../../../security/acl.ts";

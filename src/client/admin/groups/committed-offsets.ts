@@ -1,9 +1,8 @@
 /** Reads and changes the committed offsets of groups other than share groups, and computes their lag. */
 
-import { subtractGaps } from "../../../base/collections/offset-gaps.ts";
+import { SHORTEST_GAP, subtractGaps } from "../../../base/collections/offset-gaps.ts";
 import { ignoreTrouble } from "../../../base/trouble.ts";
 import { ErrorCodes } from "../../../protocol/error-codes.ts";
-import { SHORTEST_GAP } from "../../../protocol/lag/lag-report.ts";
 import {
   newOffsetCommitRequest,
   newOffsetCommitRequestPartition,

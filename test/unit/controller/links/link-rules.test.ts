@@ -3,15 +3,9 @@ import { expect, test } from "bun:test";
 import { randomUuid } from "../../../../src/base/random.ts";
 import { SystemRandom } from "../../../../src/base/system/system-random.ts";
 import type { LinkEdit } from "../../../../src/metadata/links/link-edits.ts";
-import {
-  LEADER_EPOCH_DISTANCE,
-  LINKED_TOPICS,
-  LINKS,
-  type Link,
-  type LinkedState,
-  PRODUCER_ID_FLOOR,
-} from "../../../../src/metadata/links/link-maps.ts";
+import { LINKS, type Link, PRODUCER_ID_FLOOR } from "../../../../src/metadata/links/link-maps.ts";
 import { TABLE_BINDINGS } from "../../../../src/metadata/maps/table-bindings.ts";
+import { LEADER_EPOCH_DISTANCE, LINKED_TOPICS, type LinkedState } from "../../../../src/metadata/topics/copied-topics.ts";
 import { MemoryStore } from "../../../../src/objectstore/memory-store.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { DEADLINE_MS, drive, openCluster, startBroker } from "../cluster-harness.ts";

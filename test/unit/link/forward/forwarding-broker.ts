@@ -1,6 +1,8 @@
 /** A broker over fakes with the copy "t" and the ordinary topic "own". The test answers for the source, and copies by hand. */
 import type { ConnectionView, PipelinedHandler } from "../../../../src/api/handler.ts";
 import { ProduceHandler } from "../../../../src/api/handlers/00-produce.ts";
+import { LinkedProduce } from "../../../../src/api/produce/linked-produce.ts";
+import { SchemaDemands } from "../../../../src/api/produce/schema-demands.ts";
 import { RelayedProduce } from "../../../../src/api/relay/relayed-produce.ts";
 import { POISON_BYTE } from "../../../../src/base/buffer-pool.ts";
 import type { Trouble } from "../../../../src/base/trouble.ts";
@@ -10,16 +12,9 @@ import type { KafkaClient } from "../../../../src/client/kafka-client.ts";
 import { Forwarder } from "../../../../src/link/forward/forwarder.ts";
 import type { LocalCopies } from "../../../../src/link/link-ports.ts";
 import type { LinkCommands } from "../../../../src/link/link-services.ts";
-import {
-  EARLY_PRODUCER_IDS,
-  LEADER_EPOCH_DISTANCE,
-  LINKED_TOPICS,
-  LINKS,
-  type Link,
-  type LinkedTopic,
-  PRODUCER_ID_FLOOR,
-} from "../../../../src/metadata/links/link-maps.ts";
+import { EARLY_PRODUCER_IDS, LINKS, type Link, PRODUCER_ID_FLOOR } from "../../../../src/metadata/links/link-maps.ts";
 import type { MetadataMap } from "../../../../src/metadata/maps/metadata-map.ts";
+import { LEADER_EPOCH_DISTANCE, LINKED_TOPICS, type LinkedTopic } from "../../../../src/metadata/topics/copied-topics.ts";
 import { patchOffsetAndEpoch, readStoredBatch } from "../../../../src/partition/batch/batch-layout.ts";
 import type { PartitionLog } from "../../../../src/partition/partition-log.ts";
 import { viewOf } from "../../../../src/protocol/big-endian.ts";
@@ -106,7 +101,8 @@ export class ForwardingBroker extends ApiHarness {
     };
     const sources = { open: () => this.#makeClient() };
     this.forwarder = new Forwarder({ metadata, clock, logger, onBug, metrics: NO_METRICS, sources, copies });
-    this.#handler = new ProduceHandler({ ...this.services, links: { commands: {} as LinkCommands, forwarder: this.forwarder } });
+    const services = { ...this.services, links: { commands: {} as LinkCommands, forwarder: this.forwarder } };
+    this.#handler = new LinkedProduce(services, new ProduceHandler(services, new SchemaDemands(services)));
   }
 
   /** All topics get `weir.zone.relay=all`, and the client is in this broker's zone. */

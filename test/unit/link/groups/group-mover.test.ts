@@ -8,14 +8,8 @@ import { GroupWriter } from "../../../../src/link/groups/group-writer.ts";
 import { SourcePool } from "../../../../src/link/groups/source-pool.ts";
 import type { ClusterCopies } from "../../../../src/link/link-ports.ts";
 import type { ConfigChange } from "../../../../src/metadata/cluster-metadata.ts";
-import {
-  LINKED_GROUPS,
-  LINKED_TOPICS,
-  LINKS,
-  type Link,
-  type LinkedGroup,
-  type LinkedState,
-} from "../../../../src/metadata/links/link-maps.ts";
+import { LINKED_GROUPS, LINKS, type Link, type LinkedGroup } from "../../../../src/metadata/links/link-maps.ts";
+import { LINKED_TOPICS, type LinkedState } from "../../../../src/metadata/topics/copied-topics.ts";
 import { ApiHarness } from "../../support/api-harness.ts";
 import { settle } from "../../support/manual-clock.ts";
 

@@ -1,7 +1,8 @@
 import { expect, test } from "bun:test";
 import { mayHaveGroup } from "../../../../src/link/groups/group-topics.ts";
-import { LINKED_TOPICS, type Link } from "../../../../src/metadata/links/link-maps.ts";
+import type { Link } from "../../../../src/metadata/links/link-maps.ts";
 import { TENANTS } from "../../../../src/metadata/maps/tenants.ts";
+import { LINKED_TOPICS } from "../../../../src/metadata/topics/copied-topics.ts";
 import { ApiHarness } from "../../support/api-harness.ts";
 
 /** As a controller of release 0.2.0 stores it, without `tenants`. */

@@ -4,7 +4,8 @@ import { buildPlainBatch } from "../../../../src/coordinator/plain-batch.ts";
 import type { SwitchedGroups } from "../../../../src/link/link-ports.ts";
 import { SchemasTask } from "../../../../src/link/schemas/schemas-task.ts";
 import { findRegistryRefusal } from "../../../../src/link/schemas/whole-registry.ts";
-import { LINKED_TOPICS, type Link, type LinkedState } from "../../../../src/metadata/links/link-maps.ts";
+import type { Link } from "../../../../src/metadata/links/link-maps.ts";
+import { LINKED_TOPICS, type LinkedState } from "../../../../src/metadata/topics/copied-topics.ts";
 import { fetchApi, newFetchableTopicResponse, newFetchResponse, newPartitionData } from "../../../../src/protocol/messages/fetch.ts";
 import { listOffsetsApi, newListOffsetsPartitionResponse, newListOffsetsResponse } from "../../../../src/protocol/messages/list-offsets.ts";
 import {

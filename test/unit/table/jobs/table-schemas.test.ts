@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test";
-import { LINKED_TOPICS, LINKS, type Link, type LinkedTopic } from "../../../../src/metadata/links/link-maps.ts";
+import { LINKS, type Link } from "../../../../src/metadata/links/link-maps.ts";
+import { LINKED_TOPICS, type LinkedTopic } from "../../../../src/metadata/topics/copied-topics.ts";
 import { answerError, type RegistryAnswer } from "../../../../src/protocol/registry-request.ts";
 import { prefixSchemaId, type SchemaId } from "../../../../src/schema/wire-format.ts";
 import { TableSchemas } from "../../../../src/table/jobs/table-schemas.ts";
