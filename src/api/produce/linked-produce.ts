@@ -71,7 +71,9 @@ const EARLIER_FAILED = "an earlier batch of this connection has failed";
 /** The state of the batches that one client connection has sent to one partition of a linked topic. */
 interface Queue {
   unanswered: number;
-  /** Resolves when all batches that were forwarded to the source cluster so far have their outcome. */
+  /** How many of the unanswered batches were not forwarded, and wait for their rejection to be confirmed. */
+  unconfirmed: number;
+  /** Resolves when all batches so far have their outcome. */
   last: Promise<unknown>;
   /** The monotonic time at which a batch last failed. */
   failedMs: number;
@@ -148,7 +150,7 @@ export class LinkedProduce extends ProduceWrapper<ProduceHandler> implements Cop
     if (entry === undefined) return earlier;
     if (entry.state === "promoting" || this.#forwarder.isMoving(id)) return this.#forwarder.awaitChange();
     const producer = records instanceof Uint8Array && records.length >= BATCH_HEADER_BYTES ? readBatchProducer(records) : undefined;
-    if (!isForwarding(this.#services, entry) || producer?.isTransactional) return this.#checks.findWait(context.connection);
+    if (!isForwarding(this.#services, entry) || producer?.isTransactional) return this.#checks.findWait(context);
     // The partition's log is not open yet. The cluster link opens the logs that it copies into, so this request only polls until that has
     // happened.
     if (log === undefined) return clock.sleep(POLL_MS);
@@ -159,6 +161,7 @@ export class LinkedProduce extends ProduceWrapper<ProduceHandler> implements Cop
     this.#behindSinceMs.delete(log);
     if (this.#forwarder.isFull) return clock.sleep(POLL_MS);
     if (earlier === undefined || producer === undefined) return undefined;
+    if (queue?.unconfirmed !== 0) return earlier;
     // Do not forward a new producer's second batch until its first has an outcome. Otherwise the two could be reordered. A newly elected
     // leader at the source cluster may reject the first batch. It would then accept the second, because an unknown producer may start at
     // any sequence number.
@@ -177,14 +180,13 @@ export class LinkedProduce extends ProduceWrapper<ProduceHandler> implements Cop
     records: Uint8Array,
     rules: BatchRules,
   ): BatchRules | undefined {
-    const { connection } = produce.context;
     const { image } = this.#services.metadata;
     const { producerId, isTransactional } = readBatchProducer(records);
     const refusal = findLinkRefusal(this.#services, topic, isTransactional);
     if (refusal !== undefined) {
-      if (!this.#checks.isInDoubt(connection)) return refuse(answer, ErrorCodes.POLICY_VIOLATION, refusal);
-      this.#getQueue(connection, { topicId: topic.topicId, partition: answer.index }).failedMs = this.#services.clock.monotonicMs();
-      return refuse(answer, ErrorCodes.NOT_ENOUGH_REPLICAS, describeFailure(this.#services, topic, "the metadata log cannot be read"));
+      refuse(answer, ErrorCodes.POLICY_VIOLATION, refusal);
+      this.#confirmRejection(produce, topic, answer, isTransactional);
+      return undefined;
     }
     if (isTransactional && findSubstituteId(image, producerId) !== undefined) {
       answer.logStartOffset = NO_RETRY_LOG_START;
@@ -194,6 +196,34 @@ export class LinkedProduce extends ProduceWrapper<ProduceHandler> implements Cop
     if (findCopy(image, topic.topicId) === undefined) return rules;
     const anyTime = { timestampBeforeMaxMs: Number.MAX_SAFE_INTEGER, timestampAfterMaxMs: Number.MAX_SAFE_INTEGER };
     return { ...rules, targetCodec: undefined, isLogAppendTime: false, ...(rules.isLogAppendTime && anyTime) };
+  }
+
+  /**
+   * Replaces a batch's POLICY_VIOLATION by a retriable error, unless current metadata confirms it. Until that is known, the batch counts as
+   * unanswered, so that no later batch of the connection overtakes its retry.
+   */
+  #confirmRejection(produce: Produce, topic: TopicView, answer: PartitionProduceResponse, isTransactional: boolean): void {
+    const read = this.#checks.confirm(produce.context);
+    if (read === true) return;
+    const queue = this.#getQueue(produce.context.connection, { topicId: topic.topicId, partition: answer.index });
+    const decide = (isRead: boolean): void => {
+      if (isRead && findLinkRefusal(this.#services, topic, isTransactional) !== undefined) return;
+      queue.failedMs = this.#services.clock.monotonicMs();
+      const reason = isRead ? "it has just become writable" : "the metadata log cannot be read";
+      refuse(answer, ErrorCodes.NOT_ENOUGH_REPLICAS, describeFailure(this.#services, topic, reason));
+    };
+    if (read === false) {
+      decide(false);
+      return;
+    }
+    queue.unanswered++;
+    queue.unconfirmed++;
+    queue.last = Promise.all([read, queue.last]).then(([isRead]) => {
+      queue.unanswered--;
+      queue.unconfirmed--;
+      decide(isRead);
+    });
+    produce.deciding = Promise.all([produce.deciding, queue.last]);
   }
 
   /** The batch is forwarded if a cluster link copies the topic. Its producer id is replaced if a link's source may have assigned the same id. */
@@ -345,6 +375,7 @@ function refuse(answer: PartitionProduceResponse, errorCode: number, message: st
 
 const newQueue = (): Queue => ({
   unanswered: 0,
+  unconfirmed: 0,
   last: Promise.resolve(),
   failedMs: Number.NEGATIVE_INFINITY,
   hasWritten: false,

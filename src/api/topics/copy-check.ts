@@ -2,8 +2,8 @@
  * Makes sure that a topic is still a cluster link's copy, before a write to it gets POLICY_VIOLATION. Producers do not retry that error,
  * and another broker may just have promoted the topic or failed it over.
  */
-import { withDeadline } from "../../base/waits/deadline.ts";
-import type { ConnectionView } from "../handler.ts";
+import { readOnWithin } from "../../metadata/read-on.ts";
+import type { ConnectionView, RequestContext } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
 
 type Services = Pick<ApiServices, "clock" | "metadata">;
@@ -11,45 +11,57 @@ type Services = Pick<ApiServices, "clock" | "metadata">;
 /** The longest wait for the metadata log. It is several polls long, and short because the connection's later requests wait too. */
 const READ_LIMIT_MS = 1_500;
 /**
- * A connection that keeps producing to copies waits for the metadata log at most once in this time. A wait takes about 250 ms, so its
- * batches for other topics are hardly delayed.
+ * A connection that keeps producing to copies is held for the metadata log at most once in this time. That takes about 250 ms. For its other
+ * requests only the response waits, so their batches for other topics are appended at once.
  */
-const READ_VALID_MS = 5_000;
+const HOLD_INTERVAL_MS = 5_000;
 
 /**
  * Catches up with the metadata log. Resolves with false if it could not be read in time, and the write must then get a retriable error.
  * Returns undefined if this is the only broker, whose metadata is always current.
  */
-export function readBeforeRefusal({ metadata, clock }: Services): Promise<boolean> | undefined {
-  const reading = metadata.readOn();
-  return reading && withDeadline(clock, READ_LIMIT_MS, reading, () => false);
+export function readBeforeRefusal(services: Services): Promise<boolean> | undefined {
+  return readOnWithin(services, READ_LIMIT_MS);
 }
 
-/** Remembers each connection's last `readBeforeRefusal`, so that one read serves all partitions of its Produce requests. */
+/** Gives each Produce request with a rejected batch one read of the metadata log, which has begun after the request arrived. */
 export class CopyChecks {
   readonly #services: Services;
-  readonly #reads = new WeakMap<ConnectionView, { endedMs: number; hasSucceeded: boolean }>();
+  readonly #holds = new WeakMap<ConnectionView, { endedMs: number; hasFailed: boolean }>();
+  readonly #reads = new WeakMap<RequestContext, boolean | Promise<boolean>>();
 
   constructor(services: Services) {
     this.#services = services;
   }
 
-  /** Returns the read that must end before the connection's batches for a copy are rejected, or undefined if there is none. */
-  findWait(connection: ConnectionView): Promise<void> | undefined {
+  /** Returns a read for which the whole request is held, so that its batches are accepted if the topic has just become writable. */
+  findWait(context: RequestContext): Promise<unknown> | undefined {
     const { clock } = this.#services;
-    const last = this.#reads.get(connection);
-    if (last !== undefined && clock.monotonicMs() - last.endedMs < READ_VALID_MS) return undefined;
-    const reading = readBeforeRefusal(this.#services);
-    const read = { endedMs: Number.NEGATIVE_INFINITY, hasSucceeded: reading === undefined };
-    this.#reads.set(connection, read);
-    return reading?.then((hasSucceeded) => {
-      read.endedMs = clock.monotonicMs();
-      read.hasSucceeded = hasSucceeded;
-    });
+    const last = this.#holds.get(context.connection);
+    if (this.#reads.has(context) || (last !== undefined && clock.monotonicMs() - last.endedMs < HOLD_INTERVAL_MS)) return undefined;
+    const read = this.#read(context);
+    return typeof read === "boolean" ? undefined : read.then((isRead) => this.#noteEnd(context.connection, isRead));
   }
 
-  /** Returns whether the connection's last read has failed or still runs. A copy may then be writable already. */
-  isInDoubt(connection: ConnectionView): boolean {
-    return this.#reads.get(connection)?.hasSucceeded === false;
+  /**
+   * Returns whether the metadata was read after the request arrived, or a promise of that. If the connection's last read has failed, the
+   * result is false at once, so that an outage of the bucket does not delay each response.
+   */
+  confirm(context: RequestContext): boolean | Promise<boolean> {
+    return this.#reads.get(context) ?? (this.#holds.get(context.connection)?.hasFailed === true ? false : this.#read(context));
+  }
+
+  #read(context: RequestContext): boolean | Promise<boolean> {
+    const reading = readBeforeRefusal(this.#services)?.then((isRead) => {
+      this.#reads.set(context, isRead);
+      if (!isRead) this.#noteEnd(context.connection, false);
+      return isRead;
+    });
+    this.#reads.set(context, reading ?? true);
+    return reading ?? true;
+  }
+
+  #noteEnd(connection: ConnectionView, isRead: boolean): void {
+    this.#holds.set(connection, { endedMs: this.#services.clock.monotonicMs(), hasFailed: !isRead });
   }
 }

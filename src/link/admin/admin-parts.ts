@@ -3,10 +3,10 @@
 import type { Clock } from "../../base/clock.ts";
 import type { Random } from "../../base/random.ts";
 import { nonRetryable } from "../../base/trouble.ts";
-import { withDeadline } from "../../base/waits/deadline.ts";
 import type { ClusterMetadata, ImageView } from "../../metadata/cluster-metadata.ts";
 import type { LinkEdit, LinkEditor } from "../../metadata/links/link-edits.ts";
 import { type Link, listLinkedTopics } from "../../metadata/links/link-maps.ts";
+import { readOnWithin } from "../../metadata/read-on.ts";
 import type { LinkedTopic } from "../../metadata/topics/copied-topics.ts";
 import { matchesAny, matchesPattern } from "../../protocol/links/topic-patterns.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
@@ -98,7 +98,6 @@ export async function reportCopies({ ports }: AdminParts, link: Link): Promise<M
  * Catches up with the metadata log, to see what other brokers have just changed. It waits only briefly, so that an unavailable object store
  * does not block `weir link status`.
  */
-export async function readOnBriefly({ metadata, clock }: AdminParts): Promise<void> {
-  const reading = metadata.readOn();
-  if (reading !== undefined) await withDeadline(clock, REPORT_DEADLINE_MS, reading);
+export async function readOnBriefly(parts: AdminParts): Promise<void> {
+  await readOnWithin(parts, REPORT_DEADLINE_MS);
 }

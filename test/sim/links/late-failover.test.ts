@@ -64,14 +64,14 @@ test("a coordinator that cannot read the failover gives AddPartitionsToTxn a ret
   expect(outcomes).toEqual([refusal(ErrorCodes.POLICY_VIOLATION), refusal(ErrorCodes.COORDINATOR_LOAD_IN_PROGRESS), "done"]);
 });
 
-test("a leader that cannot read the failover gives Produce a retriable error, and the retry is written once", () => {
+test.each([6_000, 0])("a leader that cannot read the failover gives Produce a retriable error, %d ms after a rejection", (pauseMs) => {
   const { west, other } = start();
   const outcomes = west.withClient(async (client) => {
     const { clock } = client.options;
     const producer = await client.retrying(() => openProducer(client, null));
     const send = (value: string) => toOutcome(sendRecord(client, producer, PLACE, value));
     const before = await send("early");
-    await clock.sleep(6_000);
+    await clock.sleep(pauseMs);
     await failOverWithout(west, client, other);
     const seen = new Set([await send("second")]);
     west.faults.hostsWithoutStore.clear();
@@ -82,17 +82,15 @@ test("a leader that cannot read the failover gives Produce a retriable error, an
   expect(west.fetch("t")[0]).toEqual(["first", "second"]);
 });
 
-test("a connection that keeps writing to the partitions of a copy waits for the metadata log only once", () => {
+test("a connection that keeps writing to the partitions of a copy shares its reads of the metadata log", () => {
   const { west } = start(20);
   const [outcomes, elapsedMs] = west.withClient(async (client) => {
     const producer = await client.retrying(() => openProducer(client, null));
-    const outcomes = new Set<string>();
     const startMs = west.scheduler.nowMs;
-    for (let partition = 0; partition < 20; partition++)
-      outcomes.add(await toOutcome(sendRecord(client, producer, { topic: "t", partition }, "wrong")));
-    return [[...outcomes], west.scheduler.nowMs - startMs];
+    const sends = Array.from({ length: 20 }, (_, partition) => toOutcome(sendRecord(client, producer, { topic: "t", partition }, "wrong")));
+    return [[...new Set(await Promise.all(sends))], west.scheduler.nowMs - startMs];
   });
   expect(outcomes).toEqual([refusal(ErrorCodes.POLICY_VIOLATION)]);
-  // This is simulated time. Each of the two brokers waits once, and twenty waits would take 5 s.
+  // This is simulated time. Each of the two brokers waits twice, and twenty waits would take 5 s.
   expect(elapsedMs).toBeLessThan(1_000);
 });

@@ -398,3 +398,55 @@ test("after a gap, a producer waits only two retries for a refused batch that ma
   }
   expect(codes).toEqual([ErrorCodes.NOT_LEADER_OR_FOLLOWER, ErrorCodes.NOT_LEADER_OR_FOLLOWER, NONE]);
 });
+
+describe("a connection that was just rejected", () => {
+  /** Each read of the metadata log lasts until `endRead` is called. */
+  async function rejectOnce() {
+    const broker = await ForwardingBroker.start();
+    broker.setLink({ forwards: false });
+    let read = Promise.withResolvers<boolean>();
+    broker.metadata.readOn = () => read.promise;
+    const endRead = (isRead = true) => {
+      read.resolve(isRead);
+      read = Promise.withResolvers();
+      return broker.runPromises();
+    };
+    const first = await broker.produce({ t: plain() });
+    await endRead();
+    expect(codeOf(first)).toBe(POLICY_VIOLATION);
+    return { broker, endRead };
+  }
+
+  test("appends to other topics at once, and is rejected again only after a new read", async () => {
+    const { broker, endRead } = await rejectOnce();
+    const sent = await broker.produce({ t: plain(), own: plain() });
+    const own = broker.partitions.find(broker.metadata.image.getTopic("own")!.topicId, 0);
+    expect({ own, answers: sent.answers }).toMatchObject({ own: { logEndOffset: 1 }, answers: undefined });
+    await endRead();
+    broker.storage.release();
+    await broker.runPromises();
+    expect(sent.answers).toMatchObject([{ errorCode: POLICY_VIOLATION }, { errorCode: NONE }]);
+  });
+
+  test.each([
+    ["a failover", (broker: ForwardingBroker) => broker.setTopic({ state: "failed-over" })],
+    ["forwarding", (broker: ForwardingBroker) => broker.setLink({ forwards: true })],
+  ])("retries if that read finds %s, and the batch behind it does not overtake", async (_name, change) => {
+    const { broker, endRead } = await rejectOnce();
+    const first = await broker.produce({ t: plain() });
+    change(broker);
+    const second = await broker.produce({ t: plain() });
+    await endRead();
+    expect({ codes: [first, second].map(codeOf), forwarded: broker.requests.length }).toEqual({
+      codes: [NOT_ENOUGH_REPLICAS, NOT_ENOUGH_REPLICAS],
+      forwarded: 0,
+    });
+  });
+
+  test("retries if that read fails, and then does not wait for each response", async () => {
+    const { broker, endRead } = await rejectOnce();
+    const first = await broker.produce({ t: plain() });
+    await endRead(false);
+    expect([first, await broker.produce({ t: plain() })].map(codeOf)).toEqual([NOT_ENOUGH_REPLICAS, NOT_ENOUGH_REPLICAS]);
+  });
+});
