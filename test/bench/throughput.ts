@@ -32,6 +32,7 @@ const ROWS: Readonly<Record<string, RawFlags>> = {
   "100-bytes": { ...FEW, conns: 100, size: 100 },
   "5000-requests": { ...FEW, conns: 4, rate: 5_000 },
   "1000-partitions": { ...MANY, conns: 50, "per-request": 40, rate: 500 },
+  keyed: { ...MANY, conns: 50, "per-request": 10, keys: "true", megabytes: 300 },
   "50-mb": { ...FEW, conns: 4, records: 16, rate: 3_125 },
   "json-16k": { ...FULL, conns: 8, records: 16 },
   "json-1m": { ...FULL, conns: 2, records: 1_000 },

@@ -78,6 +78,7 @@ const LOADS = {
   "json-1m": "batches of 1 MB",
   "json-16k": "batches of 16 kB",
   "50-mb": "batches of 16 kB, limited to 50 MB/s",
+  keyed: "one keyed record of 1 kB in a batch, ten batches in a request, 1,000 partitions",
   "100-bytes": "100 connections, one record of 100 bytes in a request",
   "cold-read": "a cold read of 100 partitions",
 };

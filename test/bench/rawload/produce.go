@@ -23,6 +23,7 @@ var (
 	per       = flag.Int("per-request", 1, "partitions in a request")
 	records   = flag.Int("records", 1, "in a batch")
 	size      = flag.Int("size", 1000, "bytes of a value")
+	keys      = flag.Bool("keys", false, "gives each record a key")
 	codec     = flag.String("codec", "none", "none, lz4 or zstd")
 	rate      = flag.Int("rate", 0, "requests a second of all connections, with latency from the planned time of each; 0 is full speed")
 	inFlight  = flag.Int("in-flight", 5, "requests of a connection, at full speed")
@@ -51,6 +52,14 @@ func compress(body []byte) ([]byte, int) {
 	return nil, 0
 }
 
+func appendKey(record []byte) []byte {
+	if !*keys {
+		return binary.AppendVarint(record, -1)
+	}
+	key := fmt.Sprintf("c-%x", rand.Int31())
+	return append(binary.AppendVarint(record, int64(len(key))), key...)
+}
+
 // batch holds records of order events as JSON text, which compress like real data.
 func batch() []byte {
 	var body, value []byte
@@ -58,7 +67,7 @@ func batch() []byte {
 		for value = value[:0]; len(value) < *size; {
 			value = fmt.Appendf(value, `{"order":%d,"customer":"c-%x","sku":"item-%d","cents":%d,"status":"paid"}`, rand.Int63n(1e9), rand.Int31(), rand.Intn(5000), rand.Intn(1e5))
 		}
-		record := binary.AppendVarint(binary.AppendVarint([]byte{0, 0}, int64(i)), -1)
+		record := appendKey(binary.AppendVarint([]byte{0, 0}, int64(i)))
 		record = append(append(binary.AppendVarint(record, int64(*size)), value[:*size]...), 0)
 		body = append(binary.AppendVarint(body, int64(len(record))), record...)
 	}
