@@ -1,3 +1,4 @@
+/** A catch-up with the metadata log that has a time limit. */
 import type { Clock } from "../base/clock.ts";
 import { withDeadline } from "../base/waits/deadline.ts";
 import type { ClusterMetadata } from "./cluster-metadata.ts";
