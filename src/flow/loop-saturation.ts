@@ -6,7 +6,7 @@ import type { Clock } from "../base/clock.ts";
 import { HoldDown } from "../base/hold-down.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 import type { IdleCores } from "./idle-cores.ts";
-import { CAUSES, COLD_MS, DISPROOF, type LoopTime, RELAPSE, SAMPLES, wasLoopBusy } from "./saturation.ts";
+import { CAUSES, COLD_MS, DISPROOF, type LoopTime, RELAPSE, SampleWindow, wasLoopBusy } from "./saturation.ts";
 
 export interface LoopSaturationOptions {
   readonly processor: { readBusyMs(): number };
@@ -21,9 +21,8 @@ export class LoopSaturation {
   readonly #options: LoopSaturationOptions;
   readonly #warmFromMs: number;
   readonly #holdDown = new HoldDown({ firstHoldMs: DISPROOF.calmMs, relapse: { ...RELAPSE, withinMs: DISPROOF.relapseMs } });
+  readonly #window = new SampleWindow<true>();
   #last: LoopTime;
-  /** Whether the loop was busy, for each recent sample. */
-  #samples: boolean[] = [];
   /** When the saturation began, or undefined if the loop is not saturated. */
   #beganMs: number | undefined;
   #lastBusyMs = 0;
@@ -49,8 +48,7 @@ export class LoopSaturation {
     if (now.atMs < this.#warmFromMs) return;
     if (isBusy) this.#lastBusyMs = now.atMs;
     if (this.#beganMs === undefined) {
-      this.#samples = [...this.#samples.slice(1 - SAMPLES.window), isBusy];
-      if (this.#samples.filter(Boolean).length >= SAMPLES.overloaded) this.#begin(now.atMs);
+      if (this.#window.add(isBusy || undefined) !== undefined) this.#begin(now.atMs);
     } else if (now.atMs - this.#lastBusyMs >= this.#holdDown.holdMs) this.#end(this.#beganMs, now.atMs);
   }
 
@@ -63,7 +61,6 @@ export class LoopSaturation {
     this.#holdDown.expire(nowMs);
     this.#holdDown.begin();
     this.#beganMs = nowMs;
-    this.#samples = [];
     const advice = idleCores.advice === undefined ? "" : `; ${idleCores.advice}`;
     logger.warn("broker.saturated", `this broker is saturated: ${CAUSES[CAUSE]}${advice}`, { cause: CAUSE });
   }

@@ -60,11 +60,7 @@ interface Limit {
   readonly isMeasured: boolean;
 }
 
-interface Sample {
-  /** The resource that was overloaded during this sample, or undefined if none was. */
-  readonly cause: Cause | undefined;
-  readonly work: number;
-}
+type Overload = Pick<Limit, "cause" | "work">;
 
 /** A reading of the event loop's total busy time (`busyMs`), taken at the time `atMs`. */
 export interface LoopTime {
@@ -79,7 +75,7 @@ const BUSY_SHARE = 0.9;
 /** A sample shows an overload if producers waited for one resource for more than this share of its time. */
 const WAITING_SHARE = 0.5;
 /** The broker is saturated if `overloaded` of the last `window` samples show an overload. A sample covers 2 s. */
-export const SAMPLES = { window: 15, overloaded: 10 };
+const SAMPLES = { window: 15, overloaded: 10 };
 /**
  * A busy event loop or a full WAL lowers the broker's capacity to no less than this share of `broker.capacity`, because either may have a
  * cause other than the load.
@@ -111,11 +107,29 @@ export function wasLoopBusy(from: LoopTime, until: LoopTime): boolean {
   return until.busyMs - from.busyMs >= BUSY_SHARE * (until.atMs - from.atMs);
 }
 
+/** The recent samples of a broker. A sample without an overload is undefined. */
+export class SampleWindow<Sample> {
+  #samples: (Sample | undefined)[] = [];
+
+  /** Adds a sample. If the broker is now saturated, it returns the samples with an overload, and empties the window. */
+  add(sample: Sample | undefined): Sample[] | undefined {
+    this.#samples = [...this.#samples.slice(1 - SAMPLES.window), sample];
+    const overloaded = this.#samples.filter((each) => each !== undefined);
+    if (overloaded.length < SAMPLES.overloaded) return undefined;
+    this.clear();
+    return overloaded;
+  }
+
+  clear(): void {
+    this.#samples = [];
+  }
+}
+
 export class Saturation {
   readonly #options: SaturationOptions;
   readonly #warmFromMs: number;
   #last: LoopTime & Readonly<Record<Resource, number>>;
-  #samples: Sample[] = [];
+  readonly #window = new SampleWindow<Overload>();
   #limit: Limit | undefined;
   #beganMs = 0;
   #overloadedMs = 0;
@@ -172,10 +186,10 @@ export class Saturation {
     const cause = wasLoopBusy(last, now) ? "event-loop" : (awaited ?? (waitsForRoom ? "wal-room" : undefined));
     this.#options.idleCores?.sample(cause === "event-loop");
     if (!this.isWarm && cause !== awaited) return;
-    this.#samples = isStoreFailing ? [] : [...this.#samples.slice(1 - SAMPLES.window), { cause, work }];
-    const overloaded = this.#samples.filter((sample) => sample.cause !== undefined);
+    if (isStoreFailing) this.#window.clear();
+    const overloaded = isStoreFailing ? undefined : this.#window.add(cause && { cause, work });
     if (cause !== undefined) this.#overloadedMs = now.atMs;
-    if (overloaded.length >= SAMPLES.overloaded) this.#lower(this.#measure(overloaded), now.atMs);
+    if (overloaded !== undefined) this.#lower(this.#measure(overloaded), now.atMs);
     else if (cause === undefined) this.#noteCalm(work, now.atMs);
   }
 
@@ -184,9 +198,9 @@ export class Saturation {
     return { atMs: clock.monotonicMs(), busyMs: processor.readBusyMs(), ...admission.waitedMs };
   }
 
-  #measure(overloaded: readonly Sample[]): Limit {
+  #measure(overloaded: readonly Overload[]): Limit {
     const { statedCapacity, leastCapacity } = this.#options;
-    const cause = overloaded.at(-1)!.cause!;
+    const { cause } = overloaded.at(-1)!;
     const isMeasured = cause === "network" || cause === "volume";
     // If the network or the volume is the limit, use only the last two samples. `work` is a moving average, so older samples are too high
     // if that limit has just dropped.
@@ -210,7 +224,6 @@ export class Saturation {
     const fields = { cause, work: Math.round(work), capacity, statedCapacity };
     if (this.#limit?.cause !== cause) logger.warn("broker.saturated", message, fields);
     this.#limit = limit;
-    this.#samples = [];
   }
 
   /**
