@@ -63,6 +63,8 @@ export class BatchOrder {
   readonly #services: BatchOrderServices;
   /** By topic, partition and producer id. The topic is its id, or its name if this broker did not know the topic yet. */
   readonly #awaited = new BoundedMap<string, Awaited>(MAX_ENTRIES);
+  /** The time at which the newest entry of `#awaited` expires. */
+  #awaitedUntilMs = 0;
   /** The out-of-order batches whose retry was already asked for. */
   readonly #early = new BoundedMap<string, true>(MAX_ENTRIES);
   /**
@@ -115,8 +117,11 @@ export class BatchOrder {
     }
   }
 
+  /** This is on the hot path. Once all entries have expired, it drops them, so that later batches need no key. */
   noteAppended(append: VerifiedAppend): void {
-    if (this.#awaited.size > 0 && append.batch.producerId >= 0) this.#awaited.delete(this.#findKey(append));
+    if (this.#awaited.size === 0) return;
+    if (this.#services.clock.monotonicMs() >= this.#awaitedUntilMs) this.#awaited.clear();
+    else if (append.batch.producerId >= 0) this.#awaited.delete(this.#findKey(append));
   }
 
   /** Records that a batch was rejected for good. It will not be retried, so later batches no longer wait for it. */
@@ -139,6 +144,7 @@ export class BatchOrder {
     if ((this.#awaited.get(key)?.epoch ?? -1) > epoch || this.#findAwaited(key, batch) !== undefined) return;
     const [sequence, untilMs] = [batch.baseSequence - Number(isGuess), this.#services.clock.monotonicMs() + REMEMBERED_MS];
     this.#awaited.set(key, { epoch, sequence, isGuess, untilMs, held: [] });
+    this.#awaitedUntilMs = untilMs;
   }
 
   /** Returns the earlier batch for which this one must wait. */

@@ -1,5 +1,5 @@
 /** Which batches of a producer wait for an earlier one, while the partition does not know that producer. */
-import { expect, test } from "bun:test";
+import { expect, mock, test } from "bun:test";
 import { BatchOrder } from "../../../src/api/produce/batch-order.ts";
 import { ErrorCodes } from "../../../src/protocol/error-codes.ts";
 import { ManualClock } from "../support/manual-clock.ts";
@@ -22,7 +22,13 @@ function make(hasMovedHere = false) {
     if (held) refuse(...place);
     return held;
   };
-  return { clock, refuse, isHeld, send: (...sequences: number[]) => sequences.map((sequence) => (isHeld(sequence) ? "held" : sequence)) };
+  return {
+    clock,
+    order,
+    refuse,
+    isHeld,
+    send: (...sequences: number[]) => sequences.map((sequence) => (isHeld(sequence) ? "held" : sequence)),
+  };
 }
 
 test("what lies behind the lowest rejected sequence waits for it, and nothing else does", () => {
@@ -70,4 +76,22 @@ test("a rejection is forgotten after five minutes, and the batches that wait do 
   expect(send(1)).toEqual(["held"]);
   clock.standStill(1);
   expect(send(1)).toEqual([1]);
+});
+
+test("an append builds no key once the newest rejection has expired, and forgets none before", () => {
+  const { clock, order, refuse, isHeld } = make();
+  const buildsKey = (): boolean => {
+    const getTopic = mock(() => ({ topicId: "id", name: "t" }));
+    order.noteAppended(Object.defineProperty(toAppend(0, 0, 0, 9), "topic", { get: getTopic }));
+    return getTopic.mock.calls.length > 0;
+  };
+  refuse(0);
+  clock.standStill(100_000);
+  refuse(0, 0, 1);
+  clock.standStill(299_999);
+  expect({ buildsKey: buildsKey(), isHeld: isHeld(1, 0, 1) }).toEqual({ buildsKey: true, isHeld: true });
+  clock.standStill(1);
+  expect([buildsKey(), buildsKey()]).toEqual([false, false]);
+  refuse(0);
+  expect({ buildsKey: buildsKey(), isHeld: isHeld(1) }).toEqual({ buildsKey: true, isHeld: true });
 });
