@@ -1,19 +1,15 @@
 /** Decides which requests are still served after their client has closed the connection. */
+import { REQUEST_EFFECTS } from "../api/request-effects.ts";
 import type { RoutedRequest } from "./dispatcher.ts";
 
-const READS = /^(?:Describe|List|Get|Read|Sasl)|(?:Describe|Fetch)$|^(?:ApiVersions|Metadata|FindCoordinator|OffsetForLeaderEpoch)$/;
-/** These only prepare what the client does next. A member that joins and is gone would hold up its group's rebalance. */
-const PREPARATIONS: ReadonlySet<string> = new Set(["JoinGroup", "SyncGroup", "Heartbeat", "InitProducerId"]);
-/** The client retries these on a new connection, and a late one could become a part of its next transaction. */
-const TRANSACTION_STEPS: ReadonlySet<string> = new Set(["AddPartitionsToTxn", "AddOffsetsToTxn", "TxnOffsetCommit", "EndTxn"]);
 /** A producer that closes after it has waited this long for an acknowledgement has given up. One that does not wait closes sooner. */
 export const GIVEN_UP_MS = 5_000;
 
 type Fields = { readonly transactionalId?: unknown; readonly memberEpoch?: number; readonly acks?: number } | undefined;
 
-/** A request that is not decoded yet is judged by its API alone. */
+/** A request that is not decoded yet is judged by its API alone. Only the APIs of tests are missing in the table. */
 export function hasLastingEffect({ handler: { api }, message }: RoutedRequest): boolean {
-  if (READS.test(api.name) || PREPARATIONS.has(api.name) || TRANSACTION_STEPS.has(api.name)) return false;
+  if ((REQUEST_EFFECTS[api.name] ?? "lasting") !== "lasting") return false;
   // These are a Produce in a transaction, and the heartbeat with which a member joins.
   return typeof (message as Fields)?.transactionalId !== "string" && (message as Fields)?.memberEpoch !== 0;
 }

@@ -1,5 +1,6 @@
 /** What becomes of the requests of a connection that its client has closed. */
 import { expect, test } from "bun:test";
+import { REQUEST_EFFECTS } from "../../../src/api/request-effects.ts";
 import { FINISH_MS } from "../../../src/server/connection.ts";
 import { GIVEN_UP_MS, hasLastingEffect } from "../../../src/server/lasting-effects.ts";
 import { ApiHarness } from "../support/api-harness.ts";
@@ -92,6 +93,10 @@ test.each([
   const { connection, admit } = await sendAndWait();
   for (const step of [first, second]) connection[step]();
   expect(await admit()).toEqual({ done: [], ...RELEASED });
+});
+
+test("the table of effects has a decision for each served API, and for no other", () => {
+  expect(Object.keys(REQUEST_EFFECTS).sort()).toEqual([...new ApiHarness().handlers.values()].map(({ api }) => api.name).sort());
 });
 
 test("the APIs that change something are finished, but no step of a transaction", () => {
