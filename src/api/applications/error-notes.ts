@@ -10,7 +10,6 @@ import type { Explanation } from "./explanation.ts";
 const reasons = new WeakMap<object, string>();
 const explanations = new WeakMap<object, Explanation>();
 const causes = new WeakMap<object, ErrorCause>();
-const budgetRejections = new WeakSet<object>();
 
 /**
  * Attaches the reason for an error to `part`, the object in a response that has the error code. Only operators see the text. No code may
@@ -38,11 +37,11 @@ export function findExplanation(part: object): Explanation | undefined {
 
 /** Marks a retriable error whose real reason is a limit on client state. Its code alone would look like routine, or like the broker's fault. */
 export function markAsBudgetRejection(part: object): void {
-  budgetRejections.add(part);
+  attachCause(part, { kind: "state-limit" });
 }
 
 export function isBudgetRejection(part: object): boolean {
-  return budgetRejections.has(part);
+  return causes.get(part)?.kind === "state-limit";
 }
 
 export function attachCause(part: object, cause: ErrorCause): void {

@@ -16,6 +16,8 @@ export type ErrorCause =
   | { readonly kind: "cut-off" }
   /** Share groups are not served because of the cluster format. The message has the remedy. */
   | { readonly kind: "format-too-old" }
+  /** A limit on client state, such as the memory for producers, has rejected the request with a retriable error. */
+  | { readonly kind: "state-limit" }
   /** A record for a compacted topic has no key. */
   | { readonly kind: "key-missing" }
   /** A record has no schema id that its topic accepts. `detail` is a sentence that quotes nothing from the record's value. */

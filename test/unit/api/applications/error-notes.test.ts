@@ -2,8 +2,10 @@
 /** The causes of rejected batches, from the real handler to the operator's explanation. Each message is replaced on the way. */
 import { expect, test } from "bun:test";
 import { getErrorKind } from "../../../../src/api/applications/error-kinds.ts";
+import { markAsBudgetRejection } from "../../../../src/api/applications/error-notes.ts";
 import { refuseLateAppend, type VerifiedAppend } from "../../../../src/api/produce/produce-verification.ts";
 import { decodeProduceAnswer, encodeProduceAnswer } from "../../../../src/api/relay/forwarded-produce.ts";
+import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
 import {
   newPartitionProduceResponse,
   newProduceResponse,
@@ -70,6 +72,15 @@ test.each([3, 12])("a cause reaches a relay with its own partition, and no clien
   expect(kinds).toEqual(["broker", "routine"]);
   // A relay of 0.3.0 reads only Kafka's response.
   expect([relayed, produceApi.readResponse(new Reader(bytes), version)]).toEqual([response, response]);
+});
+
+test.each([3, 12])("a budget's rejection counts as the client's error at a relay too, in version %d", (version) => {
+  const answers = [0, 1].map((index) => newPartitionProduceResponse({ index, errorCode: ErrorCodes.NOT_ENOUGH_REPLICAS }));
+  markAsBudgetRejection(answers[1]!);
+  const relayed = decodeProduceAnswer(encodeProduceAnswer(respond(...answers), version), version);
+  const kinds = relayed.responses[0]!.partitionResponses.map((part) => getErrorKind("Produce", { code: part.errorCode, part }));
+  expect(kinds).toEqual(["broker", "client"]);
+  expect(relayed).toEqual(respond(...answers));
 });
 
 test("a response without a cause travels as Kafka's bytes", () => {
