@@ -38,6 +38,8 @@ export class SourceUseTask implements LinkTask {
       const { endOffsets } = entry;
       return isCopy(entry) || name === undefined ? [] : [{ name, topicId, endOffsets }];
     });
+    const switchedIds = new Set(switched.map(({ topicId }) => topicId));
+    for (const topicId of this.#firstEnds.keys()) if (!switchedIds.has(topicId)) this.#firstEnds.delete(topicId);
     if (switched.length === 0) return {};
     const listed = await listSourceTopics(
       source,

@@ -110,10 +110,10 @@ export class Fetcher {
    */
   readonly #fetchStates = new Map<string, FetchState>();
   /**
-   * Maps each source topic id to the topic's name, because newer Fetch responses have only ids. Without topic ids, it maps a name to
-   * itself.
+   * Maps each source topic id to the topic's name, because newer Fetch responses have only ids. It is built again after a
+   * partition has joined or left.
    */
-  readonly #topicNames = new Map<string, string>();
+  #topicNames: ReadonlyMap<string | null, string> | undefined;
   readonly #closing = new AbortController();
   #maxVersion: number;
   #askedAtMs: number | undefined;
@@ -147,7 +147,7 @@ export class Fetcher {
     assert(!this.#fetchStates.has(copy.name), "a partition is in a fetcher only once", copy.name);
     const offsets = { position, appendedOffset: position, askedOffset: -1, highWatermark: undefined };
     this.#fetchStates.set(copy.name, { copy, stableEnds: new StableEnds(), ...offsets, levelAtMs, emptyAnswers: 0 });
-    this.#topicNames.set(copy.entry.sourceTopicId ?? copy.topic, copy.topic);
+    this.#topicNames = undefined;
   }
 
   /** Removes a partition, and returns whether the fetcher had it. Removing the last partition closes the fetcher. */
@@ -155,6 +155,7 @@ export class Fetcher {
     const fetchState = this.#fetchStates.get(copy.name);
     if (fetchState?.copy !== copy) return false;
     this.#fetchStates.delete(copy.name);
+    this.#topicNames = undefined;
     this.#session.forget(fetchState);
     if (this.#fetchStates.size > 0) return true;
     this.#closing.abort(new Trouble({ code: "source-closed", message: "the connection to the source was closed", retryable: true }));
@@ -248,8 +249,10 @@ export class Fetcher {
     if (isThrottled) this.#session.reset();
     else if (!this.kind.isBackfill) this.#session.noteAnswer(response.sessionId);
     const loads = new Map<FetchState, Load>();
+    this.#topicNames ??= new Map(this.copies.map(({ entry, topic }) => [entry.sourceTopicId, topic]));
     for (const { topic, topicId, partitions } of response.responses) {
       const name = version > VERSIONS.withoutTopicIds ? this.#topicNames.get(topicId) : topic;
+      if (name === undefined) continue;
       for (const row of partitions) {
         const fetchState = this.#fetchStates.get(`${name}-${row.partitionIndex}`);
         const load =

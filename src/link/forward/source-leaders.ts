@@ -28,11 +28,17 @@ interface Asked {
 export class SourceLeaders {
   readonly #client: KafkaClient;
   readonly #clock: Clock;
+  /** The cached leaders by topic name, the oldest first. */
   readonly #topics = new Map<string, Asked>();
 
   constructor(client: KafkaClient, clock: Clock) {
     this.#client = client;
     this.#clock = clock;
+  }
+
+  /** The number of cached topics. */
+  get size(): number {
+    return this.#topics.size;
   }
 
   /** Finds the partition's leader. A string result says why there is none. Rejects with a Trouble. */
@@ -65,6 +71,12 @@ export class SourceLeaders {
     const atMs = this.#clock.monotonicMs();
     const known = this.#topics.get(topic);
     if (known !== undefined && atMs - known.atMs < (known.isStale ? LEAST_AGE_MS : MAX_AGE_MS)) return known.answer;
+    this.#topics.delete(topic);
+    // Expired entries are dropped, because their topics may be gone.
+    for (const [name, asked] of this.#topics) {
+      if (atMs - asked.atMs < MAX_AGE_MS) break;
+      this.#topics.delete(name);
+    }
     const answer = this.#read(topic);
     this.#topics.set(topic, { atMs, answer, isStale: false });
     return answer;
