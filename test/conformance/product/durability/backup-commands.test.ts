@@ -89,6 +89,18 @@ testWeir("the preview of a restore names its target and creates no folder", asyn
   expect(await weir(restore)).toMatchObject(ending(2, "holds a cluster already"));
 });
 
+testWeir("a backup and a restore warn if `sse` overrides the default key of the bucket that they write to", async () => {
+  await using target = new FakeS3();
+  const listWarnings = async (line: string) => (await weir(line)).stderr.match(/^weir: warning: .*sseKmsKeyId=KEY-ARN/gm) ?? [];
+  const [vault, restored] = [`${toUrl(target, "vault")}&sse=AES256`, `${toUrl(target, "restored")}&sse=aws:kms`];
+  expect(await listWarnings(`backup create ${vault} ${cluster}&sse=aws:kms`)).toEqual([
+    expect.stringMatching(/bucket\/vault.*sse=AES256 overrides/),
+  ]);
+  expect(await listWarnings(`restore --from ${vault} --override object.store=${restored}`)).toEqual([
+    expect.stringMatching(/bucket\/restored.*sse=aws:kms without sseKmsKeyId/),
+  ]);
+});
+
 testWeir("a mistyped profile is refused, also on a machine with an identity of its own", async () => {
   const role = { AccessKeyId: "machine", SecretAccessKey: "secret", Token: "token", Expiration: "2100-01-01T00:00:00Z" };
   await using identity = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch: () => Response.json(role) });
