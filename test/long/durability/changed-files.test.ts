@@ -241,3 +241,24 @@ test("a broker whose WAL file is deleted uploads its records, and asks to be sta
   await using second = await installation.start(1);
   await expectAllRecords(second);
 });
+
+test("a broker whose WAL file is deleted during its start asks to be started again", async () => {
+  using folder = new TemporaryFolder("changed-files");
+  await using s3 = new FakeS3();
+  const path = join(folder.path, "wal");
+  // When the broker writes the first slot of the metadata log, it has opened its WAL. It cannot serve before it has the response.
+  s3.intercept = ({ method, key }) => {
+    if (method === "PUT" && /\/meta\/log\/0*1$/.test(key)) rmSync(path, { force: true });
+    return undefined;
+  };
+  await using weir = WeirProcess.spawn({
+    folder: folder.path,
+    settings: {
+      wal: `file:${path}?size=64MiB`,
+      "object.store": `s3://bucket/p?region=eu-west-1&endpoint=${s3.endpoint}&pathStyle=true`,
+    },
+    environment: { AWS_ACCESS_KEY_ID: "id", AWS_SECRET_ACCESS_KEY: "secret" },
+  });
+  await weir.waitForLog("wal.deleted");
+  expect(await weir.waitExit()).toBe(1);
+});
