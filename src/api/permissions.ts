@@ -16,7 +16,7 @@ import { assert } from "../base/assert.ts";
 import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
 import { ConfigResourceType } from "../protocol/config-resource.ts";
 import { ErrorCodes, errorInfo } from "../protocol/error-codes.ts";
-import { asksForOtherTenants } from "../protocol/tenants/name-prefix.ts";
+import { asksForOtherTenants } from "../protocol/tenants/named-tenants.ts";
 import { AclResource, type Authorizer, CLUSTER_NAME, isOutsideTenant, Operation, type Who } from "../security/authorizer.ts";
 import { mayUseShared } from "../security/tenants/shared-topics.ts";
 import type { ApiError } from "./answers.ts";

@@ -21,7 +21,7 @@ import { READ_IN_STEPS_FROM_BYTES } from "../protocol/lists/read-lists.ts";
 import { writeInSteps } from "../protocol/lists/write-lists.ts";
 import { type ApiVersionsResponse, apiVersionsApi, newApiVersionsRequest } from "../protocol/messages/api-versions.ts";
 import { readResponseHeader, writeRequestHeader } from "../protocol/messages/headers.ts";
-import { STORED_NAMES } from "../protocol/tenants/name-prefix.ts";
+import { STORED_NAMES } from "../protocol/name-prefix.ts";
 import { logIn } from "./client-login.ts";
 import type { ClientLogin } from "./client-mechanisms.ts";
 import { ClosedEarly, CUT_OFF, CutOff, connectionTrouble, LateResponse, RequestTimeout, TlsFailure } from "./client-troubles.ts";

@@ -8,8 +8,8 @@ import { ConfigResourceType } from "../protocol/config-resource.ts";
 import { renameAssignment } from "../protocol/consumer-protocol.ts";
 import { type DescribeConfigsRequest, type DescribeConfigsResponse, describeConfigsApi } from "../protocol/messages/describe-configs.ts";
 import { type DescribeGroupsResponse, describeGroupsApi } from "../protocol/messages/describe-groups.ts";
+import { addPrefix, removePrefix } from "../protocol/name-prefix.ts";
 import { MAX_STRING_BYTES, Reader } from "../protocol/reader.ts";
-import { addPrefix, removePrefix } from "../protocol/tenants/name-prefix.ts";
 import { Writer } from "../protocol/writer.ts";
 
 /**

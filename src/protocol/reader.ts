@@ -12,7 +12,7 @@ import { getInt8, getInt16, getInt32 } from "./big-endian.ts";
 import { DecodeError } from "./codec-error.ts";
 import type { UnknownTaggedField } from "./field-types.ts";
 import { decodeText, findName, findUuid, MAX_NAME_BYTES } from "./known-names.ts";
-import { toStoredName } from "./tenants/name-prefix.ts";
+import { toStoredName } from "./name-prefix.ts";
 
 export const MAX_ARRAY_ELEMENTS = 1_000_000;
 export const MAX_TAGGED_FIELDS = 10_000;

@@ -11,8 +11,8 @@ import { writeUuidBytes } from "../base/uuid-bytes.ts";
 import { EncodeError } from "./codec-error.ts";
 import type { Records, UnknownTaggedField } from "./field-types.ts";
 import { type LazyList, RepeatedList } from "./lists/lazy-list.ts";
+import { toShortName } from "./name-prefix.ts";
 import { MAX_STRING_BYTES } from "./reader.ts";
-import { toShortName } from "./tenants/name-prefix.ts";
 
 /** One part of an encoded message. A connection sends the parts in order. */
 export type OutputPiece = Uint8Array | ByteSource;

@@ -15,7 +15,8 @@
 import { tryReadSubjectTopic } from "../config/topics/record-parts.ts";
 import { tryReadTenantName } from "../config/topics/tenant-names.ts";
 import { findTenant, findTenantOfMember, findTenantOfName, TENANTS, toTenantPrefix } from "../metadata/maps/tenants.ts";
-import { asksForOtherTenants, toShortName, toStoredName, tryReadSubjectTenant } from "../protocol/tenants/name-prefix.ts";
+import { toShortName, toStoredName } from "../protocol/name-prefix.ts";
+import { asksForOtherTenants, tryReadSubjectTenant } from "../protocol/tenants/named-tenants.ts";
 import { DEFAULT_CONTEXT, getContext, qualify, splitSubject } from "../schema/subject-names.ts";
 import { Operation } from "../security/authorizer.ts";
 import { listOwners, mayUseShared, type SharingSource } from "../security/tenants/shared-topics.ts";

@@ -19,7 +19,7 @@ import {
   apiVersionsApi,
   newApiVersionsResponse,
 } from "../../protocol/messages/api-versions.ts";
-import { STORED_NAMES } from "../../protocol/tenants/name-prefix.ts";
+import { STORED_NAMES } from "../../protocol/name-prefix.ts";
 import { causeFieldOf, findEndpoint } from "../answers.ts";
 import { isCutOff } from "../fencing/cut-off.ts";
 import { type ApiHandler, BaseHandler, type RequestContext } from "../handler.ts";

@@ -18,7 +18,7 @@ import {
 } from "../../protocol/consumer-protocol.ts";
 import type { JoinGroupRequest } from "../../protocol/messages/join-group.ts";
 import type { SyncGroupRequest } from "../../protocol/messages/sync-group.ts";
-import { toShortName } from "../../protocol/tenants/name-prefix.ts";
+import { toShortName } from "../../protocol/name-prefix.ts";
 import { isSharedWith } from "../../security/tenants/shared-topics.ts";
 import type { RequestContext } from "../handler.ts";
 import type { ApiServices } from "../services.ts";

@@ -8,7 +8,7 @@ import { allows, describeFormatNeed } from "../../metadata/cluster-format.ts";
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
 import { findTenantOfMember, TENANTS, toTenantPrefix } from "../../metadata/maps/tenants.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
-import { toShortName } from "../../protocol/tenants/name-prefix.ts";
+import { toShortName } from "../../protocol/name-prefix.ts";
 import { type Acl, PatternType, Permission, WILDCARD } from "../../security/acl.ts";
 import { AclResource, nameOf, Operation } from "../../security/authorizer.ts";
 import { isGroup } from "../../security/sasl/token-groups.ts";

@@ -25,7 +25,7 @@ import { incrementalAlterConfigsApi } from "../../protocol/messages/incremental-
 import { joinGroupApi } from "../../protocol/messages/join-group.ts";
 import { listConfigResourcesApi } from "../../protocol/messages/list-config-resources.ts";
 import { newSyncGroupResponse, syncGroupApi } from "../../protocol/messages/sync-group.ts";
-import { toShortName, toStoredName } from "../../protocol/tenants/name-prefix.ts";
+import { toShortName, toStoredName } from "../../protocol/name-prefix.ts";
 import { type AclPattern, EVERY_USER, PatternType, WILDCARD } from "../../security/acl.ts";
 import { AclResource } from "../../security/authorizer.ts";
 import { widenFromTenant } from "../../security/tenants/tenant-acls.ts";

@@ -3,7 +3,7 @@
 import { SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";
 import { findTableInTheWay } from "../../metadata/maps/tenant-tables.ts";
 import { toTenantPrefix } from "../../metadata/maps/tenants.ts";
-import { tryReadSubjectTenant } from "../../protocol/tenants/name-prefix.ts";
+import { tryReadSubjectTenant } from "../../protocol/tenants/named-tenants.ts";
 import type { TenantAnswer } from "../../protocol/tenants/tenant-call.ts";
 import { refuse } from "../own/tenant-checks.ts";
 import type { ApiServices } from "../services.ts";

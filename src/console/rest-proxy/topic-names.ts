@@ -4,7 +4,7 @@
  * name of `shop.shop.orders`.
  */
 import { toTenantPrefix } from "../../metadata/maps/tenants.ts";
-import { toShortName, toStoredName } from "../../protocol/tenants/name-prefix.ts";
+import { toShortName, toStoredName } from "../../protocol/name-prefix.ts";
 import { Operation } from "../../security/authorizer.ts";
 import { mayOnTopic, type UserScope } from "../api/scope.ts";
 import { toWho } from "../users/http-user.ts";

@@ -16,7 +16,7 @@ import type { Clock } from "../../base/clock.ts";
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import { compilePattern, type InvalidPattern, type LinearPattern } from "../../base/linear-pattern.ts";
 import { inStretches } from "../../coordinator/in-stretches.ts";
-import { toShortName } from "../../protocol/tenants/name-prefix.ts";
+import { toShortName } from "../../protocol/name-prefix.ts";
 import type { TopicWatch } from "./topic-watch.ts";
 
 /** The number of topic names that are matched or sorted in one step. After each step, the work may yield to the event loop. */

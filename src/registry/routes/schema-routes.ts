@@ -1,5 +1,5 @@
 /** The schema registry's routes below /schemas, which find a schema by its id or GUID, and /contexts. */
-import { OTHER_TENANT } from "../../protocol/tenants/name-prefix.ts";
+import { OTHER_TENANT } from "../../protocol/name-prefix.ts";
 import { SCHEMA_TYPES } from "../../schema/schema.ts";
 import { DEFAULT_CONTEXT, getContext, qualify, splitSubject, toContext } from "../../schema/subject-names.ts";
 import { quote, RegistryError } from "../registry-error.ts";

@@ -4,11 +4,12 @@
  *
  * An array that a method returns is never modified later, so callers may keep it across an `await`. The exception is `listSubjects`.
  */
+
 import { findFirstIndex } from "../../base/collections/lists.ts";
 import type { JsonObject } from "../../base/text/json.ts";
 import type { PlainRecord } from "../../coordinator/plain-batch.ts";
 import { DecodeError } from "../../protocol/codec-error.ts";
-import { tryReadSubjectTenant } from "../../protocol/tenants/name-prefix.ts";
+import { tryReadSubjectTenant } from "../../protocol/tenants/named-tenants.ts";
 import { DEFAULT_CONTEXT, getContext, qualify, splitSubject } from "../../schema/subject-names.ts";
 import { computeContentGuid, digestContent } from "./guids.ts";
 import {

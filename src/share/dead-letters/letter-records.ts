@@ -6,8 +6,8 @@
 import type { PlainRecord } from "../../coordinator/plain-batch.ts";
 import type { ConfigSource } from "../../metadata/maps/metadata-map.ts";
 import { findNamePrefix } from "../../metadata/maps/tenants.ts";
+import { toShortName, toStoredName } from "../../protocol/name-prefix.ts";
 import type { DecodedRecord } from "../../protocol/records.ts";
-import { toShortName, toStoredName } from "../../protocol/tenants/name-prefix.ts";
 import type { DeadLetterCause } from "../dead-letter-port.ts";
 
 export interface LetterSource {

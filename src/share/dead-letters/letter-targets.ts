@@ -15,7 +15,7 @@ import { DEAD_LETTERS_LEVEL, getShareLevel } from "../../metadata/features.ts";
 import { findNamePrefix } from "../../metadata/maps/tenants.ts";
 import { findTopicRefusal } from "../../metadata/topics/topic-refusals.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
-import { addPrefix } from "../../protocol/tenants/name-prefix.ts";
+import { addPrefix } from "../../protocol/name-prefix.ts";
 import { isSharedForReading } from "../../security/tenants/shared-topics.ts";
 
 export interface LetterTargetsOptions {

@@ -1,4 +1,4 @@
-// Watches: src/api/tenants/short-names.ts src/protocol/tenants/name-prefix.ts scripts/protocol/name-fields.ts
+// Watches: src/api/tenants/short-names.ts src/protocol/name-prefix.ts scripts/protocol/name-fields.ts
 /** Two tenants run Kafka Connect workers with the same group, topics and connector at once, while a broker is killed. */
 import { expect } from "bun:test";
 import { ConnectWorker } from "../../conformance/kafka/applications/connect-worker.ts";

@@ -1,4 +1,4 @@
-// Watches: src/api/tenants/short-names.ts src/protocol/tenants/name-prefix.ts scripts/protocol/name-fields.ts
+// Watches: src/api/tenants/short-names.ts src/protocol/name-prefix.ts scripts/protocol/name-fields.ts
 /** Kafka's tools print for a tenant's administrator what they print for the operator of an empty cluster. Only errors show stored names. */
 import { expect } from "bun:test";
 import { ADMIN, OPEN } from "../../conformance/kafka/admin/kafka-tools/invocations.ts";

@@ -1,4 +1,4 @@
-// Watches: src/api/tenants/short-names.ts src/protocol/tenants/name-prefix.ts scripts/protocol/name-fields.ts
+// Watches: src/api/tenants/short-names.ts src/protocol/name-prefix.ts scripts/protocol/name-fields.ts
 /** Two tenants run the same transactional programs with the same names at once, before and while a broker is killed. */
 import { expect } from "bun:test";
 import { waitUntil } from "../../chaos/cluster/stage.ts";

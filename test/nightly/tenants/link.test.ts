@@ -1,4 +1,4 @@
-// Watches: src/protocol/tenants/name-prefix.ts src/link/source/source-client.ts
+// Watches: src/protocol/name-prefix.ts src/link/source/source-client.ts
 /** A tenant moves to a cluster of its own, and its applications keep their names. */
 import { expect } from "bun:test";
 import { writeFileSync } from "node:fs";

@@ -1,4 +1,4 @@
-// Watches: src/api/tenants/short-names.ts src/protocol/tenants/name-prefix.ts scripts/protocol/name-fields.ts
+// Watches: src/api/tenants/short-names.ts src/protocol/name-prefix.ts scripts/protocol/name-fields.ts
 /** Two tenants run the same Kafka Streams application with exactly-once at once, while a broker is killed. */
 import { expect } from "bun:test";
 import { join } from "node:path";

@@ -5,7 +5,7 @@
 
 import { invalidValue, usage } from "../../../base/trouble.ts";
 import { deleteAcls, everythingOf, findAcls, findMissingScope, planGrant, planRevocation } from "../../../client/admin/acl-requests.ts";
-import { OTHER_TENANT } from "../../../protocol/tenants/name-prefix.ts";
+import { OTHER_TENANT } from "../../../protocol/name-prefix.ts";
 import { type Acl, type AclPattern, PatternType, toPrincipal } from "../../../security/acl.ts";
 import { describe } from "../../../security/acl-text.ts";
 import { AclResource } from "../../../security/authorizer.ts";

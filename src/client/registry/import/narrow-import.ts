@@ -9,7 +9,7 @@
 import type { JsonObject } from "../../../base/text/json.ts";
 import { hasLegalCharacters } from "../../../config/topics/topic-names.ts";
 import { GLOBAL_SCOPE } from "../../../protocol/registry-request.ts";
-import { tryReadSubjectTenant } from "../../../protocol/tenants/name-prefix.ts";
+import { tryReadSubjectTenant } from "../../../protocol/tenants/named-tenants.ts";
 import { getContextScope, qualifyReference } from "../registry-client.ts";
 import type { RegistryCopy, Settings, StoredVersion } from "./read-registry.ts";
 

@@ -11,8 +11,8 @@ import { deleteAclsApi, newDeleteAclsFilter } from "../../../../src/protocol/mes
 import { describeAclsApi } from "../../../../src/protocol/messages/describe-acls.ts";
 import { joinGroupApi, newJoinGroupRequest } from "../../../../src/protocol/messages/join-group.ts";
 import { metadataApi, newMetadataRequest } from "../../../../src/protocol/messages/metadata.ts";
+import { toShortName, toStoredName } from "../../../../src/protocol/name-prefix.ts";
 import { ZERO_UUID } from "../../../../src/protocol/reader.ts";
-import { toShortName, toStoredName } from "../../../../src/protocol/tenants/name-prefix.ts";
 import { Writer } from "../../../../src/protocol/writer.ts";
 import { type Acl, PatternType, Permission } from "../../../../src/security/acl.ts";
 import { ACLS } from "../../../../src/security/acl-store.ts";

@@ -3,9 +3,7 @@
  * full, stored names such as `shop.orders`. Renaming is only a convenience. Isolation comes from `security/tenants/tenant-boundary.ts`.
  */
 
-import { hasPartSuffix } from "../../config/topics/record-parts.ts";
-import { tryReadTenantName } from "../../config/topics/tenant-names.ts";
-import { EMPTY, ownField } from "../own-tags.ts";
+import { EMPTY, ownField } from "./own-tags.ts";
 
 /**
  * A tagged field of the ApiVersions request. Once a client has sent it, its connection uses full names that include the tenant's prefix,
@@ -35,12 +33,6 @@ export function removePrefix(prefix: string, storedName: string): string {
  */
 export const OTHER_TENANT = "__tenant.";
 const OF_A_TENANT = /^[a-z0-9]{1,32}\./;
-
-/**
- * Returns whether a topic pattern or a name prefix contains `__tenant`, and so refers to other tenants. The dot after `__tenant` is not
- * required, because a regular expression may escape it.
- */
-export const asksForOtherTenants = (text: string): boolean => text.includes(OTHER_TENANT.slice(0, -1));
 
 /**
  * Returns whether a name from a tenant's client is `__tenant.` followed by a full stored name, so that the tenant's prefix must not be
@@ -75,13 +67,4 @@ export function toShortName(prefix: string, storedName: string): string {
   const shortName = removePrefix(prefix, storedName);
   const isPlain = storedName.startsWith(prefix) ? !isSpelledOut(prefix, shortName) : !OF_A_TENANT.test(storedName);
   return isPlain ? shortName : OTHER_TENANT + storedName;
-}
-
-/**
- * Returns the tenant name in a stored subject, such as `shop` for both `:.shop:orders-value` and `shop.orders-value`. That tenant need not
- * exist. Unlike `TenantSubjects`, this function does not check that `shop.orders` is a valid topic name.
- */
-export function tryReadSubjectTenant(subject: string): string | undefined {
-  if (subject.startsWith(":.")) return /^:\.([^:]+)/.exec(subject)?.[1];
-  return hasPartSuffix(subject) ? tryReadTenantName(subject) : undefined;
 }
