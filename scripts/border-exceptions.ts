@@ -94,7 +94,6 @@ export const BORDER_EXCEPTIONS: Crossings = {
   "security/acl-authorizer.ts": ["tenants"],
   "security/authorizer.ts": ["tenants"],
   "security/quotas.ts": ["tenants"],
-  "security/roles.ts": ["tenants"],
   "server/kafka-server.ts": ["tenants"],
   "server/server-shared.ts": ["tenants"],
   "server/throttle.ts": ["tenants"],

@@ -6,7 +6,7 @@ import { findUnit } from "../base/units.ts";
 import { TOPIC_NAME_RULE } from "../config/topics/topic-names.ts";
 import type { ErrorCodeName } from "../protocol/error-codes.ts";
 import { AclResource, Operation } from "../security/authorizer.ts";
-import { ROLE_NAMES, ROLES } from "../security/roles.ts";
+import { ROLE_NAMES, ROLES } from "./admin/roles.ts";
 
 export interface PlainError {
   /** The text that replaces Kafka's standard message. A broker's own explanation takes priority over it. */

@@ -11,7 +11,6 @@ import { TENANT_CALL } from "../../protocol/tenants/tenant-call.ts";
 import { type Acl, type AclFilter, type AclPattern, PatternType, Permission } from "../../security/acl.ts";
 import { describe } from "../../security/acl-text.ts";
 import { AclResource, Operation } from "../../security/authorizer.ts";
-import { expandRole, findMissingType, listRevocations, type RoleName } from "../../security/roles.ts";
 import { isGroup } from "../../security/sasl/token-groups.ts";
 import { findPrincipalTenant } from "../../security/tenants/assigned-names.ts";
 import { tryReadSharing } from "../../security/tenants/shared-topics.ts";
@@ -21,6 +20,7 @@ import type { KafkaClient } from "../kafka-client.ts";
 import { askBroker } from "../own-calls.ts";
 import { accessTask } from "../plain-errors.ts";
 import { startListing } from "../start-listing.ts";
+import { expandRole, findMissingType, listRevocations, type RoleName } from "./roles.ts";
 
 /**
  * Creates the ACLs. `onAdded` is called for each one that was created, even if another fails. After a retry, it can be called twice for one
@@ -138,8 +138,8 @@ export async function planRevocation(
 }
 
 /**
- * Returns the ACLs that grant a role, such as "consumer", to a principal on the resources in `scope` (`security/roles.ts`). They depend on
- * whether the principal belongs to a tenant.
+ * Returns the ACLs that grant a role, such as "consumer", to a principal on the resources in `scope` (`client/admin/roles.ts`). They depend
+ * on whether the principal belongs to a tenant.
  */
 export async function planGrant(
   client: KafkaClient,

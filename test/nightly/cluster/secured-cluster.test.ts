@@ -1,4 +1,4 @@
-// Watches: src/security src/peer test/chaos/secure
+// Watches: src/security src/client/admin/roles.ts src/peer test/chaos/secure
 /** A cluster is secured under load; `bun test/chaos/secure.ts` is the long run, with a restart of all brokers for each step. */
 import { expect } from "bun:test";
 import { hasLoadClients, noLoadClients } from "../../chaos/cluster/load-clients.ts";

@@ -1,5 +1,6 @@
 /** The registry's routes under real ACLs, at the owner of `_schemas` and at a broker that forwards. */
 import { expect, test } from "bun:test";
+import { expandRole } from "../../../src/client/admin/roles.ts";
 import { Ownership } from "../../../src/partition/ownership.ts";
 import type { PeerState } from "../../../src/peer/peer-network.ts";
 import { Forwarding } from "../../../src/registry/cluster/forwarding.ts";
@@ -11,7 +12,6 @@ import { SETTING_ROUTES } from "../../../src/registry/routes/setting-routes.ts";
 import { SUBJECT_ROUTES } from "../../../src/registry/routes/subject-routes.ts";
 import { PatternType, Permission, PROTO_IMPORTS } from "../../../src/security/acl.ts";
 import { AclResource, CLUSTER_NAME, Operation } from "../../../src/security/authorizer.ts";
-import { expandRole } from "../../../src/security/roles.ts";
 import { fakeConfig } from "../support/fake-config.ts";
 import { makeInProcessDecoder } from "../support/in-process-decoder.ts";
 import { onBug } from "../support/on-bug.ts";

@@ -2,6 +2,7 @@
 
 import { ignoreTrouble, invalidValue, usage } from "../../../base/trouble.ts";
 import { createAcls, deleteAcls, findAcls } from "../../../client/admin/acl-requests.ts";
+import { ROLES } from "../../../client/admin/roles.ts";
 import { askBroker } from "../../../client/own-calls.ts";
 import { allows } from "../../../metadata/cluster-format.ts";
 import { FORMAT_CALL } from "../../../protocol/broker-report.ts";
@@ -9,7 +10,6 @@ import { type Acl, type AclFilter, PatternType, Permission, WILDCARD } from "../
 import { parseAclHost } from "../../../security/acl-host.ts";
 import { describe, rowOf } from "../../../security/acl-text.ts";
 import { AclResource, CLUSTER_NAME, nameOf, Operation } from "../../../security/authorizer.ts";
-import { ROLES } from "../../../security/roles.ts";
 import { GROUPS_IGNORED, isGroup } from "../../../security/sasl/token-groups.ts";
 import { renderJson, renderLines, renderTable } from "../../output.ts";
 import type { BrokerSession } from "../broker-session.ts";

@@ -1,6 +1,6 @@
 /** `weir acl`: its options and help. An implementation is loaded only when it runs. */
 import type { Command } from "commander";
-import { ROLES } from "../../../security/roles.ts";
+import { ROLES } from "../../../client/admin/roles.ts";
 import type { BrokerFlags } from "../broker-session.ts";
 import { addRemote, collect, type Run, withBrokerOptions } from "../subcommand-options.ts";
 import type { AclWords } from "./acl-command.ts";

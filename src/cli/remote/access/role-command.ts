@@ -1,15 +1,15 @@
 /**
  * `weir acl grant`, `revoke` and `roles` manage permissions by role, such as "consumer". A role stands for a set of ACLs
- * (`security/roles.ts`).
+ * (`client/admin/roles.ts`).
  */
 
 import { invalidValue, usage } from "../../../base/trouble.ts";
 import { deleteAcls, everythingOf, findAcls, findMissingScope, planGrant, planRevocation } from "../../../client/admin/acl-requests.ts";
+import { findForeignType, findMissingType, ROLE_NAMES, type RoleName, summarizeRoles } from "../../../client/admin/roles.ts";
 import { OTHER_TENANT } from "../../../protocol/name-prefix.ts";
 import { type Acl, type AclPattern, PatternType, toPrincipal } from "../../../security/acl.ts";
 import { describe } from "../../../security/acl-text.ts";
 import { AclResource } from "../../../security/authorizer.ts";
-import { findForeignType, findMissingType, ROLE_NAMES, type RoleName, summarizeRoles } from "../../../security/roles.ts";
 import { renderJson, renderLines, renderTable } from "../../output.ts";
 import type { BrokerSession } from "../broker-session.ts";
 import { addAndReport, renderAcls } from "./acl-command.ts";

@@ -2,9 +2,9 @@
 import { toShellWord } from "../../../base/text/shell-word.ts";
 import { escapeControls, ignoreTrouble, invalidValue, keepTrouble, nonRetryable, type Trouble, usage } from "../../../base/trouble.ts";
 import { everythingOf, findAcls } from "../../../client/admin/acl-requests.ts";
+import { summarizeRoles } from "../../../client/admin/roles.ts";
 import { deleteUser, readUsers, type ScramUser, setPassword } from "../../../client/admin/users.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
-import { summarizeRoles } from "../../../security/roles.ts";
 import { PasswordHasher } from "../../../security/sasl/password-hasher.ts";
 import { MAX_ITERATIONS, MIN_ITERATIONS, randomText, SCRAM_MECHANISMS, type ScramMechanism } from "../../../security/scram.ts";
 import { renderJson, renderTable } from "../../output.ts";

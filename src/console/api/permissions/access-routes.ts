@@ -1,9 +1,9 @@
 /** The HTTP route that reports whether ACLs are enforced, and what the user may change. It names no resource and no other user. */
 
 import { createRoute } from "@hono/zod-openapi";
+import { ROLE_NAMES, ROLES } from "../../../client/admin/roles.ts";
 import { readAuthorizerSettings } from "../../../config/security/authorizer-settings.ts";
 import { AclResource, isMember, nameOf, Operation } from "../../../security/authorizer.ts";
-import { ROLE_NAMES, ROLES } from "../../../security/roles.ts";
 import { toWho } from "../../users/http-user.ts";
 import { type ApiRouter, answers, PROBLEMS } from "../api-router.ts";
 import { mayOnCluster } from "../scope.ts";

@@ -3,10 +3,10 @@
 import { createRoute } from "@hono/zod-openapi";
 import { groupInSlices } from "../../../base/collections/in-slices.ts";
 import { everythingOf, findAcls, findMissingScope, planGrant, planRevocation } from "../../../client/admin/acl-requests.ts";
+import { findForeignType, summarizeRoles } from "../../../client/admin/roles.ts";
 import { startListing } from "../../../client/start-listing.ts";
 import { type AclPattern, PatternType } from "../../../security/acl.ts";
 import { AclResource, nameOf } from "../../../security/authorizer.ts";
-import { findForeignType, summarizeRoles } from "../../../security/roles.ts";
 import { type ApiRouter, answers, body, PageQuery, PROBLEMS, pageOf } from "../api-router.ts";
 import { searchPage, sortBy } from "../paging.ts";
 import { ApiProblem } from "../problems.ts";

@@ -6,12 +6,12 @@
 import { createRoute } from "@hono/zod-openapi";
 import { collectInSlices, groupInSlices } from "../../../base/collections/in-slices.ts";
 import { everythingOf, findAcls } from "../../../client/admin/acl-requests.ts";
+import { summarizeRoles } from "../../../client/admin/roles.ts";
 import { deleteUser, readUsers, setPassword } from "../../../client/admin/users.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
 import { startListing } from "../../../client/start-listing.ts";
 import { readAuthorizerSettings } from "../../../config/security/authorizer-settings.ts";
 import { Operation } from "../../../security/authorizer.ts";
-import { summarizeRoles } from "../../../security/roles.ts";
 import { PasswordHasher } from "../../../security/sasl/password-hasher.ts";
 import { MIN_ITERATIONS } from "../../../security/scram.ts";
 import { type ApiRouter, answers, body, PageQuery, PROBLEMS, pageOf } from "../api-router.ts";

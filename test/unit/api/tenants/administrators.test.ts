@@ -1,5 +1,6 @@
 /** The ACLs and users that a tenant's administrator manages, with stored names. */
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
+import { expandRole, listRevocations, summarizeRoles } from "../../../../src/client/admin/roles.ts";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
 import { alterUserScramCredentialsApi } from "../../../../src/protocol/messages/alter-user-scram-credentials.ts";
 import { createAclsApi } from "../../../../src/protocol/messages/create-acls.ts";
@@ -9,7 +10,6 @@ import { describeUserScramCredentialsApi } from "../../../../src/protocol/messag
 import { type Acl, PatternType, Permission } from "../../../../src/security/acl.ts";
 import { ACLS, readAcls } from "../../../../src/security/acl-store.ts";
 import { AclResource, Operation } from "../../../../src/security/authorizer.ts";
-import { expandRole, listRevocations, summarizeRoles } from "../../../../src/security/roles.ts";
 import { MAX_TENANT_ENTRIES } from "../../../../src/security/tenants/tenant-acls.ts";
 import type { Ask } from "../../../conformance/kafka/security/acl-requests.ts";
 import { OPERATOR, startTenants } from "./tenant-harness.ts";

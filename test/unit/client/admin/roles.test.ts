@@ -1,10 +1,10 @@
 /** Roles give what the table of permissions asks for, and no more. Real clients try them in `test/long/security/roles.test.ts`. */
 import { expect, test } from "bun:test";
-import { PERMISSIONS } from "../../../src/api/permissions.ts";
-import { type Acl, PatternType, Permission, PROTO_IMPORTS } from "../../../src/security/acl.ts";
-import { AclIndex } from "../../../src/security/acl-index.ts";
-import { AclResource, CLUSTER_NAME, Operation } from "../../../src/security/authorizer.ts";
-import { expandRole, findRoles, listRevocations, type RoleName, summarizeRoles } from "../../../src/security/roles.ts";
+import { PERMISSIONS } from "../../../../src/api/permissions.ts";
+import { expandRole, findRoles, listRevocations, type RoleName, summarizeRoles } from "../../../../src/client/admin/roles.ts";
+import { type Acl, PatternType, Permission, PROTO_IMPORTS } from "../../../../src/security/acl.ts";
+import { AclIndex } from "../../../../src/security/acl-index.ts";
+import { AclResource, CLUSTER_NAME, Operation } from "../../../../src/security/authorizer.ts";
 
 const BOB = "User:bob";
 const named = (resourceType: number, resourceName: string, patternType: number = PatternType.LITERAL) => ({

@@ -2,13 +2,13 @@
  * A role is a name for the ACLs that one kind of user needs. The role itself is not stored, only its ACLs, so that Kafka's tools can see
  * and change them. A user's roles are therefore derived from the user's ACLs.
  *
- * `api/permissions.ts` says which permissions each API needs. `test/unit/security/roles.test.ts` checks the roles against it.
+ * `api/permissions.ts` says which permissions each API needs. `test/unit/client/admin/roles.test.ts` checks the roles against it.
  */
 
-import { tryReadTenantName } from "../config/topics/tenant-names.ts";
-import { type Acl, type AclPattern, PatternType, Permission, PROTO_IMPORTS, WILDCARD } from "./acl.ts";
-import { AclResource, CLUSTER_NAME, Operation } from "./authorizer.ts";
-import { narrowToTenant } from "./tenants/tenant-acls.ts";
+import { tryReadTenantName } from "../../config/topics/tenant-names.ts";
+import { type Acl, type AclPattern, PatternType, Permission, PROTO_IMPORTS, WILDCARD } from "../../security/acl.ts";
+import { AclResource, CLUSTER_NAME, Operation } from "../../security/authorizer.ts";
+import { narrowToTenant } from "../../security/tenants/tenant-acls.ts";
 
 const { TOPIC, GROUP, CLUSTER, TRANSACTIONAL_ID, DELEGATION_TOKEN, USER } = AclResource;
 const { ALL, READ, WRITE, CREATE, DELETE, ALTER, DESCRIBE, DESCRIBE_CONFIGS, ALTER_CONFIGS } = Operation;
