@@ -13,12 +13,9 @@
  */
 
 import { assert } from "../base/assert.ts";
-import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
 import { ConfigResourceType } from "../protocol/config-resource.ts";
 import { ErrorCodes, errorInfo } from "../protocol/error-codes.ts";
-import { asksForOtherTenants } from "../protocol/tenants/named-tenants.ts";
 import { AclResource, type Authorizer, CLUSTER_NAME, isOutsideTenant, Operation, type Who } from "../security/authorizer.ts";
-import { mayUseShared } from "../security/tenants/shared-topics.ts";
 import type { ApiError } from "./answers.ts";
 import { type ApiHandler, factsOf } from "./handler.ts";
 
@@ -302,8 +299,6 @@ export function isAllowedOnCluster(asked: Asked, context: Asker, right: Right, i
   return isAllowed(asked, context, right, CLUSTER_NAME, isQuiet);
 }
 
-type AskedWithImage = Asked & { readonly metadata: Pick<ClusterMetadata, "image"> };
-
 /**
  * Returns whether a topic appears when the client lists all topics. The client needs the permission `right` on it.
  *
@@ -312,14 +307,14 @@ type AskedWithImage = Asked & { readonly metadata: Pick<ClusterMetadata, "image"
  * with tenant prefixes, and also list offered topics, so that people can find them.
  */
 export function mayList(
-  asked: AskedWithImage,
+  asked: Asked,
   context: Asker & { readonly connection: { readonly namePrefix?: string } },
   right: Right,
   name: string,
 ): boolean {
   if (!isAllowed(asked, context, right, name, true)) return false;
   const { connection } = context;
-  return !connection.namePrefix || name.startsWith(connection.namePrefix) || isAccepted(asked, connection, name);
+  return !connection.namePrefix || name.startsWith(connection.namePrefix) || asked.authorizer.isShareAccepted(connection, name);
 }
 
 /**
@@ -327,15 +322,10 @@ export function mayList(
  * tenant has accepted that share. If the pattern explicitly asks for other tenants' topics, by containing `__tenant`, an offered share is
  * enough.
  */
-export function mayMatch(asked: AskedWithImage, context: Asker, right: Right, pattern: string, name: string): boolean {
+export function mayMatch(asked: Asked, context: Asker, right: Right, pattern: string, name: string): boolean {
   if (!isAllowed(asked, context, right, name, true)) return false;
   const { connection } = context;
-  if (!isOutsideTenant(asked.authorizer, connection, name) || isAccepted(asked, connection, name)) return true;
-  return asksForOtherTenants(pattern) && mayUseShared(asked.metadata.image, connection, READ, name);
-}
-
-function isAccepted({ metadata }: AskedWithImage, who: Who, name: string): boolean {
-  return mayUseShared(metadata.image, who, DESCRIBE, name, "accepted");
+  return !isOutsideTenant(asked.authorizer, connection, name) || asked.authorizer.mayMatchShare(connection, pattern, name);
 }
 
 /**

@@ -18,6 +18,7 @@ import type { MechanismFactory } from "../security/sasl/exchange.ts";
 import { makeMechanisms } from "../security/sasl/mechanisms.ts";
 import { listClientMembers } from "../security/tenants/assigned-names.ts";
 import { findLoginObjection } from "../security/tenants/member-logins.ts";
+import { TenantBoundary } from "../security/tenants/tenant-boundary.ts";
 import { TokenExpiry } from "../security/token-expiry.ts";
 import { TOKENS, TokenStore } from "../security/token-store.ts";
 import type { RegisteredParts } from "./parts.ts";
@@ -116,7 +117,8 @@ export function wireSecurity(parts: RegisteredParts, logins: Logins): Security {
   const { clock, logger, metrics } = world;
   const { credentials } = logins;
   const settings = readAuthorizerSettings(config);
-  const authorizer = settings === undefined ? ALLOW_ALL : new AclAuthorizer({ settings, metadata, logger, metrics });
+  const boundary = new TenantBoundary(metadata);
+  const authorizer = settings === undefined ? ALLOW_ALL : new AclAuthorizer({ settings, boundary, metadata, logger, metrics });
   if (authenticator !== undefined)
     enableHttpLogins(authenticator, { config, metadata, credentials, authorizer, mechanisms: server.mechanisms });
   followTenants(parts, authorizer);

@@ -11,14 +11,12 @@
 import type { AuthorizerSettings } from "../config/security/authorizer-settings.ts";
 import { allows, type FormatSource } from "../metadata/cluster-format.ts";
 import type { MapSource } from "../metadata/maps/metadata-map.ts";
-import type { Tenant } from "../metadata/maps/tenants.ts";
 import type { Counter, Gauge, Logger, Metrics } from "../telemetry/telemetry.ts";
 import { type Acl, Permission } from "./acl.ts";
 import { AclIndex } from "./acl-index.ts";
 import { ACLS } from "./acl-store.ts";
-import { AclResource, type Authorizer, nameOf, Operation, type StatedVerdict, type User, type Who } from "./authorizer.ts";
+import { AclResource, type Authorizer, nameOf, Operation, type StatedVerdict, type TenantView, type User, type Who } from "./authorizer.ts";
 import { GROUPS_IGNORED, isGroup, UNKNOWN_GROUPS } from "./sasl/token-groups.ts";
-import { TenantBoundary } from "./tenants/tenant-boundary.ts";
 import { VerdictCache } from "./verdict-cache.ts";
 
 /**
@@ -48,7 +46,22 @@ interface NamedGroups {
   readonly hasSuperUser: boolean;
 }
 
+/**
+ * The result of the tenant check for a user and a resource. "outside" means that the resource is not in the user's tenant, or that this
+ * tenant is closed. "administered" means that the user administers the resource's tenant, and may do everything. With "undecided", the ACLs
+ * decide.
+ */
+export type BoundaryVerdict = "outside" | "administered" | "undecided";
+
+/** The isolation of tenants. `tenants/tenant-boundary.ts` implements it. */
+export interface BoundaryPort extends Pick<Authorizer, "findTenant" | "listAdministered" | "isShareAccepted" | "mayMatchShare"> {
+  judge(who: Who, type: AclResource, name: string): BoundaryVerdict;
+  /** Returns whether a resource outside the user's tenant is a topic that is shared with the user. */
+  isShared(who: Who, operation: Operation, type: AclResource, name: string): boolean;
+}
+
 export interface AclAuthorizerDependencies {
+  readonly boundary: BoundaryPort;
   readonly settings: AuthorizerSettings;
   readonly metadata: { readonly image: MapSource & FormatSource };
   readonly logger: Logger;
@@ -58,7 +71,7 @@ export interface AclAuthorizerDependencies {
 export class AclAuthorizer implements Authorizer {
   readonly isEnabled = true;
   readonly #deps: AclAuthorizerDependencies;
-  readonly #boundary: TenantBoundary;
+  readonly #boundary: BoundaryPort;
   readonly #refusals: Counter;
   readonly #hostless: Gauge;
   readonly #logged = new Set<string>();
@@ -80,7 +93,7 @@ export class AclAuthorizer implements Authorizer {
 
   constructor(deps: AclAuthorizerDependencies) {
     this.#deps = deps;
-    this.#boundary = new TenantBoundary(deps.metadata);
+    this.#boundary = deps.boundary;
     this.#refusals = deps.metrics.counter(
       "weir_authorization_refusals_total",
       "Operations that ACLs denied to clients, or would have denied without authorizer.log.only.",
@@ -113,12 +126,20 @@ export class AclAuthorizer implements Authorizer {
     return this.#current().findStated(this.#toCounted(who), operation, type, name, isLiteral);
   }
 
-  findTenant(who: User): Tenant | undefined {
+  findTenant(who: User): TenantView | undefined {
     return this.#boundary.findTenant(who);
   }
 
-  listAdministered(who: Who): readonly Tenant[] {
+  listAdministered(who: Who): readonly TenantView[] {
     return this.#boundary.listAdministered(who);
+  }
+
+  isShareAccepted(who: Who, topic: string): boolean {
+    return this.#boundary.isShareAccepted(who, topic);
+  }
+
+  mayMatchShare(who: Who, pattern: string, topic: string): boolean {
+    return this.#boundary.mayMatchShare(who, pattern, topic);
   }
 
   /**

@@ -1,7 +1,6 @@
 /** The authorizer interface: may a client do an operation on a resource? `api/permissions.ts` lists the checks of each API. */
 
-import { tryReadTenantName } from "../config/topics/tenant-names.ts";
-import { type Tenant, tryReadMemberTenant } from "../metadata/maps/tenants.ts";
+import { tryReadMemberTenant, tryReadTenantName } from "../config/topics/tenant-names.ts";
 
 /** AclOperation, as on the wire. */
 export const Operation = {
@@ -85,6 +84,14 @@ export interface Denial {
 /** "silent" means that no ACL matches this principal, host and operation. */
 export type StatedVerdict = "allowed" | "denied" | "silent";
 
+/** What authorization knows about a tenant. `metadata/maps/tenants.ts` has the whole entry. */
+export interface TenantView {
+  readonly name: string;
+  readonly isClosed: boolean;
+  /** The name patterns of the user groups that belong to the tenant. */
+  readonly groups?: readonly string[];
+}
+
 export interface Authorizer {
   /** If this is false, there are no ACLs, everybody may do everything, and the ACL APIs return SECURITY_DISABLED. */
   readonly isEnabled: boolean;
@@ -104,9 +111,13 @@ export interface Authorizer {
    * Returns the tenant that the user belongs to, even if that tenant has been closed. A tenant's user has no permission on the cluster
    * resource. Outside its tenant, it can only read topics that another tenant has shared.
    */
-  findTenant(who: User): Tenant | undefined;
+  findTenant(who: User): TenantView | undefined;
   /** Returns the tenants of which `who` is an administrator. In those it may do everything, including managing users and ACLs. */
-  listAdministered(who: Who): readonly Tenant[];
+  listAdministered(who: Who): readonly TenantView[];
+  /** Returns whether another tenant shares the topic with `who`, and the tenant of `who` has accepted that share. */
+  isShareAccepted(who: Who, topic: string): boolean;
+  /** Returns whether another tenant shares the topic with `who` in such a way that the subscription pattern may match it. */
+  mayMatchShare(who: Who, pattern: string, topic: string): boolean;
 }
 
 /** The authorizer of a cluster without `authorizer.class.name`. */
@@ -117,6 +128,8 @@ export const ALLOW_ALL: Authorizer = {
   findStated: () => "silent",
   findTenant: () => undefined,
   listAdministered: () => [],
+  isShareAccepted: () => false,
+  mayMatchShare: () => false,
 };
 
 /** Returns whether `who` is a member of a tenant, even a closed one. */

@@ -8,8 +8,7 @@
  * cannot reveal them. ACL denials are not logged.
  */
 
-import { tryReadTenantName } from "../../config/topics/tenant-names.ts";
-import { tryReadMemberTenant } from "../../metadata/maps/tenants.ts";
+import { tryReadMemberTenant, tryReadTenantName } from "../../config/topics/tenant-names.ts";
 import {
   type ApplicationFields,
   type ApplicationName,

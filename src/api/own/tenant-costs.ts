@@ -9,9 +9,10 @@
 
 import { forEachInSlices } from "../../base/collections/in-slices.ts";
 import { tryReadTenantName } from "../../config/topics/tenant-names.ts";
-import { listLiveTenants, type Tenant } from "../../metadata/maps/tenants.ts";
+import { listLiveTenants } from "../../metadata/maps/tenants.ts";
 import { type CostReportFields, GIGABYTE, perMonth } from "../../protocol/cost-report.ts";
 import { TENANT_COSTS_CALL, type TenantCostFields, type TenantCostReport } from "../../protocol/tenants/tenant-costs.ts";
+import type { TenantView } from "../../security/authorizer.ts";
 import { isAllowedOnCluster, PERMISSIONS, refusalOf } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 import { reportStoreUsage } from "./cost-report.ts";
@@ -39,7 +40,7 @@ export const TENANT_COSTS_SERVICE: OwnService<Services, null, TenantCostReport> 
  * Builds the cost report, with one row for each of `tenants`. If `hasRest` is true, `tenants` must be all tenants, and an extra row has the
  * usage that belongs to none of them.
  */
-async function report(services: Services, tenants: readonly Tenant[], hasRest: boolean): Promise<TenantCostReport> {
+async function report(services: Services, tenants: readonly TenantView[], hasRest: boolean): Promise<TenantCostReport> {
   const { storeUsage } = services;
   const names = [...tenants.map(({ name }) => name), ...(hasRest ? [null] : [])];
   const newRow = () => ({ ...newUsage(), fetchedBytes: 0 });

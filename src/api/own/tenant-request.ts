@@ -261,7 +261,8 @@ function listVisible(services: Services, context: RequestContext): readonly Tena
   const { authorizer, metadata } = services;
   if (isAllowedOnCluster(services, context, PERMISSIONS[60].reports, true)) return listLiveTenants(metadata.image);
   const own = authorizer.findTenant(context.connection);
-  return own === undefined ? authorizer.listAdministered(context.connection) : [own];
+  const visible = own === undefined ? authorizer.listAdministered(context.connection) : [own];
+  return visible.flatMap(({ name }) => TENANTS.get(metadata.image, name) ?? []);
 }
 
 async function report(

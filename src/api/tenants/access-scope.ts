@@ -7,10 +7,11 @@
  * limited. Each broker checks that number by itself, so concurrent requests to several brokers can together exceed it.
  */
 
-import { type Tenant, toTenantPrefix } from "../../metadata/maps/tenants.ts";
+import { toTenantPrefix } from "../../metadata/maps/tenants.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { type Acl, type AclFilter, matchesAcl, Permission } from "../../security/acl.ts";
 import { ACLS, type AclState, OFFERED, readAcls } from "../../security/acl-store.ts";
+import type { TenantView } from "../../security/authorizer.ts";
 import { Operation } from "../../security/authorizer.ts";
 import { isGroup } from "../../security/sasl/token-groups.ts";
 import { findAclTenant, findGroupTenant, findPrincipalTenant } from "../../security/tenants/assigned-names.ts";
@@ -44,7 +45,7 @@ export class AccessScope {
   readonly #right: Right;
   /** The names of the tenants that the client may manage. It is undefined if the client may manage the whole cluster. */
   readonly #tenants: ReadonlySet<string | undefined> | undefined;
-  readonly #administered: readonly Tenant[];
+  readonly #administered: readonly TenantView[];
 
   constructor(services: Services, context: RequestContext, { all: [right] }: { readonly all: readonly [Right] }) {
     this.#services = services;
@@ -184,7 +185,7 @@ export class AccessScope {
  * Returns one tenant name for each ACL and each user that belongs to a tenant. Duplicates are kept, so that the caller can count entries by
  * tenant.
  */
-function listTenantsOf(tenants: readonly Tenant[], acls: readonly Acl[], users: readonly string[]): string[] {
+function listTenantsOf(tenants: readonly TenantView[], acls: readonly Acl[], users: readonly string[]): string[] {
   return [...acls.map((acl) => findAclTenant(tenants, acl) ?? tryReadSharing(acl)?.owner), ...users.map(tryReadUserTenant)].filter(
     (tenant) => tenant !== undefined,
   );

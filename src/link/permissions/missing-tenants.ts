@@ -6,8 +6,9 @@
 
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import { askBroker } from "../../client/own-calls.ts";
+import { tryReadMemberTenant } from "../../config/topics/tenant-names.ts";
 import type { ConfigSource } from "../../metadata/maps/metadata-map.ts";
-import { TENANT_NAME, TENANTS, tryReadMemberTenant } from "../../metadata/maps/tenants.ts";
+import { TENANT_NAME, TENANTS } from "../../metadata/maps/tenants.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import { describeClusterApi } from "../../protocol/messages/describe-cluster.ts";
 import { TENANT_CALL } from "../../protocol/tenants/tenant-call.ts";

@@ -9,7 +9,7 @@
  * metadata log entry can create or remove the tenant with that name. So callers must not cache the result of `findTenant`.
  */
 
-import { tryReadTenantName } from "../../config/topics/tenant-names.ts";
+import { tryReadTenantName, tryReadUserName } from "../../config/topics/tenant-names.ts";
 import { OwnResourceType } from "../own-resources.ts";
 import { type ConfigSource, MetadataMap, type ResourceSource } from "./metadata-map.ts";
 
@@ -41,7 +41,6 @@ export interface Tenant {
 }
 
 export const TENANT_NAME = /^[a-z0-9]{1,32}$/;
-const USER = "User:";
 
 /** Maps a tenant's name to the tenant's settings, such as its limits and administrators. */
 export const TENANTS = new MetadataMap<string, Tenant>({
@@ -54,16 +53,6 @@ export const TENANTS = new MetadataMap<string, Tenant>({
 
 export function toTenantPrefix(tenant: string): string {
   return `${tenant}.`;
-}
-
-/** Returns NAME for the principal `User:NAME`, and undefined for other kinds of principals. */
-export function tryReadUserName(principal: string): string | undefined {
-  return principal.startsWith(USER) ? principal.slice(USER.length) : undefined;
-}
-
-/** Returns the tenant name in a principal, such as `shop` for `User:shop.alice`. A tenant of that name need not exist. */
-export function tryReadMemberTenant(principal: string): string | undefined {
-  return tryReadTenantName(tryReadUserName(principal) ?? "");
 }
 
 /**

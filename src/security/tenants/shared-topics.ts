@@ -9,10 +9,10 @@
  * listings, and changes no permission.
  */
 
-import { tryReadTenantName } from "../../config/topics/tenant-names.ts";
+import { tryReadMemberTenant, tryReadTenantName } from "../../config/topics/tenant-names.ts";
 import { allows, type FormatSource } from "../../metadata/cluster-format.ts";
 import type { ConfigSource, MapSource } from "../../metadata/maps/metadata-map.ts";
-import { TENANTS, toTenantPrefix, tryReadMemberTenant } from "../../metadata/maps/tenants.ts";
+import { TENANTS, toTenantPrefix } from "../../metadata/maps/tenants.ts";
 import { type Acl, PatternType, Permission, WILDCARD } from "../acl.ts";
 import { AclIndex } from "../acl-index.ts";
 import { ACLS, OFFERED, readAcls } from "../acl-store.ts";

@@ -4,8 +4,8 @@
  * wider than the tenant's prefix.
  */
 
-import { tryReadTenantName } from "../../config/topics/tenant-names.ts";
-import { toTenantPrefix, tryReadUserName } from "../../metadata/maps/tenants.ts";
+import { tryReadTenantName, tryReadUserName } from "../../config/topics/tenant-names.ts";
+import { toTenantPrefix } from "../../metadata/maps/tenants.ts";
 import { type Acl, type AclFilter, type AclPattern, matchesAcl, PatternType, PROTO_IMPORTS, WILDCARD } from "../acl.ts";
 import { AclResource } from "../authorizer.ts";
 

@@ -6,21 +6,16 @@
  * Without tenants, a check costs one comparison.
  */
 
-import { tryReadTenantName } from "../../config/topics/tenant-names.ts";
-import { listTenants, TENANTS, type Tenant, tryReadUserName } from "../../metadata/maps/tenants.ts";
+import { tryReadTenantName, tryReadUserName } from "../../config/topics/tenant-names.ts";
+import { listTenants, TENANTS, type Tenant } from "../../metadata/maps/tenants.ts";
+import { asksForOtherTenants } from "../../protocol/tenants/named-tenants.ts";
+import type { BoundaryPort, BoundaryVerdict } from "../acl-authorizer.ts";
 import { AclResource, getTenantName, Operation, type User, type Who } from "../authorizer.ts";
 import { isSharedWith, mayUseShared, type SharingSource } from "./shared-topics.ts";
 
-/**
- * The result of the tenant check for a user and a resource. "outside" means that the resource is not in the user's tenant, or that this
- * tenant is closed. "administered" means that the user administers the resource's tenant, and may do everything. With "undecided", the ACLs
- * decide.
- */
-export type BoundaryVerdict = "outside" | "administered" | "undecided";
-
 const NONE: readonly Tenant[] = [];
 
-export class TenantBoundary {
+export class TenantBoundary implements BoundaryPort {
   readonly #metadata: { readonly image: SharingSource };
   readonly #read = TENANTS.derive((image) => {
     const tenants = listTenants(image);
@@ -70,6 +65,16 @@ export class TenantBoundary {
     const { image } = this.#metadata;
     if (mayUseShared(image, who, operation, name)) return true;
     return operation === Operation.DESCRIBE && isSharedWith(image, getTenantName(who), name) && this.listAdministered(who).length > 0;
+  }
+
+  isShareAccepted(who: Who, topic: string): boolean {
+    return mayUseShared(this.#metadata.image, who, Operation.DESCRIBE, topic, "accepted");
+  }
+
+  /** If the pattern explicitly asks for other tenants' topics, by containing `__tenant`, an offered share is enough. */
+  mayMatchShare(who: Who, pattern: string, topic: string): boolean {
+    if (this.isShareAccepted(who, topic)) return true;
+    return asksForOtherTenants(pattern) && mayUseShared(this.#metadata.image, who, Operation.READ, topic);
   }
 }
 

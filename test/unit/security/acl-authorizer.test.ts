@@ -1,4 +1,5 @@
 /** The rules of Kafka's StandardAuthorizer; the cases are those of its own tests and of SECURITY documents, told by name. */
+
 import { describe, expect, test } from "bun:test";
 import type { AuthorizerSettings } from "../../../src/config/security/authorizer-settings.ts";
 import { FORMAT_LEVELS, NEWEST_FORMAT } from "../../../src/metadata/cluster-format.ts";
@@ -9,6 +10,7 @@ import { AclIndex } from "../../../src/security/acl-index.ts";
 import { ACLS, readAcls, storedResourceName } from "../../../src/security/acl-store.ts";
 import { AclResource, CLUSTER_NAME, Operation } from "../../../src/security/authorizer.ts";
 import { UNKNOWN_GROUPS } from "../../../src/security/sasl/token-groups.ts";
+import { TenantBoundary } from "../../../src/security/tenants/tenant-boundary.ts";
 import { NO_METRICS, RecordingLogger } from "../support/recording-telemetry.ts";
 import { SeededRandom } from "../support/seeded-random.ts";
 
@@ -48,7 +50,11 @@ function authorizerOf(acls: readonly Acl[], settings: Partial<AuthorizerSettings
   const logger = new RecordingLogger();
   const metadata = { image: imageOf(acls) };
   const all = { superUsers: new Set<string>(), isAllowedWithoutAcl: false, isLogOnly: false, ...settings };
-  return { authorizer: new AclAuthorizer({ settings: all, metadata, logger, metrics: NO_METRICS }), logger, metadata };
+  return {
+    authorizer: new AclAuthorizer({ settings: all, boundary: new TenantBoundary(metadata), metadata, logger, metrics: NO_METRICS }),
+    logger,
+    metadata,
+  };
 }
 
 function mayRead(acls: readonly Acl[], who = ALICE, name = "t"): boolean {

@@ -32,6 +32,7 @@ import { AclAuthorizer } from "../../../src/security/acl-authorizer.ts";
 import { ALLOW_ALL } from "../../../src/security/authorizer.ts";
 import { CredentialStore } from "../../../src/security/credential-store.ts";
 import { Quotas } from "../../../src/security/quotas.ts";
+import { TenantBoundary } from "../../../src/security/tenants/tenant-boundary.ts";
 import { TokenStore } from "../../../src/security/token-store.ts";
 import type { DeadLetterPort } from "../../../src/share/dead-letter-port.ts";
 import { Shares } from "../../../src/share/shares.ts";
@@ -177,7 +178,9 @@ export class ApiHarnessOver<Held extends Storage> {
       metadata,
       admin: this.admin,
       authorizer:
-        settingsOfAcls === undefined ? ALLOW_ALL : new AclAuthorizer({ settings: settingsOfAcls, metadata, logger, metrics: NO_METRICS }),
+        settingsOfAcls === undefined
+          ? ALLOW_ALL
+          : new AclAuthorizer({ settings: settingsOfAcls, boundary: new TenantBoundary(metadata), metadata, logger, metrics: NO_METRICS }),
       quotas: new Quotas({ config, clock, metrics: NO_METRICS, metadata }),
       credentials: new CredentialStore({ metadata, random: new SeededRandom(9) }),
       tokens: new TokenStore({ metadata, clock, secretKey: config.get("delegation.token.secret.key") ?? "" }),

@@ -1,10 +1,12 @@
 /** The subcommands of `weir tenant`, which create, list, change and delete tenants. Each function rejects with a Trouble if it fails. */
+
 import { renderBytes } from "../../../base/text/render-bytes.ts";
 import { invalidValue, mistake } from "../../../base/trouble.ts";
 import { parseAmount } from "../../../base/units.ts";
 import { askTenants, planTenant } from "../../../client/admin/tenants/tenants.ts";
 import { findInheritedSettings } from "../../../client/registry/topic-subjects.ts";
-import { toTenantPrefix, tryReadUserName } from "../../../metadata/maps/tenants.ts";
+import { tryReadUserName } from "../../../config/topics/tenant-names.ts";
+import { toTenantPrefix } from "../../../metadata/maps/tenants.ts";
 import { CONFLICTS_CODE } from "../../../protocol/tenants/adoption.ts";
 import type { TenantCreation, TenantRequest, TenantSettings } from "../../../protocol/tenants/tenant-call.ts";
 import { toPrincipal } from "../../../security/acl.ts";

@@ -5,10 +5,11 @@ import { createAcls, deleteAcls, everythingOf, findAcls } from "../../../client/
 import { startListing } from "../../../client/start-listing.ts";
 import { readAuthorizerSettings } from "../../../config/security/authorizer-settings.ts";
 import { allows } from "../../../metadata/cluster-format.ts";
-import { type Tenant, toTenantPrefix } from "../../../metadata/maps/tenants.ts";
+import { toTenantPrefix } from "../../../metadata/maps/tenants.ts";
 import { type Acl, matchesAcl } from "../../../security/acl.ts";
 import { parseAclHost } from "../../../security/acl-host.ts";
 import { rowOf } from "../../../security/acl-text.ts";
+import type { TenantView } from "../../../security/authorizer.ts";
 import { Operation } from "../../../security/authorizer.ts";
 import { GROUPS_IGNORED, isGroup } from "../../../security/sasl/token-groups.ts";
 import { findAclTenant, findPrincipalTenant } from "../../../security/tenants/assigned-names.ts";
@@ -30,7 +31,7 @@ export const toRow = (acl: Acl): AclRow => rowOf(acl) as AclRow;
  * reaches outside the tenants that this user administers. The Kafka request handler makes the same check, but a dry run does not reach that
  * handler.
  */
-function keepInside(administered: readonly Tenant[], kind: "add" | "remove", given: Acl): Acl {
+function keepInside(administered: readonly TenantView[], kind: "add" | "remove", given: Acl): Acl {
   const tenants = administered.map(({ name }) => name);
   const tenant = tenants.find((name) => name === findPrincipalTenant(administered, given.principal));
   const acl = tenant !== undefined && kind === "add" ? narrowToTenant(given, tenant) : given;

@@ -1,4 +1,5 @@
 /** The boundary, as the authorizer applies it. */
+
 import { expect, test } from "bun:test";
 import type { AuthorizerSettings } from "../../../../src/config/security/authorizer-settings.ts";
 import { TENANTS, type Tenant } from "../../../../src/metadata/maps/tenants.ts";
@@ -6,6 +7,7 @@ import { PatternType, Permission } from "../../../../src/security/acl.ts";
 import { AclAuthorizer } from "../../../../src/security/acl-authorizer.ts";
 import { ACLS, storedResourceName } from "../../../../src/security/acl-store.ts";
 import { AclResource, CLUSTER_NAME, Operation, resolveUser, type Who } from "../../../../src/security/authorizer.ts";
+import { TenantBoundary } from "../../../../src/security/tenants/tenant-boundary.ts";
 import { FakeMetadata } from "../../support/fake-metadata.ts";
 import { NO_METRICS, RecordingLogger } from "../../support/recording-telemetry.ts";
 
@@ -21,7 +23,13 @@ function start(settings: Partial<AuthorizerSettings> = {}) {
   put("shop", { admins: ["User:shop.alice", "User:olga"] });
   put("bank", { admins: ["Group:bankers"] });
   const all = { superUsers: new Set<string>(), isAllowedWithoutAcl: false, isLogOnly: false, ...settings };
-  const authorizer = new AclAuthorizer({ settings: all, metadata, logger: new RecordingLogger(), metrics: NO_METRICS });
+  const authorizer = new AclAuthorizer({
+    settings: all,
+    boundary: new TenantBoundary(metadata),
+    metadata,
+    logger: new RecordingLogger(),
+    metrics: NO_METRICS,
+  });
   const allow = (principal: string, resourceName: string) => {
     const pattern = { resourceType: TOPIC, patternType: PatternType.LITERAL, resourceName };
     const acl = { ...pattern, principal, host: "*", operation: Operation.READ, permission: Permission.ALLOW };
