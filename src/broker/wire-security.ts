@@ -19,8 +19,11 @@ import { makeMechanisms } from "../security/sasl/mechanisms.ts";
 import { listClientMembers } from "../security/tenants/assigned-names.ts";
 import { findLoginObjection } from "../security/tenants/member-logins.ts";
 import { TenantBoundary } from "../security/tenants/tenant-boundary.ts";
+import { TenantQuotas } from "../security/tenants/tenant-quotas.ts";
 import { TokenExpiry } from "../security/token-expiry.ts";
 import { TOKENS, TokenStore } from "../security/token-store.ts";
+import type { Connection } from "../server/connection.ts";
+import { TenantConnections } from "../server/tenant-connections.ts";
 import type { RegisteredParts } from "./parts.ts";
 import type { Service } from "./services.ts";
 import { enableHttpLogins } from "./wire-http.ts";
@@ -72,7 +75,6 @@ export function wireLogins({ config, world, metadata, server }: RegisteredParts,
 
 function followTenants({ metadata, server }: RegisteredParts, { isEnabled }: Authorizer): void {
   server.findObjection = (principal) => findLoginObjection(metadata.image, isEnabled, principal);
-  server.tenantConnections.findTenant = (name) => findTenant(metadata.image, name);
   let known = new Set(TENANTS.resources(metadata.image));
   const endLogins = (): void => {
     const present = new Set(TENANTS.resources(metadata.image));
@@ -123,9 +125,14 @@ export function wireSecurity(parts: RegisteredParts, logins: Logins): Security {
     enableHttpLogins(authenticator, { config, metadata, credentials, authorizer, mechanisms: server.mechanisms });
   followTenants(parts, authorizer);
   warnOfHttpPasswords(parts, logins);
-  const quotas = new Quotas({ config, clock, metrics, metadata });
+  const tenantQuotas = new TenantQuotas({ config, clock, metrics, metadata });
+  const quotas = new Quotas({ config, clock, metrics, metadata, tenantQuotas });
   server.limitAddresses((host) => quotas.countConnection(host));
-  server.limitTenants(quotas.tenants);
+  const tenantConnections = new TenantConnections<Connection>(
+    (listener) => server.findFullLimit(listener),
+    (name) => findTenant(metadata.image, name),
+  );
+  server.limitTenants(tenantQuotas, tenantConnections);
   server.renameForTenants((who) => {
     const tenant = authorizer.findTenant(who);
     return tenant === undefined ? "" : toTenantPrefix(tenant.name);

@@ -15,13 +15,11 @@ import type { Clock } from "../base/clock.ts";
 import type { Config } from "../config/config.ts";
 import type { MapSource } from "../metadata/maps/metadata-map.ts";
 import type { Counter, Metrics } from "../telemetry/telemetry.ts";
-import type { Who } from "./authorizer.ts";
+import type { User, Who } from "./authorizer.ts";
 import { type MutationQuota, meterMutations, NO_MUTATION_QUOTA } from "./mutation-quota.ts";
 import { QUOTAS } from "./quota-entity.ts";
 import { type ClientLimit, QuotaLimits } from "./quota-limits.ts";
 import { QuotaMeters } from "./quota-meters.ts";
-import { BURST_S, LONGEST_FETCH_WAIT_MS, type TenantQuota } from "./tenants/tenant-limiter.ts";
-import { TenantQuotas } from "./tenants/tenant-quotas.ts";
 
 /** The client that sends a request, and whose connection is paused when it is throttled. */
 export interface QuotaClient {
@@ -45,7 +43,30 @@ export interface Throttling {
   readonly isOfTenant: boolean;
 }
 
+/** What a request counts against. Every request counts against "request". Produce and fetch requests also count against their byte limit. */
+export type RequestQuota = "produce" | "fetch" | "request";
+
+/** A queue in which requests wait for a rate limit, before they take memory or are decoded. */
+export interface RequestLimiter {
+  /** Returns true if the request may begin now. Otherwise it is queued, and `begin` is called later. */
+  tryAdmit(quota: RequestQuota, bytes: number, begin: () => void): boolean;
+  /** Takes a request out of its queue, if it waits. */
+  remove(begin: () => void): void;
+}
+
+/** The rate limits that all users of a tenant have together. `tenants/tenant-quotas.ts` implements them. */
+export interface TenantQuotasPort {
+  readonly limitsRequestTime: boolean;
+  /** Returns the tenant's rate limiter, or undefined if this user's requests never wait. */
+  findLimiter(user: User): RequestLimiter | undefined;
+  /** Counts usage against the limits of the client's tenant, and returns the throttle time in ms. */
+  count(quota: RequestQuota, client: QuotaClient, amount: number): number;
+  /** Reduces `own`, the room that the client's own quota leaves for a Fetch, to what its tenant's limit allows. */
+  limitFetch(client: QuotaClient, own: FetchRoom): FetchRoom;
+}
+
 export interface QuotasOptions {
+  readonly tenantQuotas: TenantQuotasPort;
   readonly config: Config;
   readonly clock: Clock;
   readonly metrics: Metrics;
@@ -69,7 +90,7 @@ type Kind = (typeof KINDS)[number];
 type ClientQuota = Exclude<Kind, "connection">;
 
 export class Quotas {
-  readonly tenants: TenantQuotas;
+  readonly #tenants: TenantQuotasPort;
   readonly #options: QuotasOptions;
   readonly #sampleS: number;
   readonly #windowS: number;
@@ -81,7 +102,7 @@ export class Quotas {
   constructor(options: QuotasOptions) {
     const { config, metrics } = options;
     this.#options = options;
-    this.tenants = new TenantQuotas(options);
+    this.#tenants = options.tenantQuotas;
     this.#sampleS = config.getNumber("quota.window.size.seconds");
     this.#windowS = Math.max(1, config.getNumber("quota.window.num") - 1) * this.#sampleS;
     // As in Kafka, the controller mutation quota allows a burst of its rate times the length of all its windows. The other quotas
@@ -94,7 +115,7 @@ export class Quotas {
   countProduced(client: QuotaClient, bytes: number): number {
     const { produced } = this.#refresh();
     const ownMs = produced.isEmpty ? 0 : this.#count("produce", produced.find(...namesOf(client)), client, bytes);
-    return Math.max(ownMs, this.#countForTenant("produce", client, bytes));
+    return Math.max(ownMs, this.#tenants.count("produce", client, bytes));
   }
 
   /** Counts the bytes of a Fetch response. See `countProduced`. */
@@ -102,12 +123,12 @@ export class Quotas {
     const { fetched } = this.#refresh();
     if (bytes === 0) return 0;
     const ownMs = fetched.isEmpty ? 0 : this.#count("fetch", fetched.find(...namesOf(client)), client, bytes);
-    return Math.max(ownMs, this.#countForTenant("fetch", client, bytes));
+    return Math.max(ownMs, this.#tenants.count("fetch", client, bytes));
   }
 
   /** True if any client or tenant has a quota on request time. Only then must the time of each request be measured. */
   get limitsRequestTime(): boolean {
-    return this.tenants.limitsRequestTime || !this.#refresh().requestTime.isEmpty;
+    return this.#tenants.limitsRequestTime || !this.#refresh().requestTime.isEmpty;
   }
 
   /**
@@ -119,7 +140,7 @@ export class Quotas {
     const { requestTime } = this.#refresh();
     const limit = requestTime.isEmpty ? undefined : requestTime.find(...namesOf(client));
     const ownMs = this.#count("request", limit, client, percentOfSecond, this.#sampleS * 1000);
-    return Math.max(ownMs, this.#countForTenant("request", client, percentOfSecond));
+    return Math.max(ownMs, this.#tenants.count("request", client, percentOfSecond));
   }
 
   /**
@@ -138,14 +159,7 @@ export class Quotas {
 
   /** Called before anything is read for a Fetch. A client above its quota gets no records, and its connection is paused. */
   getFetchRoom(client: QuotaClient): FetchRoom {
-    const own = this.#getOwnFetchRoom(client);
-    const limiter = client.relayed === undefined ? this.tenants.find(client.connection)?.limiter : undefined;
-    const rate = limiter?.getRate("fetch");
-    if (rate === undefined) return own;
-    const tenantMs = this.#countForTenant("fetch", client, 0);
-    if (tenantMs === 0) return { maxBytes: Math.min(own.maxBytes, Math.ceil(rate * BURST_S)), throttleMs: own.throttleMs };
-    client.connection.pauseReading(Math.min(tenantMs, LONGEST_FETCH_WAIT_MS));
-    return { maxBytes: 0, throttleMs: Math.max(own.throttleMs, tenantMs) };
+    return this.#tenants.limitFetch(client, this.#getOwnFetchRoom(client));
   }
 
   #getOwnFetchRoom(client: QuotaClient): FetchRoom {
@@ -185,28 +199,6 @@ export class Quotas {
     return room >= 0 ? 0 : this.#throttle(client, (-room / limit.rate) * 1000, kind, limit, maxThrottleMs);
   }
 
-  /**
-   * Counts usage against the limits of the client's tenant, and returns the throttle time in ms. It does not pause the connection, because
-   * the connection's next request waits in the tenant's rate limiter.
-   */
-  #countForTenant(quota: TenantQuota, client: QuotaClient, amount: number): number {
-    const use = this.tenants.find(client.connection);
-    if (use === undefined || client.relayed !== undefined) return 0;
-    const { limiter, counts } = use;
-    counts[quota].amount += amount;
-    // Count the usage in the tenant's rate limiter. Produced bytes are left out, because the limiter counted them when it admitted the
-    // request. Request time is capped. So one slow request, or a pause of the broker's process during it, blocks the tenant for at most one
-    // quota window.
-    if (quota === "fetch") limiter.count(quota, amount);
-    else if (quota === "request") limiter.count(quota, Math.min(amount, (limiter.getRate(quota) ?? 0) * this.#sampleS));
-    const throttleMs = Math.min(limiter.getThrottleMs(quota), MAX_THROTTLE_MS);
-    if (throttleMs === 0) return 0;
-    counts[quota].throttles += 1;
-    counts[quota].throttleMs += throttleMs;
-    client.connection.activity?.noteThrottled(throttleMs, { quota, rate: limiter.getRate(quota) ?? 0, isOfTenant: true });
-    return throttleMs;
-  }
-
   #throttle({ connection }: QuotaClient, delayMs: number, kind: ClientQuota, { rate }: ClientLimit, maxMs = MAX_THROTTLE_MS): number {
     const throttleMs = Math.min(Math.ceil(delayMs), maxMs);
     this.#throttled[kind].count(throttleMs);
@@ -217,7 +209,7 @@ export class Quotas {
 }
 
 /** The largest throttle time that a response can carry. */
-const MAX_THROTTLE_MS = 2 ** 31 - 1;
+export const MAX_THROTTLE_MS = 2 ** 31 - 1;
 
 function mapKinds<Value>(make: (kind: Kind) => Value): Readonly<Record<Kind, Value>> {
   return Object.fromEntries(KINDS.map((kind) => [kind, make(kind)])) as Record<Kind, Value>;

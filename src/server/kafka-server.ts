@@ -30,7 +30,7 @@ import { resolveUser } from "../security/authorizer.ts";
 import { parsePrincipalRules } from "../security/principal-mapping.ts";
 import type { LoginRefusal, Mechanisms } from "../security/sasl/exchange.ts";
 import type { Counter, Logger, Metrics } from "../telemetry/telemetry.ts";
-import { AcceptControl } from "./accept-control.ts";
+import { AcceptControl, type FullLimit } from "./accept-control.ts";
 import { ApplicationConnections, type ApplicationConnectionsOptions } from "./application-connections.ts";
 import { CertificateWatch } from "./certificate-watch.ts";
 import { ChunkPool } from "./chunk-pool.ts";
@@ -41,9 +41,15 @@ import { LoginFailures, type LoginFailuresOptions } from "./login-failures.ts";
 import { MEMORY_WARNING, MemoryGate, watchMemoryWaits } from "./memory-gate.ts";
 import { STAGING_BYTES } from "./output-queue.ts";
 import { ReachedListeners } from "./reached-listeners.ts";
-import { CLOSE_REASONS, type CloseCause, type CloseReason, type ConnectionLimits, type ServerShared } from "./server-shared.ts";
+import {
+  CLOSE_REASONS,
+  type CloseCause,
+  type CloseReason,
+  type ConnectionLimits,
+  type ServerShared,
+  type TenantConnectionsPort,
+} from "./server-shared.ts";
 import { Standstill } from "./standstill.ts";
-import { TenantConnections } from "./tenant-connections.ts";
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
@@ -105,9 +111,8 @@ export class KafkaServer {
   mechanisms: Mechanisms = new Map();
   /** Returns why an authenticated principal may not connect, for example because its tenant is closed. Set it before `startServing`. */
   findObjection: (principal: string) => LoginRefusal | undefined = () => undefined;
-  readonly tenantConnections = new TenantConnections<Connection>((listener) =>
-    this.accepting.findFullLimit(listener, this.pausedListeners.has(`descriptors ${listener}`)),
-  );
+  /** It is undefined until the broker has read the metadata log, and knows its tenants. */
+  #tenantConnections: TenantConnectionsPort<Connection> | undefined;
   private readonly closing = new AbortController();
   private readonly closes: ReadonlyMap<CloseReason, Counter>;
   private readonly accepted: Counter;
@@ -205,7 +210,7 @@ export class KafkaServer {
         countClose: (reason) => this.closes.get(reason)?.add(1),
       },
       admit: (connection) => this.#admit(connection),
-      findCrowding: (principal, listener) => this.tenantConnections.findRefusal(resolveUser(principal).tenantName, listener),
+      findCrowding: (principal, listener) => this.#tenantConnections?.findRefusal(resolveUser(principal).tenantName, listener),
       charge: (connection, clientId) => this.#charged?.charge(connection, clientId),
       logClosed: (connection, cause) => this.logClosed(connection, cause),
       handlerFailed: (connection, request, error) => this.handlerFailed(connection, request, error),
@@ -283,8 +288,15 @@ export class KafkaServer {
     this.shared.findNamePrefix = findPrefix;
   }
 
-  limitTenants(tenants: ServerShared<Connection>["tenants"]): void {
-    this.shared.tenants = tenants;
+  /** Sets the tenants' limits on rates and on connections. Call it before `startServing`. */
+  limitTenants(rates: NonNullable<ServerShared<Connection>["tenants"]>, connections: TenantConnectionsPort<Connection>): void {
+    this.shared.tenants = rates;
+    this.#tenantConnections = connections;
+  }
+
+  /** Returns the connection limit that keeps this listener from accepting more connections, or undefined if it has room. */
+  findFullLimit(listener: string): FullLimit | undefined {
+    return this.accepting.findFullLimit(listener, this.pausedListeners.has(`descriptors ${listener}`));
   }
 
   /**
@@ -472,7 +484,7 @@ export class KafkaServer {
   #admit(connection: Connection): void {
     // Applies the tenants' connection limits only if the connection is still open. An authentication can finish after its connection has
     // closed.
-    const excess = this.connections.has(connection) ? this.tenantConnections.admit(connection) : undefined;
+    const excess = this.connections.has(connection) ? this.#tenantConnections?.admit(connection) : undefined;
     if (excess === undefined) return;
     const { closed, reason: message, fault } = excess;
     this.logClosed(closed, { reason: "tenant-limit", message, fault, clientId: closed.clientId });
@@ -572,7 +584,7 @@ export class KafkaServer {
 
   private forget(connection: Connection): void {
     this.connections.delete(connection);
-    this.tenantConnections.forget(connection);
+    this.#tenantConnections?.forget(connection);
     this.#charged?.forget(connection);
     if (connection.listenerName !== HTTP_USER_LISTENER) this.accepting.closed(connection.listenerName, connection.remoteAddress);
     if (this.connections.size === 0) this.onEmpty?.();

@@ -5,8 +5,8 @@ import type { ConnectionFault } from "../api/applications/connection-reasons.ts"
 import type { BufferPool } from "../base/buffer-pool.ts";
 import type { Clock } from "../base/clock.ts";
 import type { User } from "../security/authorizer.ts";
+import type { TenantQuotasPort } from "../security/quotas.ts";
 import type { LoginRefusal } from "../security/sasl/exchange.ts";
-import type { TenantQuotas } from "../security/tenants/tenant-quotas.ts";
 import type { Counter } from "../telemetry/telemetry.ts";
 import type { ZoneTraffic } from "../zones/zone-traffic.ts";
 import type { ChunkPool } from "./chunk-pool.ts";
@@ -64,6 +64,15 @@ export interface CloseCause {
   readonly api?: string;
 }
 
+/** The tenants' limits on connections. `tenant-connections.ts` implements them. */
+export interface TenantConnectionsPort<Connection> {
+  /** Returns why the tenant may not open another connection on this listener now, or undefined if it may. */
+  findRefusal(tenantName: string, listener: string): LoginRefusal | undefined;
+  /** Counts a connection whose principal is known. Returns the connection to close, if any, which may be this one. */
+  admit(connection: Connection): (LoginRefusal & { readonly closed: Connection }) | undefined;
+  forget(connection: Connection): void;
+}
+
 /**
  * The state that all Kafka connections of a broker share. `Connection` is a type parameter, because importing `connection.ts` would be a
  * cycle.
@@ -84,7 +93,7 @@ export interface ServerShared<Connection> {
   readonly logins: LoginRules;
   readonly traffic?: Pick<ZoneTraffic, "meterClient" | "clientZones"> | undefined;
   /** The rate limiters of the tenants. It is undefined until the broker has read the metadata log. */
-  tenants?: Pick<TenantQuotas, "findLimiter"> | undefined;
+  tenants?: Pick<TenantQuotasPort, "findLimiter"> | undefined;
   /**
    * Returns the name prefix of the user's tenant, such as "shop.", or "" if the user has no tenant. It is undefined until the broker has
    * read the metadata log.

@@ -10,6 +10,7 @@
 import type { Tenant } from "../metadata/maps/tenants.ts";
 import type { LoginRefusal } from "../security/sasl/exchange.ts";
 import type { FullLimit } from "./accept-control.ts";
+import type { TenantConnectionsPort } from "./server-shared.ts";
 
 interface Counted {
   /**
@@ -21,18 +22,18 @@ interface Counted {
   readonly lastActiveMs: number;
 }
 
-export class TenantConnections<Connection extends Counted> {
-  findTenant: (name: string) => Tenant | undefined = () => undefined;
+export class TenantConnections<Connection extends Counted> implements TenantConnectionsPort<Connection> {
+  readonly #findTenant: (name: string) => Tenant | undefined;
   readonly #findFull: (listener: string) => FullLimit | undefined;
   readonly #byTenant = new Map<string, Set<Connection>>();
 
-  constructor(findFull: (listener: string) => FullLimit | undefined) {
+  constructor(findFull: (listener: string) => FullLimit | undefined, findTenant: (name: string) => Tenant | undefined) {
+    this.#findTenant = findTenant;
     this.#findFull = findFull;
   }
 
-  /** Returns why the tenant may not open another connection on this listener now, or undefined if it may. */
   findRefusal(tenantName: string, listener: string): LoginRefusal | undefined {
-    const tenant = this.findTenant(tenantName);
+    const tenant = this.#findTenant(tenantName);
     if (tenant === undefined) return undefined;
     const { name, limits } = tenant;
     if ((this.#byTenant.get(name)?.size ?? 0) >= (limits.connections ?? Number.POSITIVE_INFINITY))
@@ -44,12 +45,11 @@ export class TenantConnections<Connection extends Counted> {
     return full !== undefined && this.#holdsMost(name, full, 1) ? describeCrowding(name) : undefined;
   }
 
-  /** Counts a connection whose principal is known. Returns the connection to close, if any, which may be this one. */
   admit(connection: Connection): (LoginRefusal & { readonly closed: Connection }) | undefined {
     const { tenantName, listenerName } = connection;
     const refusal = this.findRefusal(tenantName, listenerName);
     if (refusal !== undefined) return { closed: connection, ...refusal };
-    if (this.findTenant(tenantName) !== undefined) this.#byTenant.getOrInsertComputed(tenantName, () => new Set()).add(connection);
+    if (this.#findTenant(tenantName) !== undefined) this.#byTenant.getOrInsertComputed(tenantName, () => new Set()).add(connection);
     const full = this.#findFull(listenerName);
     const largest = full && this.#byTenant.keys().find((name) => this.#holdsMost(name, full, 0));
     if (full === undefined || largest === undefined) return undefined;

@@ -7,7 +7,7 @@ import { saslAuthenticateApi } from "../protocol/messages/sasl-authenticate.ts";
 import { saslHandshakeApi } from "../protocol/messages/sasl-handshake.ts";
 import { shareFetchApi } from "../protocol/messages/share-fetch.ts";
 import type { User } from "../security/authorizer.ts";
-import type { TenantLimiter, TenantQuota } from "../security/tenants/tenant-limiter.ts";
+import type { RequestLimiter, RequestQuota } from "../security/quotas.ts";
 import type { ServerShared } from "./server-shared.ts";
 
 type Shared = Pick<ServerShared<unknown>, "clock" | "tenants">;
@@ -18,7 +18,7 @@ export class Throttle {
   /** The end of the throttle time by the monotonic clock, or 0 if the connection is not throttled. */
   #pausedUntilMs = 0;
   #timer: TimerHandle | undefined;
-  #waitsAt: TenantLimiter | undefined;
+  #waitsAt: RequestLimiter | undefined;
   /** True if the tenant's rate limiter has admitted the next request. */
   #hasTurn = false;
 
@@ -86,7 +86,7 @@ export class Throttle {
 }
 
 /** Returns the tenant quota that applies to an API. SASL requests have none, so they never wait. */
-function findQuota(apiKey: number): TenantQuota | undefined {
+function findQuota(apiKey: number): RequestQuota | undefined {
   if (apiKey === produceApi.key) return "produce";
   if (apiKey === fetchApi.key || apiKey === shareFetchApi.key) return "fetch";
   return apiKey === saslHandshakeApi.key || apiKey === saslAuthenticateApi.key ? undefined : "request";

@@ -6,13 +6,13 @@
  * its rate. For a tenant that would not do, because each new connection would get one request for free, and the burst would slow down other
  * tenants. Here the largest burst is `BURST_S` seconds' worth of the rate, plus one request.
  */
+
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import { RateMeter } from "../../base/rates/rate-meter.ts";
 import type { TenantLimits } from "../../metadata/maps/tenants.ts";
+import type { RequestLimiter, RequestQuota } from "../quotas.ts";
 
-export const TENANT_QUOTAS = ["produce", "fetch", "request"] as const;
-/** A kind of tenant limit. Every request counts against "request". Produce and fetch requests also count against their byte limit. */
-export type TenantQuota = (typeof TENANT_QUOTAS)[number];
+export const TENANT_QUOTAS: readonly RequestQuota[] = ["produce", "fetch", "request"];
 
 export const BURST_S = 0.1;
 /**
@@ -33,12 +33,12 @@ interface Waiting {
   readonly order: number;
 }
 
-export class TenantLimiter {
+export class TenantLimiter implements RequestLimiter {
   readonly #clock: Clock;
   readonly #getLimits: () => TenantLimits;
-  readonly #meters: Readonly<Record<TenantQuota, RateMeter>>;
+  readonly #meters: Readonly<Record<RequestQuota, RateMeter>>;
   /** The queue of each quota, keyed by the function that starts the request. */
-  readonly #queues: Readonly<Record<TenantQuota, Map<() => void, Waiting>>> = { produce: new Map(), fetch: new Map(), request: new Map() };
+  readonly #queues: Readonly<Record<RequestQuota, Map<() => void, Waiting>>> = { produce: new Map(), fetch: new Map(), request: new Map() };
   #waitingProduceBytes = 0;
   #arrivals = 0;
   #timer: TimerHandle | undefined;
@@ -53,7 +53,7 @@ export class TenantLimiter {
   }
 
   /** Returns the limit in bytes a second, or in percent for "request". */
-  getRate(quota: TenantQuota): number | undefined {
+  getRate(quota: RequestQuota): number | undefined {
     const limits = this.#getLimits();
     return quota === "produce" ? limits.produceBytesPerSecond : quota === "fetch" ? limits.fetchBytesPerSecond : limits.requestPercentage;
   }
@@ -62,7 +62,7 @@ export class TenantLimiter {
    * Returns true if the request may begin now. Otherwise it is queued, and `begin` is called later. The bytes of a Produce request count
    * from when it begins.
    */
-  tryAdmit(quota: TenantQuota, bytes: number, begin: () => void): boolean {
+  tryAdmit(quota: RequestQuota, bytes: number, begin: () => void): boolean {
     if (this.#queues[quota].size === 0 && this.#getWaitMs(quota) === 0 && this.#findNext() === undefined) {
       if (quota === "produce") this.count(quota, bytes);
       return true;
@@ -73,13 +73,12 @@ export class TenantLimiter {
     return false;
   }
 
-  /** Takes a request out of its queue, if it waits. */
   remove(begin: () => void): void {
     this.#waitingProduceBytes -= this.#queues.produce.get(begin)?.bytes ?? 0;
     for (const quota of TENANT_QUOTAS) this.#queues[quota].delete(begin);
   }
 
-  count(quota: TenantQuota, amount: number): void {
+  count(quota: RequestQuota, amount: number): void {
     const rate = this.getRate(quota);
     if (rate === undefined) return;
     const nowMs = this.#clock.monotonicMs();
@@ -90,11 +89,11 @@ export class TenantLimiter {
   }
 
   /** Returns the time until a further request would be admitted. */
-  getThrottleMs(quota: TenantQuota): number {
+  getThrottleMs(quota: RequestQuota): number {
     return this.#getExcessMs(quota, quota === "produce" ? this.#waitingProduceBytes : 0);
   }
 
-  #getExcessMs(quota: TenantQuota, ahead = 0): number {
+  #getExcessMs(quota: RequestQuota, ahead = 0): number {
     const rate = this.getRate(quota);
     return rate === undefined ? 0 : Math.ceil(this.#meters[quota].waitMs(this.#clock.monotonicMs(), rate, BURST_S, ahead));
   }
@@ -104,7 +103,7 @@ export class TenantLimiter {
    * request also waits for the quota on request time. A fetch skips the wait for its byte quota if that wait would exceed
    * LONGEST_FETCH_WAIT_MS.
    */
-  #getWaitMs(quota: TenantQuota): number {
+  #getWaitMs(quota: RequestQuota): number {
     const ownMs = quota === "request" ? 0 : this.#getExcessMs(quota);
     return Math.max(quota === "fetch" && ownMs > LONGEST_FETCH_WAIT_MS ? 0 : ownMs, this.#getExcessMs("request"));
   }
@@ -113,8 +112,8 @@ export class TenantLimiter {
    * Returns the oldest queued request whose limits allow it to begin now. It may overtake older requests in other queues, so that an
    * exhausted byte limit does not delay heartbeats.
    */
-  #findNext(): (Waiting & { readonly quota: TenantQuota; readonly begin: () => void }) | undefined {
-    let next: (Waiting & { quota: TenantQuota; begin: () => void }) | undefined;
+  #findNext(): (Waiting & { readonly quota: RequestQuota; readonly begin: () => void }) | undefined {
+    let next: (Waiting & { quota: RequestQuota; begin: () => void }) | undefined;
     for (const quota of TENANT_QUOTAS) {
       if (this.#queues[quota].size === 0 || this.#getWaitMs(quota) > 0) continue;
       const [begin, waiting] = this.#queues[quota].entries().next().value!;

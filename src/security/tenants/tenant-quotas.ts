@@ -8,7 +8,15 @@ import type { MapSource } from "../../metadata/maps/metadata-map.ts";
 import { listLiveTenants, TENANTS, type TenantLimits } from "../../metadata/maps/tenants.ts";
 import type { Metrics } from "../../telemetry/telemetry.ts";
 import { getTenantName, type User } from "../authorizer.ts";
-import { TENANT_QUOTAS, TenantLimiter, type TenantQuota } from "./tenant-limiter.ts";
+import {
+  type FetchRoom,
+  MAX_THROTTLE_MS,
+  type QuotaClient,
+  type QuotasOptions,
+  type RequestQuota,
+  type TenantQuotasPort,
+} from "../quotas.ts";
+import { BURST_S, LONGEST_FETCH_WAIT_MS, TENANT_QUOTAS, TenantLimiter } from "./tenant-limiter.ts";
 
 /** The maximum number of time series of each per-tenant metric. */
 export const MAX_TENANT_SERIES = 5_000;
@@ -21,10 +29,11 @@ export interface TenantUse {
    * The tenant's usage and throttling for each kind of limit. `amount` is in bytes for "produce" and "fetch". For "request" it is request
    * time, where 100 means one second.
    */
-  readonly counts: Readonly<Record<TenantQuota, { amount: number; throttles: number; throttleMs: number }>>;
+  readonly counts: Readonly<Record<RequestQuota, { amount: number; throttles: number; throttleMs: number }>>;
 }
 
-export class TenantQuotas {
+export class TenantQuotas implements TenantQuotasPort {
+  readonly #sampleS: number;
   readonly #clock: Clock;
   readonly #metadata: { readonly image: MapSource };
   readonly #uses = new Map<string, TenantUse>();
@@ -36,7 +45,8 @@ export class TenantQuotas {
     return { limitsRequestTime: tenants.some(({ limits }) => limits.requestPercentage !== undefined) };
   });
 
-  constructor({ clock, metadata, metrics }: { clock: Clock; metadata: { readonly image: MapSource }; metrics: Metrics }) {
+  constructor({ config, clock, metadata, metrics }: Omit<QuotasOptions, "tenantQuotas">) {
+    this.#sampleS = config.getNumber("quota.window.size.seconds");
     this.#clock = clock;
     this.#metadata = metadata;
     this.#declareMetrics(metrics);
@@ -52,12 +62,40 @@ export class TenantQuotas {
     return name === "" ? undefined : this.#getUses().get(name);
   }
 
-  /** Returns the tenant's rate limiter, or undefined if this user's requests never wait. */
   findLimiter(user: User): TenantLimiter | undefined {
     const use = this.find(user);
     if (use === undefined) return undefined;
     const { produceBytesPerSecond, fetchBytesPerSecond, requestPercentage } = use.limits;
     return (produceBytesPerSecond ?? fetchBytesPerSecond ?? requestPercentage) === undefined ? undefined : use.limiter;
+  }
+
+  /** It does not pause the connection, because the connection's next request waits in the tenant's rate limiter. */
+  count(quota: RequestQuota, client: QuotaClient, amount: number): number {
+    const use = this.find(client.connection);
+    if (use === undefined || client.relayed !== undefined) return 0;
+    const { limiter, counts } = use;
+    counts[quota].amount += amount;
+    // Count the usage in the tenant's rate limiter. Produced bytes are left out, because the limiter counted them when it admitted the
+    // request. Request time is capped. So one slow request, or a pause of the broker's process during it, blocks the tenant for at most one
+    // quota window.
+    if (quota === "fetch") limiter.count(quota, amount);
+    else if (quota === "request") limiter.count(quota, Math.min(amount, (limiter.getRate(quota) ?? 0) * this.#sampleS));
+    const throttleMs = Math.min(limiter.getThrottleMs(quota), MAX_THROTTLE_MS);
+    if (throttleMs === 0) return 0;
+    counts[quota].throttles += 1;
+    counts[quota].throttleMs += throttleMs;
+    client.connection.activity?.noteThrottled(throttleMs, { quota, rate: limiter.getRate(quota) ?? 0, isOfTenant: true });
+    return throttleMs;
+  }
+
+  limitFetch(client: QuotaClient, own: FetchRoom): FetchRoom {
+    const limiter = client.relayed === undefined ? this.find(client.connection)?.limiter : undefined;
+    const rate = limiter?.getRate("fetch");
+    if (rate === undefined) return own;
+    const tenantMs = this.count("fetch", client, 0);
+    if (tenantMs === 0) return { maxBytes: Math.min(own.maxBytes, Math.ceil(rate * BURST_S)), throttleMs: own.throttleMs };
+    client.connection.pauseReading(Math.min(tenantMs, LONGEST_FETCH_WAIT_MS));
+    return { maxBytes: 0, throttleMs: Math.max(own.throttleMs, tenantMs) };
   }
 
   #getUses(): ReadonlyMap<string, TenantUse> {
@@ -80,7 +118,7 @@ export class TenantQuotas {
           .flatMap(([tenant, use]) => (read(use) === undefined ? [] : [{ labels: { tenant }, value: read(use)! }]))
           .take(MAX_TENANT_SERIES),
       );
-    const declareByQuota = (name: string, help: string, read: (counts: TenantUse["counts"][TenantQuota]) => number): void =>
+    const declareByQuota = (name: string, help: string, read: (counts: TenantUse["counts"][RequestQuota]) => number): void =>
       metrics.observedSeries(name, help, ["tenant", "quota"], () =>
         Iterator.from(this.#getUses())
           .flatMap(([tenant, { limiter, counts }]) =>

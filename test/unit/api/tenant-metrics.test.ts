@@ -1,8 +1,10 @@
 /** The metrics of tenants. */
+
 import { expect, test } from "bun:test";
 import { declareTenantMetrics } from "../../../src/api/stats/tenant-metrics.ts";
 import { TENANTS, type TenantLimits } from "../../../src/metadata/maps/tenants.ts";
 import { Quotas } from "../../../src/security/quotas.ts";
+import { TenantQuotas } from "../../../src/security/tenants/tenant-quotas.ts";
 import type { CommittedRangesPort } from "../../../src/storage/ports.ts";
 import { PrometheusMetrics } from "../../../src/telemetry/prometheus-metrics.ts";
 import { ApiHarness } from "../support/api-harness.ts";
@@ -18,7 +20,7 @@ function startBroker() {
     return [{ sizeBytes: 7 }];
   };
   declareTenantMetrics({ ...api.services, metrics, ranges: { getRanges } as unknown as CommittedRangesPort });
-  const quotas = new Quotas({ ...api.services, metrics });
+  const quotas = new Quotas({ ...api.services, metrics, tenantQuotas: new TenantQuotas({ ...api.services, metrics }) });
   for (const name of ["shop.orders", "shop.carts", "shop", "shops.other"]) metadata.addTopic(name, 2);
   const addTenant = (name: string, limits: TenantLimits) =>
     metadata.alterConfigs([TENANTS.change(metadata.image, name, [[name, { name, admins: [], limits, isClosed: false }]])]);

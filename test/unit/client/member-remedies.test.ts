@@ -103,8 +103,10 @@ test("other clients, and versions without tagged fields, get no cause", async ()
 
 test("a login that fails because of the tenant does not blame the password, whatever the broker's words", async () => {
   const { api, setTenant } = await startTenants();
-  const crowding = new TenantConnections(() => undefined);
-  crowding.findTenant = () => ({ ...SHOP, limits: { connections: 0 }, isClosed: false });
+  const crowding = new TenantConnections(
+    () => undefined,
+    () => ({ ...SHOP, limits: { connections: 0 }, isClosed: false }),
+  );
   const logIn = async (step: SaslStep): Promise<string | undefined> => {
     const rules = {
       clock: { sleep: async () => {} },

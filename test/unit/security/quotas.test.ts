@@ -1,4 +1,5 @@
 /** Client quotas in a virtual world: who is limited by which quota, and how fast a client may go on. */
+
 import { describe, expect, test } from "bun:test";
 import type { MapSource } from "../../../src/metadata/maps/metadata-map.ts";
 import { OwnResourceType } from "../../../src/metadata/own-resources.ts";
@@ -6,6 +7,7 @@ import { nameQuotaEntity, type QuotaEntityType } from "../../../src/security/quo
 import { QuotaLimits } from "../../../src/security/quota-limits.ts";
 import { QuotaMeters } from "../../../src/security/quota-meters.ts";
 import { Quotas } from "../../../src/security/quotas.ts";
+import { TenantQuotas } from "../../../src/security/tenants/tenant-quotas.ts";
 import { fakeConfig } from "../support/fake-config.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 import { NO_METRICS } from "../support/recording-telemetry.ts";
@@ -77,7 +79,8 @@ function makeQuotas(...quotas: readonly StoredQuota[]) {
     clientId,
     connection: { principal: `User:${user}`, host: "127.0.0.1", pauseReading: (delayMs: number) => void pauses.push(delayMs) },
   });
-  return { clock, metadata, pauses, clientOf, quotas: new Quotas({ config: fakeConfig(), clock, metrics: NO_METRICS, metadata }) };
+  const parts = { config: fakeConfig(), clock, metrics: NO_METRICS, metadata };
+  return { clock, metadata, pauses, clientOf, quotas: new Quotas({ ...parts, tenantQuotas: new TenantQuotas(parts) }) };
 }
 
 test("a producer that sends whenever it may gets its quota, after ten seconds' worth at once", async () => {

@@ -15,11 +15,13 @@ interface Open {
 /** With `listener`, `max` is the limit of that listener. */
 function start(max: number, limits: TenantLimits = {}, listener?: string) {
   const open = new Set<Open>();
-  const tenants = new TenantConnections<Open>(() => {
+  const findFull = () => {
     const connections = [...open].filter(({ listenerName }) => (listener ?? listenerName) === listenerName).length;
     return connections < max ? undefined : { connections, ...(listener && { listener }) };
-  });
-  tenants.findTenant = (name) => (name === "" ? undefined : { name, admins: [], limits, isClosed: false });
+  };
+  const tenants = new TenantConnections<Open>(findFull, (name) =>
+    name === "" ? undefined : { name, admins: [], limits, isClosed: false },
+  );
   const close = (connection: Open): void => {
     open.delete(connection);
     tenants.forget(connection);

@@ -1,4 +1,5 @@
 /** The rates of a tenant, with real connections under a virtual clock: the largest burst, the achieved rate, and what others notice. */
+
 import { expect, test } from "bun:test";
 import type { RequestContext } from "../../../src/api/handler.ts";
 import { timeHandlers } from "../../../src/api/request-time.ts";
@@ -6,6 +7,7 @@ import { TENANTS, type TenantLimits } from "../../../src/metadata/maps/tenants.t
 import { OwnResourceType } from "../../../src/metadata/own-resources.ts";
 import { nameQuotaEntity, QuotaKey } from "../../../src/security/quota-entity.ts";
 import { Quotas } from "../../../src/security/quotas.ts";
+import { TenantQuotas } from "../../../src/security/tenants/tenant-quotas.ts";
 import { fakeConfig } from "../support/fake-config.ts";
 import { FakeMetadata } from "../support/fake-metadata.ts";
 import { NO_METRICS } from "../support/recording-telemetry.ts";
@@ -29,7 +31,9 @@ async function startBroker(limits: TenantLimits, { requestMs = 0, batchBytes = 1
   const metadata = new FakeMetadata();
   const server = makeServer([], { idleMs: 500 });
   const { clock, shared } = server;
-  const quotas = new Quotas({ config: fakeConfig(), clock, metrics: NO_METRICS, metadata });
+  const parts = { config: fakeConfig(), clock, metrics: NO_METRICS, metadata };
+  const tenantQuotas = new TenantQuotas(parts);
+  const quotas = new Quotas({ ...parts, tenantQuotas });
   const served: Served[] = [];
   const serve = async (key: number, context: RequestContext): Promise<undefined> => {
     const note = (bytes: number, throttleMs: number) =>
@@ -45,7 +49,7 @@ async function startBroker(limits: TenantLimits, { requestMs = 0, batchBytes = 1
   };
   const handlers = [PRODUCE, FETCH, HEARTBEAT, SHARE_FETCH].map((key) => serialHandler((_, context) => serve(key, context), key));
   shared.dispatcher.setHandlers(timeHandlers({ quotas, clock }, handlers));
-  shared.tenants = quotas.tenants;
+  shared.tenants = tenantQuotas;
   const setLimits = (next: TenantLimits) =>
     metadata.alterConfigs([
       TENANTS.change(metadata.image, "shop", [["shop", { name: "shop", admins: [], limits: next, isClosed: false }]]),

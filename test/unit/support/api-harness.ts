@@ -33,6 +33,7 @@ import { ALLOW_ALL } from "../../../src/security/authorizer.ts";
 import { CredentialStore } from "../../../src/security/credential-store.ts";
 import { Quotas } from "../../../src/security/quotas.ts";
 import { TenantBoundary } from "../../../src/security/tenants/tenant-boundary.ts";
+import { TenantQuotas } from "../../../src/security/tenants/tenant-quotas.ts";
 import { TokenStore } from "../../../src/security/token-store.ts";
 import type { DeadLetterPort } from "../../../src/share/dead-letter-port.ts";
 import { Shares } from "../../../src/share/shares.ts";
@@ -165,6 +166,7 @@ export class ApiHarnessOver<Held extends Storage> {
     });
     const zoneTraffic = new ZoneTraffic(config, { clock, metrics: NO_METRICS });
     zoneTraffic.follow(metadata);
+    const quotaParts = { config, clock, metrics: NO_METRICS, metadata };
     const shared = {
       clientState,
       config,
@@ -181,7 +183,7 @@ export class ApiHarnessOver<Held extends Storage> {
         settingsOfAcls === undefined
           ? ALLOW_ALL
           : new AclAuthorizer({ settings: settingsOfAcls, boundary: new TenantBoundary(metadata), metadata, logger, metrics: NO_METRICS }),
-      quotas: new Quotas({ config, clock, metrics: NO_METRICS, metadata }),
+      quotas: new Quotas({ ...quotaParts, tenantQuotas: new TenantQuotas(quotaParts) }),
       credentials: new CredentialStore({ metadata, random: new SeededRandom(9) }),
       tokens: new TokenStore({ metadata, clock, secretKey: config.get("delegation.token.secret.key") ?? "" }),
       ranges,
