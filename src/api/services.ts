@@ -3,6 +3,7 @@
  * the whole interface. Any other file names the members that it needs with `Pick`. All receive the same object, so that costs nothing at
  * run time.
  */
+
 import type { Clock } from "../base/clock.ts";
 import type { Crc32c } from "../base/crc32c.ts";
 import type { Random } from "../base/random.ts";
@@ -29,6 +30,7 @@ import type { StartChecker } from "../schema/decoder/batch-checker.ts";
 import type { Authorizer } from "../security/authorizer.ts";
 import type { CredentialStore } from "../security/credential-store.ts";
 import type { Quotas } from "../security/quotas.ts";
+import type { TenantLookup } from "../security/tenant-lookup.ts";
 import type { TokenStore } from "../security/token-store.ts";
 import type { Shares } from "../share/shares.ts";
 import type { ShareStateCoordinator } from "../share/state/share-state-coordinator.ts";
@@ -97,6 +99,7 @@ export interface ApiServices {
   readonly quotas: Quotas;
   readonly credentials: CredentialStore;
   readonly tokens: TokenStore;
+  readonly tenants: TenantLookup;
 
   // Partitions and their records.
   readonly partitions: PartitionRegistry;

@@ -2,6 +2,7 @@
  * The components that exist after each step of a broker's start (`wire-up.ts`). Each `wire-*.ts` file takes one of these interfaces as its
  * input.
  */
+
 import type { Fencing } from "../api/services.ts";
 import type { StoreWork } from "../cluster/fitness/store-work.ts";
 import type { Predecessor } from "../cluster/moves/arrival.ts";
@@ -13,6 +14,7 @@ import type { GuardedStore } from "../objectstore/guarded-store.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
 import type { Decompress } from "../partition/batch/batch-validation.ts";
 import type { PeerNetwork } from "../peer/peer-network.ts";
+import type { TenantLookup } from "../security/tenant-lookup.ts";
 import type { KafkaServer } from "../server/kafka-server.ts";
 import type { HangWatch } from "../storage/wal/hang-watch.ts";
 import type { LiveLogLevel } from "../telemetry/log-level.ts";
@@ -55,6 +57,7 @@ export interface StoreParts {
 export interface RegisteredParts extends FirstParts, StoreParts {
   readonly metadata: BrokerMetadata;
   readonly peers: PeerNetwork;
+  readonly tenants: TenantLookup;
   readonly zoneStreams: ZoneStreams;
   readonly predecessor: Predecessor;
 }
@@ -70,8 +73,8 @@ export interface ServingParts extends RegisteredParts {
  * Returns the options that the constructors of most services take. `peers` is left out on purpose. Some services need a wrapper around it,
  * which confirms that this broker was not failed over before each reply.
  */
-export function toCommonOptions({ config, world, metadata, isShared, owned, decompress, clientState }: ServingParts) {
+export function toCommonOptions({ config, world, metadata, tenants, isShared, owned, decompress, clientState }: ServingParts) {
   const ranges = metadata.committedRanges;
   const movingRanges = isShared ? ranges : undefined;
-  return { ...world, ...owned, config, nodeId: config.nodeId, metadata, ranges, movingRanges, decompress, clientState };
+  return { ...world, ...owned, config, nodeId: config.nodeId, metadata, tenants, ranges, movingRanges, decompress, clientState };
 }

@@ -60,6 +60,7 @@ export function wireHandlers(inputs: HandlerInputs, services: Services): readonl
     credentials,
     tokens,
     quotas,
+    tenants: inputs.tenants,
     clientState: inputs.clientState,
     zoneTraffic: inputs.traffic,
     relay: inputs.relay,

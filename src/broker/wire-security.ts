@@ -16,7 +16,9 @@ import { PasswordFiles, READ_EVERY_MS } from "../security/password-files.ts";
 import { Quotas } from "../security/quotas.ts";
 import type { MechanismFactory } from "../security/sasl/exchange.ts";
 import { makeMechanisms } from "../security/sasl/mechanisms.ts";
+import type { TenantLookup } from "../security/tenant-lookup.ts";
 import { listClientMembers } from "../security/tenants/assigned-names.ts";
+import { ImageTenants } from "../security/tenants/image-tenants.ts";
 import { findLoginObjection } from "../security/tenants/member-logins.ts";
 import { TenantBoundary } from "../security/tenants/tenant-boundary.ts";
 import { TenantQuotas } from "../security/tenants/tenant-quotas.ts";
@@ -27,6 +29,10 @@ import { TenantConnections } from "../server/tenant-connections.ts";
 import type { RegisteredParts } from "./parts.ts";
 import type { Service } from "./services.ts";
 import { enableHttpLogins } from "./wire-http.ts";
+
+export function wireTenantLookup(metadata: RegisteredParts["metadata"]): TenantLookup {
+  return new ImageTenants(metadata);
+}
 
 export interface Logins {
   readonly credentials: CredentialStore;

@@ -29,13 +29,13 @@ export interface WiredShares {
  */
 export function wireShares(parts: ServingParts, peers: PeerCalls): WiredShares {
   const common = toCommonOptions(parts);
-  const { config, metadata, blockCodecs } = common;
+  const { config, metadata, tenants, blockCodecs } = common;
   const shareCoordinator = new ShareStateCoordinator(common);
   const shareState = new ClusterShareState({ ...common, local: shareCoordinator, peers });
   const deadLetters = new DeadLetters({
     ...common,
     peers,
-    planTopic: (name, configs) => planOwnTopic({ config, metadata }, name, configs),
+    planTopic: (name, configs) => planOwnTopic({ config, metadata, tenants }, name, configs),
     compress: makeContentCodecs(blockCodecs).compress,
   });
   const shares = new Shares({ ...common, state: shareState, deadLetters, getBrokerEpoch: () => metadata.brokerEpoch });

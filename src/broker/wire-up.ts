@@ -80,7 +80,7 @@ import { type HttpHandlers, type HttpStatus, makeHttpAuthenticator, startHttp } 
 import { wireLag } from "./wire-lag.ts";
 import { wireMaintenance } from "./wire-maintenance.ts";
 import { wireRelay } from "./wire-relay.ts";
-import { type Logins, wireLogins, wireSecurity } from "./wire-security.ts";
+import { type Logins, wireLogins, wireSecurity, wireTenantLookup } from "./wire-security.ts";
 import { followConfigs, makeServer, withRealPorts } from "./wire-server.ts";
 import { wireStats } from "./wire-stats.ts";
 import type { World } from "./world.ts";
@@ -337,10 +337,11 @@ async function register(
   traffic.follow(metadata);
   undo.push(() => metadata.close({ signOff: true, isWalEmpty: !wasKnown }));
   const missingWalIds = reportOtherWals(orphaned, cluster.getOrphanedWals(walId), dependentWalIds, world);
-  const zoneStreams = new ZoneStreams({ ...world, config, metadata, peers });
+  const tenants = wireTenantLookup(metadata);
+  const zoneStreams = new ZoneStreams({ ...world, config, metadata, tenants, peers });
   world.bandwidth.getWalSentShare = zoneStreams.wal.getMeasuredShare;
   traffic.walStreams = zoneStreams.wal;
-  const parts: RegisteredParts = { ...found, metadata, peers, zoneStreams, predecessor };
+  const parts: RegisteredParts = { ...found, metadata, peers, tenants, zoneStreams, predecessor };
   return { parts, listeners, advertised, missingWalIds };
 }
 

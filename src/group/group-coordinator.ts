@@ -27,6 +27,7 @@ import type { NewTopic } from "../metadata/cluster-metadata.ts";
 import type { TransactionGate, TransactionMarker } from "../partition/transaction-ports.ts";
 import { readSubscription } from "../protocol/consumer-protocol.ts";
 import { ZERO_UUID } from "../protocol/reader.ts";
+import type { TenantLookup } from "../security/tenant-lookup.ts";
 import type { AnyGroup } from "./any-group.ts";
 import type { ConsumerHeartbeat, HeartbeatAnswer, Refusal } from "./consumer/consumer-group-types.ts";
 import { PatternMatches } from "./consumer/pattern-matches.ts";
@@ -73,6 +74,7 @@ export interface GroupCoordinatorOptions extends CoordinatorOptions, MovePorts {
   readonly gate: TransactionGate;
   readonly shareState: ShareStatePort;
   readonly shareOwners: ShareOwnersPort;
+  readonly tenants: TenantLookup;
   readonly onBug: (error: unknown) => void;
 }
 

@@ -11,6 +11,7 @@ import type { ClientState } from "../flow/client-state.ts";
 import type { ImageView } from "../metadata/cluster-metadata.ts";
 import type { Decompress } from "../partition/batch/batch-validation.ts";
 import type { TransactionGate } from "../partition/transaction-ports.ts";
+import type { TenantLookup } from "../security/tenant-lookup.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 import type { PatternMatches } from "./consumer/pattern-matches.ts";
 import type { GroupMetrics } from "./group-metrics.ts";
@@ -53,6 +54,7 @@ export interface ShardOptions {
   topicsVersion(): number;
   onGroupDeleted?(groupId: string): void;
   readonly patterns: PatternMatches;
+  readonly tenants: TenantLookup;
   readonly shareState: ShareStatePort;
   readonly shareOwners: ShareOwnersPort;
   onBug(error: unknown): void;

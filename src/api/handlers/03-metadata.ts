@@ -42,7 +42,7 @@ import { planTopic } from "../topics/topic-creation.ts";
 
 type Services = Pick<
   ApiServices,
-  "admin" | "authorizer" | "clock" | "config" | "links" | "logger" | "metadata" | "quotas" | "relay" | "zoneTraffic"
+  "admin" | "authorizer" | "clock" | "config" | "links" | "logger" | "metadata" | "quotas" | "relay" | "tenants" | "zoneTraffic"
 >;
 
 type TopicAnswer = Lazy<MetadataResponseTopic>;

@@ -54,7 +54,7 @@ import { isUndelete, planUndelete } from "../topics/topic-undelete.ts";
 
 type Services = Pick<
   ApiServices,
-  "authorizer" | "clock" | "config" | "links" | "logger" | "metadata" | "partitions" | "quotas" | "storage"
+  "authorizer" | "clock" | "config" | "links" | "logger" | "metadata" | "partitions" | "quotas" | "storage" | "tenants"
 >;
 
 /** The first version whose clients know THROTTLING_QUOTA_EXCEEDED. */

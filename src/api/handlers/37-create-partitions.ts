@@ -38,7 +38,7 @@ import {
   outcomeError,
 } from "../topics/topic-creation.ts";
 
-type Services = Pick<ApiServices, "admin" | "authorizer" | "clock" | "logger" | "metadata" | "quotas">;
+type Services = Pick<ApiServices, "admin" | "authorizer" | "clock" | "logger" | "metadata" | "quotas" | "tenants">;
 
 /** The first version whose clients know THROTTLING_QUOTA_EXCEEDED. */
 const STRICT_SINCE = 3;
@@ -106,7 +106,7 @@ export class CreatePartitionsHandler extends BaseHandler<Services, CreatePartiti
       return { code: ErrorCodes.INVALID_PARTITIONS, message };
     }
     const additional = count - topic.partitionCount;
-    const refusal = findChangeError(this.services.metadata, topic, "grow") ?? findTenantLimitError(image, name, additional);
+    const refusal = findChangeError(this.services.metadata, topic, "grow") ?? findTenantLimitError(this.services.tenants, name, additional);
     if (refusal !== undefined) return refusal;
     if (assignments !== null && assignments.length !== additional) {
       return {

@@ -31,7 +31,7 @@ import { StreamsTopics } from "../topics/streams-topics.ts";
 
 type Services = Pick<
   ApiServices,
-  "clientState" | "authorizer" | "clock" | "config" | "groups" | "links" | "logger" | "metadata" | "quotas" | "zoneTraffic"
+  "clientState" | "authorizer" | "clock" | "config" | "groups" | "links" | "logger" | "metadata" | "quotas" | "tenants" | "zoneTraffic"
 >;
 
 export class StreamsGroupHeartbeatHandler extends BaseHandler<Services, StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse> {

@@ -20,13 +20,12 @@ import {
   isProblem,
   toNameFilter,
 } from "../../protocol/clients/clients-report.ts";
-import { isSharedWith } from "../../security/tenants/shared-topics.ts";
 import type { RequestContext } from "../handler.ts";
 import { isAllowed, isAllowedOnCluster, PERMISSIONS, type Right } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 import type { OwnService } from "./own-service.ts";
 
-type Services = Pick<ApiServices, "applications" | "authorizer" | "clock" | "metadata">;
+type Services = Pick<ApiServices, "applications" | "authorizer" | "clock" | "tenants">;
 
 /** The maximum length of the response's JSON. An application without errors takes about 500 characters. */
 export const ANSWER_CHARACTERS_MAX = 1_000_000;
@@ -62,7 +61,10 @@ export const CLIENTS_SERVICE: OwnService<Services, ClientsRequest, ClientsAnswer
 };
 
 /** Returns a function that says whether the requester may see all details of an application. */
-export function getApplicationVisibility(services: Services, context: RequestContext): (application: ApplicationName) => boolean {
+export function getApplicationVisibility(
+  services: Pick<Services, "authorizer">,
+  context: RequestContext,
+): (application: ApplicationName) => boolean {
   if (isAllowedOnCluster(services, context, PERMISSIONS[60].reports, true)) return () => true;
   const { connection } = context;
   const administered = new Set<string | undefined>(services.authorizer.listAdministered(connection).map(({ name }) => name));
@@ -77,7 +79,7 @@ function pickOwn(services: Services, context: RequestContext, all: readonly Appl
     const tenant = tryReadMemberTenant(application.principal);
     if (maySee(application)) return application;
     const topics = application.topics.filter(
-      ({ name }) => administered.has(tryReadTenantName(name)) && isSharedWith(services.metadata.image, tenant, name),
+      ({ name }) => administered.has(tryReadTenantName(name)) && services.tenants.isSharedWith(tenant, name),
     );
     return topics.length === 0 ? [] : showReader(application, topics);
   });

@@ -29,7 +29,7 @@ import type { OwnService } from "./own-service.ts";
 
 type Services = Pick<
   ApiServices,
-  "authorizer" | "clock" | "config" | "crc32c" | "links" | "logger" | "metadata" | "partitions" | "storage" | "topicRules"
+  "authorizer" | "clock" | "config" | "crc32c" | "links" | "logger" | "metadata" | "partitions" | "storage" | "tenants" | "topicRules"
 >;
 
 type Verb<Name> = Extract<RestoreRequest, { readonly verb: Name }>;

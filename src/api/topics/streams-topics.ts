@@ -18,7 +18,7 @@ import { findPlacementRefusal } from "../tenants/placement.ts";
 import { getTopicPermissions } from "./table-topic.ts";
 import { ABOVE_MUTATION_QUOTA, findCountError, outcomeError, planTopic, reservedByLink } from "./topic-creation.ts";
 
-type Services = Pick<ApiServices, "authorizer" | "clock" | "config" | "links" | "logger" | "metadata" | "quotas">;
+type Services = Pick<ApiServices, "authorizer" | "clock" | "config" | "links" | "logger" | "metadata" | "quotas" | "tenants">;
 
 const CREATION_TIMEOUT_MS = 30_000;
 /**

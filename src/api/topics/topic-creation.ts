@@ -9,9 +9,8 @@ import { isRunning } from "../../metadata/broker-status.ts";
 import { findTopicFormatError } from "../../metadata/cluster-format.ts";
 import type { ImageView, NewTopic, TopicOutcome } from "../../metadata/cluster-metadata.ts";
 import { FAILURES } from "../../metadata/maps/event-maps.ts";
-import { findPartitionExcess } from "../../metadata/maps/tenant-rules.ts";
-import { findNamePrefix } from "../../metadata/maps/tenants.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
+import type { TenantLookup } from "../../security/tenant-lookup.ts";
 import type { ApiError } from "../answers.ts";
 import type { ApiServices } from "../services.ts";
 import { findRegistryTopicError } from "./registry-topic.ts";
@@ -27,7 +26,7 @@ export interface TopicRequest {
   readonly configs: readonly { readonly name: string; readonly value: string | null }[];
 }
 
-type PlanSources = Pick<ApiServices, "config" | "metadata">;
+type PlanSources = Pick<ApiServices, "config" | "metadata" | "tenants">;
 
 /** The maximum number of partitions that one request may create, so that it cannot fill the brokers' memory with metadata. */
 export const MAX_PARTITIONS_PER_REQUEST = 10_000;
@@ -42,15 +41,15 @@ export function planTopic(
   request: TopicRequest,
   { isVisible = () => true, mayRead = () => false, mayAdopt = () => false }: Partial<TopicPermissions & { mayAdopt(): boolean }> = {},
 ): NewTopic | ApiError {
+  const { tenants } = services;
   const { image } = services.metadata;
-  const nameError = findTopicNameError(request.name) ?? findTopicNameError(request.name.slice(findNamePrefix(image, request.name).length));
+  const namePrefix = tenants.findNamePrefix(request.name);
+  const nameError = findTopicNameError(request.name) ?? findTopicNameError(request.name.slice(namePrefix.length));
   if (nameError !== undefined) return { code: ErrorCodes.INVALID_TOPIC_EXCEPTION, message: nameError };
   if (image.getTopic(request.name) !== undefined) return topicExists(request.name);
   // In Kafka, topic names collide if they differ only in '.' and '_'. Here that applies only within one tenant. Otherwise, creating
   // `shop.a` would tell the tenant's user whether `shop_a` exists outside the tenant.
-  const colliding = image
-    .listCollidingTopics(request.name)
-    .find((other) => findNamePrefix(image, other) === findNamePrefix(image, request.name));
+  const colliding = image.listCollidingTopics(request.name).find((other) => tenants.findNamePrefix(other) === namePrefix);
   if (colliding !== undefined) {
     const what = isVisible(colliding) ? `existing topic: ${colliding}` : "an existing topic";
     return { code: ErrorCodes.INVALID_TOPIC_EXCEPTION, message: `Topic '${request.name}' collides with ${what}` };
@@ -63,7 +62,7 @@ export function planTopic(
   return (
     findRegistryTopicError(topic, new Map(), mayAdopt) ??
     findTableChangeError(image, topic, new Map(), { isVisible, mayRead }) ??
-    findTenantLimitError(image, topic.name, topic.partitionCount) ??
+    findTenantLimitError(tenants, topic.name, topic.partitionCount) ??
     topic
   );
 }
@@ -82,8 +81,8 @@ export function planOwnTopic(services: PlanSources, name: string, settings: Read
  * Checks the tenant's partition limit before the controller does. So a dry run gets the error too, and a client that keeps retrying writes
  * nothing to the metadata log.
  */
-export function findTenantLimitError(image: ImageView, topic: string, addedCount: number): ApiError | undefined {
-  const message = findPartitionExcess(image, topic, addedCount);
+export function findTenantLimitError(tenants: TenantLookup, topic: string, addedCount: number): ApiError | undefined {
+  const message = tenants.findPartitionExcess(topic, addedCount);
   return message === undefined ? undefined : { code: ErrorCodes.POLICY_VIOLATION, message };
 }
 

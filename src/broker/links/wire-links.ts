@@ -68,12 +68,12 @@ export function wireLinks(inputs: LinkInputs, services: Services): LinkServices 
 }
 
 /** Returns the handler of `weir link` commands. */
-function wireLinkController({ config, world, metadata, peers }: ServingParts, ports: LinkPorts, services: Services): LinkAdmin {
+function wireLinkController({ config, world, metadata, tenants, peers }: ServingParts, ports: LinkPorts, services: Services): LinkAdmin {
   const { clock, random, logger, metrics, onBug } = world;
   const common = { clock, random, logger, metadata, ports };
   const findTopicError = (topic: NewTopic): string | undefined => {
     const configs = [...topic.configs].map(([name, value]) => ({ name, value }));
-    const planned = planTopic({ config, metadata }, { ...topic, assignments: [], configs }, { isVisible: () => false });
+    const planned = planTopic({ config, metadata, tenants }, { ...topic, assignments: [], configs }, { isVisible: () => false });
     return "code" in planned ? (planned.message ?? `error ${planned.code}`) : undefined;
   };
   const linkController = services.add("handed-over", new LinkController({ ...common, config, metrics, onBug, peers, findTopicError }));

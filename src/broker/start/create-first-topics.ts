@@ -3,6 +3,7 @@
  * that no client auto-creates them with other values. An existing topic is never changed. A topic that a client deletes is not created
  * again until the next start.
  */
+
 import { outcomeError, planTopic } from "../../api/topics/topic-creation.ts";
 import { PeriodicTasks } from "../../base/periodic.ts";
 import { keepTrouble, Trouble } from "../../base/trouble.ts";
@@ -11,12 +12,14 @@ import { type FirstTopic, parseFirstTopics } from "../../config/topics/first-top
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import type { NewTopic } from "../../metadata/cluster-metadata.ts";
 import { type Condition, toCondition } from "../../protocol/causes/conditions.ts";
+import type { TenantLookup } from "../../security/tenant-lookup.ts";
 import type { Service } from "../services.ts";
 import type { World } from "../world.ts";
 
 interface Parts {
   readonly config: Config;
   readonly metadata: BrokerMetadata;
+  readonly tenants: TenantLookup;
   readonly world: Pick<World, "clock" | "logger" | "onBug">;
 }
 

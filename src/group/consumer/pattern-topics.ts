@@ -6,11 +6,8 @@
 
 import { isSameList } from "../../base/collections/lists.ts";
 import { compilePattern, type InvalidPattern } from "../../base/linear-pattern.ts";
-import type { ImageView } from "../../metadata/cluster-metadata.ts";
-import { findTenantOfName, toTenantPrefix } from "../../metadata/maps/tenants.ts";
 import { toShortName } from "../../protocol/name-prefix.ts";
-import { asksForOtherTenants } from "../../protocol/tenants/named-tenants.ts";
-import { type Grants, listSharedTopics } from "../../security/tenants/shared-topics.ts";
+import type { TenantLookup } from "../../security/tenant-lookup.ts";
 import type { ConsumerGroup } from "./consumer-group.ts";
 import type { GroupChange, Refusal, ResolvedPattern } from "./consumer-group-types.ts";
 import type { PatternMatches } from "./pattern-matches.ts";
@@ -31,15 +28,14 @@ export interface PatternContext extends PatternScope {
 interface PatternScope {
   /** The name prefix of the tenant that the group belongs to, or "" if it has no tenant. */
   readonly namePrefix: string;
-  /** Lists the topics that other tenants share with the group's tenant. */
-  listSharedTopics(grants: Grants): readonly string[];
+  /** Lists the topics that other tenants share with the group's tenant, and that count for this pattern. */
+  listSharedTopics(pattern: string): readonly string[];
 }
 
-export function findPatternScope(image: ImageView, groupId: string): PatternScope {
-  const tenant = findTenantOfName(image, groupId)?.name;
+export function findPatternScope(tenants: TenantLookup, groupId: string): PatternScope {
   return {
-    namePrefix: tenant === undefined ? "" : toTenantPrefix(tenant),
-    listSharedTopics: (grants) => listSharedTopics(image, tenant, grants),
+    namePrefix: tenants.findNamePrefix(groupId),
+    listSharedTopics: (pattern) => tenants.listSharedTopics(groupId, pattern),
   };
 }
 
@@ -89,11 +85,9 @@ export function updatePatterns(
 /**
  * Returns `own` plus the matching topics that other tenants share with the group's tenant. The pattern is matched against the name that
  * this tenant's clients see, as a classic consumer would do.
- * Normally a shared topic counts only once this tenant has accepted it, so that a mere offer causes no rebalance. If the pattern explicitly
- * asks for other tenants' topics, all shared topics count.
  */
 function addShared(own: readonly string[], pattern: string, context: PatternContext): readonly string[] {
-  const shared = context.listSharedTopics(asksForOtherTenants(pattern) ? "all" : "accepted");
+  const shared = context.listSharedTopics(pattern);
   const compiled = shared.length === 0 ? undefined : compilePattern(pattern);
   if (compiled === undefined || compiled.kind === "invalid-pattern") return own;
   return [...own, ...shared.filter((name) => compiled.matches(toShortName(context.namePrefix, name)))].sort();

@@ -5,6 +5,7 @@
  */
 
 import { readConsumerAssignors } from "../../config/checks/group-checks.ts";
+import type { TenantLookup } from "../../security/tenant-lookup.ts";
 import { ClassicGroup } from "../classic/classic-group.ts";
 import type { GroupHost } from "../classic/group-host.ts";
 import { encodeGroup, encodeGroupTombstone } from "../group-records.ts";
@@ -50,6 +51,7 @@ export interface ConsumerGroupsOptions extends ShardGroupsOptions {
   /** Returns a version number that increases when topics are created, deleted or get more partitions. */
   topicsVersion(): number;
   readonly patterns: PatternMatches;
+  readonly tenants: TenantLookup;
 }
 
 export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup, ConsumerGroupsOptions> {
@@ -78,9 +80,9 @@ export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup, Co
   async heartbeat(request: ConsumerHeartbeat, onApplied?: () => void): Promise<HeartbeatAnswer | Refusal> {
     const { groupId, pattern = "" } = request;
     const isLeaving = request.memberEpoch < 0;
-    const { patterns, image } = this.options;
+    const { patterns, tenants } = this.options;
     // Matching a pattern against many topics may take long, so other requests are served meanwhile.
-    const finding = isLeaving || pattern === "" ? undefined : patterns.prepare(pattern, findPatternScope(image(), groupId).namePrefix);
+    const finding = isLeaving || pattern === "" ? undefined : patterns.prepare(pattern, tenants.findNamePrefix(groupId));
     if (finding !== undefined) await finding;
     const durable = isLeaving ? this.leave(request) : this.#beat(request);
     onApplied?.();
@@ -308,14 +310,14 @@ export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup, Co
   }
 
   #context(groupId: string): PlanContext {
-    const { config, patterns, topicsVersion, wallMs } = this.options;
+    const { config, patterns, tenants, topicsVersion, wallMs } = this.options;
     const image = this.options.image();
     return {
       nowMs: wallMs(),
       patternRefreshIntervalMs: config.getNumber("group.consumer.regex.refresh.interval.ms"),
       topicsVersion: topicsVersion(),
       patterns,
-      ...findPatternScope(image, groupId),
+      ...findPatternScope(tenants, groupId),
       defaultAssignor: this.#defaultAssignor,
       maxSize: config.getNumber("group.consumer.max.size"),
       heartbeatIntervalMs: this.setting(groupId, "consumer.heartbeat.interval.ms"),

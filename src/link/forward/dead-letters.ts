@@ -2,8 +2,10 @@
  * Handles a share group's dead-letter topic that is a mirror topic of a cluster link. The dead letters are forwarded to the source cluster
  * like any produced batch. If that is not possible, they wait.
  */
+
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
 import { findCopy, LINKS, type Link } from "../../metadata/links/link-maps.ts";
+import { findNamePrefix } from "../../metadata/maps/tenants.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
 import { errorInfo } from "../../protocol/error-codes.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
@@ -37,7 +39,7 @@ export function forwardLetters(forwarder: Forwarder, metadata: { readonly image:
 
 export function warnOfDeadLetters(image: ImageView, link: Link): LinkProblem[] {
   return [...image.configuredResources(ConfigResourceType.GROUP)].flatMap((group) => {
-    const topic = toLetterTopic(image, group, image.getConfigs(ConfigResourceType.GROUP, group).get(NAME_SETTING) ?? "");
+    const topic = toLetterTopic(findNamePrefix(image, group), image.getConfigs(ConfigResourceType.GROUP, group).get(NAME_SETTING) ?? "");
     const entry = findCopy(image, image.getTopic(topic)?.topicId ?? "");
     if (entry?.link !== link.name || (link.forwards && entry.state !== "stopped")) return [];
     const message = `the share group ${group} stalls here at its first dead letter, because its dead-letter topic ${topic} is a copy`;

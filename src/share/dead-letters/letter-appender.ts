@@ -2,6 +2,7 @@
  * Appends a share group's dead letters to a partition of its dead-letter topic, on whichever broker leads it. That leader builds the record
  * batches, because the defaults of topic configs can differ between brokers.
  */
+
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import { BATCH_HEADROOM_BYTES, buildPlainBatch, inBatches, type PlainRecord, recordBytes } from "../../coordinator/plain-batch.ts";
@@ -13,6 +14,7 @@ import type { PartitionRegistry } from "../../partition/partition-registry.ts";
 import type { TopicRulesCache } from "../../partition/topic-rules.ts";
 import { peerCall } from "../../peer/peer-call.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
+import type { TenantLookup } from "../../security/tenant-lookup.ts";
 import type { Storage } from "../../storage/storage.ts";
 import type { Reservation } from "../../storage/types.ts";
 import { type Letter, type LetterSource, toLetterRecord } from "./letter-records.ts";
@@ -28,6 +30,7 @@ export interface LetterAppenderOptions {
   readonly nodeId: number;
   readonly clock: Clock;
   readonly metadata: Pick<ClusterMetadata, "image" | "readOn">;
+  readonly tenants: TenantLookup;
   readonly peers: Pick<PeerNetwork, "request" | "handle">;
   readonly partitions: PartitionRegistry;
   readonly storage: Storage;
@@ -91,7 +94,8 @@ export class LetterAppender {
     if (!(log instanceof PartitionLog) || topic === undefined) throw notNow("the partition of the dead-letter topic has moved");
     if (!takesLetters(topic)) throw notNow(`the settings of topic ${topic.name} have changed`);
     const rules = topicRules.get(topic);
-    const fitted = letters.map((letter) => fitLetter(toLetterRecord(source, letter, metadata.image), rules));
+    const namePrefix = this.#options.tenants.findNamePrefix(source.groupId);
+    const fitted = letters.map((letter) => fitLetter(toLetterRecord(source, letter, namePrefix), rules));
     const records = fitted.flatMap(({ record }) => record ?? []);
     for (const together of inBatches(records, rules.maxMessageBytes)) {
       const nowMs = clock.latestWallMs();

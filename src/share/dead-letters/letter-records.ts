@@ -4,8 +4,6 @@
  */
 
 import type { PlainRecord } from "../../coordinator/plain-batch.ts";
-import type { ConfigSource } from "../../metadata/maps/metadata-map.ts";
-import { findNamePrefix } from "../../metadata/maps/tenants.ts";
 import { toShortName, toStoredName } from "../../protocol/name-prefix.ts";
 import type { DecodedRecord } from "../../protocol/records.ts";
 import type { DeadLetterCause } from "../dead-letter-port.ts";
@@ -42,14 +40,13 @@ const HEADER_PREFIX = "__dlq.errors.";
 
 /**
  * Builds the record of a dead letter. If the group belongs to a tenant, the topic and group names in the headers are written without the
- * tenant's prefix, because that is how the tenant's applications know them.
+ * tenant's `prefix`, because that is how the tenant's applications know them.
  */
 export function toLetterRecord(
   { groupId, topic, partition }: LetterSource,
   { offset, deliveryCount, cause, copy }: Letter,
-  image: ConfigSource,
+  prefix: string,
 ): PlainRecord {
-  const prefix = findNamePrefix(image, groupId);
   const origin = { topic: toShortName(prefix, topic), partition, offset, group: toShortName(prefix, groupId) };
   const fields = { ...origin, "delivery.count": deliveryCount, message: MESSAGES[cause] };
   const headers = Object.entries(fields).map(([name, value]) => ({ key: HEADER_PREFIX + name, value: Buffer.from(String(value)) }));
@@ -57,16 +54,14 @@ export function toLetterRecord(
 }
 
 /**
- * Reads a dead letter's headers, which name the original record and the group that failed to process it. It adds the tenant's prefix to the
- * topic and group names. Any producer can write such headers, so the caller must check each field.
+ * Reads a dead letter's headers, which name the original record and the group that failed to process it. It adds `prefix`, that of the
+ * group's tenant, to the topic and group names. Any producer can write such headers, so the caller must check each field.
  */
 export function readLetterOrigin(
   { headers }: Pick<DecodedRecord, "headers">,
-  groupId: string,
-  image: ConfigSource,
+  prefix: string,
 ): Readonly<Record<"topic" | "group" | "partition" | "offset", string>> {
   const read = (name: string): string => Buffer.from(headers.find(({ key }) => key === HEADER_PREFIX + name)?.value ?? []).toString();
-  const prefix = findNamePrefix(image, groupId);
   const [topic, group] = [toStoredName(prefix, read("topic")), toStoredName(prefix, read("group"))];
   return { topic, group, partition: read("partition"), offset: read("offset") };
 }

@@ -4,23 +4,24 @@
  * `errors.deadletterqueue.group.enable`. A tenant's group names its topic without the tenant's prefix, and can only use a topic of that
  * tenant.
  */
+
 import { Trouble } from "../../base/trouble.ts";
 import { getEffectiveGroupSetting } from "../../config/checks/setting-errors.ts";
 import type { Config } from "../../config/config.ts";
 import { getTopicValue } from "../../config/topic-settings.ts";
 import { tryReadTenantName } from "../../config/topics/tenant-names.ts";
 import type { SharePartitionKey } from "../../coordinator/share-state-port.ts";
-import type { ClusterMetadata, ImageView, NewTopic, TopicView } from "../../metadata/cluster-metadata.ts";
+import type { ClusterMetadata, NewTopic, TopicView } from "../../metadata/cluster-metadata.ts";
 import { DEAD_LETTERS_LEVEL, getShareLevel } from "../../metadata/features.ts";
-import { findNamePrefix } from "../../metadata/maps/tenants.ts";
 import { findTopicRefusal } from "../../metadata/topics/topic-refusals.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
 import { addPrefix } from "../../protocol/name-prefix.ts";
-import { isSharedForReading } from "../../security/tenants/shared-topics.ts";
+import type { TenantLookup } from "../../security/tenant-lookup.ts";
 
 export interface LetterTargetsOptions {
   readonly config: Config;
   readonly metadata: Pick<ClusterMetadata, "image" | "readOn" | "createTopics">;
+  readonly tenants: TenantLookup;
   /**
    * Validates a dead-letter topic that is to be created automatically, as CreateTopics would, with the default numbers of partitions and
    * replicas. Returns the topic to create, or a string that says what is wrong.
@@ -48,8 +49,8 @@ export function takesLetters(topic: TopicView): boolean {
  * Returns the full name of a group's dead-letter topic. That is `setting`, the value of `errors.deadletterqueue.topic.name`, with the name
  * prefix of the group's tenant put in front if it has a tenant.
  */
-export function toLetterTopic(image: ImageView, groupId: string, setting: string): string {
-  return addPrefix(findNamePrefix(image, groupId), setting);
+export function toLetterTopic(namePrefix: string, setting: string): string {
+  return addPrefix(namePrefix, setting);
 }
 
 export function notNow(message: string): Trouble {
@@ -70,8 +71,9 @@ export class LetterTargets {
 
   /** Returns the name of the group's dead-letter topic, or an empty string if it has none. */
   getTopicName(groupId: string): string {
-    const { image } = this.#options.metadata;
-    return getShareLevel(image) < DEAD_LETTERS_LEVEL ? "" : toLetterTopic(image, groupId, this.getSetting(groupId, NAME_SETTING));
+    const { metadata, tenants } = this.#options;
+    if (getShareLevel(metadata.image) < DEAD_LETTERS_LEVEL) return "";
+    return toLetterTopic(tenants.findNamePrefix(groupId), this.getSetting(groupId, NAME_SETTING));
   }
 
   /**
@@ -102,14 +104,14 @@ export class LetterTargets {
    * is wrong. Returns undefined if the topic name is allowed but the topic does not exist.
    */
   #check({ groupId, topicId, partition }: SharePartitionKey): LetterTarget | string | undefined {
-    const { config, metadata } = this.#options;
+    const { config, metadata, tenants } = this.#options;
     const name = this.getTopicName(groupId);
     if (name === "") return `the group has no ${NAME_SETTING}, or share.version is below ${DEAD_LETTERS_LEVEL}`;
     const { image } = metadata;
-    const own = findNamePrefix(image, groupId);
-    if (findNamePrefix(image, name) !== own) return `topic ${name} belongs to a tenant, and the group does not`;
+    const own = tenants.findNamePrefix(groupId);
+    if (tenants.findNamePrefix(name) !== own) return `topic ${name} belongs to a tenant, and the group does not`;
     const source = image.getTopicById(topicId)?.name;
-    if (source?.startsWith(own) === false && !isSharedForReading(image, tryReadTenantName(groupId), source))
+    if (source?.startsWith(own) === false && !tenants.isSharedForReading(tryReadTenantName(groupId), source))
       return "the source of these records is outside the group's tenant, and is not shared with it";
     if (name.startsWith(`${own}__`)) return `the name of topic ${name} begins with __`;
     const prefix = own + config.get(PREFIX_SETTING);

@@ -5,14 +5,15 @@
  * A stream consists of pieces (`pieces.ts`) if the releases of both brokers know them. Whether a piece is compressed is decided for each
  * piece. So open streams follow when the cluster format is raised, or a tenant is created.
  */
+
 import type { ConnectionEvents } from "../../base/transport.ts";
 import type { Config } from "../../config/config.ts";
 import { getZonePrice } from "../../config/zones/zone-bucket-prices.ts";
 import { allows } from "../../metadata/cluster-format.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
-import { TENANTS } from "../../metadata/maps/tenants.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
 import type { StreamCountFields } from "../../protocol/cost-report.ts";
+import type { TenantLookup } from "../../security/tenant-lookup.ts";
 import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
 import { CompressedConnection, type CompressedConnectionOptions } from "./compressed-connection.ts";
 import { LoopAllowance, type LoopAllowanceOptions } from "./loop-allowance.ts";
@@ -26,6 +27,7 @@ export interface ZoneStreamsOptions
     Pick<SentShareOptions, "storeUsage"> {
   readonly config: Pick<Config, "nodeId" | "rack" | "get" | "getNumber" | "isSet" | "objectStore">;
   readonly metadata: { readonly image: ClusterImage };
+  readonly tenants: Pick<TenantLookup, "hasTenants">;
   readonly peers: StreamPeers;
   readonly logger: Logger;
   readonly metrics: Metrics;
@@ -71,7 +73,7 @@ export class ZoneStreams {
   #isCompressing(): boolean {
     const { image } = this.#options.metadata;
     if (image.slot !== this.#judged.slot) {
-      const isWanted = this.#mode === "on" || (this.#mode === "auto" && Iterator.from(TENANTS.resources(image)).next().done === true);
+      const isWanted = this.#mode === "on" || (this.#mode === "auto" && !this.#options.tenants.hasTenants());
       this.#judged = { slot: image.slot, isCompressing: isWanted && allows(image, "cheapStreams") };
     }
     return this.#judged.isCompressing;

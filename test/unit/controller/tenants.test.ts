@@ -1,4 +1,5 @@
 /** What the controller decides for tenants, and the indexes of the image that it uses. */
+
 import { expect, spyOn, test } from "bun:test";
 import { planTopic } from "../../../src/api/topics/topic-creation.ts";
 import type { BrokerMetadata } from "../../../src/controller/broker-metadata.ts";
@@ -7,6 +8,7 @@ import { ImageDraft } from "../../../src/metadata/image-draft.ts";
 import { findTenant, TENANTS, type Tenant } from "../../../src/metadata/maps/tenants.ts";
 import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
 import { CREDENTIALS } from "../../../src/security/credential-store.ts";
+import { ImageTenants } from "../../../src/security/tenants/image-tenants.ts";
 import { fakeConfig } from "../support/fake-config.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 import { createTopic, DEADLINE_MS, drive, type HarnessOptions, startBroker } from "./cluster-harness.ts";
@@ -100,7 +102,9 @@ test("among 1,000 tenants, a topic is created without a scan of topics or tenant
   const listings = spyOn(TENANTS, "resources");
   try {
     const request = { name: "t7.b", partitionCount: 1, replicationFactor: 1, assignments: [], configs: [] };
-    expect(planTopic({ config: fakeConfig({}), metadata: broker }, request)).toMatchObject({ name: "t7.b" });
+    expect(planTopic({ config: fakeConfig({}), metadata: broker, tenants: new ImageTenants(broker) }, request)).toMatchObject({
+      name: "t7.b",
+    });
     await run(createTopic(broker, "t7.b"));
     expect([...scans, listings].map(({ mock }) => mock.calls.length)).toEqual([0, 0, 0]);
   } finally {

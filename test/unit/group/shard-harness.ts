@@ -9,6 +9,7 @@ import { TopicWatch } from "../../../src/group/consumer/topic-watch.ts";
 import { CoordinatorShard } from "../../../src/group/coordinator-shard.ts";
 import { declareGroupMetrics, type GroupCounts } from "../../../src/group/group-metrics.ts";
 import { GroupHistory } from "../../../src/group/history/group-history.ts";
+import { ImageTenants } from "../../../src/security/tenants/image-tenants.ts";
 import { CrashingLog, LOG_TOPIC_ID, loadFully, NOTHING, type Remains, show } from "../coordinator/crashing-log.ts";
 import { makeClientState } from "../support/client-state.ts";
 import { fakeConfig } from "../support/fake-config.ts";
@@ -102,6 +103,7 @@ export class ShardHarness {
         image: () => metadata.image,
         topicsVersion: () => watch.version,
         patterns: new PatternMatches(clock, watch),
+        tenants: new ImageTenants(metadata),
         shareState: around.shareState,
         shareOwners: around.shareOwners,
         onBug: (error) => {

@@ -32,6 +32,7 @@ import { AclAuthorizer } from "../../../src/security/acl-authorizer.ts";
 import { ALLOW_ALL } from "../../../src/security/authorizer.ts";
 import { CredentialStore } from "../../../src/security/credential-store.ts";
 import { Quotas } from "../../../src/security/quotas.ts";
+import { ImageTenants } from "../../../src/security/tenants/image-tenants.ts";
 import { TenantBoundary } from "../../../src/security/tenants/tenant-boundary.ts";
 import { TenantQuotas } from "../../../src/security/tenants/tenant-quotas.ts";
 import { TokenStore } from "../../../src/security/token-store.ts";
@@ -184,6 +185,7 @@ export class ApiHarnessOver<Held extends Storage> {
           ? ALLOW_ALL
           : new AclAuthorizer({ settings: settingsOfAcls, boundary: new TenantBoundary(metadata), metadata, logger, metrics: NO_METRICS }),
       quotas: new Quotas({ ...quotaParts, tenantQuotas: new TenantQuotas(quotaParts) }),
+      tenants: new ImageTenants(metadata),
       credentials: new CredentialStore({ metadata, random: new SeededRandom(9) }),
       tokens: new TokenStore({ metadata, clock, secretKey: config.get("delegation.token.secret.key") ?? "" }),
       ranges,

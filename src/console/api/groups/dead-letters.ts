@@ -15,6 +15,7 @@ import { readGaps } from "../../../client/admin/topics/read-gaps.ts";
 import { Consumer } from "../../../client/consumer.ts";
 import type { KafkaClient, TopicInfo } from "../../../client/kafka-client.ts";
 import { Producer, splitBySize } from "../../../client/producer.ts";
+import { findNamePrefix } from "../../../metadata/maps/tenants.ts";
 import { DecodeError } from "../../../protocol/codec-error.ts";
 import { ConfigResourceType } from "../../../protocol/config-resource.ts";
 import type { RecordInput } from "../../../protocol/records.ts";
@@ -119,7 +120,8 @@ async function tryReadTopicName({ kafka, services }: Scope, groupId: string): Pr
     resourceType: ConfigResourceType.GROUP,
     resourceName: groupId,
   });
-  return toLetterTopic(services.metadata.image, groupId, configs.find(({ name }) => name === NAME_SETTING)?.value ?? "") || undefined;
+  const namePrefix = findNamePrefix(services.metadata.image, groupId);
+  return toLetterTopic(namePrefix, configs.find(({ name }) => name === NAME_SETTING)?.value ?? "") || undefined;
 }
 
 /**

@@ -9,6 +9,7 @@ import { readBounds } from "../../../client/admin/groups/partition-bounds.ts";
 import { type ConsumedRecord, Consumer } from "../../../client/consumer.ts";
 import type { TopicInfo } from "../../../client/kafka-client.ts";
 import { isTopicName } from "../../../config/topics/topic-names.ts";
+import { findNamePrefix } from "../../../metadata/maps/tenants.ts";
 import type { DecodedRecord, RecordInput } from "../../../protocol/records.ts";
 import { Operation } from "../../../security/authorizer.ts";
 import { readLetterOrigin } from "../../../share/dead-letters/letter-records.ts";
@@ -50,7 +51,7 @@ export class LetterSources {
    * a Trouble, so that the letter is not skipped.
    */
   async resolve(letter: DecodedRecord): Promise<Return | Skip> {
-    const origin = readLetterOrigin(letter, this.#groupId, this.#scope.services.metadata.image);
+    const origin = readLetterOrigin(letter, findNamePrefix(this.#scope.services.metadata.image, this.#groupId));
     const { topic: name, partition: partitionText, offset: offsetText } = origin;
     const isWellFormed = isTopicName(name) && /^\d{1,9}$/.test(partitionText) && /^\d{1,15}$/.test(offsetText);
     if (!isWellFormed || origin.group !== this.#groupId) return "foreign";

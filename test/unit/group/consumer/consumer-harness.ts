@@ -1,4 +1,5 @@
 /** Consumer groups over a log in memory, and members who speak as clients do. */
+
 import { expect } from "bun:test";
 import type { Clock } from "../../../../src/base/clock.ts";
 import type { AnyGroup } from "../../../../src/group/any-group.ts";
@@ -18,6 +19,7 @@ import { TopicWatch } from "../../../../src/group/consumer/topic-watch.ts";
 import { declareGroupMetrics } from "../../../../src/group/group-metrics.ts";
 import type { GroupError, GroupRecord } from "../../../../src/group/group-types.ts";
 import { recordTypeOf } from "../../../../src/protocol/coordinator-record.ts";
+import { ImageTenants } from "../../../../src/security/tenants/image-tenants.ts";
 import { fakeConfig } from "../../support/fake-config.ts";
 import { FakeMetadata } from "../../support/fake-metadata.ts";
 import { NO_METRICS, RecordingLogger } from "../../support/recording-telemetry.ts";
@@ -64,6 +66,7 @@ export class ConsumerHarness {
       image: () => this.metadata.image,
       topicsVersion: () => this.#watch.version,
       patterns: new PatternMatches(this.#patternClock, this.#watch),
+      tenants: new ImageTenants(this.metadata),
       write: (records, apply) => {
         this.log.push(...records);
         apply();

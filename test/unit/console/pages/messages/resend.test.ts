@@ -4,7 +4,6 @@ import { isErrorHeader, tryGuessOriginalTopic, tryReadOrigin } from "../../../..
 import { guessUsualDecoder, type Part, pickDecoder } from "../../../../../src/console/pages/messages/pick-decoder.ts";
 import { changeFormat, type Draft, openDraft, toRequest } from "../../../../../src/console/pages/messages/write/record-draft.ts";
 import { toLetterRecord } from "../../../../../src/share/dead-letters/letter-records.ts";
-import { FakeMetadata } from "../../../support/fake-metadata.ts";
 
 const hex = (digits: string) => Buffer.from(digits, "hex");
 const show = (value: Uint8Array | null, headers: readonly { key: string; value: Uint8Array | null }[] = []) =>
@@ -72,7 +71,7 @@ test("the letter of a share group names its record", () => {
   const { headers } = toLetterRecord(
     { groupId: "g", topic: "jobs", partition: 1 },
     { offset: 1234, deliveryCount: 5, cause: "rejected" },
-    new FakeMetadata().image,
+    "",
   );
   expect(tryReadOrigin(show(null, headers).headers)).toEqual({ writer: "a share group", topic: "jobs", partition: "1", offset: "1234" });
 });

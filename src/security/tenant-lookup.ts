@@ -1,0 +1,19 @@
+/**
+ * What the core may ask about the cluster's tenants when no user is involved. `tenants/image-tenants.ts` implements it. Every result is from
+ * the current metadata, so callers must not cache it. All names are stored names, such as `shop.orders`.
+ */
+
+export interface TenantLookup {
+  /** Returns whether the cluster has a tenant. Closed and deleted tenants count too. */
+  hasTenants(): boolean;
+  /** Returns the prefix of the tenant that owns this topic or group name, such as `shop.`. The result is empty if no tenant owns it. */
+  findNamePrefix(name: string): string;
+  /** Returns an error message if `addedCount` more partitions would exceed the limit of the topic's tenant. */
+  findPartitionExcess(topic: string, addedCount: number): string | undefined;
+  /** Returns whether the topic's tenant shares it with at least one user or user group of the tenant `reader`. */
+  isSharedWith(reader: string | undefined, topic: string): boolean;
+  /** Like `isSharedWith`, but a grant of DESCRIBE alone does not count. */
+  isSharedForReading(reader: string | undefined, topic: string): boolean;
+  /** Lists the topics of other tenants against which the group's subscription pattern is matched, sorted by name. */
+  listSharedTopics(groupId: string, pattern: string): readonly string[];
+}

@@ -1,0 +1,45 @@
+/** Answers the core's questions about tenants from the current metadata image. */
+
+import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
+import { findPartitionExcess } from "../../metadata/maps/tenant-rules.ts";
+import { findNamePrefix, findTenantOfName, TENANTS } from "../../metadata/maps/tenants.ts";
+import { asksForOtherTenants } from "../../protocol/tenants/named-tenants.ts";
+import type { TenantLookup } from "../tenant-lookup.ts";
+import { isSharedForReading, isSharedWith, listSharedTopics } from "./shared-topics.ts";
+
+export class ImageTenants implements TenantLookup {
+  readonly #metadata: Pick<ClusterMetadata, "image">;
+
+  constructor(metadata: Pick<ClusterMetadata, "image">) {
+    this.#metadata = metadata;
+  }
+
+  hasTenants(): boolean {
+    return Iterator.from(TENANTS.resources(this.#metadata.image)).next().done !== true;
+  }
+
+  findNamePrefix(name: string): string {
+    return findNamePrefix(this.#metadata.image, name);
+  }
+
+  findPartitionExcess(topic: string, addedCount: number): string | undefined {
+    return findPartitionExcess(this.#metadata.image, topic, addedCount);
+  }
+
+  isSharedWith(reader: string | undefined, topic: string): boolean {
+    return isSharedWith(this.#metadata.image, reader, topic);
+  }
+
+  isSharedForReading(reader: string | undefined, topic: string): boolean {
+    return isSharedForReading(this.#metadata.image, reader, topic);
+  }
+
+  /**
+   * Normally a shared topic counts only once the group's tenant has accepted it, so that a mere offer causes no rebalance. If the pattern
+   * explicitly asks for other tenants' topics, all shared topics count.
+   */
+  listSharedTopics(groupId: string, pattern: string): readonly string[] {
+    const { image } = this.#metadata;
+    return listSharedTopics(image, findTenantOfName(image, groupId)?.name, asksForOtherTenants(pattern) ? "all" : "accepted");
+  }
+}
