@@ -30,12 +30,10 @@ import { findConfigRefusal, mayAdoptSchemas, PERMISSIONS } from "./permissions.t
 import { retryConflicts } from "./retry-conflicts.ts";
 import { readOnIfUnknown } from "./served-log.ts";
 import type { ApiServices } from "./services.ts";
-import { findLetterTopicError } from "./tenants/letter-topic.ts";
-import { findPlacementRefusal } from "./tenants/placement.ts";
 import { findRegistryTopicError, pinRegistrySettings, readOnIfSchemas } from "./topics/registry-topic.ts";
 import { findTableChangeError, getTopicPermissions } from "./topics/table-topic.ts";
 
-type Services = Pick<ApiServices, "authorizer" | "clock" | "config" | "logLevel" | "logger" | "metadata">;
+type Services = Pick<ApiServices, "authorizer" | "clock" | "config" | "logLevel" | "logger" | "metadata" | "tenantGuard">;
 
 export interface ConfigResource {
   readonly resourceType: number;
@@ -162,7 +160,8 @@ function plan(services: Services, context: RequestContext, { resource, edit }: A
   const sets = [...new Set([...current.keys(), ...wanted.keys()])]
     .map((name) => ({ name, expected: current.get(name), value: wanted.get(name) }))
     .filter(({ expected, value }) => expected !== value);
-  const letterError = resourceType === ConfigResourceType.GROUP ? findLetterTopicError(services, context, resourceName, sets) : undefined;
+  const letterError =
+    resourceType === ConfigResourceType.GROUP ? services.tenantGuard.findLetterTopicError(context, resourceName, sets) : undefined;
   if (letterError !== undefined) return letterError;
   if (resourceType !== ConfigResourceType.TOPIC) return { resource: { kind: "other", type: resourceType, name: resourceName }, sets };
   if (topic === undefined) return missingTopic(resourceName);
@@ -178,7 +177,7 @@ function plan(services: Services, context: RequestContext, { resource, edit }: A
   );
   const error =
     registryError ??
-    findPlacementRefusal(services, context, { name: resourceName, configs: sets }) ??
+    services.tenantGuard.findPlacementRefusal(context, { name: resourceName, configs: sets }) ??
     findTableChangeError(image, { ...topic, configs: wanted }, current, getTopicPermissions(services, context));
   return error ?? { resource: { kind: "topic", topicId: topic.topicId }, sets: pinRegistrySettings(topic, sets) };
 }

@@ -11,15 +11,15 @@ import { allows, FORMAT_LEVELS, type FormatFeature } from "../metadata/cluster-f
 import type { ImageView } from "../metadata/cluster-metadata.ts";
 import { needsQueuesFormat } from "../metadata/features.ts";
 import type { FormatEffect } from "../protocol/feature-update.ts";
-import { type Acl, Permission } from "../security/acl.ts";
+import type { Acl } from "../security/acl.ts";
 import { readAcls } from "../security/acl-store.ts";
 import { describe } from "../security/acl-text.ts";
 import { isGroup } from "../security/sasl/token-groups.ts";
-import { findSharing, isSharedOperation } from "../security/tenants/shared-topics.ts";
+import type { TenantLookup } from "../security/tenant-lookup.ts";
 
 interface Rule extends Pick<FormatEffect, "code" | "message"> {
   readonly feature: FormatFeature;
-  list(image: ImageView, config: Config): readonly string[];
+  list(image: ImageView, config: Config, tenants: TenantLookup): readonly string[];
 }
 
 const listAcls = (image: ImageView, isAffected: (acl: Acl) => boolean): string[] =>
@@ -57,19 +57,15 @@ const RULES: readonly Rule[] = [
     message:
       "turns these ACLs into shares. Members then see or read the topics of another tenant, also by a pattern such as .*. " +
       "Remove those that should share nothing with `weir acl remove`",
-    list: (image) =>
-      listAcls(
-        image,
-        (acl) => acl.permission === Permission.ALLOW && isSharedOperation(acl.operation) && findSharing(image, acl) !== undefined,
-      ),
+    list: (image, _config, tenants) => listAcls(image, (acl) => tenants.isShare(acl)),
   },
 ];
 
 /** Lists what would take effect if the cluster format were raised to `formatLevel`. Call it before the format is raised. */
-export function listFormatEffects(image: ImageView, config: Config, formatLevel: number): FormatEffect[] {
+export function listFormatEffects(image: ImageView, config: Config, tenants: TenantLookup, formatLevel: number): FormatEffect[] {
   return RULES.flatMap(({ feature, code, message, list }) => {
     const level = FORMAT_LEVELS[feature];
-    const items = !allows(image, feature) && allows({ formatLevel }, feature) ? list(image, config) : [];
+    const items = !allows(image, feature) && allows({ formatLevel }, feature) ? list(image, config, tenants) : [];
     return items.length === 0 ? [] : { level, code, message: `Cluster format ${level} ${message}`, items: items.toSorted() };
   });
 }

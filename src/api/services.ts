@@ -47,6 +47,7 @@ import type { Relay } from "../zones/relay.ts";
 import type { ZoneTraffic } from "../zones/zone-traffic.ts";
 import type { Applications } from "./applications/applications.ts";
 import type { StatsSources } from "./stats/stats-sources.ts";
+import type { TenantGuard } from "./tenant-guard.ts";
 
 /**
  * The checks by which a broker finds out that a failover has fenced it. `fencing/answer-rules.ts` says which responses need which check.
@@ -100,6 +101,7 @@ export interface ApiServices {
   readonly credentials: CredentialStore;
   readonly tokens: TokenStore;
   readonly tenants: TenantLookup;
+  readonly tenantGuard: TenantGuard;
 
   // Partitions and their records.
   readonly partitions: PartitionRegistry;

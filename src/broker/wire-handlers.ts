@@ -61,6 +61,7 @@ export function wireHandlers(inputs: HandlerInputs, services: Services): readonl
     tokens,
     quotas,
     tenants: inputs.tenants,
+    tenantGuard: security.tenantGuard,
     clientState: inputs.clientState,
     zoneTraffic: inputs.traffic,
     relay: inputs.relay,

@@ -3,6 +3,8 @@
  * `wire-up.ts`). The authorizer and the quotas follow before the first client is served (step 7).
  */
 
+import type { TenantGuard } from "../api/tenant-guard.ts";
+import { makeTenantGuard } from "../api/tenants/broker-tenant-guard.ts";
 import { PeriodicTasks } from "../base/periodic.ts";
 import { readAuthorizerSettings } from "../config/security/authorizer-settings.ts";
 import { listLastPasswordListeners } from "../config/security/console-access.ts";
@@ -118,6 +120,7 @@ function warnOfHttpPasswords({ config, world, metadata }: RegisteredParts, login
 export interface Security extends Logins, Service {
   readonly authorizer: Authorizer;
   readonly quotas: Quotas;
+  readonly tenantGuard: TenantGuard;
 }
 
 export function wireSecurity(parts: RegisteredParts, logins: Logins): Security {
@@ -143,5 +146,6 @@ export function wireSecurity(parts: RegisteredParts, logins: Logins): Security {
     const tenant = authorizer.findTenant(who);
     return tenant === undefined ? "" : toTenantPrefix(tenant.name);
   });
-  return { ...logins, authorizer, quotas, getWarnings: () => server.certificates.listWarnings().map(toCondition) };
+  const tenantGuard = makeTenantGuard({ authorizer, config, credentials, metadata });
+  return { ...logins, authorizer, quotas, tenantGuard, getWarnings: () => server.certificates.listWarnings().map(toCondition) };
 }

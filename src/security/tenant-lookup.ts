@@ -3,6 +3,8 @@
  * the current metadata, so callers must not cache it. All names are stored names, such as `shop.orders`.
  */
 
+import type { Acl } from "./acl.ts";
+
 export interface TenantLookup {
   /** Returns whether the cluster has a tenant. Closed and deleted tenants count too. */
   hasTenants(): boolean;
@@ -10,6 +12,8 @@ export interface TenantLookup {
   findNamePrefix(name: string): string;
   /** Returns an error message if `addedCount` more partitions would exceed the limit of the topic's tenant. */
   findPartitionExcess(topic: string, addedCount: number): string | undefined;
+  /** Returns whether the ACL lets one tenant read or describe the topics of another, once the cluster format allows shares. */
+  isShare(acl: Acl): boolean;
   /** Returns whether the topic's tenant shares it with at least one user or user group of the tenant `reader`. */
   isSharedWith(reader: string | undefined, topic: string): boolean;
   /** Like `isSharedWith`, but a grant of DESCRIBE alone does not count. */

@@ -14,9 +14,8 @@ import { clientHostOf, explainGroupError, groupErrorCode, identifyOwner } from "
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
-import { hideForeignTopics, namesForeignTopic } from "../tenants/embedded-topics.ts";
 
-type Services = Pick<ApiServices, "authorizer" | "clientState" | "config" | "groups" | "metadata" | "zoneTraffic">;
+type Services = Pick<ApiServices, "authorizer" | "clientState" | "config" | "groups" | "tenantGuard" | "zoneTraffic">;
 
 export class JoinGroupHandler extends BaseHandler<Services, JoinGroupRequest, JoinGroupResponse> {
   readonly api = joinGroupApi;
@@ -30,7 +29,9 @@ export class JoinGroupHandler extends BaseHandler<Services, JoinGroupRequest, Jo
     const noName = apiVersion >= 7 ? null : "";
     if (!isAllowed(this.services, context, PERMISSIONS[11].group, groupId))
       return newJoinGroupResponse({ errorCode: PERMISSIONS[11].group.refusal, protocolName: noName });
-    const refusal = namesForeignTopic(this.services, context, request) ? ErrorCodes.TOPIC_AUTHORIZATION_FAILED : this.#findRefusal(request);
+    const refusal = this.services.tenantGuard.namesForeignTopic(context, request)
+      ? ErrorCodes.TOPIC_AUTHORIZATION_FAILED
+      : this.#findRefusal(request);
     if (refusal !== ErrorCodes.NONE) return newJoinGroupResponse({ errorCode: refusal, memberId, protocolName: noName });
     const answer = await this.services.groups.join({
       groupId,
@@ -49,7 +50,7 @@ export class JoinGroupHandler extends BaseHandler<Services, JoinGroupRequest, Jo
       requiresKnownMemberId: apiVersion >= 4,
       supportsSkippingAssignment: apiVersion >= 9,
     });
-    const hide = hideForeignTopics(this.services, context, protocolType);
+    const hide = this.services.tenantGuard.hideForeignTopics(context, protocolType);
     const response = newJoinGroupResponse({
       errorCode: groupErrorCode(answer.error),
       generationId: answer.generation,

@@ -13,9 +13,8 @@ import { explainGroupError, groupErrorCode } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
-import { hideForeignTopics, namesForeignTopic } from "../tenants/embedded-topics.ts";
 
-type Services = Pick<ApiServices, "authorizer" | "clientState" | "groups" | "metadata">;
+type Services = Pick<ApiServices, "authorizer" | "clientState" | "groups" | "tenantGuard">;
 
 export class SyncGroupHandler extends BaseHandler<Services, SyncGroupRequest, SyncGroupResponse> {
   readonly api = syncGroupApi;
@@ -30,7 +29,7 @@ export class SyncGroupHandler extends BaseHandler<Services, SyncGroupRequest, Sy
     if (!isAllowed(this.services, context, PERMISSIONS[14].group, groupId))
       return newSyncGroupResponse({ errorCode: PERMISSIONS[14].group.refusal });
     if (groupId === "") return newSyncGroupResponse({ errorCode: ErrorCodes.INVALID_GROUP_ID });
-    if (namesForeignTopic(this.services, context, request))
+    if (this.services.tenantGuard.namesForeignTopic(context, request))
       return newSyncGroupResponse({ errorCode: ErrorCodes.TOPIC_AUTHORIZATION_FAILED });
     const answer = await this.services.groups.sync({
       groupId,
@@ -45,7 +44,7 @@ export class SyncGroupHandler extends BaseHandler<Services, SyncGroupRequest, Sy
       errorCode: groupErrorCode(answer.error),
       protocolType: answer.protocolType ?? null,
       protocolName: answer.protocolName ?? null,
-      assignment: hideForeignTopics(this.services, context, answer.protocolType)("assignment", answer.assignment),
+      assignment: this.services.tenantGuard.hideForeignTopics(context, answer.protocolType)("assignment", answer.assignment),
     });
     return explainGroupError(this.services, context, answer.error, response);
   }

@@ -20,9 +20,8 @@ import { groupErrorCode } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
-import { showEmbeddedTopics } from "../tenants/embedded-topics.ts";
 
-type Services = Pick<ApiServices, "authorizer" | "groups" | "metadata">;
+type Services = Pick<ApiServices, "authorizer" | "groups" | "tenantGuard">;
 
 const FIRST_WITH_INSTANCE_IDS = 4;
 const FIRST_WITH_NOT_FOUND = 6;
@@ -46,7 +45,7 @@ export class DescribeGroupsHandler extends BaseHandler<Services, DescribeGroupsR
     if (found === "other-type") return describeMissing(groupId, apiVersion, `Group ${groupId} is not a classic group.`);
     if (found === "group-not-found") return describeMissing(groupId, apiVersion, `Group ${groupId} not found.`);
     if (typeof found === "string") return newDescribedGroup({ groupId, errorCode: groupErrorCode(found) });
-    const show = showEmbeddedTopics(this.services, context, found.protocolType);
+    const show = this.services.tenantGuard.showEmbeddedTopics(context, found.protocolType);
     return {
       ...newDescribedGroup({ groupId, groupState: found.state, protocolType: found.protocolType, protocolData: found.protocolName }),
       members: lazyList(found.members, (member) => ({

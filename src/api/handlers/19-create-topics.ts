@@ -39,7 +39,6 @@ import { ConfigSource, describeCreatedConfigs } from "../config-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, isAllowedOnCluster, mayAdoptSchemas, PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
-import { findPlacementRefusal } from "../tenants/placement.ts";
 import { findSameTable, getTopicPermissions, nameTaken } from "../topics/table-topic.ts";
 import {
   ABOVE_MUTATION_QUOTA,
@@ -54,7 +53,7 @@ import { isUndelete, planUndelete } from "../topics/topic-undelete.ts";
 
 type Services = Pick<
   ApiServices,
-  "authorizer" | "clock" | "config" | "links" | "logger" | "metadata" | "partitions" | "quotas" | "storage" | "tenants"
+  "authorizer" | "clock" | "config" | "links" | "logger" | "metadata" | "partitions" | "quotas" | "storage" | "tenantGuard" | "tenants"
 >;
 
 /** The first version whose clients know THROTTLING_QUOTA_EXCEEDED. */
@@ -143,7 +142,7 @@ export class CreateTopicsHandler extends BaseHandler<Services, CreateTopicsReque
       assignments: topic.assignments,
       configs: topic.configs,
     };
-    const misplaced = findPlacementRefusal(this.services, context, wanted);
+    const misplaced = this.services.tenantGuard.findPlacementRefusal(context, wanted);
     if (misplaced !== undefined) return misplaced;
     const permissions = {
       ...getTopicPermissions(this.services, context),

@@ -17,9 +17,8 @@ import { BaseHandler, type RequestContext } from "../handler.ts";
 import { unlessEmpty } from "../listings/split-work.ts";
 import { PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
-import { AccessScope } from "../tenants/access-scope.ts";
 
-type Services = Pick<ApiServices, "authorizer" | "clock" | "credentials" | "metadata">;
+type Services = Pick<ApiServices, "authorizer" | "clock" | "metadata" | "tenantGuard">;
 
 export class DescribeAclsHandler extends BaseHandler<Services, DescribeAclsRequest, Lazy<DescribeAclsResponse>> {
   readonly api = describeAclsApi;
@@ -33,7 +32,7 @@ export class DescribeAclsHandler extends BaseHandler<Services, DescribeAclsReque
     const filter = toAclFilter(request);
     const error = findFilterError(filter);
     if (error !== undefined) return this.refuse(request, error);
-    const scope = new AccessScope(this.services, context, PERMISSIONS[29]);
+    const scope = this.services.tenantGuard.getScope(context, PERMISSIONS[29]);
     // Catch up with the metadata log, because another broker may have changed ACLs a moment ago.
     await metadata.readOn();
     const { image } = metadata;

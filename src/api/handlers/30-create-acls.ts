@@ -22,10 +22,8 @@ import { invalidRequest } from "../config-alteration.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
-import { AccessScope } from "../tenants/access-scope.ts";
-import { findIdleGrant } from "../tenants/idle-grants.ts";
 
-type Services = Pick<ApiServices, "admin" | "authorizer" | "clock" | "config" | "credentials" | "logger" | "metadata">;
+type Services = Pick<ApiServices, "admin" | "authorizer" | "clock" | "config" | "logger" | "metadata" | "tenantGuard">;
 
 export class CreateAclsHandler extends BaseHandler<Services, CreateAclsRequest, CreateAclsResponse> {
   readonly api = createAclsApi;
@@ -34,15 +32,13 @@ export class CreateAclsHandler extends BaseHandler<Services, CreateAclsRequest, 
 
   async handle(request: CreateAclsRequest, context: RequestContext): Promise<CreateAclsResponse> {
     if (!this.services.authorizer.isEnabled) return this.refuse(request, NO_AUTHORIZER);
-    const { metadata } = this.services;
+    const { metadata, tenantGuard } = this.services;
     // Catch up with the metadata log first. A moment ago, another broker may have created the topic or tenant that an ACL names, or deleted
     // the same ACL.
     await metadata.readOn();
-    const scope = new AccessScope(this.services, context, PERMISSIONS[30]);
+    const scope = tenantGuard.getScope(context, PERMISSIONS[30]);
     const acls = request.creations.map((creation) => scope.toStored(toAcl(creation)));
-    const errors = acls.map(
-      (acl) => findAclError(acl) ?? scope.findAclRefusal(acl) ?? findIdleGrant(metadata.image, acl, scope.isWholeCluster),
-    );
+    const errors = acls.map((acl) => findAclError(acl) ?? scope.findAclRefusal(acl));
     const valid = acls.filter((_, index) => errors[index] === undefined);
     const failure = await scope.withRoom(
       { acls: valid },

@@ -18,9 +18,8 @@ import type { ApiError } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
-import { AccessScope } from "../tenants/access-scope.ts";
 
-type Services = Pick<ApiServices, "admin" | "authorizer" | "clock" | "config" | "credentials" | "logger" | "metadata">;
+type Services = Pick<ApiServices, "admin" | "authorizer" | "clock" | "config" | "logger" | "metadata" | "tenantGuard">;
 
 export class DeleteAclsHandler extends BaseHandler<Services, DeleteAclsRequest, DeleteAclsResponse> {
   readonly api = deleteAclsApi;
@@ -29,7 +28,7 @@ export class DeleteAclsHandler extends BaseHandler<Services, DeleteAclsRequest, 
 
   async handle(request: DeleteAclsRequest, context: RequestContext): Promise<DeleteAclsResponse> {
     if (!this.services.authorizer.isEnabled) return this.refuse(request, NO_AUTHORIZER);
-    const scope = new AccessScope(this.services, context, PERMISSIONS[31]);
+    const scope = this.services.tenantGuard.getScope(context, PERMISSIONS[31]);
     const filters = request.filters.map((each) => {
       const filter = toAclFilter(each);
       return { filter, error: findFilterError(filter), matching: new Map<string, Acl>() };

@@ -43,10 +43,9 @@ import { TopicConfigLists } from "../listings/topic-config-lists.ts";
 import { findConfigRefusal, PERMISSIONS } from "../permissions.ts";
 import { readOnIfAnyUnknown } from "../served-log.ts";
 import type { ApiServices } from "../services.ts";
-import { isShownToMembers } from "../tenants/broker-settings.ts";
 import { Replicas } from "../topics/replicas.ts";
 
-type Services = Pick<ApiServices, "admin" | "authorizer" | "clock" | "config" | "logLevel" | "metadata">;
+type Services = Pick<ApiServices, "admin" | "authorizer" | "clock" | "config" | "logLevel" | "metadata" | "tenantGuard">;
 
 const MIN_ISR = "min.insync.replicas";
 const MIN_ISR_SETTINGS: ReadonlyMap<string, SettingName> = new Map([
@@ -109,7 +108,7 @@ export class DescribeConfigsHandler extends BaseHandler<Services, DescribeConfig
     if (!isMember || resource.resourceType !== ConfigResourceType.BROKER)
       return findConfigRefusal(this.services, context, PERMISSIONS[32], resource) ?? this.#list(resource, image);
     const configs = this.#listBroker(resource.resourceName, image);
-    return Array.isArray(configs) ? configs.filter(isShownToMembers) : configs;
+    return Array.isArray(configs) ? configs.filter((each) => this.services.tenantGuard.isShownToMembers(each)) : configs;
   }
 
   #list({ resourceType, resourceName }: DescribeConfigsResource, image: ImageView): ConfigFields[] | ApiError {

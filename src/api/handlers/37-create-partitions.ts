@@ -25,7 +25,6 @@ import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS, refusalOf } from "../permissions.ts";
 import { readOnIfUnknown } from "../served-log.ts";
 import type { ApiServices } from "../services.ts";
-import { findPlacementRefusal } from "../tenants/placement.ts";
 import { findChangeError, readOnIfSchemas } from "../topics/registry-topic.ts";
 import { getReplicationFactor, Replicas } from "../topics/replicas.ts";
 import {
@@ -38,7 +37,7 @@ import {
   outcomeError,
 } from "../topics/topic-creation.ts";
 
-type Services = Pick<ApiServices, "admin" | "authorizer" | "clock" | "logger" | "metadata" | "quotas" | "tenants">;
+type Services = Pick<ApiServices, "admin" | "authorizer" | "clock" | "logger" | "metadata" | "quotas" | "tenantGuard" | "tenants">;
 
 /** The first version whose clients know THROTTLING_QUOTA_EXCEEDED. */
 const STRICT_SINCE = 3;
@@ -74,7 +73,7 @@ export class CreatePartitionsHandler extends BaseHandler<Services, CreatePartiti
         ? REPEATED
         : refused.has(topic.name)
           ? refusalOf(right)
-          : (findPlacementRefusal(this.services, context, topic) ?? this.#plan(topic));
+          : (this.services.tenantGuard.findPlacementRefusal(context, topic) ?? this.#plan(topic));
       if ("code" in plan) results.set(topic.name, describe(topic.name, plan));
       else if (!quota.tryCount(plan.additionalCount)) results.set(topic.name, describe(topic.name, ABOVE_MUTATION_QUOTA));
       else if (request.validateOnly) results.set(topic.name, describe(topic.name, undefined));

@@ -21,9 +21,8 @@ import { BaseHandler, type RequestContext } from "../handler.ts";
 import { runSplit, visitAll } from "../listings/split-work.ts";
 import { PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
-import { AccessScope } from "../tenants/access-scope.ts";
 
-type Services = Pick<ApiServices, "authorizer" | "clock" | "credentials" | "metadata">;
+type Services = Pick<ApiServices, "clock" | "credentials" | "metadata" | "tenantGuard">;
 
 export class DescribeUserScramCredentialsHandler extends BaseHandler<
   Services,
@@ -39,7 +38,7 @@ export class DescribeUserScramCredentialsHandler extends BaseHandler<
     context: RequestContext,
   ): Promise<Lazy<DescribeUserScramCredentialsResponse>> {
     const { clock, credentials, metadata } = this.services;
-    const scope = new AccessScope(this.services, context, PERMISSIONS[50]);
+    const scope = this.services.tenantGuard.getScope(context, PERMISSIONS[50]);
     await metadata.readOn();
     const { image } = metadata;
     const [named, repeated] = [new Set<string>(), new Set<string>()];

@@ -25,9 +25,9 @@ import { PERMISSIONS } from "../permissions.ts";
 import { awaitPropagation } from "../propagation.ts";
 import { retryConflicts } from "../retry-conflicts.ts";
 import type { ApiServices } from "../services.ts";
-import { AccessScope } from "../tenants/access-scope.ts";
+import type { AccessScope } from "../tenant-guard.ts";
 
-type Services = Pick<ApiServices, "admin" | "authorizer" | "clock" | "config" | "credentials" | "logger" | "metadata" | "tokens">;
+type Services = Pick<ApiServices, "admin" | "clock" | "config" | "credentials" | "logger" | "metadata" | "tenantGuard" | "tokens">;
 
 /**
  * The maximum size of a SCRAM salt that a tenant's administrator may set. Salts are stored in the cluster metadata, which every broker
@@ -49,7 +49,7 @@ export class AlterUserScramCredentialsHandler extends BaseHandler<
 
   async handle(request: AlterUserScramCredentialsRequest, context: RequestContext): Promise<AlterUserScramCredentialsResponse> {
     const { credentials, metadata } = this.services;
-    const scope = new AccessScope(this.services, context, PERMISSIONS[51]);
+    const scope = this.services.tenantGuard.getScope(context, PERMISSIONS[51]);
     await metadata.readOn();
     const planned = this.#plan(request, scope);
     const users = planned.flatMap((each) => ("code" in each ? [] : [each.user]));

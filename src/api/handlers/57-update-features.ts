@@ -44,7 +44,7 @@ import { BaseHandler } from "../handler.ts";
 import { retryConflicts } from "../retry-conflicts.ts";
 import type { ApiServices } from "../services.ts";
 
-type Services = Pick<ApiServices, "admin" | "clock" | "config" | "logger" | "metadata">;
+type Services = Pick<ApiServices, "admin" | "clock" | "config" | "logger" | "metadata" | "tenants">;
 
 const ASK_BROKERS_WITHIN_MS = 2_000;
 const MAX_LOGGED_ITEMS = 100;
@@ -87,10 +87,10 @@ export class UpdateFeaturesHandler extends BaseHandler<Services, UpdateFeaturesR
   async #findEffects({ featureUpdates }: UpdateFeaturesRequest): Promise<readonly FormatEffect[]> {
     const format = featureUpdates.find(({ feature }) => feature === FORMAT_FEATURE);
     if (format === undefined) return [];
-    const { metadata, config } = this.services;
+    const { metadata, config, tenants } = this.services;
     // Catch up with the metadata log first. A moment ago, another broker may have stored an ACL whose effect changes with the new format.
     await metadata.readOn();
-    return listFormatEffects(metadata.image, config, format.maxVersionLevel);
+    return listFormatEffects(metadata.image, config, tenants, format.maxVersionLevel);
   }
 
   async #update({ featureUpdates, validateOnly, timeoutMs }: UpdateFeaturesRequest): Promise<ApiError | undefined> {

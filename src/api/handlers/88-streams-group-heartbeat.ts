@@ -26,12 +26,22 @@ import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 import { describeError, findStreamsUnserved, keepsTopologyDescriptions, shorten } from "../streams-answers.ts";
-import { hasForeignTopic } from "../tenants/embedded-topics.ts";
 import { StreamsTopics } from "../topics/streams-topics.ts";
 
 type Services = Pick<
   ApiServices,
-  "clientState" | "authorizer" | "clock" | "config" | "groups" | "links" | "logger" | "metadata" | "quotas" | "tenants" | "zoneTraffic"
+  | "clientState"
+  | "authorizer"
+  | "clock"
+  | "config"
+  | "groups"
+  | "links"
+  | "logger"
+  | "metadata"
+  | "quotas"
+  | "tenantGuard"
+  | "tenants"
+  | "zoneTraffic"
 >;
 
 export class StreamsGroupHeartbeatHandler extends BaseHandler<Services, StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse> {
@@ -65,7 +75,7 @@ export class StreamsGroupHeartbeatHandler extends BaseHandler<Services, StreamsG
       const response = newStreamsGroupHeartbeatResponse(describeError(groupErrorCode(answer.error), answer.message));
       return explainGroupError(services, context, answer.error, response);
     }
-    if (answer.topology !== undefined && hasForeignTopic(services, context, answer.topology))
+    if (answer.topology !== undefined && services.tenantGuard.hasForeignTopic(context, answer.topology))
       return newStreamsGroupHeartbeatResponse(describeError(PERMISSIONS[88].topic.refusal));
     const { memberId, memberEpoch } = request;
     return memberEpoch < 0

@@ -27,6 +27,8 @@ import type { ApiError } from "../answers.ts";
 import type { RequestContext } from "../handler.ts";
 import { isAllowedOnCluster, type Right } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
+import type { AccessScope } from "../tenant-guard.ts";
+import { findIdleGrant } from "./idle-grants.ts";
 
 type Services = Pick<ApiServices, "authorizer" | "credentials" | "metadata">;
 
@@ -39,7 +41,7 @@ const MAX_NAME_LENGTH = 512;
  */
 const UNDER_WAY = new WeakMap<Services, Set<readonly string[]>>();
 
-export class AccessScope {
+export class TenantAccessScope implements AccessScope {
   readonly #services: Services;
   readonly #context: RequestContext;
   readonly #right: Right;
@@ -86,6 +88,10 @@ export class AccessScope {
   }
 
   findAclRefusal(acl: Acl): ApiError | undefined {
+    return this.#findScopeRefusal(acl) ?? findIdleGrant(this.#services.metadata.image, acl, this.isWholeCluster);
+  }
+
+  #findScopeRefusal(acl: Acl): ApiError | undefined {
     if (this.#tenants?.has(this.#findManager(acl)) ?? true) return this.#findTooLong(acl.resourceName, acl.principal);
     if (this.#mayAccept(acl)) return undefined;
     if (isGroup(acl.principal) && !this.#tenants?.has(findPrincipalTenant(this.#administered, acl.principal))) {

@@ -22,6 +22,7 @@ import { toShortName } from "../../protocol/name-prefix.ts";
 import { isSharedWith } from "../../security/tenants/shared-topics.ts";
 import type { RequestContext } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
+import type { EditEmbeddedTopics } from "../tenant-guard.ts";
 
 type Services = Pick<ApiServices, "authorizer" | "metadata">;
 
@@ -57,11 +58,7 @@ const FILTERS = { subscription: filterSubscription, assignment: filterAssignment
  * Returns a function that removes foreign topics from a group member's subscription or assignment. A topic is foreign if the client's
  * tenant neither owns nor reads it.
  */
-export function hideForeignTopics(
-  services: Services,
-  context: RequestContext,
-  protocolType: string | undefined,
-): (kind: keyof typeof FILTERS, bytes: Uint8Array) => Uint8Array {
+export function hideForeignTopics(services: Services, context: RequestContext, protocolType: string | undefined): EditEmbeddedTopics {
   const isKnown = protocolType === CONSUMER_PROTOCOL_TYPE ? findTopicFilter(services, context) : undefined;
   return isKnown === undefined ? (_kind, bytes) => bytes : (kind, bytes) => FILTERS[kind](bytes, isKnown);
 }
@@ -72,11 +69,7 @@ const RENAMERS = { subscription: renameSubscription, assignment: renameAssignmen
  * Returns a function that converts a group member's subscription or assignment for DescribeGroups. It removes the topics outside the
  * client's tenant. If the client uses names without its tenant's prefix, it also removes that prefix.
  */
-export function showEmbeddedTopics(
-  services: Services,
-  context: RequestContext,
-  protocolType: string,
-): ReturnType<typeof hideForeignTopics> {
+export function showEmbeddedTopics(services: Services, context: RequestContext, protocolType: string): EditEmbeddedTopics {
   const hide = hideForeignTopics(services, context, protocolType);
   const { namePrefix = "" } = context.connection;
   if (namePrefix === "" || protocolType !== CONSUMER_PROTOCOL_TYPE) return hide;

@@ -10,12 +10,13 @@ import { NAME_SETTING, PREFIX_SETTING } from "../../share/dead-letters/letter-ta
 import type { ApiError } from "../answers.ts";
 import type { RequestContext } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
+import type { ChangedConfig } from "../tenant-guard.ts";
 
 export function findLetterTopicError(
   { config, metadata }: Pick<ApiServices, "config" | "metadata">,
   { connection }: RequestContext,
   groupId: string,
-  sets: readonly { readonly name: string; readonly value: string | undefined }[],
+  sets: readonly ChangedConfig[],
 ): ApiError | undefined {
   const prefix = connection.namePrefix ? "" : findNamePrefix(metadata.image, groupId);
   const topic = sets.find(({ name }) => name === NAME_SETTING)?.value;

@@ -10,18 +10,9 @@ import type { ApiError } from "../answers.ts";
 import type { RequestContext } from "../handler.ts";
 import { isAllowedOnCluster, PLACE_FOR_TENANT } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
+import type { TopicChange } from "../tenant-guard.ts";
 
 export const isPlacementSetting = (name: string): boolean => getTopicSetting(name)?.isPlacement === true;
-
-interface TopicChange {
-  readonly name: string;
-  /**
-   * The configs that the request sets or removes. Configs that a forked topic inherits from its source are not among them. So a fork can
-   * keep a zone or balancing config that an operator has set on the source.
-   */
-  readonly configs?: readonly { readonly name: string }[];
-  readonly assignments?: readonly unknown[] | null;
-}
 
 export function findPlacementRefusal(
   services: Pick<ApiServices, "authorizer" | "metadata">,

@@ -14,11 +14,13 @@ import { type ApiError, clampDeadline, TIMED_OUT } from "../answers.ts";
 import type { RequestContext } from "../handler.ts";
 import { isAllowed, isAllowedOnCluster, PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
-import { findPlacementRefusal } from "../tenants/placement.ts";
 import { getTopicPermissions } from "./table-topic.ts";
 import { ABOVE_MUTATION_QUOTA, findCountError, outcomeError, planTopic, reservedByLink } from "./topic-creation.ts";
 
-type Services = Pick<ApiServices, "authorizer" | "clock" | "config" | "links" | "logger" | "metadata" | "quotas" | "tenants">;
+type Services = Pick<
+  ApiServices,
+  "authorizer" | "clock" | "config" | "links" | "logger" | "metadata" | "quotas" | "tenantGuard" | "tenants"
+>;
 
 const CREATION_TIMEOUT_MS = 30_000;
 /**
@@ -75,7 +77,7 @@ export class StreamsTopics {
       const wanted = { name, partitionCount: partitions, replicationFactor: replicationFactor || -1, assignments: [], configs };
       // The topic may have been created while the heartbeat waited for its write to `__consumer_offsets`.
       if (this.#services.metadata.image.getTopic(name) !== undefined) continue;
-      const plan = findPlacementRefusal(this.#services, context, wanted) ?? planTopic(this.#services, wanted, permissions);
+      const plan = this.#services.tenantGuard.findPlacementRefusal(context, wanted) ?? planTopic(this.#services, wanted, permissions);
       if ("code" in plan) this.#fail(name, plan, pauseMs);
       else if (!quota.tryCount(partitions)) this.#fail(name, ABOVE_MUTATION_QUOTA, pauseMs);
       else {

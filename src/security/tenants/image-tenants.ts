@@ -4,8 +4,9 @@ import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
 import { findPartitionExcess } from "../../metadata/maps/tenant-rules.ts";
 import { findNamePrefix, findTenantOfName, TENANTS } from "../../metadata/maps/tenants.ts";
 import { asksForOtherTenants } from "../../protocol/tenants/named-tenants.ts";
+import { type Acl, Permission } from "../acl.ts";
 import type { TenantLookup } from "../tenant-lookup.ts";
-import { isSharedForReading, isSharedWith, listSharedTopics } from "./shared-topics.ts";
+import { findSharing, isSharedForReading, isSharedOperation, isSharedWith, listSharedTopics } from "./shared-topics.ts";
 
 export class ImageTenants implements TenantLookup {
   readonly #metadata: Pick<ClusterMetadata, "image">;
@@ -24,6 +25,10 @@ export class ImageTenants implements TenantLookup {
 
   findPartitionExcess(topic: string, addedCount: number): string | undefined {
     return findPartitionExcess(this.#metadata.image, topic, addedCount);
+  }
+
+  isShare(acl: Acl): boolean {
+    return acl.permission === Permission.ALLOW && isSharedOperation(acl.operation) && findSharing(this.#metadata.image, acl) !== undefined;
   }
 
   isSharedWith(reader: string | undefined, topic: string): boolean {

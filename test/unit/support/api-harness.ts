@@ -5,6 +5,7 @@ import type { ApiHandler, ConnectionView, RequestContext } from "../../../src/ap
 import { encodeResponse, isListing, toPlainResponse } from "../../../src/api/listings/encoded-response.ts";
 import { createApiHandlers } from "../../../src/api/served-apis.ts";
 import type { ApiServices, Fencing } from "../../../src/api/services.ts";
+import { makeTenantGuard } from "../../../src/api/tenants/broker-tenant-guard.ts";
 import { POISON_BYTE } from "../../../src/base/buffer-pool.ts";
 import { Trouble } from "../../../src/base/trouble.ts";
 import type { Profiler } from "../../../src/base/work/profiler.ts";
@@ -240,6 +241,7 @@ export class ApiHarnessOver<Held extends Storage> {
         release: { version: "0.0.0", commitId: "0" },
         getDecoder: () => decoder,
       }),
+      tenantGuard: makeTenantGuard(shared),
       logLevel: new LiveLogLevel(logger, config.get("logger.level")),
       draining: this.draining.signal,
       profiler: parts.profiler,
