@@ -9,17 +9,13 @@
 import { findRepeated } from "../base/collections/lists.ts";
 import { findBrokerConfigError, findGroupConfigError } from "../config/checks/setting-errors.ts";
 import { findClientMetricsError } from "../config/client-metrics-settings.ts";
-import { SILENCED } from "../config/findings/silences.ts";
 import { SETTINGS } from "../config/settings.ts";
 import { fromStoredNames, STORED_LEVEL, toStoredName } from "../config/sources/stored-names.ts";
 import { findInternalSettingError, findTopicConfigError, getBrokerDefault, getTopicSetting } from "../config/topic-settings.ts";
 import { findBatchSizeWarning } from "../config/topics/batch-limit.ts";
 import { findTopicNameError } from "../config/topics/topic-names.ts";
-import { isCopiedSetting } from "../link/controller/copied-settings.ts";
 import { findTopicFormatError } from "../metadata/cluster-format.ts";
 import type { ConfigChange } from "../metadata/cluster-metadata.ts";
-import { nameLink } from "../metadata/links/copy-refusals.ts";
-import { findCopy } from "../metadata/links/link-maps.ts";
 import { describeRestoring, isRestoring } from "../metadata/topics/restoring-topics.ts";
 import { ConfigResourceType } from "../protocol/config-resource.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
@@ -33,7 +29,7 @@ import type { ApiServices } from "./services.ts";
 import { findRegistryTopicError, pinRegistrySettings, readOnIfSchemas } from "./topics/registry-topic.ts";
 import { findTableChangeError, getTopicPermissions } from "./topics/table-topic.ts";
 
-type Services = Pick<ApiServices, "authorizer" | "clock" | "config" | "logLevel" | "logger" | "metadata" | "tenantGuard">;
+type Services = Pick<ApiServices, "authorizer" | "clock" | "config" | "links" | "logLevel" | "logger" | "metadata" | "tenantGuard">;
 
 export interface ConfigResource {
   readonly resourceType: number;
@@ -165,13 +161,8 @@ function plan(services: Services, context: RequestContext, { resource, edit }: A
   if (letterError !== undefined) return letterError;
   if (resourceType !== ConfigResourceType.TOPIC) return { resource: { kind: "other", type: resourceType, name: resourceName }, sets };
   if (topic === undefined) return missingTopic(resourceName);
-  const link = findCopy(image, topic.topicId)?.link;
-  const copied = link === undefined ? undefined : sets.find(({ name }) => isCopiedSetting(name));
-  if (link !== undefined && copied !== undefined) {
-    const named = nameLink(image, topic.name, link).replace(/^./, (first) => first.toUpperCase());
-    const message = `${named} copies ${copied.name} of this topic from its source. Change it there, or promote the topic first.`;
-    return { code: ErrorCodes.POLICY_VIOLATION, message };
-  }
+  const copied = services.links.commands.findSettingRefusal(topic, sets);
+  if (copied !== undefined) return { code: ErrorCodes.POLICY_VIOLATION, message: copied };
   const registryError = findRegistryTopicError({ ...topic, configs: wanted }, current, () =>
     mayAdoptSchemas(services, context, resourceName),
   );
@@ -234,5 +225,5 @@ export function getListDefault(services: Services, type: number, name: string): 
   const setting = type === ConfigResourceType.TOPIC ? getTopicSetting(name) : undefined;
   if (setting !== undefined) return getBrokerDefault(services.config, setting);
   // An APPEND to `findings.silenced` starts from the value in the configuration file, so that the entries there stay in effect.
-  return (name === SILENCED ? services.config.getStatic(name) : SETTINGS.get(name)?.default) ?? "";
+  return (name === "findings.silenced" ? services.config.getStatic(name) : SETTINGS.get(name)?.default) ?? "";
 }

@@ -1,4 +1,5 @@
 /** A broker's services for cluster links. `broker/links/wire-links.ts` constructs them, and handlers use `ApiServices.links`. */
+import type { TopicView } from "../metadata/cluster-metadata.ts";
 import type { Link } from "../metadata/links/link-maps.ts";
 import type { LinkAnswer, LinkQuestion, TopicResult } from "../protocol/links/link-call.ts";
 import type { LinkPlan, LinkProblem } from "../protocol/links/link-reports.ts";
@@ -18,6 +19,10 @@ export interface LinkCommands {
    * undefined at once if no link's patterns match any of them.
    */
   findReserved(names: readonly string[]): Promise<ReadonlyMap<string, string>> | undefined;
+  /** Returns the words with which an error message about the topic refers to this link. A tenant is not told the link's name. */
+  nameLink(topic: string, link: string): string;
+  /** Returns an error message if a link copies the topic and one of these configs, so that clients must not change that config. */
+  findSettingRefusal(topic: Pick<TopicView, "name" | "topicId">, changed: readonly { readonly name: string }[]): string | undefined;
   /**
    * Returns the reason why a tenant of this name must not be created, or undefined if it may. A link prevents it if it has copied ACLs,
    * quotas or a schema registry that would also apply to the tenant.

@@ -22,7 +22,6 @@ import { messageOf } from "../../base/trouble.ts";
 import { FORK_INHERITED, FORK_LEFT_TABLE } from "../../config/fork-settings.ts";
 import { CLUSTER_METADATA_TOPIC, findTopicNameError, isInternalTopicName } from "../../config/topics/topic-names.ts";
 import type { NewTopic, TopicView } from "../../metadata/cluster-metadata.ts";
-import { nameLink } from "../../metadata/links/copy-refusals.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
   type CreatableTopic,
@@ -85,10 +84,11 @@ export class CreateTopicsHandler extends BaseHandler<Services, CreateTopicsReque
     if (tooMany !== undefined) return newCreateTopicsResponse({ topics: request.topics.map(({ name }) => describeError(name, tooMany)) });
     const quota = this.services.quotas.limitMutations(context, context.apiVersion >= STRICT_SINCE);
     const allowed = request.topics.flatMap(({ name }) => (refused.has(name) || findTopicNameError(name) !== undefined ? [] : name));
-    const reserving = this.services.links.commands.findReserved(allowed);
+    const { commands } = this.services.links;
+    const reserving = commands.findReserved(allowed);
     if (reserving !== undefined)
       for (const [name, link] of await reserving)
-        results.set(name, describeError(name, reservedByLink(name, nameLink(this.services.metadata.image, name, link))));
+        results.set(name, describeError(name, reservedByLink(name, commands.nameLink(name, link))));
     for (const topic of request.topics) {
       if (results.has(topic.name)) continue;
       const plan = refused.has(topic.name) ? NOT_ALLOWED : await this.#plan(topic, repeated, request, context);

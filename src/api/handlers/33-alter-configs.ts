@@ -13,7 +13,7 @@ import { alterConfigs, findKeyError } from "../config-alteration.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
 
-type Services = Pick<ApiServices, "authorizer" | "clock" | "config" | "logLevel" | "logger" | "metadata" | "tenantGuard">;
+type Services = Pick<ApiServices, "authorizer" | "clock" | "config" | "links" | "logLevel" | "logger" | "metadata" | "tenantGuard">;
 
 export class AlterConfigsHandler extends BaseHandler<Services, AlterConfigsRequest, AlterConfigsResponse> {
   readonly api = alterConfigsApi;

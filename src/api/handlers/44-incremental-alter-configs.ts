@@ -23,7 +23,7 @@ import { type Alteration, alterConfigs, findKeyError, getListDefault, invalidCon
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
 
-type Services = Pick<ApiServices, "authorizer" | "clock" | "config" | "logLevel" | "logger" | "metadata" | "tenantGuard">;
+type Services = Pick<ApiServices, "authorizer" | "clock" | "config" | "links" | "logLevel" | "logger" | "metadata" | "tenantGuard">;
 
 /** The values of `configOperation` in an IncrementalAlterConfigs request, as in Kafka's AlterConfigOp.OpType. */
 const Operation = { SET: 0, DELETE: 1, APPEND: 2, SUBTRACT: 3 } as const;

@@ -8,7 +8,6 @@ import { listSome } from "../../base/text/list-some.ts";
 import { messageOf } from "../../base/trouble.ts";
 import type { TopicInfo } from "../../group/streams/topology.ts";
 import type { NewTopic } from "../../metadata/cluster-metadata.ts";
-import { nameLink } from "../../metadata/links/copy-refusals.ts";
 import { errorInfo } from "../../protocol/error-codes.ts";
 import { type ApiError, clampDeadline, TIMED_OUT } from "../answers.ts";
 import type { RequestContext } from "../handler.ts";
@@ -91,10 +90,10 @@ export class StreamsTopics {
   async #submit(plans: readonly NewTopic[], pauseMs: number): Promise<void> {
     for (const { name } of plans) this.#creating.add(name);
     try {
-      const reserving = this.#services.links.commands.findReserved(plans.map(({ name }) => name));
+      const { commands } = this.#services.links;
+      const reserving = commands.findReserved(plans.map(({ name }) => name));
       const reserved = reserving && (await reserving);
-      for (const [name, link] of reserved ?? [])
-        this.#fail(name, reservedByLink(name, nameLink(this.#services.metadata.image, name, link)), pauseMs);
+      for (const [name, link] of reserved ?? []) this.#fail(name, reservedByLink(name, commands.nameLink(name, link)), pauseMs);
       const free = plans.filter(({ name }) => reserved?.has(name) !== true);
       if (free.length === 0) return;
       const outcomes = await this.#services.metadata.createTopics(free, clampDeadline(CREATION_TIMEOUT_MS));

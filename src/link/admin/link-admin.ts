@@ -1,11 +1,14 @@
 /** Handles the requests of `weir link`, the command for cluster links. The caller has checked the request and the client's permissions. */
 
 import { ignoreTrouble, nonRetryable } from "../../base/trouble.ts";
-import { DELETED_AFTER_SWITCH, LINKS, type Link, listLinks } from "../../metadata/links/link-maps.ts";
+import type { TopicView } from "../../metadata/cluster-metadata.ts";
+import { nameLink } from "../../metadata/links/copy-refusals.ts";
+import { DELETED_AFTER_SWITCH, findCopy, LINKS, type Link, listLinks } from "../../metadata/links/link-maps.ts";
 import { isInScope } from "../../metadata/links/link-scope.ts";
 import type { LinkAnswer, LinkQuestion } from "../../protocol/links/link-call.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import { isChosen } from "../../protocol/links/topic-patterns.ts";
+import { isCopiedSetting } from "../controller/copied-settings.ts";
 import { toProblem } from "../link-problems.ts";
 import type { LinkCommands } from "../link-services.ts";
 import { findTenantObstacle } from "../tenants/new-tenant.ts";
@@ -44,6 +47,18 @@ export class LinkAdmin implements LinkCommands {
       return (answer?.found ?? []).map((topic) => [topic, question.link] as const);
     });
     return Promise.all(finding).then((found) => new Map(found.flat()));
+  }
+
+  nameLink(topic: string, link: string): string {
+    return nameLink(this.#parts.metadata.image, topic, link);
+  }
+
+  findSettingRefusal(topic: Pick<TopicView, "name" | "topicId">, changed: readonly { readonly name: string }[]): string | undefined {
+    const link = findCopy(this.#parts.metadata.image, topic.topicId)?.link;
+    const copied = changed.find(({ name }) => isCopiedSetting(name));
+    if (link === undefined || copied === undefined) return undefined;
+    const named = this.nameLink(topic.name, link).replace(/^./, (first) => first.toUpperCase());
+    return `${named} copies ${copied.name} of this topic from its source. Change it there, or promote the topic first.`;
   }
 
   findTenantObstacle(tenant: string): Promise<LinkProblem | undefined> {

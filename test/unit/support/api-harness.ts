@@ -97,6 +97,8 @@ const NO_LINKS: LinkServices = {
   commands: {
     answer: () => Promise.reject(new Error("this harness has no link controller")),
     findReserved: () => undefined,
+    nameLink: () => "a link",
+    findSettingRefusal: () => undefined,
     findTenantObstacle: async () => undefined,
   },
   forwarder: { isInUse: false } as Forwarder,
