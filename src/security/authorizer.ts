@@ -87,6 +87,7 @@ export type StatedVerdict = "allowed" | "denied" | "silent";
 /** What authorization knows about a tenant. `metadata/maps/tenants.ts` has the whole entry. */
 export interface TenantView {
   readonly name: string;
+  readonly admins: readonly string[];
   readonly isClosed: boolean;
   /** The name patterns of the user groups that belong to the tenant. */
   readonly groups?: readonly string[];
