@@ -43,7 +43,7 @@ export interface Throttling {
   readonly isOfTenant: boolean;
 }
 
-/** What a request counts against. Every request counts against "request". Produce and fetch requests also count against their byte limit. */
+/** A kind of rate limit. Every request counts against "request". Produce and fetch requests also count against their byte limit. */
 export type RequestQuota = "produce" | "fetch" | "request";
 
 /** A queue in which requests wait for a rate limit, before they take memory or are decoded. */

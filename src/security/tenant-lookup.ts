@@ -1,6 +1,6 @@
 /**
- * What the core may ask about the cluster's tenants when no user is involved. `tenants/image-tenants.ts` implements it. Every result is from
- * the current metadata, so callers must not cache it. All names are stored names, such as `shop.orders`.
+ * What the core may ask about the cluster's tenants when no user is involved. `tenants/image-tenants.ts` implements it. Every result is
+ * from the current metadata, so callers must not cache it. All names are stored names, such as `shop.orders`.
  */
 
 import type { Acl } from "./acl.ts";

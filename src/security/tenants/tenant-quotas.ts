@@ -69,7 +69,7 @@ export class TenantQuotas implements TenantQuotasPort {
     return (produceBytesPerSecond ?? fetchBytesPerSecond ?? requestPercentage) === undefined ? undefined : use.limiter;
   }
 
-  /** It does not pause the connection, because the connection's next request waits in the tenant's rate limiter. */
+  /** The connection is not paused, because its next request waits in the tenant's rate limiter. */
   count(quota: RequestQuota, client: QuotaClient, amount: number): number {
     const use = this.find(client.connection);
     if (use === undefined || client.relayed !== undefined) return 0;

@@ -1,4 +1,4 @@
-// Watches: src/api/tenants/access-scope.ts src/security/tenants/tenant-acls.ts src/client/admin/roles.ts src/cli/remote/access src/client/admin/acl-requests.ts
+// Watches: src/api/tenants/access-scope.ts src/security/tenants/tenant-acls.ts src/client/admin/roles.ts src/cli/remote/access src/client/admin/acl-requests.ts src/api/tenants/broker-tenant-guard.ts
 /** A tenant's administrator gives a new user its permissions with `weir user` and `weir acl`, without an operator. */
 import { expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";

@@ -1,4 +1,4 @@
-// Watches: src/protocol/name-prefix.ts src/share/dead-letters/letter-targets.ts src/console/api/groups/letter-sources.ts
+// Watches: src/protocol/name-prefix.ts src/share/dead-letters/letter-targets.ts src/console/api/groups/letter-sources.ts src/security/tenants/image-tenants.ts
 /** A member rejects a record with Kafka's share consumer, and sends its dead letter back by the HTTP API. */
 import { expect } from "bun:test";
 import { runTools } from "../../conformance/kafka/admin/kafka-tools/session.ts";

@@ -1,4 +1,4 @@
-// Watches: src/security/tenants/shared-topics.ts src/protocol/name-prefix.ts src/protocol/tenants/named-tenants.ts src/registry/routes/schema-routes.ts src/registry/tenant-subjects.ts
+// Watches: src/security/tenants/shared-topics.ts src/protocol/name-prefix.ts src/protocol/tenants/named-tenants.ts src/registry/routes/schema-routes.ts src/registry/tenant-subjects.ts src/security/tenants/image-tenants.ts src/security/tenants/tenant-boundary.ts
 /** Java, librdkafka and Kafka Streams read another tenant's topic through a relay, under both group protocols, until the grant is revoked. */
 import { expect } from "bun:test";
 import { join } from "node:path";
