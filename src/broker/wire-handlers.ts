@@ -60,6 +60,8 @@ export function wireHandlers(inputs: HandlerInputs, services: Services): readonl
     credentials,
     tokens,
     quotas,
+    tenants: inputs.tenants,
+    tenantGuard: security.tenantGuard,
     clientState: inputs.clientState,
     zoneTraffic: inputs.traffic,
     relay: inputs.relay,
