@@ -11,7 +11,7 @@ import { ClusterGate } from "../transaction/cluster-gate.ts";
 import { ClusterMarkerWriter } from "../transaction/cluster-marker-writer.ts";
 import { confirmReplies } from "../transaction/confirmed-peers.ts";
 import { LocalMarkerWriter } from "../transaction/local-marker-writer.ts";
-import { Reconciliation, type ReconciliationOptions } from "../transaction/reconciliation.ts";
+import { Reconciliation } from "../transaction/reconciliation.ts";
 import { TransactionCoordinator, type TransactionCoordinatorOptions } from "../transaction/transaction-coordinator.ts";
 import { type ServingParts, toCommonOptions } from "./parts.ts";
 import type { Service } from "./services.ts";
@@ -31,11 +31,9 @@ export interface Coordinators extends WiredShares, Service {
 }
 
 /** What the coordinators must know about cluster links. */
-type LinkQuestions = Pick<GroupCoordinatorOptions, "findMirror"> &
-  Pick<TransactionCoordinatorOptions, "isRetiredProducerId"> &
-  Pick<ReconciliationOptions, "hasHarmlessGaps">;
+type LinkQuestions = Pick<GroupCoordinatorOptions, "findMirror"> & Pick<TransactionCoordinatorOptions, "isRetiredProducerId">;
 
-export function wireCoordinators(parts: ServingParts, { findMirror, isRetiredProducerId, hasHarmlessGaps }: LinkQuestions): Coordinators {
+export function wireCoordinators(parts: ServingParts, { findMirror, isRetiredProducerId }: LinkQuestions): Coordinators {
   const { metadata, fencing } = parts;
   const peers = fencing === undefined ? parts.peers : confirmReplies(parts.peers, fencing.confirmations);
   const common = toCommonOptions(parts);
@@ -68,7 +66,7 @@ export function wireCoordinators(parts: ServingParts, { findMirror, isRetiredPro
     isRetiredProducerId,
   });
   const clusterGate = new ClusterGate({ ...common, local: transactions, peers });
-  const reconciliation = new Reconciliation({ ...common, peers, transactions, markers, hasHarmlessGaps });
+  const reconciliation = new Reconciliation({ ...common, peers, transactions, markers });
   return {
     ...shareParts,
     groups,

@@ -3,6 +3,8 @@
  * `wire-up.ts`). The authorizer and the quotas follow before the first client is served (step 7).
  */
 
+import type { TenantGuard } from "../api/tenant-guard.ts";
+import { makeTenantGuard } from "../api/tenants/broker-tenant-guard.ts";
 import { PeriodicTasks } from "../base/periodic.ts";
 import { readAuthorizerSettings } from "../config/security/authorizer-settings.ts";
 import { listLastPasswordListeners } from "../config/security/console-access.ts";
@@ -16,13 +18,23 @@ import { PasswordFiles, READ_EVERY_MS } from "../security/password-files.ts";
 import { Quotas } from "../security/quotas.ts";
 import type { MechanismFactory } from "../security/sasl/exchange.ts";
 import { makeMechanisms } from "../security/sasl/mechanisms.ts";
+import type { TenantLookup } from "../security/tenant-lookup.ts";
 import { listClientMembers } from "../security/tenants/assigned-names.ts";
+import { ImageTenants } from "../security/tenants/image-tenants.ts";
 import { findLoginObjection } from "../security/tenants/member-logins.ts";
+import { TenantBoundary } from "../security/tenants/tenant-boundary.ts";
+import { TenantQuotas } from "../security/tenants/tenant-quotas.ts";
 import { TokenExpiry } from "../security/token-expiry.ts";
 import { TOKENS, TokenStore } from "../security/token-store.ts";
+import type { Connection } from "../server/connection.ts";
+import { TenantConnections } from "../server/tenant-connections.ts";
 import type { RegisteredParts } from "./parts.ts";
 import type { Service } from "./services.ts";
 import { enableHttpLogins } from "./wire-http.ts";
+
+export function wireTenantLookup(metadata: RegisteredParts["metadata"]): TenantLookup {
+  return new ImageTenants(metadata);
+}
 
 export interface Logins {
   readonly credentials: CredentialStore;
@@ -71,7 +83,6 @@ export function wireLogins({ config, world, metadata, server }: RegisteredParts,
 
 function followTenants({ metadata, server }: RegisteredParts, { isEnabled }: Authorizer): void {
   server.findObjection = (principal) => findLoginObjection(metadata.image, isEnabled, principal);
-  server.tenantConnections.findTenant = (name) => findTenant(metadata.image, name);
   let known = new Set(TENANTS.resources(metadata.image));
   const endLogins = (): void => {
     const present = new Set(TENANTS.resources(metadata.image));
@@ -109,6 +120,7 @@ function warnOfHttpPasswords({ config, world, metadata }: RegisteredParts, login
 export interface Security extends Logins, Service {
   readonly authorizer: Authorizer;
   readonly quotas: Quotas;
+  readonly tenantGuard: TenantGuard;
 }
 
 export function wireSecurity(parts: RegisteredParts, logins: Logins): Security {
@@ -116,17 +128,24 @@ export function wireSecurity(parts: RegisteredParts, logins: Logins): Security {
   const { clock, logger, metrics } = world;
   const { credentials } = logins;
   const settings = readAuthorizerSettings(config);
-  const authorizer = settings === undefined ? ALLOW_ALL : new AclAuthorizer({ settings, metadata, logger, metrics });
+  const boundary = new TenantBoundary(metadata);
+  const authorizer = settings === undefined ? ALLOW_ALL : new AclAuthorizer({ settings, boundary, metadata, logger, metrics });
   if (authenticator !== undefined)
     enableHttpLogins(authenticator, { config, metadata, credentials, authorizer, mechanisms: server.mechanisms });
   followTenants(parts, authorizer);
   warnOfHttpPasswords(parts, logins);
-  const quotas = new Quotas({ config, clock, metrics, metadata });
+  const tenantQuotas = new TenantQuotas({ config, clock, metrics, metadata });
+  const quotas = new Quotas({ config, clock, metrics, metadata, tenantQuotas });
   server.limitAddresses((host) => quotas.countConnection(host));
-  server.limitTenants(quotas.tenants);
+  const tenantConnections = new TenantConnections<Connection>(
+    (listener) => server.findFullLimit(listener),
+    (name) => findTenant(metadata.image, name),
+  );
+  server.limitTenants(tenantQuotas, tenantConnections);
   server.renameForTenants((who) => {
     const tenant = authorizer.findTenant(who);
     return tenant === undefined ? "" : toTenantPrefix(tenant.name);
   });
-  return { ...logins, authorizer, quotas, getWarnings: () => server.certificates.listWarnings().map(toCondition) };
+  const tenantGuard = makeTenantGuard({ authorizer, config, credentials, metadata });
+  return { ...logins, authorizer, quotas, tenantGuard, getWarnings: () => server.certificates.listWarnings().map(toCondition) };
 }

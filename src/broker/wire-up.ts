@@ -83,7 +83,7 @@ import { wireLag } from "./wire-lag.ts";
 import { wireMaintenance } from "./wire-maintenance.ts";
 import { wireRegistry } from "./wire-registry.ts";
 import { wireRelay } from "./wire-relay.ts";
-import { type Logins, wireLogins, wireSecurity } from "./wire-security.ts";
+import { type Logins, wireLogins, wireSecurity, wireTenantLookup } from "./wire-security.ts";
 import { followConfigs, makeServer, withRealPorts } from "./wire-server.ts";
 import { wireStats } from "./wire-stats.ts";
 import type { World } from "./world.ts";
@@ -340,10 +340,11 @@ async function register(
   traffic.follow(metadata);
   undo.push(() => metadata.close({ signOff: true, isWalEmpty: !wasKnown }));
   const missingWalIds = reportOtherWals(orphaned, cluster.getOrphanedWals(walId), dependentWalIds, world);
-  const zoneStreams = new ZoneStreams({ ...world, config, metadata, peers });
+  const tenants = wireTenantLookup(metadata);
+  const zoneStreams = new ZoneStreams({ ...world, config, metadata, tenants, peers });
   world.bandwidth.getWalSentShare = zoneStreams.wal.getMeasuredShare;
   traffic.walStreams = zoneStreams.wal;
-  const parts: RegisteredParts = { ...found, metadata, peers, zoneStreams, predecessor };
+  const parts: RegisteredParts = { ...found, metadata, peers, tenants, zoneStreams, predecessor };
   return { parts, listeners, advertised, missingWalIds };
 }
 
@@ -380,7 +381,7 @@ function wireServices(early: EarlyParts, status: Status): BrokerParts {
   services.add("begun", early.firstTopics);
   const waiters = new FetchWaiters(world.clock);
   const tables = wireTables(parts, () => registry, services);
-  services.add("handed-over", wireMaintenance(parts, tables.hold, LINK_EFFECTS.isCopy));
+  services.add("handed-over", wireMaintenance(parts, tables.hold));
   const cluster = services.add("ended", wireCluster(parts, early.membership, early.replicas.holder, early.mirror));
   const security = services.add("begun", wireSecurity(parts, early.logins));
   const registry = services.add("handed-over", wireRegistry(parts, security.authorizer));

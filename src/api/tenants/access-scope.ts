@@ -7,10 +7,11 @@
  * limited. Each broker checks that number by itself, so concurrent requests to several brokers can together exceed it.
  */
 
-import { type Tenant, toTenantPrefix } from "../../metadata/maps/tenants.ts";
+import { toTenantPrefix } from "../../metadata/maps/tenants.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { type Acl, type AclFilter, matchesAcl, Permission } from "../../security/acl.ts";
 import { ACLS, type AclState, OFFERED, readAcls } from "../../security/acl-store.ts";
+import type { TenantView } from "../../security/authorizer.ts";
 import { Operation } from "../../security/authorizer.ts";
 import { isGroup } from "../../security/sasl/token-groups.ts";
 import { findAclTenant, findGroupTenant, findPrincipalTenant } from "../../security/tenants/assigned-names.ts";
@@ -26,6 +27,8 @@ import type { ApiError } from "../answers.ts";
 import type { RequestContext } from "../handler.ts";
 import { isAllowedOnCluster, type Right } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
+import type { AccessScope } from "../tenant-guard.ts";
+import { findIdleGrant } from "./idle-grants.ts";
 
 type Services = Pick<ApiServices, "authorizer" | "credentials" | "metadata">;
 
@@ -38,13 +41,13 @@ const MAX_NAME_LENGTH = 512;
  */
 const UNDER_WAY = new WeakMap<Services, Set<readonly string[]>>();
 
-export class AccessScope {
+export class TenantAccessScope implements AccessScope {
   readonly #services: Services;
   readonly #context: RequestContext;
   readonly #right: Right;
   /** The names of the tenants that the client may manage. It is undefined if the client may manage the whole cluster. */
   readonly #tenants: ReadonlySet<string | undefined> | undefined;
-  readonly #administered: readonly Tenant[];
+  readonly #administered: readonly TenantView[];
 
   constructor(services: Services, context: RequestContext, { all: [right] }: { readonly all: readonly [Right] }) {
     this.#services = services;
@@ -85,6 +88,10 @@ export class AccessScope {
   }
 
   findAclRefusal(acl: Acl): ApiError | undefined {
+    return this.#findScopeRefusal(acl) ?? findIdleGrant(this.#services.metadata.image, acl, this.isWholeCluster);
+  }
+
+  #findScopeRefusal(acl: Acl): ApiError | undefined {
     if (this.#tenants?.has(this.#findManager(acl)) ?? true) return this.#findTooLong(acl.resourceName, acl.principal);
     if (this.#mayAccept(acl)) return undefined;
     if (isGroup(acl.principal) && !this.#tenants?.has(findPrincipalTenant(this.#administered, acl.principal))) {
@@ -184,7 +191,7 @@ export class AccessScope {
  * Returns one tenant name for each ACL and each user that belongs to a tenant. Duplicates are kept, so that the caller can count entries by
  * tenant.
  */
-function listTenantsOf(tenants: readonly Tenant[], acls: readonly Acl[], users: readonly string[]): string[] {
+function listTenantsOf(tenants: readonly TenantView[], acls: readonly Acl[], users: readonly string[]): string[] {
   return [...acls.map((acl) => findAclTenant(tenants, acl) ?? tryReadSharing(acl)?.owner), ...users.map(tryReadUserTenant)].filter(
     (tenant) => tenant !== undefined,
   );

@@ -8,17 +8,18 @@ import { listSome } from "../../base/text/list-some.ts";
 import { messageOf } from "../../base/trouble.ts";
 import type { TopicInfo } from "../../group/streams/topology.ts";
 import type { NewTopic } from "../../metadata/cluster-metadata.ts";
-import { nameLink } from "../../metadata/links/copy-refusals.ts";
 import { errorInfo } from "../../protocol/error-codes.ts";
 import { type ApiError, clampDeadline, TIMED_OUT } from "../answers.ts";
 import type { RequestContext } from "../handler.ts";
 import { isAllowed, isAllowedOnCluster, PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
-import { findPlacementRefusal } from "../tenants/placement.ts";
 import { getTopicPermissions } from "./table-topic.ts";
 import { ABOVE_MUTATION_QUOTA, findCountError, outcomeError, planTopic, reservedByLink } from "./topic-creation.ts";
 
-type Services = Pick<ApiServices, "authorizer" | "clock" | "config" | "links" | "logger" | "metadata" | "quotas">;
+type Services = Pick<
+  ApiServices,
+  "authorizer" | "clock" | "config" | "links" | "logger" | "metadata" | "quotas" | "tenantGuard" | "tenants"
+>;
 
 const CREATION_TIMEOUT_MS = 30_000;
 /**
@@ -75,7 +76,7 @@ export class StreamsTopics {
       const wanted = { name, partitionCount: partitions, replicationFactor: replicationFactor || -1, assignments: [], configs };
       // The topic may have been created while the heartbeat waited for its write to `__consumer_offsets`.
       if (this.#services.metadata.image.getTopic(name) !== undefined) continue;
-      const plan = findPlacementRefusal(this.#services, context, wanted) ?? planTopic(this.#services, wanted, permissions);
+      const plan = this.#services.tenantGuard.findPlacementRefusal(context, wanted) ?? planTopic(this.#services, wanted, permissions);
       if ("code" in plan) this.#fail(name, plan, pauseMs);
       else if (!quota.tryCount(partitions)) this.#fail(name, ABOVE_MUTATION_QUOTA, pauseMs);
       else {
@@ -89,10 +90,10 @@ export class StreamsTopics {
   async #submit(plans: readonly NewTopic[], pauseMs: number): Promise<void> {
     for (const { name } of plans) this.#creating.add(name);
     try {
-      const reserving = this.#services.links.commands.findReserved(plans.map(({ name }) => name));
+      const { commands } = this.#services.links;
+      const reserving = commands.findReserved(plans.map(({ name }) => name));
       const reserved = reserving && (await reserving);
-      for (const [name, link] of reserved ?? [])
-        this.#fail(name, reservedByLink(name, nameLink(this.#services.metadata.image, name, link)), pauseMs);
+      for (const [name, link] of reserved ?? []) this.#fail(name, reservedByLink(name, commands.nameLink(name, link)), pauseMs);
       const free = plans.filter(({ name }) => reserved?.has(name) !== true);
       if (free.length === 0) return;
       const outcomes = await this.#services.metadata.createTopics(free, clampDeadline(CREATION_TIMEOUT_MS));

@@ -6,7 +6,8 @@ import { dropWholeGaps } from "../../base/collections/offset-gaps.ts";
 import { ignoreTrouble } from "../../base/trouble.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
-import { isCopy, type Link, listLinkedTopics } from "../../metadata/links/link-maps.ts";
+import { type Link, listLinkedTopics } from "../../metadata/links/link-maps.ts";
+import { isCopy } from "../../metadata/topics/copied-topics.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import type { LinkTask, TaskReport } from "../link-ports.ts";
 import type { LinkPorts } from "../link-services.ts";
@@ -37,6 +38,8 @@ export class SourceUseTask implements LinkTask {
       const { endOffsets } = entry;
       return isCopy(entry) || name === undefined ? [] : [{ name, topicId, endOffsets }];
     });
+    const switchedIds = new Set(switched.map(({ topicId }) => topicId));
+    for (const topicId of this.#firstEnds.keys()) if (!switchedIds.has(topicId)) this.#firstEnds.delete(topicId);
     if (switched.length === 0) return {};
     const listed = await listSourceTopics(
       source,

@@ -5,7 +5,7 @@ import { isPinned, PINS } from "../../../src/metadata/balance/pins.ts";
 import { QUARANTINES } from "../../../src/metadata/balance/quarantines.ts";
 import { readUnreached, UNREACHED } from "../../../src/metadata/balance/unreached.ts";
 import type { BrokerState } from "../../../src/metadata/entities.ts";
-import { DELETED_AFTER_SWITCH, EARLY_PRODUCER_IDS, LINKED_GROUPS, LINKED_TOPICS, LINKS } from "../../../src/metadata/links/link-maps.ts";
+import { DELETED_AFTER_SWITCH, EARLY_PRODUCER_IDS, LINKED_GROUPS, LINKS } from "../../../src/metadata/links/link-maps.ts";
 import { LINKED_PERMISSIONS } from "../../../src/metadata/links/linked-permissions.ts";
 import {
   EMPTY_WAL_NOTES,
@@ -35,6 +35,7 @@ import { REGISTRY_NOTES } from "../../../src/metadata/registry-notes.ts";
 import { ASSIGNMENTS, getAssignment } from "../../../src/metadata/replica-assignments.ts";
 import { changeResource, type ResourceConfigs } from "../../../src/metadata/resource-configs.ts";
 import { SWEEP_NOTES } from "../../../src/metadata/takeovers/sweep-notes.ts";
+import { LINKED_TOPICS } from "../../../src/metadata/topics/copied-topics.ts";
 import { ACLS } from "../../../src/security/acl-store.ts";
 import { CREDENTIALS } from "../../../src/security/credential-store.ts";
 import { QUOTAS } from "../../../src/security/quota-entity.ts";

@@ -5,6 +5,7 @@ import type { ApiHandler, ConnectionView, RequestContext } from "../../../src/ap
 import { encodeResponse, isListing, toPlainResponse } from "../../../src/api/listings/encoded-response.ts";
 import { createApiHandlers } from "../../../src/api/served-apis.ts";
 import type { ApiServices, Fencing } from "../../../src/api/services.ts";
+import { makeTenantGuard } from "../../../src/api/tenants/broker-tenant-guard.ts";
 import { POISON_BYTE } from "../../../src/base/buffer-pool.ts";
 import { Trouble } from "../../../src/base/trouble.ts";
 import type { Profiler } from "../../../src/base/work/profiler.ts";
@@ -33,6 +34,9 @@ import { AclAuthorizer } from "../../../src/security/acl-authorizer.ts";
 import { ALLOW_ALL } from "../../../src/security/authorizer.ts";
 import { CredentialStore } from "../../../src/security/credential-store.ts";
 import { Quotas } from "../../../src/security/quotas.ts";
+import { ImageTenants } from "../../../src/security/tenants/image-tenants.ts";
+import { TenantBoundary } from "../../../src/security/tenants/tenant-boundary.ts";
+import { TenantQuotas } from "../../../src/security/tenants/tenant-quotas.ts";
 import { TokenStore } from "../../../src/security/token-store.ts";
 import type { DeadLetterPort } from "../../../src/share/dead-letter-port.ts";
 import { Shares } from "../../../src/share/shares.ts";
@@ -95,6 +99,8 @@ const NO_LINKS: LinkServices = {
   commands: {
     answer: () => Promise.reject(new Error("this harness has no link controller")),
     findReserved: () => undefined,
+    nameLink: () => "a link",
+    findSettingRefusal: () => undefined,
     findTenantObstacle: async () => undefined,
   },
   forwarder: { isInUse: false } as Forwarder,
@@ -166,6 +172,7 @@ export class ApiHarnessOver<Held extends Storage> {
     });
     const zoneTraffic = new ZoneTraffic(config, { clock, metrics: NO_METRICS }, new SharedParcels(config));
     zoneTraffic.follow(metadata);
+    const quotaParts = { config, clock, metrics: NO_METRICS, metadata };
     const shared = {
       clientState,
       config,
@@ -179,8 +186,11 @@ export class ApiHarnessOver<Held extends Storage> {
       metadata,
       admin: this.admin,
       authorizer:
-        settingsOfAcls === undefined ? ALLOW_ALL : new AclAuthorizer({ settings: settingsOfAcls, metadata, logger, metrics: NO_METRICS }),
-      quotas: new Quotas({ config, clock, metrics: NO_METRICS, metadata }),
+        settingsOfAcls === undefined
+          ? ALLOW_ALL
+          : new AclAuthorizer({ settings: settingsOfAcls, boundary: new TenantBoundary(metadata), metadata, logger, metrics: NO_METRICS }),
+      quotas: new Quotas({ ...quotaParts, tenantQuotas: new TenantQuotas(quotaParts) }),
+      tenants: new ImageTenants(metadata),
       credentials: new CredentialStore({ metadata, random: new SeededRandom(9) }),
       tokens: new TokenStore({ metadata, clock, secretKey: config.get("delegation.token.secret.key") ?? "" }),
       ranges,
@@ -236,6 +246,7 @@ export class ApiHarnessOver<Held extends Storage> {
         release: { version: "0.0.0", commitId: "0" },
         getDecoder: () => decoder,
       }),
+      tenantGuard: makeTenantGuard(shared),
       logLevel: new LiveLogLevel(logger, config.get("logger.level")),
       draining: this.draining.signal,
       profiler: parts.profiler,
