@@ -325,7 +325,8 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     const { producerId } = batch;
     if (producerId >= 0) {
       if (this.#isOpenAtGap(producerId)) return NOT_OWNER;
-      const verdict = this.#producers.check(batch, guard, this.#verifications.get(producerId), this.#isVerificationEnabled());
+      const mustVerify = batch.isTransactional && this.#isVerificationEnabled();
+      const verdict = this.#producers.check(batch, guard, this.#verifications.get(producerId), mustVerify);
       if (verdict.kind !== "next") return verdict;
     }
     const baseOffset = this.stream.nextOffset;
