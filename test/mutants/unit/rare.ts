@@ -111,4 +111,12 @@ export const RARE_RULES: readonly Mutant[] = [
     // The harm is a failed assertion, which the search for seeds switches off.
     tests: ["test/sim/machines/recovery.test.ts"],
   },
+  {
+    name: "stateless-tail-not-checked-again",
+    harm: "a failover ends with a crash if a partition is opened or deleted while the size of its checkpoint is read",
+    file: "src/partition/opening/stateless-tail.ts",
+    find: "if (view === undefined || partitions.find(id.topicId, id.partition) !== undefined || !storage.isRecovering(id)) return false;",
+    replace: "",
+    tests: ["test/unit/partition/opening/stateless-tail.test.ts"],
+  },
 ];

@@ -104,6 +104,14 @@ export const RELAY_RULES: readonly Mutant[] = [
     tests: ["test/unit/api/produce-gaps.test.ts"],
   },
   {
+    name: "final-rejection-hides-gap",
+    harm: "the batch behind one that was rejected for good is told to retry, although its predecessor will never be stored",
+    file: "src/api/produce/batch-order.ts",
+    find: "    if (!isTemporaryRejection(answer.errorCode)) return;\n",
+    replace: "",
+    tests: ["test/unit/api/produce-gaps.test.ts"],
+  },
+  {
     name: "transaction-first-batch-unguarded",
     harm: "a transaction's second batch overtakes its rejected first one, and librdkafka commits without it",
     file: "src/api/produce/batch-order.ts",

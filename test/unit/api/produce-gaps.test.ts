@@ -74,6 +74,11 @@ test("a rejection hides no other gap: not further ahead, and not under another e
   expect([await send(6), await send(4, 1)]).toEqual([GAP, GAP]);
 });
 
+test("the batches behind a real gap are out of order too, and are not told to retry", async () => {
+  const { send } = await start();
+  expect([await send(4), await send(6), await send(8)]).toEqual([GAP, GAP, GAP]);
+});
+
 test("the second batch of a new epoch is rejected if the first one was", async () => {
   const { send, timeOut } = await start();
   await timeOut(0, 1);

@@ -1,6 +1,6 @@
 /** An evacuation uploads the tail of a partition with a large producer state without loading that state. */
 import { expect, test } from "bun:test";
-import { createTopic } from "../../controller/cluster-harness.ts";
+import { createTopic, DEADLINE_MS } from "../../controller/cluster-harness.ts";
 import { checkedBatch, type MovingBroker, MovingCluster, readAll, tryAppend } from "../moving-harness.ts";
 
 const ALLOWED_BYTES = 4_096;
@@ -77,4 +77,30 @@ test("an evacuation that is killed during the upload is repeated with the same r
   expect((await cluster.drive(second.handOver.handOverIdle([id]))).moved).toEqual([id]);
   await cluster.drive(heir.metadata.reach(second.metadata.image.slot));
   expect(await cluster.drive(readAll(await cluster.drive(heir.open(id.topicId, 0))))).toHaveLength(MANY + 3);
+});
+
+/** Runs `meanwhile` while the evacuator reads the size of the checkpoint. */
+function duringSizeRead({ storage }: MovingBroker, meanwhile: () => Promise<unknown>): void {
+  const readCheckpointSize = storage.readCheckpointSize.bind(storage);
+  storage.readCheckpointSize = async (id) => {
+    const bytes = await readCheckpointSize(id);
+    await meanwhile();
+    return bytes;
+  };
+}
+
+test("a partition that is opened while the size of its checkpoint is read is handed over with that log", async () => {
+  const { cluster, id, heir, evacuator, evacuate, openAtHeir } = await crashWith(MANY);
+  duringSizeRead(evacuator, () => evacuator.open(id.topicId, 0));
+  expect((await evacuate()).moved).toEqual([id]);
+  const log = await openAtHeir();
+  expect({ evacuator: listReplayed(evacuator), heir: listReplayed(heir) }).toEqual({ evacuator: [3], heir: [0] });
+  expect(await cluster.drive(readAll(log))).toHaveLength(MANY + 3);
+});
+
+test("a topic that is deleted while the size of its checkpoint is read does not end the evacuation", async () => {
+  const { id, evacuator, evacuate } = await crashWith(MANY);
+  duringSizeRead(evacuator, () => evacuator.metadata.deleteTopics([id.topicId], DEADLINE_MS));
+  expect((await evacuate()).moved).toEqual([]);
+  expect(evacuator.metadata.image.getTopicById(id.topicId)).toBeUndefined();
 });
