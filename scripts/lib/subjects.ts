@@ -8,7 +8,7 @@ export const SETTING_SUBJECTS: Subjects = {
   "Cluster and failover": "cluster. brokers advertised. peer. takeover. drain. cloud",
   "Write-ahead log": "wal",
   "Object store": "object. upload. segment. merge. replaced. deleted. sweep.",
-  "Memory and requests": "ring. request. block. catch. max.",
+  "Memory and requests": "ring. request. block. catch. max. memory.",
   "Balancing and scaling": "broker. machine. balance. scaling.",
   Zones: "zone.",
   "Topics at the start": "create.",

@@ -96,7 +96,7 @@ export async function openOwnWal(step: OpenWalStep): Promise<OpenedWal> {
     metadataSlotHash: hashText(image.hash),
     largestCommitBytes: config.sizeLimits.largestCommitBytes,
     countHeadBytes,
-    maxEntries: world.maxWalEntries ?? config.memoryBytes / MEMORY_FOR_EACH_WAL_BATCH,
+    maxEntries: world.maxWalEntries ?? (config.memoryBytes * config.getNumber("memory.overcommit.factor")) / MEMORY_FOR_EACH_WAL_BATCH,
     readCacheBytes: Math.min(config.catchUpMemoryBytes * READ_CACHE.share, READ_CACHE.maxBytes),
     volume,
     side,

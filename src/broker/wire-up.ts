@@ -168,7 +168,8 @@ export async function buildBroker(startConfig: Config, world: World, options: St
   try {
     // Step 1 of startup: check the Kafka listeners, open the HTTP listeners, and lock the WAL if it exists.
     const traffic = new ZoneTraffic(config, world);
-    const stateLimits = deriveClientStateLimits(config.memoryBytes, config.get("cluster.brokers") === "one");
+    const stateMemoryBytes = config.memoryBytes * config.getNumber("memory.overcommit.factor");
+    const stateLimits = deriveClientStateLimits(stateMemoryBytes, config.get("cluster.brokers") === "one");
     const clientState = new ClientState({ ...world, limits: stateLimits });
     const server = makeServer(config, world, traffic, clientState);
     server.check(config.listeners);

@@ -342,6 +342,14 @@ export const WEIR_SETTINGS = [
     { min: 4 * MEBIBYTE },
   ),
   ours(
+    "memory.overcommit.factor",
+    "double",
+    "1",
+    "Multiplies the limits that keep clients from filling the broker's memory: those on producers, transactional ids, groups, members, offsets, share groups and the partitions of fetch sessions (see docs/applications.md), and the number of batches in the WAL. 1000 removes them in practice. Connections have `max.connections` instead. Above 1, the broker can run out of memory. So can its next start, and the broker that takes it over, until they get more memory.",
+    { min: 1, max: 1000 },
+    "low",
+  ),
+  ours(
     "upload.size.bytes",
     "size",
     null,

@@ -34,6 +34,14 @@ const COUNTED_KINDS = {
   fetch_partitions: "Close the consumers that are no longer used",
 } as const;
 
+const OVERCOMMIT = "An operator can raise memory.overcommit.factor, at the risk that the broker runs out of memory";
+/** How an operator raises the limit of each counted kind. The kinds with a memory budget all have OVERCOMMIT. */
+const WAYS_BACK: Readonly<Record<CountedKind, string>> = {
+  connections: "An operator can set another limit with max.connections",
+  share_sessions: "An operator can raise group.share.max.share.sessions",
+  fetch_partitions: OVERCOMMIT,
+};
+
 const KINDS = { ...BUDGETED_KINDS, ...COUNTED_KINDS };
 
 type CountedKind = keyof typeof COUNTED_KINDS;
@@ -240,8 +248,9 @@ export class ClientState {
     const counted = this.#counted.get(kind);
     const count = (counted ?? this.budgets[kind as BudgetedKind]).itemsByOwner[owner];
     const added = count === 0 ? "" : `, and this application has added ${count} of them`;
-    if (counted !== undefined) return `The broker has reached its limit of ${counted.limitBytes} ${noun}${added}. ${remedy}.`;
-    return `The broker's memory for ${noun} is full${added}. ${remedy}, or give the broker more memory.`;
+    if (counted !== undefined)
+      return `The broker has reached its limit of ${counted.limitBytes} ${noun}${added}. ${remedy}. ${WAYS_BACK[kind as CountedKind]}.`;
+    return `The broker's memory for ${noun} is full${added}. ${remedy}, or give the broker more memory. ${OVERCOMMIT}.`;
   }
 
   #declareMetrics(metrics: Metrics): void {

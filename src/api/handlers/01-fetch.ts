@@ -79,7 +79,8 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
     const { config, clock, random, metrics, waiters } = services;
     this.#counts = new RecordCounts(services);
     const limitItems = config.getNumber("max.incremental.fetch.session.cache.slots");
-    const budget = services.clientState.count("fetch_partitions", deriveFetchPartitionLimit(config.memoryBytes));
+    const limit = deriveFetchPartitionLimit(config.memoryBytes * config.getNumber("memory.overcommit.factor"));
+    const budget = services.clientState.count("fetch_partitions", limit);
     this.#sessions = new FetchSessions(clock, random, limitItems, budget);
     services.clientState.observe("fetch_sessions", {
       read: () => ({ items: this.#sessions.size, limitItems }),

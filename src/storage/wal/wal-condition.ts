@@ -4,7 +4,9 @@ import type { Logger } from "../../telemetry/telemetry.ts";
 import type { WalState } from "./wal.ts";
 
 const FULL = "the WAL is full; produce requests wait until uploads free space";
-const FULL_OF_BATCHES = "it has as many batches as the broker's memory allows, so a larger device would not help";
+const FULL_OF_BATCHES =
+  "it has as many batches as the broker's memory allows, so a larger device would not help; " +
+  "add memory, or raise memory.overcommit.factor at the risk of running out of memory";
 
 export class WalCondition {
   readonly #logger: Logger;

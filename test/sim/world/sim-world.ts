@@ -77,6 +77,8 @@ export interface Sizes {
   readonly tableKeptMs?: number;
   /** Smaller limits for backlogs, as in `WalOrderOptions`, `World` and `BucketReaderOptions`. Default: the server's. */
   readonly backlog?: { readonly fewBatches?: number; readonly maxWalEntries?: number; readonly sideCacheBytes?: number };
+  /** The broker's limits on client state and on the batches in its WAL follow from it. Default: 1 GiB. */
+  readonly memoryLimitBytes?: number;
   /** Each node of `SimNodes` is in the zone of its id: `zone-1` and so on. */
   readonly hasZones?: boolean;
   /** More of the broker's configuration, `key=value`. */
@@ -320,7 +322,7 @@ export function makeSimConfig(
     ...(sizes.settings ?? []),
     ...settings,
   ];
-  const memoryLimitBytes = 1024 ** 3;
+  const { memoryLimitBytes = 1024 ** 3 } = sizes;
   return loadConfig({ environment: {}, overrides, inMemory: false, memoryLimitBytes, hostName: host }).config;
 }
 

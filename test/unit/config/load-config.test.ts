@@ -607,3 +607,9 @@ describe("cloud.metadata.url", () => {
     expect(() => load({ overrides: [`cloud.metadata.url=${url}`] })).toThrow("invalid setting cloud.metadata.url=");
   });
 });
+
+test("memory.overcommit.factor may be a fraction, and cannot lower the limits", () => {
+  expect(load({ overrides: ["memory.overcommit.factor=1.5"] }).config.getNumber("memory.overcommit.factor")).toBe(1.5);
+  for (const value of ["0.5", "-1", "1001", "off"])
+    expect(troubleOf({ overrides: [`memory.overcommit.factor=${value}`] }).code).toBe("config-bad-value");
+});
