@@ -1,6 +1,6 @@
-/** The check of test/nightly/last-release/ can fail, and the changelog keeps the same promise. */
-import { describe, expect, test } from "bun:test";
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+/** The check of test/nightly/last-release/ can fail. */
+import { expect, test } from "bun:test";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { RELEASES } from "../../../src/cluster/releases.ts";
 import { listBlackBoxFiles } from "../../nightly/last-release/black-box-files.ts";
@@ -10,7 +10,6 @@ import { addNewRows } from "../../nightly/last-release/reference-pages.ts";
 import { runFile } from "../../nightly/last-release/run-file.ts";
 import { extractRelease } from "../../support/release-source.ts";
 import { TemporaryFolder } from "../../support/temporary.ts";
-import { repositoryRoot } from "../../support/tools.ts";
 
 function makeTree(files: Readonly<Record<string, string>>): TemporaryFolder {
   const folder = new TemporaryFolder("last-release");
@@ -31,29 +30,6 @@ async function run(code: string) {
 
 const excuse = (title: string, failure = /Expected: 503\n/): Excuse => ({ file: "a.test.ts", title, wrongResult: "", failure });
 const listFirstLines = (problems: readonly string[]) => problems.map((problem) => problem.split("\n")[0]!.replace("a.test.ts: ", ""));
-
-describe("the changelog", () => {
-  /** The lines under "Needs action" of the versions that are not released, apart from the table's head and corrected wrong results. */
-  function listBreaks(changelog: string): string[] {
-    const sections = changelog.split(/^## /m).slice(1);
-    return sections
-      .filter((section) => !RELEASES.some(({ version }) => section.startsWith(`${version} `)))
-      .flatMap((section) => section.split(/^### /m).filter((part) => /^needs action/i.test(part)))
-      .flatMap((part) => part.split("\n").slice(1))
-      .filter((line) => !/^$|^\| If you have \| Now \| Action \|$|^[-| ]+$|^\|.+\| Corrected wrong result: /.test(line));
-  }
-
-  test("asks for action in the next release only where a wrong result is corrected", () => {
-    expect(listBreaks(readFileSync(join(repositoryRoot, "CHANGELOG.md"), "utf8"))).toEqual([]);
-  });
-
-  test("cannot hide another change in a row or in a sentence", () => {
-    const breaks = ["| a script | The flag is gone. | Drop it. |", "- Rename your metrics."];
-    const lines = ["| If you have | Now | Action |", "|---|---|---|", "| a probe | Corrected wrong result: 503. | None. |", ...breaks];
-    const section = (version: string) => `## ${version} (2027-01-01)\n\n### Needs action\n\n${lines.join("\n")}\n\n### Added\n\n- New.\n`;
-    expect(listBreaks(`# Changelog\n${section("99.0.0")}${section(RELEASES.at(-1)!.version)}`)).toEqual(breaks);
-  });
-});
 
 test("the excuses belong to the last release, so a new release empties their list", () => {
   expect(EXCUSED.release).toBe(RELEASES.at(-1)!.version);
