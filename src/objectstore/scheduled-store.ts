@@ -25,7 +25,7 @@ export class ScheduledStore extends StoreDecorator {
     const progress = watchCall(this.#bandwidth, call, priority);
     if (priority === "metadata" || priority === "wal") {
       const answer = await send({ progress });
-      if (operation === "createOnce" && bytes <= SMALL_BYTES) this.#bandwidth.wal.noteUsual(progress.ageMs);
+      if (operation === "createOnce" && bytes <= SMALL_BYTES) this.#bandwidth.wal.noteUsual(progress.ageMs, this.#bandwidth.isFull);
       return answer;
     }
     const [queue, transfer] = [this.#bandwidth[priority], { bytes, progress }];

@@ -128,8 +128,14 @@ export class DeliveryWindow {
     return bytes > SMALL_BYTES && tookMs > SLOW.ms + SLOW.times * (this.heldMs + (this.#usualMs ?? 0));
   }
 
-  /** Records the latency of a request with at most SMALL_BYTES. A single outlier changes the average only a little. */
-  noteUsual(tookMs: number): void {
+  /**
+   * Records the latency of a request with at most SMALL_BYTES. A single outlier changes the average only a little.
+   *
+   * On a full network the average can only fall, because the request has waited in the queue that this window must keep short. For
+   * example, a wait of 600 ms would raise a target of 0.4 s to 1.3 s. The window would then allow a longer queue, and so on.
+   */
+  noteUsual(tookMs: number, isNetworkFull = false): void {
+    if (isNetworkFull && tookMs > (this.#usualMs ?? 0)) return;
     const usualMs = this.#usualMs ?? Math.min(tookMs, 2 * this.#queueMs);
     this.#usualMs = usualMs + (Math.min(tookMs, 2 * usualMs + 50) - usualMs) / 16;
   }

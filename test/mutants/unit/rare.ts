@@ -112,6 +112,14 @@ export const RARE_RULES: readonly Mutant[] = [
     tests: ["test/sim/machines/recovery.test.ts"],
   },
   {
+    name: "queue-taken-for-slow-bucket",
+    harm: "on a full network the WAL's queue grows to three times its target, and a small producer waits for over 2 s",
+    file: "src/flow/network/delivery-window.ts",
+    find: "if (isNetworkFull && tookMs > (this.#usualMs ?? 0)) return;",
+    replace: "if (isNetworkFull && tookMs < 0) return;",
+    tests: ["test/unit/flow/network/delivery-window.test.ts"],
+  },
+  {
     name: "stateless-tail-not-checked-again",
     harm: "a failover ends with a crash if a partition is opened or deleted while the size of its checkpoint is read",
     file: "src/partition/opening/stateless-tail.ts",

@@ -3,6 +3,7 @@
  * the producers end. No broker may be marked, fenced or change its side. The cluster must then recover, and have every record.
  *
  * In every fourth seed the volumes are limited instead, and each round is an outage of the bucket under a load of small batches.
+ * Another fourth also measures, in a cluster of its own, how long a small producer waits beside a steady flood.
  */
 import { SeededRandom } from "../../unit/support/seeded-random.ts";
 import { TOPIC } from "../machines/failure-scripts.ts";
@@ -20,6 +21,7 @@ const BACKLOG_KINDS = ["peer", "mirror-second", "mirror-express", "device"] as c
 const RECOVERY_MS = 10_000;
 const CALM_MS = 15_000;
 const PRODUCER_LIMIT_MS = 5_000;
+const SMALL_PRODUCER_LIMIT_MS = 2_000;
 
 function runRound(cluster: LimitedCluster, random: SeededRandom, latenciesMs: Map<number, number[]>): void {
   const { history, faults } = cluster;
@@ -66,6 +68,21 @@ function runBacklogRound(cluster: BacklogCluster, random: SeededRandom): void {
   for (const harm of cluster.takeHarm()) history.find("healthy-broker-harmed", harm);
 }
 
+/** The flood of `overload.test.ts`. A packet is lost only once, because four losses in a row would take 3 s whatever the broker does. */
+function findSmallProducerStall(seed: number): string | undefined {
+  const kind = new SeededRandom(seed).pick(["s3", "peer", "mirror-express"] as const);
+  const [cluster, timesMs] = [new LimitedCluster(kind, seed), [] as number[]];
+  cluster.limit({ bytesPerSecond: 1_000_000, queueMs: 50, losesOnce: true });
+  cluster.flood(0, 6, 60_000);
+  cluster.trickle(0, (tookMs) => timesMs.push(tookMs));
+  cluster.run(40_000);
+  // The first records wait behind the burst that shows the broker its network's rate.
+  const longestMs = timesMs.length > 5 ? Math.max(...timesMs.slice(5)) : Number.POSITIVE_INFINITY;
+  return longestMs < SMALL_PRODUCER_LIMIT_MS
+    ? undefined
+    : `with ${kind}, a small producer waits ${Math.round(longestMs)} ms beside a flood`;
+}
+
 /** Returns the cluster, and a function that runs one round. */
 function setUp(seed: number): readonly [LimitedCluster, () => void] {
   const random = new SeededRandom(seed);
@@ -86,6 +103,8 @@ export function runOverloadSimulation({ seed, minutes = 2 }: SimOptions) {
   try {
     while (scheduler.nowMs < minutes * 60_000 && history.findings.length === 0) runNext();
     for (const lost of cluster.listLost()) history.find("lost", lost);
+    const stall = seed % 4 === 0 ? findSmallProducerStall(seed) : undefined;
+    if (stall !== undefined) history.find("producer-stalled", stall);
   } catch (error) {
     history.find("stuck", error instanceof Error ? error.message : String(error));
   }

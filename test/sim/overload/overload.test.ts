@@ -5,6 +5,7 @@ import { expect, test } from "bun:test";
 import { toText } from "../../../src/protocol/causes/conditions.ts";
 import type { FetchOptions } from "../../support/raw-client.ts";
 import { listEvents, TOPIC } from "../machines/failure-scripts.ts";
+import { SCRIPTED_SEED } from "../scripted-world.ts";
 import { LimitedCluster } from "./limited-cluster.ts";
 import { runOverloadSimulation } from "./overload-simulation.ts";
 
@@ -28,10 +29,19 @@ function flood(cluster: LimitedCluster) {
   return { producers, measure };
 }
 
-test.each(["s3", "peer", "mirror-express"] as const)(
-  "with %s a full network stays useful, a small producer gets through, nobody is harmed, and it is empty soon after",
-  (kind) => {
-    const cluster = new LimitedCluster(kind);
+// In the seeds 1, 10 and 14 the small producer waited 2.1 to 2.5 s, because time in the queue counted as the bucket's usual latency.
+// Do not change a seed to get rid of a failure. The soak `overload` measures this wait with further seeds.
+test.each([
+  ["s3", SCRIPTED_SEED],
+  ["peer", SCRIPTED_SEED],
+  ["mirror-express", SCRIPTED_SEED],
+  ["mirror-express", 1],
+  ["mirror-express", 10],
+  ["mirror-express", 14],
+] as const)(
+  "with %s and seed %d a full network stays useful, a small producer gets through, nobody is harmed, and it is empty soon after",
+  (kind, seed) => {
+    const cluster = new LimitedCluster(kind, seed);
     const { producers, measure } = flood(cluster);
     const timesMs: number[] = [];
     cluster.trickle(0, (tookMs) => timesMs.push(tookMs));

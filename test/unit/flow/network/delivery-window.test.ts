@@ -64,3 +64,12 @@ test("the same deliveries are a queue if their bytes were seen in the network", 
   expect(window.note(200_000, 1_100, 2_300, true)).toBe("queued");
   expect(window.bytes).toBe(LEAST_WINDOW_BYTES);
 });
+
+test("small requests that wait in a full network do not raise the target time, and quick ones still lower it", () => {
+  const window = new DeliveryWindow({ queueMs: 400, firstBytes: 1_000_000 });
+  window.noteUsual(100);
+  for (let count = 0; count < 100; count++) window.noteUsual(600, true);
+  expect(window.targetMs).toBe(550);
+  window.noteUsual(20, true);
+  expect(window.targetMs).toBeLessThan(550);
+});
