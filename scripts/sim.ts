@@ -4,6 +4,7 @@
  * Runs the whole server, its bucket, volume, network and clients under one seed. The last line is the verdict; exit code 1 on a finding.
  */
 import { parseArgs } from "node:util";
+import { describeVerdicts, isVerdict, sumVerdicts } from "../test/sim/checkers/verdicts.ts";
 import { runSimulation } from "../test/sim/simulation.ts";
 
 const { values } = parseArgs({
@@ -37,7 +38,9 @@ console.log(
   `${(windowMs / 60_000).toFixed(1)} virtual minutes under faults; the least busy of ${clients} clients: ${rate.toFixed(1)} operations a second`,
 );
 console.log(`operations: ${listOf(result.operationsByKind)}`);
-if (result.tallies.size > 0) console.log(`records: ${listOf(result.tallies)}`);
+const records = new Map([...result.tallies].filter(([name]) => !isVerdict(name)));
+if (records.size > 0) console.log(`records: ${listOf(records)}`);
+for (const line of describeVerdicts(sumVerdicts(result.tallies))) console.log(line);
 console.log(`strikes: ${listOf(result.strikes)}`);
 console.log(`crash points: ${listOf(result.crashPoints)}`);
 if (Object.keys(relayedBytes).length > 0) console.log(`relayed bytes: ${listOf(new Map(Object.entries(relayedBytes)))}`);

@@ -19,12 +19,15 @@
  * --short needs --from and --seeds, and runs the plan of `test/sim/short-plan.ts`. Then only a finding fails, and for a kind with `ways` or `tallies` also that
  * no run counts.
  *
+ * Every soak also fails if a judge has excused most of its strikes (`test/sim/checkers/verdicts.ts`).
+ *
  * Each worker is a process (`--worker`, over IPC) that runs one seed after the other; CPU seconds are what all of them used, their start included.
  */
 import { fork } from "node:child_process";
 import { appendFileSync, existsSync, mkdirSync, readFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { parseArgs } from "node:util";
+import { describeVerdicts, isVerdict, listMostlyExcused, sumVerdicts } from "../test/sim/checkers/verdicts.ts";
 import { runFeatureSimulation } from "../test/sim/features/feature-simulation.ts";
 import { ALL_SCENARIOS, getScenario } from "../test/sim/find-scenario.ts";
 import { askGit, readFirstSeed, SIMULATED } from "../test/sim/fresh-seeds.ts";
@@ -279,14 +282,10 @@ function report(lines: readonly SoakLine[]): string[] {
     return names.filter((name) => (sums.get(name) ?? 0) < minStrikes);
   };
   const rare = [...show("fault", kind.faults, strikes), ...show("crash point", kind.crashPoints, crashPoints)];
-  if (kind.tallies !== undefined)
-    rare.push(
-      ...show(
-        "records",
-        kind.tallies,
-        addUp(lines, ({ tallies = {} }) => tallies),
-      ),
-    );
+  const tallies = addUp(lines, (line) => line.tallies ?? {});
+  if (kind.tallies !== undefined) rare.push(...show("records", kind.tallies, new Map([...tallies].filter(([name]) => !isVerdict(name)))));
+  const verdicts = sumVerdicts(tallies);
+  for (const line of describeVerdicts(verdicts)) console.log(line);
   const failed = lines.filter((line) => line.findings.length > 0);
   const operations = sumOf(lines, (line) => line.operations);
   console.log(
@@ -308,6 +307,8 @@ function report(lines: readonly SoakLine[]): string[] {
   const verdict: string[] = [];
   if (failed.length > 0) verdict.push(`findings: ${failed.map(({ seed, scenario }) => `${seed} (${scenario})`).join(", ")}`);
   if ((kind.ways ?? kind.tallies) !== undefined && counted === 0) verdict.push("no run counts");
+  const excused = listMostlyExcused(verdicts);
+  if (excused.length > 0) verdict.push(`most strikes are excused: ${excused.join(", ")}`);
   if (values.short) return verdict;
   if (counted < wanted) verdict.push(`${counted.toFixed(2)} of ${wanted} hours`);
   if (rare.length > 0) verdict.push(`under ${minStrikes} strikes: ${rare.join(", ")}`);

@@ -8,6 +8,7 @@
  *   capacity-lost 30 s after the hiccup, the cluster's utilization is more than twice what it was
  */
 import { toText } from "../../../src/protocol/causes/conditions.ts";
+import { NEEDS_SLOW_PART, Verdict } from "../checkers/verdicts.ts";
 import { nameOf } from "../workloads/sim-routes.ts";
 import type { Client } from "./client.ts";
 import { findUsual, judgeCalm, judgeLatency, judgeRate } from "./client-checks.ts";
@@ -73,6 +74,7 @@ export class Rounds {
     this.#runUntil(() => this.#nowMs >= during.toMs + VERDICTS_END_MS);
     // Another hiccup may outlast a drain. That broker has then really ended with records in its WAL, and must be taken over.
     const lateNodeId = hiccups.length > 1 ? hiccups.find(({ isRestart }) => isRestart)?.findLateBroker?.() : undefined;
+    new Verdict(cluster.history, "hiccup").end(lateNodeId === undefined ? undefined : "another hiccup has outlasted a drain");
     this.#checkBrokers({ ...before, lateNodeId }, find);
     this.#runUntil(() => this.#nowMs >= settledMs + 2 * CHECKED_MS);
     const settled = { fromMs: settledMs, toMs: this.#nowMs - OPEN_MS };
@@ -83,7 +85,10 @@ export class Rounds {
       const allowMove = (span: Span): number => (this.#hasRestarted && this.#hasMoved(client, span) ? MOVE_MS : 0);
       // A hand-over needs the bucket and both brokers. Afterwards the records before it are only in the bucket.
       const lagMs = client instanceof Consumer ? client.reading.lagMs : 0;
+      const verdict = new Verdict(cluster.history, "hiccup, for each client");
+      if (needing.has(client)) verdict.end(NEEDS_SLOW_PART);
       if (hiccups.some((hiccup) => !hiccup.isRestart) && allowMove({ ...during, fromMs: during.fromMs - lagMs }) > 0) needing.add(client);
+      verdict.end(needing.has(client) ? "its partition has moved" : undefined);
       report("slow-when-calm", judgeCalm(getUsual(0)));
       if (!needing.has(client)) {
         const usual = getUsual(isRestart ? LONGEST_STALL_MS : allowMove(during));

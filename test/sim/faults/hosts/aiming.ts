@@ -31,6 +31,9 @@ export function listLedLogs({ hosts, clients }: Stage, host: SimHost): readonly 
   return [...clients.history.logs.values()].filter((log) => TOPICS.includes(log.topic) && hosts.tryFindOwner(log) === host);
 }
 
+/** The excuse of a strike for which `tryPickVictim` has found nobody. */
+export const NO_VICTIM = "the cluster was not whole, or no broker qualified";
+
 /** Waits until all brokers serve, and one of them qualifies. */
 export async function tryPickVictim(stage: Stage, qualifies: (host: SimHost, side: SideKind) => boolean): Promise<Victim | undefined> {
   const list = (): Victim[] =>

@@ -134,10 +134,12 @@ async function untilWhole(stage: Stage): Promise<void> {
  * takes too long. Otherwise the fault lasts some seconds.
  */
 async function untilServed(stage: Stage): Promise<void> {
+  const verdict = stage.openVerdict("fast-bucket-fails");
   if (!isAlone(stage)) return await stage.sleep(stage.seconds(2, 30));
   const [beganMs, writer, { history }] = [stage.nowMs, startWriter(stage), stage.clients];
   await stage.until(() => writer.listUnserved(beganMs).length === 0, SERVED_WITHIN_MS);
   writer.stop();
+  verdict.end();
   const unserved = writer.listUnserved(beganMs).map(({ topic, partition }) => `${topic}-${partition}`);
   if (unserved.length === 0) history.tally("served-without-fast-bucket");
   else history.find("unserved", `no acknowledgement in the ${SERVED_WITHIN_MS} ms since a fast bucket has failed: ${unserved.join(", ")}`);

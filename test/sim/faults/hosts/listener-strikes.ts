@@ -1,4 +1,5 @@
 /** Clients cannot reach one host, and a busy partition is moved to it. Brokers and buckets reach it. */
+import { isFaulty } from "../../../../src/metadata/balance/marks.ts";
 import {
   alterPartitionReassignmentsApi,
   newAlterPartitionReassignmentsRequest,
@@ -25,6 +26,7 @@ const NEXT_CHECK_MS = 90_000;
 export const LISTENER_STRIKES = {
   "clients-shut-out": async (stage, host) => {
     const { hosts, network, random, clients } = stage;
+    const verdict = stage.openVerdict("clients-shut-out");
     const writer = startWriter(stage);
     if (clients.scenario.hosts?.takesTurns === true) await stage.sleep(REMEMBERED_MS - STEADY_MS);
     const leaderEpochOf = ({ topic, partition }: LogModel): number =>
@@ -42,8 +44,14 @@ export const LISTENER_STRIKES = {
       const movedLeaderEpoch = leaderEpochOf(log) + 1;
       // If no other broker has clients, the victim cannot tell a broken listener from the end of the load.
       const getsAllClients = writer.logs.every((each) => each === log || hosts.tryFindOwner(each) === host);
-      const isExcused = (): boolean =>
-        (countCommands() > commandCount && leaderEpochOf(log) > movedLeaderEpoch) || host.current !== current || getsAllClients;
+      const findExcuse = (wasServed: boolean): string | undefined => {
+        if (getsAllClients) return "no other broker has clients";
+        if (host.current !== current) return "the victim has restarted";
+        // A victim that has marked itself has raised the leader epoch too, by giving the partition up. That is no command's doing.
+        const broker = hosts.tryGetRegistration(host);
+        if (wasServed && broker !== undefined && isFaulty(stage.image, broker)) return undefined;
+        return countCommands() > commandCount && leaderEpochOf(log) > movedLeaderEpoch ? "the operator has given a command" : undefined;
+      };
       const withinMs = Math.round(WITHIN.leastMs + WITHIN.pauses * writer.getLongestPauseMs(log));
       network.shutOutClients(address, random.pick(["refuse", "drop"]));
       let wasUnclear = false;
@@ -52,12 +60,13 @@ export const LISTENER_STRIKES = {
       };
       hosts.launcher.eventListeners.add(noteUnclear);
       const getExtraMs = (): number => (wasUnclear ? NEXT_CHECK_MS : 0);
-      if (await move(stage, log, host)) await expectService(stage, { host, writer, withinMs, getExtraMs }, isExcused);
+      if (await move(stage, log, host)) await expectService(stage, { host, writer, withinMs, getExtraMs, verdict, findExcuse });
+      else verdict.end("the partition has not moved to the victim");
       hosts.launcher.eventListeners.delete(noteUnclear);
       network.admitClients(address);
       // As an operator would after correcting a listener.
       hosts.drain(host);
-    }
+    } else verdict.end(log === undefined ? "no other broker has a log with steady clients" : "the victim or all others are unfit");
     writer.stop();
   },
 } satisfies Record<string, Strike>;

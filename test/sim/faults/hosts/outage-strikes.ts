@@ -1,15 +1,17 @@
 /** Strikes at the cluster's bucket that outlast a lease, while the buckets of the zones work. */
 import type { SimProcess } from "../../world/process.ts";
 import { isPut, type StoreFate, type StoreRequest } from "../../world/store-rules.ts";
-import { keepWriting, tryPickVictim } from "./aiming.ts";
+import { keepWriting, NO_VICTIM, tryPickVictim } from "./aiming.ts";
 import type { Stage, Strike } from "./stage.ts";
 
 export const OUTAGE_STRIKES = {
   /** If strikes take turns, a broker whose replica is in a fast bucket must keep its lease. Otherwise that is the finding "lease-lost". */
   "long-outage": async (stage) => {
     const { hosts, clients } = stage;
+    const verdict = stage.openVerdict("long-outage");
     const isChecked = clients.scenario.hosts?.takesTurns === true && (await tryPickVictim(stage, () => true)) !== undefined;
     const owners = hosts.hosts.filter((host) => isChecked && hosts.tryFindFastBucket(host) !== undefined);
+    if (owners.length === 0) verdict.end(isChecked ? "no replica is in a fast bucket" : NO_VICTIM);
     const processes = owners.map(({ current }) => current?.process);
     const watch = (process: SimProcess, event: string): void => {
       if (event === "broker.lease-lost" && processes.includes(process))
@@ -19,6 +21,7 @@ export const OUTAGE_STRIKES = {
     hosts.launcher.eventListeners.add(watch);
     await stage.withStoreRule(({ isClusterBucket }) => (isClusterBucket ? fate : undefined), stage.sleep(stage.seconds(15, 60)));
     hosts.launcher.eventListeners.delete(watch);
+    verdict.end();
   },
 
   /** The others take it over. It may miss them too, and a client may keep it writing. */
@@ -50,7 +53,9 @@ export const OUTAGE_STRIKES = {
   /** For all brokers alike. If strikes take turns, a broker that blames itself is the finding "false-mark". */
   "most-puts-rejected": async (stage) => {
     const { hosts, clients } = stage;
+    const verdict = stage.openVerdict("most-puts-rejected");
     const isChecked = clients.scenario.hosts?.takesTurns === true && (await tryPickVictim(stage, () => true)) !== undefined;
+    if (!isChecked) verdict.end(NO_VICTIM);
     const watch = (process: SimProcess, event: string): void => {
       if (isChecked && event === "broker.cannot-write") clients.history.find("false-mark", `${process.host} fails no more than the others`);
     };
@@ -58,6 +63,7 @@ export const OUTAGE_STRIKES = {
     hosts.launcher.eventListeners.add(watch);
     await stage.withStoreRule((request) => (isHit(request) ? { kind: "refuse" } : undefined), stage.sleep(stage.seconds(15, 60)));
     hosts.launcher.eventListeners.delete(watch);
+    verdict.end();
   },
 } satisfies Record<string, Strike>;
 

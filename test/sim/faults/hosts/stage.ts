@@ -1,6 +1,7 @@
 /** What a strike works with: the hosts, the network, the buckets and time. Its waits never end once the faults have healed. */
 import type { ClusterImage } from "../../../../src/metadata/image.ts";
 import type { SeededRandom } from "../../../unit/support/seeded-random.ts";
+import { OVERLAPS, Verdict } from "../../checkers/verdicts.ts";
 import type { WorkloadContext } from "../../workloads/workload.ts";
 import type { Faults } from "../../world/faults.ts";
 import type { SimProcess } from "../../world/process.ts";
@@ -50,6 +51,13 @@ export class Stage {
 
   get image(): ClusterImage {
     return this.hosts.image!;
+  }
+
+  /** A strike with a judge of its own calls this first. It is judged only if strikes take turns. */
+  openVerdict(strike: string): Verdict {
+    const verdict = new Verdict(this.clients.history, strike);
+    if (this.clients.scenario.hosts?.takesTurns !== true) verdict.end(OVERLAPS);
+    return verdict;
   }
 
   /** A random duration in milliseconds. */

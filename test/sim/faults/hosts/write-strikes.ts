@@ -1,7 +1,7 @@
 /** The PUTs of one host fail or hang, for all keys or for one folder. Its reads and its pings work. */
 import { hasRegions } from "../../world/sim-hosts.ts";
 import { isOfSegment, isOfSide, isPut, type StoreFate, type StoreRequest } from "../../world/store-rules.ts";
-import { tryPickVictim } from "./aiming.ts";
+import { NO_VICTIM, tryPickVictim } from "./aiming.ts";
 import { expectService, hasFitOther, isFit, startWriter } from "./half-working.ts";
 import type { Strike } from "./stage.ts";
 
@@ -12,8 +12,9 @@ const FATES: readonly StoreFate[] = [{ kind: "refuse" }, { kind: "refuse" }, { k
 export const WRITE_STRIKES = {
   "writes-fail": async (stage) => {
     const { random, hosts } = stage;
+    const verdict = stage.openVerdict("writes-fail");
     const victim = await tryPickVictim(stage, (host) => isFit(stage, host) && hasFitOther(stage, host));
-    if (victim === undefined) return;
+    if (victim === undefined) return verdict.end(NO_VICTIM);
     const { host } = victim;
     const isOnPeer = hosts.tryFindHolder(host) !== undefined;
     const folder = random.pick(isOnPeer ? ["all", "all", "data"] : ["all", "all", "all", "wal", "wal", "data"]);
@@ -26,7 +27,11 @@ export const WRITE_STRIKES = {
     // A failed WAL device may end another broker meanwhile. If the victim holds its replica, that takeover needs the victim's writes.
     const blocksTakeover = (): boolean =>
       stage.listOthers(host).some((other) => other.current?.broker === undefined && hosts.tryFindHolder(other) === host);
-    const served = expectService(stage, { host, writer, withinMs }, () => needsNoSide() || blocksTakeover());
+    const findExcuse = (): string | undefined => {
+      if (needsNoSide()) return "the victim has found a holder";
+      return blocksTakeover() ? "another takeover needs the victim's writes" : undefined;
+    };
+    const served = expectService(stage, { host, writer, withinMs, verdict, findExcuse });
     // Sometimes its next process meets the fault too.
     const end = served.then(() => stage.sleep(random.chance(50) ? 0 : stage.seconds(2, 10)));
     await stage.cutFromStore(host, random.pick(FATES), end, isHit);
