@@ -1,6 +1,6 @@
 /**
- * Size limits that depend on each other. A record batch must fit into a request, a WAL write (commit), the WAL's ring buffer in memory and
- * an object in the bucket. Together these determine the largest batch.
+ * Size limits that depend on each other. A record batch must fit into a request, a WAL commit, the WAL's ring buffer in memory and an
+ * object in the bucket. Together these determine the largest batch.
  *
  *   batch    <= largestBatchBytes     also if `max.message.bytes` is higher
  *   commit   =  batch + one page      durable in one write: at most a third of the ring, a quarter of the WAL
@@ -25,9 +25,9 @@ export const DEFAULT_DECODER_MEMORY_BYTES = 512 * MEBIBYTE;
 
 export const LARGE_BATCH_BYTES = 4 * MEBIBYTE;
 /**
- * The WAL's ring buffer in memory must be at least this many times as large as the largest WAL write (commit). There are two reasons. A
- * batch that does not fit before the end of the ring leaves that space unused, which wastes up to the batch's own size. And small batches
- * need room beside a large one.
+ * The WAL's ring buffer in memory must be at least this many times as large as the largest WAL commit. There are two reasons. A batch that
+ * does not fit before the end of the ring leaves that space unused, which wastes up to the batch's own size. And small batches need room
+ * beside a large one.
  */
 const RING_PARTS = 3;
 /**

@@ -14,7 +14,7 @@ import type { HttpHandler } from "./http-listener.ts";
 
 /**
  * The pause between two steps of loading the console's code. Each step blocks the event loop. The pause lets the Kafka requests that were
- * delayed finish before the next step. They need several event-loop iterations and a WAL write.
+ * delayed finish before the next step. They need several event-loop iterations and a WAL commit.
  */
 const REST_MS = 3;
 

@@ -7,7 +7,7 @@
  *
  * 1. A write to the WAL's remote replica is still being sent after 0.2 s, at two consecutive polls. The kernel then has a send queue, which
  * does not depend on the receiving process.
- * 2. Producers wait, and for 3 s the limit on the WAL's bytes in flight keeps its writes at their target time. This finds a queue behind a
+ * 2. Producers wait, and for 3 s the limit on the WAL's bytes in flight keeps its commits at their target time. This finds a queue behind a
  * proxy, or in an HTTP client whose sockets cannot be observed.
  * 3. Uploads have a backlog, and one of them has been sending for a second.
  *
@@ -37,9 +37,9 @@ export const CHECK_INTERVAL_MS = 50;
 /** If a write to the WAL's remote replica is still being sent after this time, that is a sign of a full network. */
 const SIDE_SENDING_MS = 200;
 /**
- * The thresholds for detecting a full network when the sockets show no queue. The WAL limits its bytes in flight so that a write takes a
- * target time. If writes keep taking about that time for `forMs`, they are queueing in the network. A gap of more than `pauseMs` between
- * two such writes restarts the count. A slow server can also delay writes to the target time, but not steadily.
+ * The thresholds for detecting a full network when the sockets show no queue. The WAL limits its bytes in flight so that a commit takes a
+ * target time. If commits keep taking about that time for `forMs`, they are queueing in the network. A gap of more than `pauseMs` between
+ * two such commits restarts the count. A slow server can also delay commits to the target time, but not steadily.
  */
 const CONTROL = { forMs: 3_000, pauseMs: 1_000 };
 /** The WAL counts as nearly full when this share of its space is used. The rest is reserved for producers that send little. */
@@ -55,7 +55,7 @@ const UPLOAD_SENDING = { afterMs: 1_000, pauseMs: 1_000, unwatchedMs: 12_000 };
  */
 const PRODUCERS_SHARE = 3 / 4;
 /**
- * A late WAL write is not blamed on the network or the volume if this process itself was delayed for at least this share of the write's
+ * A late WAL commit is not blamed on the network or the volume if this process itself was delayed for at least this share of the commit's
  * time.
  */
 const OWN_DELAY_SHARE = 1 / 2;
@@ -76,8 +76,8 @@ export class Bottleneck {
   /** The last time at which the kernel had a send queue for a write to the WAL's remote replica. */
   #seenMs = Number.NEGATIVE_INFINITY;
   /**
-   * The state for detecting a full network from the duration of WAL writes (see `CONTROL`). Since `sinceMs`, the writes have steadily taken
-   * about their target time. `atMs` is the last time at which a write was delayed by a queue.
+   * The state for detecting a full network from the duration of WAL commits (see `CONTROL`). Since `sinceMs`, the commits have steadily
+   * taken about their target time. `atMs` is the last time at which a commit was delayed by a queue.
    */
   readonly #control = { sinceMs: 0, atMs: Number.NEGATIVE_INFINITY };
   #countedMs = Number.NEGATIVE_INFINITY;
@@ -141,7 +141,7 @@ export class Bottleneck {
   }
 
   /**
-   * Records that WAL writes have become ready to be acknowledged, and judges whether they met a queue. `isSideLast` says that the remote
+   * Records that WAL commits have become ready to be acknowledged, and judges whether they met a queue. `isSideLast` says that the remote
    * replica finished after the local device. `hasQueue` says that producers wait for admission.
    */
   noteDelivered(bytes: number, tookMs: number, isSideLast: boolean, hasQueue: boolean): void {
@@ -166,7 +166,7 @@ export class Bottleneck {
   }
 
   /**
-   * Polls for a full network. Call it every CHECK_INTERVAL_MS while WAL writes are in flight, producers wait, or `isOverloaded` is true.
+   * Polls for a full network. Call it every CHECK_INTERVAL_MS while WAL commits are in flight, producers wait, or `isOverloaded` is true.
    * `hasQueue` means that producers are waiting.
    */
   check(hasQueue: boolean): void {

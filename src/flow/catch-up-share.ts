@@ -151,7 +151,7 @@ export class CatchUpShare {
   }
 
   /**
-   * Polls the sockets of the lagging consumers, and updates the rate limits. `sinceQueueMs` is the time since WAL writes or uploads last
+   * Polls the sockets of the lagging consumers, and updates the rate limits. `sinceQueueMs` is the time since WAL commits or uploads last
    * queued in the network. Call this method at short, even intervals until `sinceQueueMs` reaches 15 s.
    */
   check(sinceQueueMs: number): void {

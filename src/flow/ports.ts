@@ -2,7 +2,7 @@
 
 /**
  * What flow control reads from the WAL: how many bytes cannot be acknowledged yet, how full it is, whether its volume is the bottleneck,
- * and how long each write took. `storage/wal/wal.ts` has the details.
+ * and how long each commit took. `storage/wal/wal.ts` has the details.
  */
 export interface MeteredWal {
   readonly pendingBytes: number;

@@ -15,7 +15,7 @@ export type Listener = ValueOf<typeof LISTENER>;
 export const PLACEMENT = struct({ nodeId: VARINT, walId: STRING, count: VARINT });
 export type Placement = ValueOf<typeof PLACEMENT>;
 
-/** The stored form of a position in a WAL. It has a log sequence number, the checksum of the preceding WAL write and the WAL's epoch. */
+/** The stored form of a position in a WAL. It has a log sequence number, the checksum of the preceding WAL commit and the WAL's epoch. */
 export const WAL_POSITION = struct({ lsn: VARINT, predecessorChecksum: U32, walEpoch: VARINT });
 export type StoredWalPosition = ValueOf<typeof WAL_POSITION>;
 

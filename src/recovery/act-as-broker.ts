@@ -72,7 +72,7 @@ export interface ActAsBrokerOptions {
 
 export interface ActingBroker extends OwnedPartitions {
   readonly metadata: BrokerMetadata;
-  /** The position in the failed broker's WAL after the last valid write that the recovery scan has found. */
+  /** The position in the failed broker's WAL after the last valid commit that the recovery scan has found. */
   readonly end: WalPosition;
   /**
    * The process that recovers a failed broker's WAL registers with that broker's node id. This promise rejects when the process is fenced,

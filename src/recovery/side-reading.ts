@@ -7,8 +7,8 @@
  * - The broker that stores the replica has closed it, and has written the end into its header.
  * - Both the failed broker's device and the remote replica were read.
  *
- * Otherwise the end is only *assumed*. For example, the last valid write on a device is number 7. The device may be an old snapshot of the
- * volume, or write 8 may have been acknowledged and damaged later.
+ * Otherwise the end is only *assumed*. For example, the last valid commit on a device is number 7. The device may be an old snapshot of the
+ * volume, or commit 8 may have been acknowledged and damaged later.
  */
 import { Trouble } from "../base/trouble.ts";
 import type { World } from "../broker/world.ts";
@@ -97,8 +97,8 @@ export async function sealSources(sources: readonly WalSource[], from: WalPositi
 }
 
 /**
- * Logs a warning for each WAL replica that is damaged or outdated. Replicas may also differ by the WAL writes that were in flight when the
- * broker failed. That is normal, and is not reported as long as no later write shows that they were acknowledged.
+ * Logs a warning for each WAL replica that is damaged or outdated. Replicas may also differ by the WAL commits that were in flight when the
+ * broker failed. That is normal, and is not reported as long as no later commit shows that they were acknowledged.
  */
 function reportDifferences(surveys: readonly SideSurvey[], { logger }: World): void {
   const releasedLsn = Math.max(...surveys.map(({ scan }) => scan.releasedLsn));

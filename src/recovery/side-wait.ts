@@ -2,7 +2,7 @@
  * Makes a failover wait for the second replica (*side*) of a WAL, if the first one may lack the newest records (`side-reading.ts`). Waiting
  * helps because machines that have lost power together return one after the other. The wait comes before the broker is fenced.
  *
- * - If the available replica ends with a torn or damaged write, the failover waits for `takeover.side.wait.ms`.
+ * - If the available replica ends with a torn or damaged commit, the failover waits for `takeover.side.wait.ms`.
  * - If it ends cleanly, the wait is the same, because an old snapshot of a volume ends cleanly too.
  * - If it ends cleanly and the other replica is not expected to return, the wait is at most 10 s.
  * - If an earlier failover attempt has already assumed that the WAL ends at the same position, there is no wait.

@@ -77,8 +77,8 @@ export interface Storage {
   whenDurable(): Promise<void>;
 
   /**
-   * Calls `listener` whenever WAL writes have become durable, with the partitions whose `durableEndOffset` has risen. The call comes before
-   * any `whenDurable` promise for those writes resolves.
+   * Calls `listener` whenever WAL commits have become durable, with the partitions whose `durableEndOffset` has risen. The call comes
+   * before any `whenDurable` promise for those commits resolves.
    */
   onReleased(listener: (streams: readonly Stream[]) => void): void;
 

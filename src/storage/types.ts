@@ -22,18 +22,18 @@ export function streamKey(id: StreamId): StreamKey {
 export type Lsn = number & { readonly __brand: "Lsn" };
 
 /**
- * A position between two WAL writes (commits), with what is needed to verify the write that follows. The metadata log stores such a
- * position to say that all records below it are uploaded.
+ * A position between two WAL commits, with what is needed to verify the commit that follows. The metadata log stores such a position to say
+ * that all records below it are uploaded.
  */
 export interface WalPosition {
   readonly lsn: Lsn;
   /**
-   * The checksum of the WAL write that ends at `lsn`, or 0 for a blank WAL. The next write stores this value, which chains the writes
+   * The checksum of the WAL commit that ends at `lsn`, or 0 for a blank WAL. The next commit stores this value, which chains the commits
    * together.
    */
   readonly predecessorChecksum: number;
   /**
-   * The WAL epoch of the write that ends at `lsn`. The epoch rises each time that the WAL is opened, so later writes never have a lower
+   * The WAL epoch of the commit that ends at `lsn`. The epoch rises each time that the WAL is opened, so later commits never have a lower
    * one.
    */
   readonly walEpoch: number;
@@ -41,19 +41,16 @@ export interface WalPosition {
 
 /** Where the payload of a WAL entry is stored, on the device and in the memory ring. */
 export interface WalLocation {
-  /**
-   * The block number in the WAL (LSN) at which the write that contains this entry begins. One write, called a commit, holds a group of
-   * entries.
-   */
+  /** The block number in the WAL (LSN) at which the commit that contains this entry begins. One commit holds a group of entries. */
   readonly lsn: Lsn;
   /**
-   * The position, in blocks, of the write (commit) that holds this WAL entry in the WAL's in-memory ring buffer. Positions keep rising when
-   * the buffer wraps. -1 means that the entry is only on disk.
+   * The position, in blocks, of the commit that holds this WAL entry in the WAL's in-memory ring buffer. Positions keep rising when the
+   * buffer wraps. -1 means that the entry is only on disk.
    */
   readonly ringBlock: number;
   /**
-   * The byte offset of the record batch from the start of the WAL write that contains it. The batch's WAL entry header lies directly before
-   * it.
+   * The byte offset of the record batch from the start of the WAL commit that contains it. The batch's WAL entry header lies directly
+   * before it.
    */
   readonly offset: number;
   /** The length of the payload in bytes. */
@@ -136,7 +133,7 @@ export interface Stream {
   readonly id: StreamId;
   /** The offset that the next appended batch gets. It rises at the append, before the batch is durable. */
   readonly nextOffset: number;
-  /** All records below this offset are durable and may be acknowledged. It rises strictly in the order of the WAL's writes. */
+  /** All records below this offset are durable and may be acknowledged. It rises strictly in the order of the WAL's commits. */
   readonly durableEndOffset: number;
   /** All records below this offset are in segment objects that the metadata log has recorded. */
   readonly committedEndOffset: number;

@@ -2,8 +2,8 @@
  * Delays replies to other brokers' transaction requests until this broker has confirmed that no failover has fenced it. Otherwise a
  * coordinator that has been replaced could verify a transaction, and so admit a batch that never gets a commit or abort marker.
  *
- * A verification for a partition on this same broker needs no such check. The batch becomes visible only after its WAL write has succeeded,
- * and that write fails once a failover has fenced the WAL.
+ * A verification for a partition on this same broker needs no such check. The batch becomes visible only after its WAL commit has
+ * succeeded, and that WAL commit fails once a failover has fenced the WAL.
  */
 import type { PeerCall, PeerHandler } from "../peer/peer-call.ts";
 import type { PeerNetwork } from "../peer/peer-network.ts";

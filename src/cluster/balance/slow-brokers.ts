@@ -1,6 +1,6 @@
 /**
  * Finds the broker whose WAL is slow, so that it can be cordoned. Either the broker reports a slow volume (`load/volume-watch.ts`), or for
- * 75 s the p99 latency of its WAL writes is above both 20 ms and three times the median of the brokers with the same kind of WAL. If many
+ * 75 s the p99 latency of its WAL commits is above both 20 ms and three times the median of the brokers with the same kind of WAL. If many
  * brokers are slow together, the cause is shared, and moving partitions would only add load.
  *
  * The cordon ends when the broker has not been slow for 10 s. If it is cordoned again within an hour, its load is the likely cause, and the
@@ -33,8 +33,8 @@ type Timed = Health & Pick<LoadReport, "work">;
 export interface SlowBroker {
   readonly nodeId: number;
   /**
-   * The p99 latency of the broker's WAL writes, and the median over comparable brokers. They are absent if the broker itself reports a slow
-   * volume, which it does only after a minute of observation.
+   * The p99 latency of the broker's WAL commits, and the median over comparable brokers. They are absent if the broker itself reports a
+   * slow volume, which it does only after a minute of observation.
    */
   readonly times?: { readonly commitP99Ms: number; readonly medianMs: number };
 }

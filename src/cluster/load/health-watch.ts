@@ -1,5 +1,5 @@
 /**
- * Collects the health that this broker reports to the balancer: its capacity (`flow/saturation.ts`), the latency of its WAL writes, and
+ * Collects the health that this broker reports to the balancer: its capacity (`flow/saturation.ts`), the latency of its WAL commits, and
  * whether its WAL is full or its uploads fail.
  */
 import type { Bandwidth } from "../../flow/network/bandwidth.ts";
@@ -35,7 +35,7 @@ export class HealthWatch {
     const { wal, volume, getSideKind } = options;
     this.#options = options;
     this.#saturation = new Saturation({ ...options, leastCapacity: 10 * IDLE_WORK });
-    // A WAL write also waits for the broker that stores the replica, whose problems are not this broker's. So with such a replica, only
+    // A WAL commit also waits for the broker that stores the replica, whose problems are not this broker's. So with such a replica, only
     // the latency of the local device is recorded.
     wal.onCommitTime((tookMs) => {
       if (getSideKind() !== "peer") this.#commitTimes.note(tookMs);

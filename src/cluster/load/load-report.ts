@@ -53,11 +53,11 @@ export interface Health {
    * then forgets the extra brokers that it wanted during the overload. Earlier releases do not report it.
    */
   readonly wasStrainHiccup?: boolean | undefined;
-  /** The kind of the broker's WAL and of its remote replica. Brokers of one kind are expected to have the same WAL write latency. */
+  /** The kind of the broker's WAL and of its remote replica. Brokers of one kind are expected to have the same WAL commit latency. */
   readonly walKind: string;
   /**
-   * The p99 latency of WAL writes over the last 10 s. If another broker stores the WAL's replica, the wait for that broker is not included.
-   * It is absent if the broker has made few writes, or has just started.
+   * The p99 latency of WAL commits over the last 10 s. If another broker stores the WAL's replica, the wait for that broker is not
+   * included. It is absent if the broker has made few commits, or has just started.
    */
   readonly commitP99Ms?: number | undefined;
   /**

@@ -3,7 +3,7 @@
  * heartbeats and logins.
  *
  * The share of time in which the event loop is busy is no measure of load by itself. A loop that writes each record at once is busy long
- * before its limit, because more records only make its WAL writes larger. So the busy share is divided between records and other requests,
+ * before its limit, because more records only make its WAL commits larger. So the busy share is divided between records and other requests,
  * and each request weighs as much as a batch. For example, a loop that is 80 % busy with 2,000 small batches and 6,000 empty fetches a
  * second has an overhead of 60 %.
  *

@@ -1,7 +1,7 @@
 /**
- * The receiving end of WAL replication between brokers. It passes the WAL writes (commits) of the sending broker (the owner) to the
- * replica's writer, and acknowledges them. While the writer's buffer is full, the connection is not read, so further writes wait in the
- * owner's memory.
+ * The receiving end of WAL replication between brokers. It passes the WAL commits of the sending broker (the owner) to the replica's
+ * writer, and acknowledges them. While the writer's buffer is full, the connection is not read, so further commits wait in the owner's
+ * memory.
  *
  * Invariant: once the method `refuse` was called, nothing more is written, acknowledged as durable or confirmed.
  */

@@ -119,7 +119,7 @@ export class ReplicaChoice {
     return this.avoidsPeers ? "the network was full, and a replica on a peer also uses that peer's network" : this.#costs;
   }
 
-  /** Counts one WAL write of `usedBytes` for the cost estimate. It is on the hot path. */
+  /** Counts one WAL commit of `usedBytes` for the cost estimate. It is on the hot path. */
   noteCommit(usedBytes: number): void {
     const nowMs = this.#options.clock.monotonicMs();
     this.#endSliceIfOver(nowMs);

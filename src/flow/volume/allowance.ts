@@ -12,7 +12,7 @@ const BYTES_BURST_MS = 5;
 /** The rate limiter allows a burst of at least this many milliseconds' worth of operations. */
 const OPERATIONS_BURST_MS = 10;
 /**
- * The rate limiter lets a burst of this many device operations pass without delay. That covers the WAL writes of one Kafka transaction,
+ * The rate limiter lets a burst of this many device operations pass without delay. That covers the WAL commits of one Kafka transaction,
  * which follow each other closely.
  */
 const BURST_OPERATIONS = 8;

@@ -2,8 +2,8 @@
  * Keeps a WAL below the IOPS and throughput limits of its volume. A cloud volume applies these limits to reads and writes together, and
  * beyond them it delays requests by tens of milliseconds. docs/decisions/0016 has the reasons for these rules:
  *
- * - A small commit (WAL write) waits for a rate limiter, and collects more requests meanwhile (`write-rate.ts`). The first writes after a
- *   quiet time never wait.
+ * - A small commit waits for a rate limiter, and collects more requests meanwhile (`write-rate.ts`). The first commits after a quiet time
+ *   never wait.
  * - If collecting more requests would not save a disk operation, the commit waits only for limits that the operator has configured.
  * - Writes for other brokers' WAL replicas never wait, because those brokers limit their own rate. Such writes leave less capacity for this
  *   WAL.
@@ -11,8 +11,8 @@
  *   raised as the load needs.
  * - If the volume throttles anyway, the rate that it delivered may be its limit (`stall-watch.ts`, `throttle-detector.ts`). A trial of a
  *   few seconds confirms or rejects that (`volume-limit.ts`, `limit-trial.ts`).
- * - Brokers whose WAL files share a volume divide its assumed limits among them. With four files, each WAL usually makes 375 small writes a
- *   second.
+ * - Brokers whose WAL files share a volume divide its assumed limits among them. With four files, each WAL usually makes 375 small commits
+ *   a second.
  *
  * The budget only delays operations. Ordering and durability do not depend on it.
  */
@@ -30,11 +30,11 @@ const LOWEST: Rates = { operations: 200, bytes: 10_000_000 };
 /** Throttling below both of these rates is not reported. The smallest cloud volumes allow 100 IOPS. */
 const LEAST_REPORTED: Rates = { operations: 80, bytes: 5_000_000 };
 /**
- * The default limit on the WAL's small writes a second. It fits a volume of 1,000 IOPS, and delays a write by 0.6 ms on average (decision
+ * The default limit on the WAL's small commits a second. It fits a volume of 1,000 IOPS, and delays a commit by 0.6 ms on average (decision
  * 0016 in docs/decisions).
  */
 export const USUAL_WRITES_PER_SECOND = 800;
-/** The WAL may always make at least this many small writes a second, however few IOPS the volume has. */
+/** The WAL may always make at least this many small commits a second, however few IOPS the volume has. */
 const FEWEST_WRITES_PER_SECOND = 150;
 /**
  * The fraction of the volume's IOPS that writes may use while they compete with reads. Writes can manage with fewer operations by being
@@ -48,8 +48,8 @@ const WRITE_SHARE = 0.5;
 const OWN_WRITE_SHARE = 0.25;
 /**
  * This broker's disk also stores replicas of other brokers' WALs. Writes to those replicas count against the disk's configured rate limit,
- * and so delay this broker's own WAL writes. Once the delay reaches this value, replica writes no longer count. Otherwise replicas that use
- * up the whole limit would block this broker's own writes for ever.
+ * and so delay this broker's own WAL commits. Once the delay reaches this value, replica writes no longer count. Otherwise replicas that
+ * use up the whole limit would block this broker's own commits for ever.
  */
 const COPY_DELAY_MS = 10;
 /** The share of the volume's limits that is reserved for reads, so that writes cannot stop them completely. */
@@ -114,14 +114,11 @@ export class VolumeBudget {
   readonly #reads: ReadQueue;
   readonly #report: VolumeReport;
   /**
-   * Limits how many small writes a second the WAL sends to its disk. A write that waits collects more appends meanwhile, which saves IOPS.
-   * Large writes count against the limit too but never wait for it. They can delay a small write by at most about 7 ms.
+   * Limits how many small commits a second the WAL sends to its disk. A commit that waits collects more appends meanwhile, which saves
+   * IOPS. Large commits count against the limit too but never wait for it. They can delay a small commit by at most about 7 ms.
    */
   readonly #smallWrites = new Allowance(1000 / FEWEST_WRITES_PER_SECOND);
-  /**
-   * The rate limiter that enforces the IOPS and throughput that the operator configured for the volume. Every WAL write (commit) waits for
-   * it.
-   */
+  /** The rate limiter that enforces the IOPS and throughput that the operator configured for the volume. Every WAL commit waits for it. */
   readonly #statedWrites = new Allowance(Number.POSITIVE_INFINITY);
   /**
    * Two rate limiters that keep disk reads within the volume's IOPS and throughput. Reads and writes both count against them, but only
@@ -132,8 +129,8 @@ export class VolumeBudget {
   readonly #stated = new Allowance(1_000);
   readonly #whole = new Allowance(100);
   /**
-   * Set while the WAL's next disk write is delayed to stay within the volume's limits. It says when the delay began, when an append last
-   * joined the write, and how large the write is now.
+   * Set while the WAL's next commit is delayed to stay within the volume's limits. It says when the delay began, when an append last joined
+   * the commit, and how large the commit is now.
    */
   #held: { readonly sinceMs: number; grownMs: number; bytes: number } | undefined;
   #lastWriteMs = Number.NEGATIVE_INFINITY;
@@ -171,8 +168,8 @@ export class VolumeBudget {
   }
 
   /**
-   * Returns how long the WAL's next disk write (a commit) must wait to stay within the volume's limits. `bytes` is the commit's current
-   * size. Appends may join the commit while it waits, so call this again whenever it has grown.
+   * Returns how long the WAL's next commit must wait to stay within the volume's limits. `bytes` is the commit's current size. Appends may
+   * join the commit while it waits, so call this again whenever it has grown.
    */
   getWriteWaitMs(nowMs: number, bytes: number, canGrow: boolean): number {
     const gathers = canGrow && bytes < OPERATION_BYTES;
@@ -186,8 +183,8 @@ export class VolumeBudget {
   }
 
   /**
-   * Counts a WAL write (a commit) that begins now against the volume's limits. `usedBytes` is its size without padding, and `writtenBytes`
-   * its size with padding.
+   * Counts a WAL commit that begins now against the volume's limits. `usedBytes` is its size without padding, and `writtenBytes` its size
+   * with padding.
    */
   beginWrite(nowMs: number, usedBytes: number, writtenBytes: number): WatchedWrite {
     const held = this.#held;

@@ -2,7 +2,7 @@
  * Appends changes to one partition of __share_group_state. Every acknowledgement of a share consumer causes such a change, so changes are
  * batched. The changes of one share-partition are merged into one record.
  *
- * If no batch is in flight, the changes are appended right after the current request has been handled. They then share the WAL write of
+ * If no batch is in flight, the changes are appended right after the current request has been handled. They then share the WAL commit of
  * this event-loop iteration. While a batch is in flight, the next one is appended at the end of the iteration.
  *
  * Invariant: initialisations, updates and removals are appended in the order in which they were applied in memory.

@@ -3,7 +3,7 @@
  * Positions are counted in blocks and only increase. Block p is stored at p modulo the capacity, so one comparison tells whether it was
  * overwritten.
  *
- * - The blocks in [tail, head) must not be overwritten, because their WAL write is still being filled or is in flight.
+ * - The blocks in [tail, head) must not be overwritten, because their WAL commit is still being filled or is in flight.
  * - The blocks in [head - capacity, tail) are the read cache.
  * - The blocks of one `claim` never wrap around the end of the buffer.
  * - A view of the ring is valid only until the caller yields to the event loop. Code that copies later must call `holds` after the copy.
@@ -29,7 +29,7 @@ export class MemoryRing {
   readonly capacityBlocks: number;
   readonly #poisonReused: boolean;
   readonly #populate: ((part: Uint8Array) => void) | undefined;
-  /** The position of the first block in the ring that has not been claimed for a write yet. */
+  /** The position of the first block in the ring that has not been claimed for a commit yet. */
   #head = 0;
   /** The position of the oldest block in the ring that must not be overwritten yet. */
   #tail = 0;
@@ -52,7 +52,7 @@ export class MemoryRing {
     return this.#head;
   }
 
-  /** The number of blocks in the ring buffer that must not be overwritten, because their WAL write has not finished. */
+  /** The number of blocks in the ring buffer that must not be overwritten, because their WAL commit has not been released. */
   get heldBlocks(): number {
     return this.#head - this.#tail;
   }
@@ -68,7 +68,7 @@ export class MemoryRing {
   }
 
   /**
-   * Claims the next `blocks` blocks of the ring for a write. The caller must have checked that they may be overwritten, and that they do
+   * Claims the next `blocks` blocks of the ring for a commit. The caller must have checked that they may be overwritten, and that they do
    * not wrap around the end of the buffer.
    */
   claim(blocks: number): void {

@@ -1,4 +1,4 @@
-/** Tracks which partitions wait for which WAL write, so that only these are notified when it is durable. It keeps nothing per batch. */
+/** Tracks which partitions wait for which WAL commit, so that only these are notified when it is durable. It keeps nothing per batch. */
 import { assert } from "../../base/assert.ts";
 import type { Lsn } from "../types.ts";
 import type { StreamLog } from "./stream-log.ts";
@@ -16,7 +16,7 @@ export class ReleaseTracker {
 
   /**
    * Records that a partition has appended a batch. `endOffset` is the offset after its last record. `lsn` is the position at which the WAL
-   * write with that batch begins.
+   * commit with that batch begins.
    */
   noteAppend(stream: StreamLog, lsn: Lsn, endOffset: number): void {
     assert(endOffset > stream.durableEndOffset, "a batch can be read before its release", stream.key, endOffset);
@@ -37,7 +37,7 @@ export class ReleaseTracker {
   }
 
   /**
-   * Advances the durable end offset of each partition that has batches in WAL writes below the position `releasedThrough`. Returns those
+   * Advances the durable end offset of each partition that has batches in WAL commits below the position `releasedThrough`. Returns those
    * partitions, each of them once.
    */
   release(releasedThrough: Lsn): readonly StreamLog[] {

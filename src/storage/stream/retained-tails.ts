@@ -27,8 +27,8 @@ interface RetainedRun {
   readonly endSequence: number;
   readonly count: number;
   /**
-   * The WAL position (log sequence number) of the write that holds the newest batch of this group of uploaded batches. The WAL is circular,
-   * and overwrites its oldest data first. So once this position is overwritten, no batch of the group can be read from the WAL.
+   * The WAL position (log sequence number) of the WAL commit that holds the newest batch of this group of uploaded batches. The WAL is
+   * circular, and overwrites its oldest data first. So once this position is overwritten, no batch of the group can be read from the WAL.
    */
   readonly lastLsn: Lsn;
 }

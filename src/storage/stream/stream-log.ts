@@ -59,7 +59,7 @@ export class StreamLog {
 
   /**
    * Two fields for `ReleaseTracker`, which notifies partitions when their appends are durable. `trackedLsn` is the position of the last WAL
-   * write with a batch of this partition. `trackedSlot` is the partition's index in the tracker's list for that write.
+   * commit with a batch of this partition. `trackedSlot` is the partition's index in the tracker's list for that commit.
    */
   trackedLsn = -1;
   trackedSlot = 0;

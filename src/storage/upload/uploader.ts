@@ -342,7 +342,7 @@ export class Uploader {
 
   /**
    * Starts an upload if the WAL is full or more than half full, and no upload is running. It is called whenever the WAL has finished a
-   * write or changed its state, so that the WAL cannot fill up without an upload.
+   * commit or changed its state, so that the WAL cannot fill up without an upload.
    */
   noteWalPressure(): void {
     const wal = this.#wal;

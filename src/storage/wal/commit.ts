@@ -1,4 +1,4 @@
-/** One group write of the WAL (a *commit*) in memory, from its first append until it is acknowledged. `group-commit-wal.ts` advances it. */
+/** One commit in memory, from its first append until it is acknowledged. `group-commit-wal.ts` advances it. */
 import type { Lsn, WalPosition } from "../types.ts";
 import { COMMIT_HEADER_BYTES, type CommitKind } from "./wal-format.ts";
 
@@ -7,21 +7,21 @@ export interface Commit {
   readonly lsn: Lsn;
   readonly ringBlock: number;
   /**
-   * The most 4 KiB blocks that this WAL write may grow to. The limit also keeps the write from wrapping around the end of the WAL's memory
+   * The most 4 KiB blocks that this commit may grow to. The limit also keeps the commit from wrapping around the end of the WAL's memory
    * buffer or of its device.
    */
   readonly maxBlocks: number;
   /** When this WAL commit began to collect appends, by the monotonic clock. */
   readonly openedMs: number;
   /**
-   * The WAL's total of acknowledged bytes when this write began to collect appends. When this write is acknowledged, the increase since
+   * The WAL's total of acknowledged bytes when this commit began to collect appends. When this commit is acknowledged, the increase since
    * then gives a throughput sample.
    */
   readonly releasedBeforeBytes: number;
   blockCount: number;
   usedBytes: number;
   entryCount: number;
-  /** The end position of this WAL commit (a group of appends that is written together) in the WAL's in-memory ring buffer, in blocks. */
+  /** The end position of this commit in the WAL's in-memory ring buffer, in blocks. */
   ringEnd: number;
   isOpen: boolean;
   isSubmitted: boolean;

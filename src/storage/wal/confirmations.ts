@@ -21,8 +21,8 @@ import type { Wal } from "./wal.ts";
 
 /**
  * Identifies the moment at which a request arrived, by counters instead of a time. `callCount` counts the checks that the broker had begun
- * to find out whether a failover has fenced it. `submittedLsn` is the end of the WAL writes that it had begun. Only the success of a later
- * check or write proves that the broker was not fenced at that moment. It is safe to read the counters some time after the arrival.
+ * to find out whether a failover has fenced it. `submittedLsn` is the end of the commits that it had begun. Only the success of a later
+ * check or commit proves that the broker was not fenced at that moment. It is safe to read the counters some time after the arrival.
  */
 export interface Arrival {
   /**
@@ -108,9 +108,9 @@ export class Confirmations {
     this.#calls = calls;
     this.#timeouts = timeouts;
     wal.onReleased((releasedLsn) => {
-      // A request counts as confirmed once a WAL write that began after its arrival is acknowledged. So `releasedLsn`, the end of the
-      // acknowledged writes, must never be ahead of `submittedLsn`, the end of the begun writes. Otherwise a new request would be confirmed
-      // at once, without any proof that the broker is not fenced.
+      // A request counts as confirmed once a commit that began after its arrival is acknowledged. So `releasedLsn`, the end of the
+      // acknowledged commits, must never be ahead of `submittedLsn`, the end of the begun commits. Otherwise a new request would be
+      // confirmed at once, without any proof that the broker is not fenced.
       assert(releasedLsn <= wal.submittedLsn, "a release passes the submitted position", releasedLsn, wal.submittedLsn);
       this.#releasedLsn = releasedLsn;
       if (this.#waiters.size > 0) this.#settleConfirmed();

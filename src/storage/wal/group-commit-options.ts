@@ -29,21 +29,21 @@ export interface GroupCommitOptions extends Pick<OpenWalOptions, PassedOn> {
   readonly header: WalHeader;
   /** All records below this position in the WAL are already uploaded to the bucket. */
   readonly trimmed: WalPosition;
-  /** The end of the WAL after recovery. The next write goes to this position. */
+  /** The end of the WAL after recovery. The next commit goes to this position. */
   readonly head: WalPosition;
   /** The number of entries between `trimmed` and `head`. */
   readonly entryCount: number;
   readonly writeDepth: number;
-  /** The largest size, in blocks, of a WAL write (a commit) that groups several record batches. */
+  /** The largest size, in blocks, of a commit that groups several record batches. */
   readonly maxCommitBlocks: number;
-  /** The largest size, in blocks, of any WAL write (a commit), including one that holds a single large record batch. */
+  /** The largest size, in blocks, of any commit, including one that holds a single large record batch. */
   readonly largestCommitBlocks: number;
   readonly failAfterMs: number;
 }
 
 /**
- * Returns the most bytes of WAL writes that can be unacknowledged at once. That is `writeDepth + 1` writes of the ordinary maximum size,
- * plus one oversized write of `largest` blocks. Writes finish in any order. So when crash recovery finds an incomplete write, it searches
+ * Returns the most bytes of commits that can be unacknowledged at once. That is `writeDepth + 1` commits of the ordinary maximum size, plus
+ * one oversized commit of `largest` blocks. Commits finish in any order. So when crash recovery finds an incomplete commit, it searches
  * this many bytes further for complete ones.
  */
 export function inFlightBytesOf(

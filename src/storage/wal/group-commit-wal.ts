@@ -1,6 +1,6 @@
 /**
- * The write-ahead log, with group commit. Appends are collected in an open commit at the head of the ring buffer. Commits are written to
- * the device, and acknowledged (*released*) strictly in LSN order.
+ * The write-ahead log, with group commit. A *commit* is a group of appends that is written to the device together. Appends are collected in
+ * an open commit at the head of the ring buffer. Commits are written to the device, and acknowledged (*released*) strictly in LSN order.
  *
  * The moment at which the open commit is closed and written depends on the writes in flight:
  * - With no write in flight, it is written at the end of the event-loop iteration. So an idle broker acknowledges after one device write.
@@ -83,7 +83,7 @@ export class GroupCommitWal implements Wal {
   readonly maxPayloadBytes: number;
   /**
    * How many of the WAL's newest blocks can still be read back. For a WAL on a disk, that is the device's capacity. A WAL without a disk
-   * can read back only from its memory buffer. The value is then at most the buffer's size minus the size of the largest write, because
+   * can read back only from its memory buffer. The value is then at most the buffer's size minus the size of the largest commit, because
    * that much may stay unused where the buffer wraps around.
    */
   readonly #keptBlocks: number;
@@ -94,14 +94,14 @@ export class GroupCommitWal implements Wal {
    */
   #allowedBlocks: number;
   /**
-   * WAL writes run concurrently, so a crash can leave intact commits behind an incomplete one. Recovery searches only this many bytes past
-   * the incomplete commit. So writes may run at most this far ahead of the durable end of the WAL. The WAL's header stores the value.
+   * Commits are written concurrently, so a crash can leave intact commits behind an incomplete one. Recovery searches only this many bytes
+   * past the incomplete commit. So commits may run at most this far ahead of the durable end of the WAL. The WAL's header stores the value.
    */
   #allowedInFlightBytes: number;
   #allowing: Promise<void> | undefined;
   /**
-   * An upper bound for the length of any write in this WAL, in blocks. At least that many blocks of the device are kept free. They protect
-   * the newest write that is already uploaded from being overwritten, because recovery compares that write with the metadata log.
+   * An upper bound for the length of any commit in this WAL, in blocks. At least that many blocks of the device are kept free. They protect
+   * the newest commit that is already uploaded from being overwritten, because recovery compares that commit with the metadata log.
    */
   #longestBlocks: number;
   /**
@@ -115,7 +115,7 @@ export class GroupCommitWal implements Wal {
   /** The WAL position after the last commit that is durable and may be acknowledged to producers. */
   #released: WalPosition;
   /**
-   * The checksum of the last WAL write that has begun. The next write stores it in its header, so that recovery can verify that the two
+   * The checksum of the last commit that has begun. The next commit stores it in its header, so that recovery can verify that the two
    * belong together.
    */
   #chainChecksum: number;
@@ -128,7 +128,7 @@ export class GroupCommitWal implements Wal {
   #onDelivered: Parameters<Wal["onDelivered"]>[0] | undefined;
   /**
    * The total size of the appends since the WAL was opened. `#releasedBytes` is the part that is durable and may be acknowledged. Neither
-   * counts the padding that fills a write up to whole blocks.
+   * counts the padding that fills a commit up to whole blocks.
    */
   #appendedBytes = 0;
   #releasedBytes = 0;
@@ -208,8 +208,8 @@ export class GroupCommitWal implements Wal {
       // Appends may reserve all of the WAL's in-memory ring buffer except a margin. A commit must be contiguous, so up to one commit's size
       // is wasted at the buffer's end. The margin also has room for the one-block marker that is written when the WAL wraps around on disk.
       ringBlocks: () => options.ring.capacityBlocks - Math.min(this.#allowedBlocks, options.largestCommitBlocks) - 2,
-      // Appends may use all of the WAL device except the space for two writes of the maximum size. One of those spaces covers the blocks
-      // that are skipped at the device's end, where a write cannot wrap around. The other protects the newest write that is already
+      // Appends may use all of the WAL device except the space for two commits of the maximum size. One of those spaces covers the blocks
+      // that are skipped at the device's end, where a commit cannot wrap around. The other protects the newest commit that is already
       // uploaded, because the next recovery compares it with the metadata log.
       deviceBlocks: () => Math.min(options.header.capacityBlocks - 2 * this.#allowedBlocks, this.#keptBlocks),
       maxPayloadBytes: this.maxPayloadBytes,
@@ -407,8 +407,8 @@ export class GroupCommitWal implements Wal {
   }
 
   /**
-   * Returns the newest WAL write that is not acknowledged yet, or undefined if there is none. Once that write is acknowledged, all appends
-   * so far are durable.
+   * Returns the newest commit that is not acknowledged yet, or undefined if there is none. Once that commit is acknowledged, all appends so
+   * far are durable.
    */
   #tryNewestUnreleased(): Commit | undefined {
     const last = this.#commits.at(-1);
@@ -418,7 +418,7 @@ export class GroupCommitWal implements Wal {
   }
 
   /**
-   * Returns whether a batch of `bytes` needs a larger WAL write than the limit in the WAL's header allows. That limit must then be raised
+   * Returns whether a batch of `bytes` needs a larger commit than the limit in the WAL's header allows. That limit must then be raised
    * first, because crash recovery relies on it.
    */
   #needsLongerCommits(bytes: number): boolean {
@@ -442,8 +442,8 @@ export class GroupCommitWal implements Wal {
   }
 
   /**
-   * Returns the WAL commit (a group of appends that is written together) to which `bytes` more bytes can be added. That is the newest
-   * commit if it still accepts appends and has room, and otherwise a new one.
+   * Returns the commit to which `bytes` more bytes can be added. That is the newest commit if it still accepts appends and has room, and
+   * otherwise a new one.
    */
   #openCommitFor(bytes: number): Commit {
     const last = this.#commits.at(-1);
@@ -507,7 +507,7 @@ export class GroupCommitWal implements Wal {
   }
 
   /**
-   * Starts the waiting WAL writes in a microtask, instead of at the end of the event-loop iteration. The device then writes while the event
+   * Submits the waiting commits in a microtask, instead of at the end of the event-loop iteration. The device then writes while the event
    * loop reads the remaining sockets.
    */
   #pumpAfterEvent(): void {
@@ -528,7 +528,7 @@ export class GroupCommitWal implements Wal {
     });
   }
 
-  /** Starts the WAL writes that are ready, in log order. It stops at the first one that must still wait. */
+  /** Submits the commits that are ready, in log order. It stops at the first one that must still wait. */
   #pump(): void {
     for (const commit of this.#commits) {
       if (this.#failure !== undefined || this.#writer.inFlight >= this.#options.writeDepth) return;
@@ -543,7 +543,7 @@ export class GroupCommitWal implements Wal {
 
   /**
    * Returns whether the write of this WAL commit must be delayed. It must if the volume is at its IOPS or throughput limit, or if the WAL's
-   * remote replica is not ready for another write. A timer is then set to try again.
+   * remote replica is not ready for another commit. A timer is then set to try again.
    */
   #isDelayed(commit: Commit): boolean {
     const { clock } = this.#options;
@@ -558,11 +558,11 @@ export class GroupCommitWal implements Wal {
   }
 
   /**
-   * Returns whether this WAL write must wait because it would end too far beyond the acknowledged end of the WAL. After a crash, recovery
-   * searches only `maxInFlightBytes` beyond an incomplete write, and would miss a write that lies further ahead.
+   * Returns whether this commit must wait because it would end too far beyond the acknowledged end of the WAL. After a crash, recovery
+   * searches only `maxInFlightBytes` beyond an incomplete commit, and would miss a commit that lies further ahead.
    *
-   * Without a remote replica, only oversized writes need this check, because the limit on concurrent writes bounds the ordinary ones. With
-   * a remote replica every write needs it, because the replica can lag behind the device by any number of writes.
+   * Without a remote replica, only oversized commits need this check, because the limit on concurrent writes bounds the ordinary ones. With
+   * a remote replica every commit needs it, because the replica can lag behind the device by any number of commits.
    */
   #isTooFarAhead(commit: Commit): boolean {
     const isBoundByDepth = this.sides === undefined && commit.blockCount <= this.#options.maxCommitBlocks;
@@ -574,8 +574,8 @@ export class GroupCommitWal implements Wal {
     assert(!commit.isOpen && !commit.isSubmitted, "a commit is submitted once, after it was closed", commit.lsn);
     assert(commit.blockCount > 0 && (commit.kind === "skip" || commit.entryCount > 0), "a commit is empty", commit.lsn);
     assert(commit.lsn === this.#submittedLsn, "a commit does not follow the last one", commit.lsn, this.#submittedLsn);
-    // The next two assertions check the position and the length of the write against the limits in the WAL's header. Crash recovery would
-    // lose a write that breaks them, because it would either reject the write or not search far enough for it.
+    // The next two assertions check the position and the length of the commit against the limits in the WAL's header. Crash recovery would
+    // lose a commit that breaks them, because it would either reject the commit or not search far enough for it.
     assert(fitsAt(commit, commit.lsn % this.capacityBlocks, this.#options.header), "a commit does not fit at its place", commit.lsn);
     assert(commit.blockCount <= this.#allowedBlocks, "a commit is longer than the header allows", commit.blockCount, this.#allowedBlocks);
     assert(endOf(commit) <= this.#trimLsn + this.capacityBlocks, "a commit overwrites what is not uploaded", commit.lsn, this.#trimLsn);
@@ -620,7 +620,7 @@ export class GroupCommitWal implements Wal {
   }
 
   /**
-   * Releases finished WAL writes for acknowledgement to producers, in log order. It stops at the first write that is not yet durable on the
+   * Releases finished commits for acknowledgement to producers, in log order. It stops at the first commit that is not yet durable on the
    * local device, or on the WAL's remote replica if there is one.
    */
   #releaseInOrder(isSideLast: boolean): void {
@@ -648,8 +648,7 @@ export class GroupCommitWal implements Wal {
   }
 
   /**
-   * Asserts that all counters of pending data are 0 when no WAL write is pending. A counter that has drifted would block new appends for
-   * ever.
+   * Asserts that all counters of pending data are 0 when no commit is pending. A counter that has drifted would block new appends for ever.
    */
   #assertAllReleased(): void {
     assert(this.#releasedBytes === this.#appendedBytes, "bytes are pending without a commit", this.#releasedBytes, this.#appendedBytes);

@@ -1,6 +1,6 @@
 /**
- * Updates the header of an open WAL. The header stores the newest metadata log entry that this broker has seen, and the size limits for WAL
- * writes. One header write is in flight at a time. Changes that arrive meanwhile are written together.
+ * Updates the header of an open WAL. The header stores the newest metadata log entry that this broker has seen, and the size limits for
+ * commits. One header write is in flight at a time. Changes that arrive meanwhile are written together.
  */
 import { assert } from "../../base/assert.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
@@ -35,9 +35,9 @@ export class HeaderNotes {
   }
 
   /**
-   * Raises two limits in both copies of the WAL's header: the size of one write (a commit), and the bytes of all writes in flight. Crash
-   * recovery uses them to decide how far to search the WAL, so they must be durable before a write exceeds the old limits. Rejects if the
-   * header cannot be written.
+   * Raises two limits in both copies of the WAL's header: the size of one commit, and the bytes of all commits in flight. Crash recovery
+   * uses them to decide how far to search the WAL, so they must be durable before a commit exceeds the old limits. Rejects if the header
+   * cannot be written.
    */
   async allowCommits(limits: Pick<WalHeader, "maxCommitBlocks" | "maxInFlightBytes">): Promise<void> {
     const { maxCommitBlocks, maxInFlightBytes } = this.#header;

@@ -34,7 +34,7 @@ import {
 const DEFAULT_WRITE_DEPTH = 4;
 const DEFAULT_FAIL_AFTER_MS = 30_000;
 /**
- * One record batch may fill at most a third of the WAL's ring buffer in memory. It then fits in one piece wherever the previous write
+ * One record batch may fill at most a third of the WAL's ring buffer in memory. It then fits in one piece wherever the previous commit
  * ended, and leaves room for other batches.
  */
 const MAX_COMMIT_RING_FRACTION = 3;
@@ -111,7 +111,7 @@ export async function openWal(options: OpenWalOptions): Promise<OpenedWal> {
   if (options.side !== undefined) {
     await options.side.begin({ ...claimed, side: { number: options.side.listing.number, first: from } });
   }
-  // The new WAL epoch must be higher than that of the last recovered write. Otherwise the next recovery would take the new writes for
+  // The new WAL epoch must be higher than that of the last recovered commit. Otherwise the next recovery would take the new commits for
   // leftovers of an earlier epoch.
   assert(result.commitCount === 0 || result.end.walEpoch < claimed.walEpoch, "the WAL's epoch does not rise", claimed.walEpoch);
   logRecovery(options, claimed, from, result, clock.monotonicMs() - startedMs);
@@ -208,8 +208,8 @@ type CommitLimits = Pick<GroupCommitOptions, "writeDepth" | "maxCommitBlocks" | 
 type ScanLimits = Pick<WalHeader, "maxInFlightBytes" | "maxCommitBlocks">;
 
 /**
- * Returns two limits for the header of a WAL without a remote replica: the largest size of one write, and the most bytes in flight. Crash
- * recovery relies on these limits when it scans the device. They never shrink, because the device may still hold writes made under the old
+ * Returns two limits for the header of a WAL without a remote replica: the largest size of one commit, and the most bytes in flight. Crash
+ * recovery relies on these limits when it scans the device. They never shrink, because the device may still hold commits made under the old
  * limits. They leave no room for an oversized record batch. The WAL raises them when the first such batch arrives.
  */
 function raiseLimits(header: WalHeader, limits: CommitLimits): ScanLimits {
@@ -220,8 +220,8 @@ function raiseLimits(header: WalHeader, limits: CommitLimits): ScanLimits {
 }
 
 /**
- * Returns two limits for the header of a WAL with a remote replica: the largest size of one write (commit), and the most bytes in flight.
- * The replica's header is written only once, so the limits cannot be raised later and must allow the largest possible write.
+ * Returns two limits for the header of a WAL with a remote replica: the largest size of one commit, and the most bytes in flight. The
+ * replica's header is written only once, so the limits cannot be raised later and must allow the largest possible commit.
  */
 function fixLimits(ring: MemoryRing, { largestCommitBlocks }: CommitLimits): ScanLimits {
   const inFlightBlocks = Math.min(REMOTE_IN_FLIGHT_BYTES / WAL_BLOCK_BYTES, Math.floor(ring.capacityBlocks / MAX_COMMIT_RING_FRACTION));

@@ -1,13 +1,13 @@
 /**
  * Fills the unused blocks of a new WAL file with zeros, shortly before records are written there (docs/decisions/0003). The first durable
- * write into an allocated block also changes the file system's metadata, which doubles the device operations of a small WAL write. One
- * large write of zeros pays that cost once for many WAL writes.
+ * write into an allocated block also changes the file system's metadata, which doubles the device operations of a small commit. One large
+ * write of zeros pays that cost once for many commits.
  *
  * Two rules keep the zeros from destroying records:
  * - Zeros are written only ahead of the append position, and only until the WAL wraps around for the first time. No acknowledged record can
  *   be there.
- * - A WAL write waits while zeros are being written to one of its blocks (`isInTheWay`). For example, zeros are in flight to blocks 200 to
- *   327. A write to blocks 198 to 201 waits, because the zeros could reach the disk after it.
+ * - A commit waits while zeros are being written to one of its blocks (`isInTheWay`). For example, zeros are in flight to blocks 200 to
+ *   327. A commit in blocks 198 to 201 waits, because the zeros could reach the disk after it.
  */
 import { assert } from "../../base/assert.ts";
 import type { Lsn } from "../types.ts";
@@ -22,8 +22,8 @@ const PIECE_BLOCKS = 128;
 const DISTANCE_BLOCKS = 64;
 const AHEAD_BLOCKS = 512;
 /**
- * Unused blocks of a new WAL file are filled with zeros in advance, but only while the WAL's writes are small: at most this many blocks.
- * The zeros speed up later writes to those blocks, and double the bytes written. That pays off only for small writes.
+ * Unused blocks of a new WAL file are filled with zeros in advance, but only while the WAL's commits are small: at most this many blocks.
+ * The zeros speed up later writes to those blocks, and double the bytes written. That pays off only for small commits.
  */
 const SMALL_COMMIT_BLOCKS = 8;
 /**

@@ -1,7 +1,7 @@
 /**
  * Reserves space on the WAL device and in its memory buffer (the ring) before an append, in order of arrival. A reservation assumes the
- * worst case, in which each entry is alone in a WAL write (a commit). So an append with a reservation never waits. The append returns the
- * space that it did not need.
+ * worst case, in which each entry is alone in a commit. So an append with a reservation never waits. The append returns the space that it
+ * did not need.
  *
  * For both the ring and the device, used + reserved + slack never exceeds the capacity. The slack covers the space that is wasted because a
  * commit cannot wrap around the end.
@@ -18,8 +18,8 @@ import { WAL_BLOCK_BYTES } from "./wal-device.ts";
 import { COMMIT_HEADER_BYTES, ENTRY_HEADER_BYTES } from "./wal-format.ts";
 
 /**
- * The most large record batches that may be in flight to the WAL at once. A batch is large if it needs a WAL write of its own. With two,
- * the next batch is ready when the device finishes the first.
+ * The most large record batches that may be in flight to the WAL at once. A batch is large if it needs a commit of its own. With two, the
+ * next batch is ready when the device finishes the first.
  */
 const MAX_LARGE_BATCHES = 2;
 
@@ -31,12 +31,12 @@ export interface RoomLimits {
   ringBlocks(): number;
   deviceBlocks(): number;
   readonly maxPayloadBytes: number;
-  /** A record batch above this size counts as large, and gets a WAL write (a commit) of its own. */
+  /** A record batch above this size counts as large, and gets a commit of its own. */
   readonly smallPayloadBytes: number;
   /** How many blocks of the WAL's in-memory ring buffer hold appended data now. Space reserved for future appends is not counted. */
   heldRingBlocks(): number;
   heldDeviceBlocks(): number;
-  /** Returns how many large record batches, which each need a WAL write of their own, are appended and not yet durable. */
+  /** Returns how many large record batches, which each need a commit of their own, are appended and not yet durable. */
   heldLargeBatches(): number;
 }
 

@@ -1,10 +1,10 @@
 /**
  * Crash recovery of the WAL. Each commit stores the checksum of the one before it, so the commits form a chain. The scan follows that chain
- * up to the first break. Then it searches beyond the break, as far as writes can have been in flight.
+ * up to the first break. Then it searches beyond the break, as far as commits can have been in flight.
  *
  * Each commit also states the LSN below which everything was durable when it was written. That tells damage from the end of the log.
  * Suppose that the commit at LSN 10 is unreadable, and the commit at LSN 12 is intact:
- * - If commit 12 states a durable LSN of 10, both writes were in flight at the crash. Neither was acknowledged, so the log ends at 10.
+ * - If commit 12 states a durable LSN of 10, both commits were in flight at the crash. Neither was acknowledged, so the log ends at 10.
  * - If commit 12 states a durable LSN of 12, commit 10 was durable and is now damaged. The scan reports that, and continues at 12.
  *
  * A commit continues the chain only if all of this is true:
@@ -68,15 +68,15 @@ export interface ScanOptions {
 
 export interface ScanResult {
   readonly runs: readonly RecoveredRun[];
-  /** The position after the last valid write that the scan has found in the WAL. New records are appended there. */
+  /** The position after the last valid commit that the scan has found in the WAL. New records are appended there. */
   readonly end: WalPosition;
   /**
-   * The WAL position up to which the recovery scan has seen any data of this WAL, even incomplete data. It is above `end` if torn writes or
-   * damage follow the last valid write.
+   * The WAL position up to which the recovery scan has seen any data of this WAL, even incomplete data. It is above `end` if torn commits
+   * or damage follow the last valid commit.
    */
   readonly remainsEndLsn: number;
   /**
-   * The durable position that the header of the last valid WAL write states. When that write began, everything below this position was
+   * The durable position that the header of the last valid commit states. When that commit began, everything below this position was
    * durable, and may have been acknowledged to producers.
    */
   readonly releasedLsn: number;
@@ -84,7 +84,7 @@ export interface ScanResult {
   readonly damage: DamageReport | undefined;
 }
 
-/** The result of reading the WAL at one position during recovery: a valid write (commit), or the reason why there is none. */
+/** The result of reading the WAL at one position during recovery: a valid commit, or the reason why there is none. */
 type CommitAt = { readonly header: CommitHeader; readonly bytes: Buffer } | { readonly reason: string };
 
 export class WalScanner {
@@ -147,16 +147,16 @@ export class WalScanner {
   async continues(committed: WalPosition, { commitCount }: ScanResult): Promise<boolean> {
     const { side, claimedBy, walEpoch } = this.#options.header;
     if (committed.lsn === 0 || commitCount > 0) return true;
-    // The check below looks for the last uploaded WAL write on the disk. But a remote replica that was created directly after that write
-    // does not contain it. The replica's header has that write's checksum instead, which is compared with the checksum in the metadata log.
+    // The check below looks for the last uploaded commit on the disk. But a remote replica that was created directly after that commit does
+    // not contain it. The replica's header has that commit's checksum instead, which is compared with the checksum in the metadata log.
     if (side?.first.lsn === committed.lsn && side.first.predecessorChecksum === committed.predecessorChecksum) return true;
     return claimedBy !== undefined && committed.walEpoch <= walEpoch && this.holdsCommitBefore(committed);
   }
 
   /**
-   * Returns whether the device holds the WAL write (commit) that ends at `position`, with the expected checksum and epoch. The search goes
-   * backwards from `position`, by at most the maximum size of a commit. The WAL never overwrites its last uploaded commit. So a device that
-   * lacks that commit does not hold the WAL that the metadata log describes.
+   * Returns whether the device holds the commit that ends at `position`, with the expected checksum and epoch. The search goes backwards
+   * from `position`, by at most the maximum size of a commit. The WAL never overwrites its last uploaded commit. So a device that lacks
+   * that commit does not hold the WAL that the metadata log describes.
    */
   async holdsCommitBefore(position: WalPosition): Promise<boolean> {
     const { header } = this.#options;
@@ -171,8 +171,8 @@ export class WalScanner {
   }
 
   /**
-   * Returns whether anything was ever appended to this WAL. It is enough to look at the first data block. The first write goes there, and a
-   * write begins there again each time that the WAL wraps around.
+   * Returns whether anything was ever appended to this WAL. It is enough to look at the first data block. The first commit goes there, and
+   * a commit begins there again each time that the WAL wraps around.
    */
   async wasEverWritten(): Promise<boolean> {
     const { header, crc32c } = this.#options;
@@ -197,8 +197,8 @@ export class WalScanner {
   }
 
   /**
-   * Reads the WAL write (commit) at `position`, and verifies its checksum. It also verifies that the write names the previous write's
-   * checksum, and has no lower WAL epoch.
+   * Reads the commit at `position`, and verifies its checksum. It also verifies that the commit names the previous commit's checksum, and
+   * has no lower WAL epoch.
    */
   async #readCommit(position: WalPosition, lastLsn: number): Promise<CommitAt> {
     const found = await this.#readCommitAt(position.lsn, lastLsn);
@@ -208,9 +208,7 @@ export class WalScanner {
     return found;
   }
 
-  /**
-   * Reads the WAL write (commit) at `lsn`, and verifies its header and checksum. It does not check that the write follows the previous one.
-   */
+  /** Reads the commit at `lsn`, and verifies its header and checksum. It does not check that the commit follows the previous one. */
   async #readCommitAt(lsn: number, lastLsn: number): Promise<CommitAt> {
     const { header: wal, crc32c } = this.#options;
     if (lsn >= lastLsn) return { reason: "the whole WAL was scanned" };
@@ -229,8 +227,8 @@ export class WalScanner {
   }
 
   /**
-   * Decodes the header of a WAL write (commit), or returns undefined if the block has none. Throws the error "wal-newer-format" if a later
-   * release wrote it in a format that this build cannot read.
+   * Decodes the header of a commit, or returns undefined if the block has none. Throws the error "wal-newer-format" if a later release
+   * wrote it in a format that this build cannot read.
    */
   #decodeHeader(block: Buffer, lsn: number): CommitHeader | undefined {
     const header = decodeCommitHeader(block);
@@ -278,9 +276,9 @@ export class WalScanner {
   }
 
   /**
-   * Skips the cached WAL blocks, from `lsn` on, that cannot be the start of a WAL write. Returns the position of the first block that may
-   * be one, or that is not cached. The test looks at only the first byte of each block, and rules out nearly all blocks after the end of
-   * the log.
+   * Skips the cached WAL blocks, from `lsn` on, that cannot be the start of a commit. Returns the position of the first block that may be
+   * one, or that is not cached. The test looks at only the first byte of each block, and rules out nearly all blocks after the end of the
+   * log.
    */
   #skipBlank(lsn: number): number {
     const windowEnd = this.#windowLsn + this.#window.length / WAL_BLOCK_BYTES;
@@ -317,8 +315,8 @@ export class WalScanner {
   }
 
   /**
-   * Adds the record batches of one WAL write (commit) to `into`. Throws the error "wal-damaged" if the header of a batch is invalid. The
-   * write's checksum has already matched, so this cannot be a torn write, and must not be taken for the end of the log.
+   * Adds the record batches of one commit to `into`. Throws the error "wal-damaged" if the header of a batch is invalid. The commit's
+   * checksum has already matched, so this cannot be a torn write, and must not be taken for the end of the log.
    */
   #collectEntries(commit: CommitHeader, bytes: Buffer, into: RecoveredRuns): void {
     const { device, crc32c, ring } = this.#options;

@@ -1,7 +1,6 @@
 /**
- * Checks a whole WAL for `weir wal verify`, without the metadata log. It reads every commit (WAL write) on the device, and joins
- * consecutive commits into runs. The newest run is the one with the highest epoch and, within that epoch, the highest log sequence number
- * (LSN).
+ * Checks a whole WAL for `weir wal verify`, without the metadata log. It reads every commit on the device, and joins consecutive commits
+ * into runs. The newest run is the one with the highest epoch and, within that epoch, the highest log sequence number (LSN).
  *
  * A gap between two runs is damage if a commit records that the WAL was already durable there. Otherwise the log ends at the gap, and the
  * later commits are leftovers of writes that a crash interrupted. A run is also a leftover if it lies more than the device's capacity

@@ -88,7 +88,7 @@ import { writeUuidBytes } from "../../base/uuid-bytes.ts";
 import type { Lsn, StreamId, WalPosition } from "../types.ts";
 import { WAL_BLOCK_BYTES } from "./wal-device.ts";
 
-/** The format version of all WAL writes (commits), and of the header of a WAL that has no remote replica. */
+/** The format version of all commits, and of the header of a WAL that has no remote replica. */
 export const WAL_FORMAT_VERSION = 1;
 /** The header version of a WAL that has a remote replica. It is the newest version that this build can read. */
 export const SIDES_HEADER_VERSION = 2;
@@ -101,8 +101,8 @@ export const MIN_CAPACITY_BLOCKS = 64;
 export const COMMIT_HEADER_BYTES = 80;
 export const ENTRY_HEADER_BYTES = 64;
 /**
- * One write to the WAL (a commit) may fill at most a quarter of the WAL's device. If it has several record batches, it is also limited to a
- * quarter of the WAL's memory buffer.
+ * One commit may fill at most a quarter of the WAL's device. If it has several record batches, it is also limited to a quarter of the WAL's
+ * memory buffer.
  */
 export const MAX_COMMIT_FRACTION = 4;
 
@@ -135,7 +135,7 @@ export interface WalHeader {
   readonly regionBlocks?: number;
   /**
    * Set only in the header of a WAL's remote replica. A WAL can get a new replica, and `number` is this replica's sequence number. `first`
-   * is the position of its first WAL write (commit). `endLsn` is where it ends, once it is closed or fenced.
+   * is the position of its first commit. `endLsn` is where it ends, once it is closed or fenced.
    */
   readonly side?: { readonly number: number; readonly first: WalPosition; readonly endLsn?: Lsn };
 }
@@ -327,9 +327,9 @@ export function mayBeginCommit(bytes: Uint8Array, at: number): boolean {
 }
 
 /**
- * Returns whether a block that is not a valid WAL write (commit) looks like a torn or damaged copy of the write that is expected at
- * `position`. At least two of three header fields must match: the WAL id, the LSN and the previous write's checksum. Old data from before
- * the WAL wrapped around does not match.
+ * Returns whether a block that is not a valid commit looks like a torn or damaged copy of the commit that is expected at `position`. At
+ * least two of three header fields must match: the WAL id, the LSN and the previous commit's checksum. Old data from before the WAL wrapped
+ * around does not match.
  */
 export function resemblesCommit(bytes: Uint8Array, walId: string, position: WalPosition): boolean {
   const block = asBuffer(bytes);
@@ -391,32 +391,31 @@ export function decodeNewerCommit(bytes: Uint8Array, crc32c: Crc32c): NewerCommi
 }
 
 /**
- * Returns how many bytes of a WAL commit (a group of appends) are written to the device. A commit of the kind "skip" is a filler before the
- * WAL wraps around. It takes up all blocks to the end of the device, but only its first block is written.
+ * Returns how many bytes of a commit are written to the device. A commit of the kind "skip" is a filler before the WAL wraps around. It
+ * takes up all blocks to the end of the device, but only its first block is written.
  */
 export function writtenBytesOf(header: { readonly kind: CommitKind; readonly blockCount: number }): number {
   return header.kind === "skip" ? WAL_BLOCK_BYTES : header.blockCount * WAL_BLOCK_BYTES;
 }
 
 /**
- * Returns the size of the WAL write (commit) at the start of `bytes`. The size includes its header and entries, but not the padding to
- * whole blocks.
+ * Returns the size of the commit at the start of `bytes`. The size includes its header and entries, but not the padding to whole blocks.
  */
 export function usedBytesOf(bytes: Uint8Array): number {
   return asBuffer(bytes).readUInt32LE(52);
 }
 
 /**
- * Returns whether a WAL write (commit) fits into the device's data area if it begins at block number `place`. It must end inside the area,
- * and may take at most a quarter of it.
+ * Returns whether a commit fits into the device's data area if it begins at block number `place`. It must end inside the area, and may take
+ * at most a quarter of it.
  */
 export function fitsAt(commit: Pick<CommitHeader, "blockCount">, place: number, wal: WalHeader): boolean {
   return commit.blockCount <= wal.capacityBlocks / MAX_COMMIT_FRACTION && place + commit.blockCount <= wal.capacityBlocks;
 }
 
 /**
- * Returns the checksum of only the header of a WAL commit (one write to the WAL). It is meant for a commit that arrives in several parts.
- * The caller extends the checksum over the rest of the commit, including its padding.
+ * Returns the checksum of only the header of a commit. It is meant for a commit that arrives in several parts. The caller extends the
+ * checksum over the rest of the commit, including its padding.
  */
 export function checksumOfCommitHeader(bytes: Uint8Array, crc32c: Crc32c): number {
   return checksumOf(asBuffer(bytes), COMMIT_HEADER_BYTES, crc32c);

@@ -102,7 +102,7 @@ export interface Wal {
   readonly walId: string;
   /** The WAL's epoch, which rises by one each time the WAL is opened. It is durable in the header before `openWal` resolves. */
   readonly walEpoch: number;
-  /** The largest size of a commit (one write to the device). A reservation for a batch that does not fit into one commit is rejected. */
+  /** The largest size of a commit. A reservation for a batch that does not fit into one commit is rejected. */
   readonly maxCommitBytes: number;
   /** The largest payload that one WAL entry may have. */
   readonly maxPayloadBytes: number;
@@ -143,8 +143,8 @@ export interface Wal {
   append(entry: WalEntryInput, reservation: Reservation): WalLocation;
 
   /**
-   * Ends the group of appends that the WAL is collecting for its next write, so that later appends go into a new write. Returns the WAL
-   * position between the two. An upload uses it as the end of the records that it takes.
+   * Closes the open commit, so that later appends go into a new commit. Returns the WAL position between the two. An upload uses it as the
+   * end of the records that it takes.
    */
   cut(): WalCut;
 
@@ -161,15 +161,15 @@ export interface Wal {
   onReleased(listener: (releasedThrough: Lsn) => void): void;
 
   /**
-   * Sets the listener that receives, for each WAL write (commit), the time from its start until it could be acknowledged. There can be only
-   * one listener.
+   * Sets the listener that receives, for each commit, the time from its start until it could be acknowledged. There can be only one
+   * listener.
    */
   onCommitTime(listener: (tookMs: number) => void): void;
 
   /**
-   * Sets the only listener for measuring the WAL's throughput. It is called whenever WAL writes become ready to be acknowledged. `tookMs`
-   * is the age of the oldest of those writes. `bytes` is the size of all writes that became ready in the last `tookMs`. `isSideLast` is
-   * true if the WAL's remote replica finished later than the local device.
+   * Sets the only listener for measuring the WAL's throughput. It is called whenever commits become ready to be acknowledged. `tookMs` is
+   * the age of the oldest of those commits. `bytes` is the size of all commits that became ready in the last `tookMs`. `isSideLast` is true
+   * if the WAL's remote replica finished later than the local device.
    */
   onDelivered(listener: (bytes: number, tookMs: number, isSideLast: boolean) => void): void;
 
@@ -214,7 +214,7 @@ export interface Wal {
   readonly windowBlocks: number;
 
   /**
-   * Returns whether the WAL's data at the position `lsn` can still be read. Data that `trimTo` has freed stays readable until new writes
+   * Returns whether the WAL's data at the position `lsn` can still be read. Data that `trimTo` has freed stays readable until new commits
    * overwrite it.
    */
   isOnDevice(lsn: Lsn): boolean;
@@ -291,13 +291,13 @@ export interface OpenWalOptions {
   /** The most writes that may be in flight to the device at once. The default is 4. */
   readonly writeDepth?: number;
   /**
-   * The size limit of an ordinary WAL write (commit), which groups several record batches. The default is 4 MiB (LARGE_BATCH_BYTES). The
-   * limit is capped at a quarter of the WAL's memory buffer and a quarter of the device.
+   * The size limit of an ordinary commit, which groups several record batches. The default is 4 MiB (LARGE_BATCH_BYTES). The limit is
+   * capped at a quarter of the WAL's memory buffer and a quarter of the device.
    */
   readonly maxCommitBytes?: number;
   /**
-   * The size limit for a single record batch that exceeds `maxCommitBytes`. Such a batch gets a WAL write of its own. The limit is capped
-   * at a third of the WAL's memory buffer and a quarter of the device. By default such batches are rejected.
+   * The size limit for a single record batch that exceeds `maxCommitBytes`. Such a batch gets a commit of its own. The limit is capped at a
+   * third of the WAL's memory buffer and a quarter of the device. By default such batches are rejected.
    */
   readonly largestCommitBytes?: number;
   /**

@@ -61,7 +61,7 @@ interface Piece {
   blocks: number;
   /**
    * The position up to which the replica is durable once this device write and all earlier ones have finished. It is always the end of a
-   * complete WAL commit (a group of appends), which may span several device writes.
+   * complete commit, which may span several device writes.
    */
   completeLsn: Lsn;
   state: "waiting" | "writing" | "durable";
@@ -69,7 +69,7 @@ interface Piece {
   ended: Promise<void> | undefined;
 }
 
-/** The state of a WAL commit (a unit of WAL data) that this replica has only partly received. */
+/** The state of a commit that this replica has only partly received. */
 interface Arriving {
   readonly header: CommitHeader;
   missingBytes: number;
@@ -149,8 +149,8 @@ export class ReplicaWriter {
   }
 
   /**
-   * Adds the next received bytes of the WAL commit (a group of appends) that `begin` has started. The sender leaves out the commit's
-   * padding. If the commit turns out to be invalid, the reason is returned.
+   * Adds the next received bytes of the commit that `begin` has started. The sender leaves out the commit's padding. If the commit turns
+   * out to be invalid, the reason is returned.
    */
   add(bytes: Uint8Array): string | undefined {
     const commit = this.#arriving;

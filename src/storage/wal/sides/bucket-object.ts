@@ -23,7 +23,7 @@ export interface ObjectHead {
   readonly durableLsn: number;
 }
 
-/** Says where one WAL write (commit) lies inside an object of a WAL replica in a bucket. `at` is its byte offset in the object. */
+/** Says where one commit lies inside an object of a WAL replica in a bucket. `at` is its byte offset in the object. */
 export interface StoredCommit {
   readonly lsn: number;
   readonly at: number;
@@ -31,8 +31,8 @@ export interface StoredCommit {
 }
 
 /**
- * Encodes consecutive WAL writes (commits) as one object for the bucket. The padding that fills each write up to whole blocks is left out.
- * The result is a view of the start of the buffer that `allocate` returns.
+ * Encodes consecutive commits as one object for the bucket. The padding that fills each commit up to whole blocks is left out. The result
+ * is a view of the start of the buffer that `allocate` returns.
  */
 export function encodeObject(commits: readonly Uint8Array[], allocate: (minBytes: number) => Uint8Array, crc32c: Crc32c): Uint8Array {
   const headers = commits.map(requireHeader);

@@ -71,8 +71,8 @@ export class BucketReader {
    */
   readonly #cache = new Map<number, { readonly bytes: Promise<Uint8Array | undefined>; readonly sizeBytes: number }>();
   /**
-   * The positions of the WAL writes (commits) inside each WAL object that has been downloaded before. The key is the object's first log
-   * sequence number. Later reads use the positions to fetch a byte range instead of the whole object.
+   * The positions of the commits inside each WAL object that has been downloaded before. The key is the object's first log sequence number.
+   * Later reads use the positions to fetch a byte range instead of the whole object.
    */
   readonly #commits = new Map<number, readonly StoredCommit[]>();
   /** For an object that `isUnread`, the next object if the listing has missed it. */

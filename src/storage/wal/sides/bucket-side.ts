@@ -1,6 +1,5 @@
 /**
- * Writes a WAL replica (*side*) to a bucket. WAL writes (commits) are grouped into objects (`bucket-object.ts`) under the keys of
- * `bucket-keys.ts`.
+ * Writes a WAL replica (*side*) to a bucket. Commits are grouped into objects (`bucket-object.ts`) under the keys of `bucket-keys.ts`.
  *
  * After an idle time, the first commit is sent at once. From then on, the waiting commits are sent once in each interval, or earlier if
  * enough bytes wait. A broker that suspects a failover sends less often. The failover fences the broker by creating the WAL's next object
@@ -243,9 +242,7 @@ export class BucketSide implements WalSide {
     else logger.info("wal.side-resumed", `${this.description} is written at its usual pace again`);
   }
 
-  /**
-   * Sends the waiting WAL writes to the bucket at the end of the current event-loop iteration, so that all its writes share one PUT.
-   */
+  /** Sends the waiting commits to the bucket at the end of the current event-loop iteration, so that all its commits share one PUT. */
   #deferSend(): void {
     if (this.#isSendDeferred) return;
     this.#isSendDeferred = true;

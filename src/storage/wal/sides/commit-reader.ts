@@ -1,6 +1,6 @@
 /**
- * Reads durable WAL writes (commits) back from the local device, to copy them to a new WAL replica. Their checksums are verified, so
- * damaged data is never copied.
+ * Reads durable commits back from the local device, to copy them to a new WAL replica. Their checksums are verified, so damaged data is
+ * never copied.
  */
 import type { Crc32c } from "../../../base/crc32c.ts";
 import { nonRetryable, type Trouble } from "../../../base/trouble.ts";
@@ -18,9 +18,9 @@ export interface CommitSource {
 const READ_BLOCKS = (4 * 1024 * 1024) / WAL_BLOCK_BYTES;
 
 /**
- * Reads WAL writes (commits) from the device, from the position `fromLsn` up to at most `toLsn`. Both positions must be boundaries between
- * writes. It returns up to 4 MiB, or a single write if that is larger. Rejects with a `Trouble` error if the device fails, or with the code
- * "wal-damaged" if a write is invalid.
+ * Reads commits from the device, from the position `fromLsn` up to at most `toLsn`. Both positions must be boundaries between commits. It
+ * returns up to 4 MiB, or a single commit if that is larger. Rejects with a `Trouble` error if the device fails, or with the code
+ * "wal-damaged" if a commit is invalid.
  */
 export async function readCommits(source: CommitSource, fromLsn: Lsn, toLsn: Lsn): Promise<readonly SideCommit[]> {
   const { device, header, crc32c } = source;

@@ -4,8 +4,8 @@
  */
 
 /**
- * Estimates how many PUTs a WAL would need if it were replicated to a bucket. The first WAL write after an idle time gets a PUT at once.
- * Later writes share one PUT until `intervalMs` has passed or their size reaches `sendBytes`.
+ * Estimates how many PUTs a WAL would need if it were replicated to a bucket. The first commit after an idle time gets a PUT at once. Later
+ * commits share one PUT until `intervalMs` has passed or their size reaches `sendBytes`.
  */
 export class WalObjectCount {
   puts = 0;

@@ -35,7 +35,7 @@ export interface RemoteSidesOptions extends CommitSource {
   readonly head: WalPosition;
   /** True if a remote replica that fails is replaced by another one. Otherwise its failure fails the whole WAL. */
   readonly changesSides: boolean;
-  /** True if the WAL has no local disk. Its writes then stay in its in-memory ring buffer until the callback `onTrimmed` frees them. */
+  /** True if the WAL has no local disk. Its commits then stay in its in-memory ring buffer until the callback `onTrimmed` frees them. */
   readonly isRingOnly?: boolean | undefined;
   readonly clock: Clock;
   readonly metrics: Metrics;
@@ -63,13 +63,13 @@ export type ProposeSide = () => Promise<string | undefined>;
 interface Change extends ChangeStatus {
   readonly to: SideFeed;
   step: ChangeStep;
-  /** True once all existing WAL data has been sent to the new replica. From then on, each new WAL write is sent to it directly. */
+  /** True once all existing WAL data has been sent to the new replica. From then on, each new commit is sent to it directly. */
   isLive: boolean;
 }
 
 /**
  * While a WAL switches to a new remote replica, its existing data is copied there. Once the copy is at most this many blocks behind, new
- * writes are acknowledged only after the new replica has them too.
+ * commits are acknowledged only after the new replica has them too.
  */
 const JOIN_WITHIN_BLOCKS = (1024 * 1024) / WAL_BLOCK_BYTES;
 /** The copy to a new replica pauses while this many blocks are sent and not yet durable there. That bounds the copy's memory. */
@@ -80,7 +80,7 @@ export class RemoteSides {
   readonly #options: RemoteSidesOptions;
   readonly #writeSeconds: Histogram;
   /**
-   * The WAL writes that were sent to the remote replica but cannot be acknowledged to producers yet, in log order. Their bytes are views of
+   * The commits that were sent to the remote replica but cannot be acknowledged to producers yet, in log order. Their bytes are views of
    * the WAL's memory buffer, not copies.
    */
   readonly #unreleased: SideCommit[] = [];
@@ -161,7 +161,7 @@ export class RemoteSides {
     return Math.max(this.#listed.side.getWaitMs(usedBytes), this.#joined?.side.getWaitMs(usedBytes) ?? 0);
   }
 
-  /** Sets a listener that is called once for each new write to the WAL, even if the write is sent to two remote replicas. */
+  /** Sets a listener that is called once for each new commit, even if the commit is sent to two remote replicas. */
   onWrite(listener: (commit: SideCommit) => void): void {
     this.#onWrite = listener;
   }
@@ -213,7 +213,7 @@ export class RemoteSides {
    * The new replica is then closed, and the metadata log will never list it.
    *
    * The callback `propose` asks the metadata log to list the new replica. If `propose` throws, this method throws too. The log may then
-   * list either replica, so from then on a write is acknowledged only when both replicas have it.
+   * list either replica, so from then on a commit is acknowledged only when both replicas have it.
    *
    * The switch is given up if acknowledgements would pause for more than about `longestPauseMs` while the new replica catches up.
    */
@@ -329,8 +329,8 @@ export class RemoteSides {
     // upload ended, so it may start at any of them. A replica in a bucket must therefore begin a new object at each of these positions.
     for (const cut of this.#cuts) to.side.noteCut(cut);
     await begun;
-    // The WAL is copied to its new remote replica in rounds. Each round copies the writes that were acknowledged during the previous round.
-    // The rounds end when the remaining data stops shrinking, or is so small that acknowledgements can pause while it is copied.
+    // The WAL is copied to its new remote replica in rounds. Each round copies the commits that were acknowledged during the previous
+    // round. The rounds end when the remaining data stops shrinking, or is so small that acknowledgements can pause while it is copied.
     let [leftBlocks, leftBeforeBlocks] = [this.#releasedLsn - to.sentLsn, Infinity];
     // The duration of the last round of copying to the new replica. It estimates how long acknowledgements will pause while the rest is
     // copied.

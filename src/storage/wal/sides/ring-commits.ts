@@ -1,6 +1,6 @@
 /**
- * Keeps track of the acknowledged writes (commits) of a WAL that has no local disk, so that they can be copied from memory to a new WAL
- * replica. `commit-reader.ts` does the same for a WAL with a disk.
+ * Keeps track of the acknowledged commits of a WAL that has no local disk, so that they can be copied from memory to a new WAL replica.
+ * `commit-reader.ts` does the same for a WAL with a disk.
  */
 import { assert } from "../../../base/assert.ts";
 import { findFirstIndex } from "../../../base/collections/lists.ts";
@@ -32,8 +32,8 @@ export class RingCommits {
   }
 
   /**
-   * Copies WAL commits (groups of appends) out of the in-memory ring buffer and verifies them. It reads from the log sequence number
-   * `fromLsn` up to `toLsn`, but returns at most 4 MiB. The first commit is returned even if it is larger.
+   * Copies commits out of the in-memory ring buffer and verifies them. It reads from the log sequence number `fromLsn` up to `toLsn`, but
+   * returns at most 4 MiB. The first commit is returned even if it is larger.
    */
   read(fromLsn: Lsn, toLsn: Lsn): readonly SideCommit[] {
     const read: SideCommit[] = [];

@@ -32,7 +32,7 @@ export class SideFeed implements SideStatus {
   readonly side: WalSide;
   readonly #options: SideFeedOptions;
   /**
-   * The WAL writes that are durable on the replica while an earlier write is not yet. It maps the start position (LSN) of each write to its
+   * The commits that are durable on the replica while an earlier commit is not yet. It maps the start position (LSN) of each commit to its
    * end.
    */
   readonly #ahead = new Map<Lsn, Lsn>();

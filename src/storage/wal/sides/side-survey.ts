@@ -81,8 +81,8 @@ export function getToldEndLsn({ side, scan }: SideSurvey): number {
 export async function combineSides(surveys: readonly SideSurvey[], from: WalPosition, tools: SurveyTools): Promise<SealedSide> {
   const all = [...surveys];
   let end = findLongest(all).scan.end;
-  // A replica's scan stops at a damaged write, but that replica may have later writes that the others lack. If another replica has the
-  // damaged write intact, its scan gets further. So the first replica is scanned again, from the furthest position that any scan has
+  // A replica's scan stops at a damaged commit, but that replica may have later commits that the others lack. If another replica has the
+  // damaged commit intact, its scan gets further. So the first replica is scanned again, from the furthest position that any scan has
   // reached.
   for (let isGrowing = true; isGrowing; isGrowing = end !== findLongest(all).scan.end) {
     end = findLongest(all).scan.end;

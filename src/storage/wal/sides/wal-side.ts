@@ -34,7 +34,7 @@ export interface SideCommit {
    * wraps around, a filler commit writes only one block but takes up all the space up to the wrap.
    */
   readonly endLsn: Lsn;
-  /** The bytes of this WAL write, as they go to the device. They stay unchanged until the replica has stored them, or is closed. */
+  /** The bytes of this commit, as they go to the device. They stay unchanged until the replica has stored them, or is closed. */
   readonly bytes: Uint8Array;
 }
 
