@@ -97,8 +97,8 @@ export class Lease {
   }
 
   /**
-   * Starts a check that the WAL's remote replica is not fenced, and renews the lease if it succeeds. Checks may overlap, because the 10 s
-   * lease counts from a check's start. With sequential checks of 6 s each, the next result would come 12 s after that start, too late.
+   * Starts a check that the WAL's remote replica is not fenced, and renews the lease if it succeeds. Checks may overlap, because `LEASE_MS`
+   * counts from a check's start. With sequential checks of 6 s each, the next result would come 12 s after that start, too late.
    */
   #renewByReplica(): void {
     const { clock, onBug } = this.#options;

@@ -39,8 +39,8 @@ export interface LogPollerDependencies extends CatchUpDependencies {
 const ACTIVE_POLL_MS = 60_000;
 /**
  * The interval at which the only broker of a cluster polls the metadata log if its WAL has a remote replica. Such a broker must read the
- * log every 10 s, to confirm that it was not failed over and to respond in time if another process suspects it of being dead. This interval
- * leaves time for one poll to fail.
+ * log once in every `LEASE_MS`, to confirm that it was not failed over and to respond in time if another process suspects it of being dead.
+ * This interval leaves time for one poll to fail.
  */
 const LEASED_POLL_MS = 4_000;
 const FOLLOWING_POLL_MS = 500;
@@ -56,7 +56,7 @@ const SHARED_POLLS_PER_FLOOR = 16;
 const SLOW_POLL_MS = 1_000;
 /**
  * The maximum number of polls of the metadata log in flight. Polls must overlap when the bucket is slow. At 3 s per request, for example, a
- * poll that finds a new log entry takes 6 s. After 10 s without reading the log, a broker can no longer be sure that it leads its
+ * poll that finds a new log entry takes 6 s. After `LEASE_MS` without reading the log, a broker can no longer be sure that it leads its
  * partitions, and may send its clients to other brokers.
  */
 const MAX_OPEN_POLLS = 8;

@@ -50,8 +50,8 @@ export interface BucketSideOptions extends BucketWriterOptions, SideTiming {
   /** True if the WAL switches to another replica when this one fails. */
   readonly isReplaceable?: boolean;
   /**
-   * Returns false if this broker has had no proof for 10 s that it still leads its partitions (its lease has expired). No new WAL object is
-   * sent to the bucket while this returns false.
+   * Returns false if this broker has had no proof for `LEASE_MS` that it still leads its partitions (its lease has expired). No new WAL
+   * object is sent to the bucket while this returns false.
    */
   readonly hasLease: () => boolean;
   /**
