@@ -8,7 +8,7 @@ import type { ImageView } from "../cluster-metadata.ts";
 import type { ConfigSource, ResourceSource } from "../maps/metadata-map.ts";
 import { findTenantOfName, listLiveTenants, toTenantPrefix } from "../maps/tenants.ts";
 import { LINKED_TOPICS } from "../topics/copied-topics.ts";
-import { type Link, listLinkedTopics } from "./link-maps.ts";
+import type { Link } from "./link-maps.ts";
 
 export type LinkScope = Pick<Link, "tenant" | "tenants" | "topics">;
 
@@ -39,15 +39,26 @@ export function listOtherTenants(source: ResourceSource, link: LinkScope): strin
   return listLiveTenants(source).flatMap(({ name }) => (isOwnTenant(link, name) ? [] : name));
 }
 
+type Prefixes = ReadonlySet<string | undefined>;
+
 /**
  * Caches each cluster link's possible tenant names, such as `shop` for the topic `shop.orders`. The outer key is an object that is replaced
- * whenever the state of any linked topic changes, so such a change empties the cache.
+ * whenever the state of any linked topic changes, so such a change empties the cache. That may never happen. So only links with topics have
+ * an entry, and a link that was only planned leaves nothing behind.
  */
-const TOPIC_PREFIXES = new WeakMap<object, Map<string, ReadonlySet<string | undefined>>>();
+const TOPIC_PREFIXES = new WeakMap<object, ReadonlyMap<string, Prefixes>>();
+const NO_PREFIXES: Prefixes = new Set();
+
+function collectTopicPrefixes(image: ImageView): ReadonlyMap<string, Prefixes> {
+  const byLink = new Map<string, Set<string | undefined>>();
+  for (const topicId of LINKED_TOPICS.resources(image)) {
+    const link = LINKED_TOPICS.get(image, topicId)?.link;
+    if (link !== undefined) byLink.getOrInsertComputed(link, () => new Set()).add(image.getTopicById(topicId)?.tenantName);
+  }
+  return byLink;
+}
 
 /** Returns the possible tenant names among the topics of a cluster link, such as `shop` for the topic `shop.orders`. */
-export function listTopicPrefixes(image: ImageView, link: string): ReadonlySet<string | undefined> {
-  const readPrefix = (topicId: string) => image.getTopicById(topicId)?.tenantName;
-  const byLink = TOPIC_PREFIXES.getOrInsertComputed(LINKED_TOPICS.getToken(image), () => new Map());
-  return byLink.getOrInsertComputed(link, () => new Set(listLinkedTopics(image, link).keys().map(readPrefix)));
+export function listTopicPrefixes(image: ImageView, link: string): Prefixes {
+  return TOPIC_PREFIXES.getOrInsertComputed(LINKED_TOPICS.getToken(image), () => collectTopicPrefixes(image)).get(link) ?? NO_PREFIXES;
 }

@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import { mayHaveGroup } from "../../../../src/link/groups/group-topics.ts";
 import type { Link } from "../../../../src/metadata/links/link-maps.ts";
+import { listTopicPrefixes } from "../../../../src/metadata/links/link-scope.ts";
 import { TENANTS } from "../../../../src/metadata/maps/tenants.ts";
 import { LINKED_TOPICS } from "../../../../src/metadata/topics/copied-topics.ts";
 import { ApiHarness } from "../../support/api-harness.ts";
@@ -22,4 +23,10 @@ test("a link has the groups of a tenant whose topic it copies, also before its c
   const copy = { link: "old", revision: 0, changedAtMs: 0, sourceTopicId: null, firstTerm: 0, state: "copying" } as const;
   await metadata.alterConfigs(LINKED_TOPICS.planChanges(metadata.image, [[topicId, copy]]));
   expect(listGroups()).toEqual(["plain", "shop.app"]);
+  expect([...listTopicPrefixes(metadata.image, "other")]).toEqual([]);
+});
+
+test("a link without topics, such as one that was only planned, leaves no set of its own in the cache", () => {
+  const { image } = new ApiHarness().metadata;
+  expect(listTopicPrefixes(image, "first")).toBe(listTopicPrefixes(image, "second"));
 });
