@@ -105,6 +105,8 @@ const API_SCENES: Scenes = {
     for (const operation of ["closeTenant", "reopenTenant", "deleteTenant"]) await caller.api(operation, { tenant, releaseName: true });
   },
   drainBroker: (caller) => caller.api("drainBroker", { id: SPARE_NODE_ID }),
+  // On a busy machine, the other broker may report its state too late. It then counts as silent, and the call is rejected.
+  undrainBroker: (caller) => insist(() => caller.api("undrainBroker")),
   "a broker that runs is not forgotten": (caller) => caller.api("forgetBroker", {}, { status: 409 }),
 };
 
