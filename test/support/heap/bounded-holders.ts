@@ -8,6 +8,7 @@ export const BOUNDED_HOLDERS: Readonly<Record<string, string>> = {
   "LagHistory.#deletionSteps": "DELETIONS_MAX",
   "EndedSessions.#ids": "MAX_ENDED",
   "HandOver.#notes": "NOTES_MAX",
+  "Arrivals.#guardEndsMs": "the partitions that have arrived within AFTER_MOVE_MS, or AFTER_TAKEOVER_MS",
   "ShareMetrics.#counts": "MAX_COUNTED",
   "ClientMetrics.#instances": "MAX_INSTANCES",
   "Ring.#cells": "a day of the console's charts",
