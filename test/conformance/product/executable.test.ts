@@ -153,3 +153,11 @@ testIf(hasWeir, weirMissing)("a start loads only its own parts of the program, a
   expect(weir.log()).toContain("/start-command-");
   expect(weir.log()).not.toMatch(/\/(s3-store|https-server|token-checker|doctor-command)-/);
 });
+
+testIf(hasWeir, weirMissing)("BUN_BE_BUN runs a TypeScript program with an import, which the charts since 0.3.0 need", async () => {
+  using folder = new TemporaryFolder("be-bun");
+  await Bun.write(join(folder.path, "step.ts"), 'export const step: string = "rollout";');
+  await Bun.write(join(folder.path, "main.ts"), 'import { step } from "./step.ts"; console.log(step, ...process.argv.slice(2));');
+  const result = await runTool(["env", "BUN_BE_BUN=1", weirExecutable, "main.ts", "app=weir", "600"], { cwd: folder.path });
+  expect(result).toMatchObject({ exitCode: 0, stdout: "rollout app=weir 600\n" });
+});

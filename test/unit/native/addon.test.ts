@@ -7,7 +7,7 @@ import { describe, expect, test } from "bun:test";
 import { closeSync, cpSync, openSync, readSync } from "node:fs";
 import { join } from "node:path";
 import { compareVersions, readGlibcFloor } from "../../../scripts/check-glibc.ts";
-import { listExternalAddonFlags } from "../../../scripts/lib/external-addons.ts";
+import { describeExternalAddons } from "../../../scripts/lib/external-addons.ts";
 import { AssertionFailure } from "../../../src/base/assert.ts";
 import { loadAddon } from "../../../src/native/load-addon.ts";
 import { TemporaryFolder } from "../../support/temporary.ts";
@@ -139,8 +139,13 @@ describe("the library", () => {
       import { loadParquetAddon } from "./src/native/parquet-addon.ts";
       console.log(loadAddon().version, isLibraryPending("parquet.bin") ? "pending" : typeof loadParquetAddon().indexKeys);`,
     );
-    const flags = ["--compile", "--bytecode", "--format=esm", ...listExternalAddonFlags(folder.path)];
-    await mustRunTool([process.execPath, "build", ...flags, "program.ts", "--outfile", "program"], { cwd: folder.path });
+    await Bun.build({
+      entrypoints: [join(folder.path, "program.ts")],
+      bytecode: true,
+      format: "esm",
+      ...describeExternalAddons(folder.path),
+      compile: { outfile: join(folder.path, "program") },
+    });
     const runWith = (name: string): Promise<string> => {
       cpSync(join(repositoryRoot, "build/native", name), join(folder.path, name));
       return mustRunTool([join(folder.path, "program")], { cwd: "/" });
