@@ -21,7 +21,7 @@ step() {
     echo "--- $name: ok ($((SECONDS - started)) s)"
     return 0
   fi
-  echo "--- $name: FAILED with exit code $code ($((SECONDS - started)) s): $*"
+  echo "--- $name: FAILED with exit code $code ($((SECONDS - started)) s): $*" | tee -a "$logs/failed-steps.txt"
   tail -n 150 "$logs/$name.log"
   failed=1
   return 1
