@@ -67,6 +67,8 @@ const API_SCENES: Scenes = {
     await caller.api("commitGroupOffsets", { group });
     await caller.api("copyGroup", { group, target, dryRun: false });
     await caller.api("deleteGroupOffsets", { group: target, dryRun: false });
+    // The periodic check of offsets removes a group that has none, and this commit creates it again.
+    await caller.api("commitGroupOffsets", { group: target });
     for (const each of [group, target]) await caller.api("deleteGroup", { group: each });
   },
   "dead letters are sent back": serial(async (caller, member) => {
