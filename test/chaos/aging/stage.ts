@@ -64,6 +64,9 @@ const TENANCY = {
 
 /** At this price, a zone bucket is cheaper than a peer only for the broker that has the bulk load of `steady-topics.ts`. */
 const ZONE_PRICE = "0.25";
+/** The relayed load is too small to pay for parcels. So zone buckets are free for one broker, which also keeps its replica there. */
+const PARCEL_BROKER = 3;
+const FREE_ZONE_BUCKETS = { "cost.zone.buckets": "put=0,get=0,written=0,read=0" };
 
 export class Stage implements AsyncDisposable {
   readonly executable: string;
@@ -141,6 +144,7 @@ export class Stage implements AsyncDisposable {
       "object.store": this.buckets.urlOf("cluster"),
       "zone.buckets": ZONES.map((zone) => `${zone}=${this.buckets.urlOf(zone)}`).join(),
       "zone.price": ZONE_PRICE,
+      ...(nodeId === PARCEL_BROKER && FREE_ZONE_BUCKETS),
       "exporter.metrics.enable": "true",
       // All brokers and their buckets share a few cores with other work.
       "takeover.wait.ms": "15000",
