@@ -12,6 +12,7 @@
  */
 
 import { messageOf } from "../../base/trouble.ts";
+import { withDeadline } from "../../base/waits/deadline.ts";
 import { FORK_AT, FORK_COMPLETE_FROM, FORK_SOURCE, FORK_UNCLEANED, UNDELETE_PAST_RETENTION } from "../../config/fork-settings.ts";
 import { isTableSetting, readTableMode, TABLE_SETTING } from "../../config/tables/topic-table.ts";
 import type { ImageView, TopicFork, TopicView } from "../../metadata/cluster-metadata.ts";
@@ -176,9 +177,15 @@ async function findEndOffsets(
   const committedEnd = (partition: number): number => metadata.image.getPartition(topicId, partition)?.committedEndOffset ?? 0;
   const listMissing = (): readonly number[] => [...ends.keys()].filter((partition) => committedEnd(partition) < ends[partition]!.offset);
   const isOwn = (partition: number): boolean => partitions.find(topicId, partition) !== "not-owner";
+  // The records that a start has found in the WAL are uploaded only after their partition is opened.
+  const unopened = listMissing().filter((partition) => partitions.find(topicId, partition) === undefined);
+  if (unopened.length > 0) {
+    const opening = Promise.all(unopened.map((partition) => partitions.openForClient(topicId, partition)));
+    if ((await withDeadline(clock, deadlineMs, opening)) === undefined) return undefined;
+  }
   if (listMissing().some(isOwn)) {
     const late = new AbortController();
-    const timer = clock.schedule(deadlineMs, () => late.abort(TIMED_OUT));
+    const timer = clock.schedule(Math.max(0, endMs - clock.monotonicMs()), () => late.abort(TIMED_OUT));
     try {
       await storage.flushToObjects(late.signal);
     } catch (error) {

@@ -64,6 +64,17 @@ test("what cannot be forked is refused with the reason", async () => {
   expect(await fork(api, "source", "0,0", { numPartitions: 3 })).toMatchObject({ errorCode: ErrorCodes.INVALID_REQUEST });
 });
 
+test("a fork right after a start opens the source's partition, so that its records in the WAL are uploaded", async () => {
+  const api = new ApiHarness();
+  const { topicId } = api.metadata.addTopic("source", 2);
+  spyOn(api.storage, "flushToObjects").mockImplementation(async () => {
+    if (api.partitions.getOpen(topicId, 0) !== undefined) api.metadata.setPartition(topicId, 0, { committedEndOffset: 9 });
+  });
+  const created = await fork(api, "source", "5+,0");
+  expect(created.configs?.find(({ name }) => name === FORK_AT)?.value).toBe("9,0");
+  expect(api.partitions.getOpen(topicId, 1)).toBeUndefined();
+});
+
 test("whoever forks a topic needs to read it, besides creating the new one", async () => {
   const api = new ApiHarness({ "authorizer.class.name": STANDARD_AUTHORIZER, "super.users": "User:admin" });
   api.metadata.addTopic("source");
