@@ -123,8 +123,9 @@ export const RARE_RULES: readonly Mutant[] = [
     name: "stateless-tail-not-checked-again",
     harm: "a failover ends with a crash if a partition is opened or deleted while the size of its checkpoint is read",
     file: "src/partition/opening/stateless-tail.ts",
-    find: "if (view === undefined || partitions.find(id.topicId, id.partition) !== undefined || !storage.isRecovering(id)) return false;",
-    replace: "",
+    find: `if (view === undefined || partitions.find(id.topicId, id.partition) !== undefined || !storage.isRecovering(id)) return false;
+  const { leaderEpoch, logStartOffset, committedEndOffset } = view;`,
+    replace: "const { leaderEpoch, logStartOffset, committedEndOffset } = view!;",
     tests: ["test/unit/partition/opening/stateless-tail.test.ts"],
   },
 ];
