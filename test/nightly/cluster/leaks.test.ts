@@ -5,6 +5,7 @@ import { findLeaks } from "../../chaos/leaks/run.ts";
 
 test("no Kafka API, own call or HTTP route leaves heap objects for each call", async () => {
   const lines: string[] = [];
-  const findings = await findLeaks({ rounds: [10, 20, 40, 80], leastRounds: 2, say: (text) => lines.push(text) });
+  // The last round is no longer than the one before. A holder that keeps only the recent calls gains with each longer round, like a leak.
+  const findings = await findLeaks({ rounds: [10, 20, 40, 80, 80], leastRounds: 2, say: (text) => lines.push(text) });
   expect(findings, lines.join("\n")).toEqual([]);
-}, 1_800_000);
+}, 2_700_000);
