@@ -78,15 +78,15 @@ const SLOW_PARCELS: Timing = { intervalMs: 100, sendBytes: 8 * 2 ** 20 };
 /** docs/cost.md: a broker with 1,000 partitions at 1 MB/s. Time drives these requests, so a broker with less load is taken to make as many. */
 export const QUIET_BROKER = { writesPerGb: 232, readsPerGb: 6373, gbPerSecond: 0.001, sentPerUploadedByte: 2 };
 /** "Measured inputs" in ../README.md: a cold read for Weir, and a catch-up for Kafka. */
-export const FETCH_CPU_SECONDS_PER_GB = { weir: 6.4, kafka: 0.28 };
+export const FETCH_CPU_SECONDS_PER_GB = { weir: 4, kafka: 0.28 };
 /** "Measured inputs" in ../README.md: three replicas, with batches of 1 MB. */
 export const KAFKA_CPU_SECONDS_PER_GB = 8.7;
 /** "Measured inputs" in ../README.md: the part of Weir's times that its event loop has. */
-export const LOOP_SECONDS_PER_GB = { produced: 2.4, fetched: 2.1 };
+export const LOOP_SECONDS_PER_GB = { produced: 1.7, fetched: 1.4 };
 /** "Measured inputs" in ../README.md: what a batch costs beside its bytes. Kafka gets the same times. */
-export const BATCH_MICROSECONDS = { produced: 38, producedOnLoop: 30, fetched: 14 };
+export const BATCH_MICROSECONDS = { produced: 24, producedOnLoop: 18, fetched: 14 };
 /** To compress and decompress. Weir's event loops do that for streams, and Kafka's leaders for a topic with `compression.type`. */
-const ZSTD_SECONDS_PER_GB = 8;
+export const ZSTD_SECONDS_PER_GB = 8;
 const KAFKA_REPLICAS = 3;
 const KAFKA_VOLUME_FILL = 0.8;
 
@@ -100,10 +100,10 @@ export interface WalKind {
 }
 
 export const WAL_KINDS = {
-  "device alone": { cpuSecondsPerGb: 9.6, putsPerGb: 29, getsPerGb: 56, deviceGib: 4, remoteSide: "none" },
-  "mirror with `peer:`": { cpuSecondsPerGb: 20.3, putsPerGb: 30, getsPerGb: 75, deviceGib: 16, remoteSide: "peer" },
-  "`s3:`": { cpuSecondsPerGb: 12.6, putsPerGb: 354, getsPerGb: 80, deviceGib: 0, remoteSide: "bucket" },
-  "mirror with `s3:`": { cpuSecondsPerGb: 12.6, putsPerGb: 385, getsPerGb: 72, deviceGib: 4, remoteSide: "bucket" },
+  "device alone": { cpuSecondsPerGb: 5.2, putsPerGb: 29, getsPerGb: 56, deviceGib: 4, remoteSide: "none" },
+  "mirror with `peer:`": { cpuSecondsPerGb: 13.2, putsPerGb: 30, getsPerGb: 75, deviceGib: 16, remoteSide: "peer" },
+  "`s3:`": { cpuSecondsPerGb: 7.2, putsPerGb: 354, getsPerGb: 80, deviceGib: 0, remoteSide: "bucket" },
+  "mirror with `s3:`": { cpuSecondsPerGb: 7.2, putsPerGb: 385, getsPerGb: 72, deviceGib: 4, remoteSide: "bucket" },
 } as const satisfies Record<string, WalKind>;
 
 /** Not measured. It takes the CPU time of a mirror with `s3:`, and asks of the cluster's bucket what a device alone does. */

@@ -19,6 +19,7 @@ import {
   QUIET_BROKER,
   type Usage,
   WAL_KINDS,
+  ZSTD_SECONDS_PER_GB,
 } from "../../../scripts/lib/monthly-cost.ts";
 import { OVERHEAD_BYTES } from "../../../scripts/lib/zone-traffic.ts";
 import { readPage } from "../../support/manual.ts";
@@ -53,11 +54,11 @@ describe("usage", () => {
   });
 
   test("peer: writes and sends each byte once more, and takes time of the event loops", () => {
-    // 3 GB/s * (2.4 + 2 * 2.1 + 10.7) s/GB / 0.6 are 86.5 loops.
+    // 3 GB/s * (1.7 + 2 * 1.4 + 8) s/GB / 0.6 are 62.5 loops.
     expect<object>(getWeirUsage(peer, 3000, { ...inputs, "machine-cores": 16 })).toEqual(
       about({
-        ...{ machines: 87, volumeGb: 87 * 17.179869, volumeMbPerSecond: 6000, bucketGb: 100 * 10_800 },
-        ...{ putsPerSecond: 87 * 2, getsPerSecond: 87 * 6.373, crossingMbPerSecond: 2000 + 4000 + 3000 },
+        ...{ machines: 63, volumeGb: 63 * 17.179869, volumeMbPerSecond: 6000, bucketGb: 100 * 10_800 },
+        ...{ putsPerSecond: 63 * 2, getsPerSecond: 63 * 6.373, crossingMbPerSecond: 2000 + 4000 + 3000 },
       }),
     );
   });
@@ -66,12 +67,12 @@ describe("usage", () => {
     const two = { ...inputs, "machine-cores": 16, "brokers-per-machine": 2 };
     expect(getWeirUsage(s3, 1, two)).toMatchObject(about({ machines: 3, putsPerSecond: 6 * 20.232, getsPerSecond: 6 * 6.373 }));
     expect(getWeirUsage(EXPRESS_MIRROR, 30, two).zoneBuckets?.putsPerSecond).toBe(1200);
-    expect(getWeirUsage(peer, 3000, two)).toMatchObject(about({ machines: 44, volumeGb: 88 * 17.179869, volumeMbPerSecond: 6000 }));
+    expect(getWeirUsage(peer, 3000, two)).toMatchObject(about({ machines: 32, volumeGb: 64 * 17.179869, volumeMbPerSecond: 6000 }));
   });
 
   test("few cores or a slow network need more machines", () => {
-    // (12.6 + 2 * 6.4) cores / 0.6, and (2 reads + 2 uploads + 1 WAL) * 1,000 MB/s / 60 MB/s.
-    expect(getWeirUsage(s3, 1000, { ...inputs, "machine-cores": 1 }).machines).toBe(43);
+    // (7.2 + 2 * 4) cores / 0.6, and (2 reads + 2 uploads + 1 WAL) * 1,000 MB/s / 60 MB/s.
+    expect(getWeirUsage(s3, 1000, { ...inputs, "machine-cores": 1 }).machines).toBe(26);
     // (8.7 + 2 * 0.28) cores / 0.6.
     expect(getKafkaUsage({}, 1000, { ...inputs, "machine-cores": 1 }).machines).toBe(16);
     expect(getWeirUsage(s3, 1000, { ...inputs, "machine-network": 100 }).machines).toBe(84);
@@ -98,20 +99,21 @@ describe("usage", () => {
 describe("small batches of JSON", () => {
   const three = { ...DEFAULT_INPUTS, "fan-out": 3, "machine-network": 1500 };
 
-  test("100 MB/s with three groups and relays need 30 brokers, and send less than their own size between zones", () => {
-    // Batches take 100,000 * (30 + 3 * 14) µs * 5/3 = 12 loops. Bytes take 0.1 * (2.4 + 3 * 2.1 + 10.7 + 11/3 * 8 + 8/3 * 2.1) = 5.43.
-    const [stray, lanes, replicas] = [2, (8 / 3) * (20 + 4), 20 + 30 * 800 * 110e-6];
+  test("100 MB/s with three groups and relays need 26 brokers, and send less than their own size between zones", () => {
+    // Batches take 100,000 * (18 + 3 * 14) µs * 5/3 = 10 loops. Bytes take 0.1 * (1.7 + 3 * 1.4 + 8 + 11/3 * 8 + 8/3 * 1.4) = 4.70.
+    const [stray, lanes, replicas] = [2, (8 / 3) * (20 + 4), 20 + 26 * 800 * 110e-6];
     expect(getAutoUsage(100, three, "relayed")).toMatchObject(
-      about({ machines: 15, volumeMbPerSecond: 200, bucketGb: (192 * 360) / 3, crossingMbPerSecond: stray + lanes + replicas }),
+      about({ machines: 13, volumeMbPerSecond: 200, bucketGb: (192 * 360) / 3, crossingMbPerSecond: stray + lanes + replicas }),
     );
   });
 
   test("Kafka pays for each batch too, and compresses each alone", () => {
-    // 100,000 * (38 + 5 * 14) µs and 0.1 * (8.7 + 3 * 0.28) s are 11.75 cores, of 2.4 on a machine.
-    expect(getKafkaUsage(TIERED, 100, three)).toMatchObject(about({ machines: 5, bucketGb: 168 * 360, crossingMbPerSecond: 71 + 200 }));
-    // 10.8 cores for batches, 0.76 for 80 MB/s, and 0.8 for compression.
-    expect(getKafkaUsage({ ...TIERED, compressesTopic: true }, 100, three)).toMatchObject(
-      about({ machines: 6, volumeMbPerSecond: 240, bucketGb: 168 * 288, crossingMbPerSecond: 71 + 160 }),
+    const small = { ...three, "machine-cores": 1 };
+    // 100,000 * (24 + 5 * 14) µs and 0.1 * (8.7 + 3 * 0.28) s are 10.35 cores, of 0.6 on a machine.
+    expect(getKafkaUsage(TIERED, 100, small)).toMatchObject(about({ machines: 18, bucketGb: 168 * 360, crossingMbPerSecond: 71 + 200 }));
+    // 9.4 cores for batches, 0.76 for 80 MB/s, and 0.8 for compression.
+    expect(getKafkaUsage({ ...TIERED, compressesTopic: true }, 100, small)).toMatchObject(
+      about({ machines: 19, volumeMbPerSecond: 240, bucketGb: 168 * 288, crossingMbPerSecond: 71 + 160 }),
     );
   });
 
@@ -351,7 +353,8 @@ test("Weir's CPU times are those of docs/performance.md", () => {
     "that peer, for the replica",
   ].map((title) => readCells(title)[0]!);
   expect(WAL_KINDS["device alone"].cpuSecondsPerGb).toBeCloseTo(produced!);
-  expect(WAL_KINDS["mirror with `peer:`"].cpuSecondsPerGb).toBeCloseTo(produced! + peer! - alone! + holder!);
+  // The measured stream is compressed. The model adds that time only for records that shrink.
+  expect(WAL_KINDS["mirror with `peer:`"].cpuSecondsPerGb).toBeCloseTo(produced! + peer! - alone! + holder! - ZSTD_SECONDS_PER_GB);
   for (const kind of ["`s3:`", "mirror with `s3:`"] as const)
     expect(WAL_KINDS[kind].cpuSecondsPerGb).toBeCloseTo(produced! + bucket! - alone!);
   expect(FETCH_CPU_SECONDS_PER_GB.weir).toBe(coldRead!);
