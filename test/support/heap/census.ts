@@ -12,7 +12,7 @@ export type Census = Record<string, number>;
 
 /** The holder of what no path through a class leads to, such as a signal that Bun keeps, or a value of a WeakMap. */
 const RUNTIME = "the runtime";
-/** The holder of what does not count: compiled code, which comes and goes as it gets hot or cold, and the lists of the probe. */
+/** The holder of what does not count: compiled code, which comes and goes as it gets hot or cold, copied keys, and the lists of the probe. */
 const IGNORED = "ignored";
 const PROBE = "Module.trackedCollections";
 const OF_COMPILER = /CodeBlock|Executable|^Structure|^PropertyTable|^SymbolTable|^FunctionRareData|^JSPropertyNameEnumerator/;
@@ -37,6 +37,21 @@ function listNamedTargets(graph: HeapGraph, node: number): ReadonlySet<number> {
   for (let edge = graph.firstEdges[node]!; edge < graph.firstEdges[node + 1]!; edge++)
     if (graph.tryGetName(edge) !== undefined) targets.add(graph.getTarget(edge));
   return targets;
+}
+
+/**
+ * For each shape of object whose keys were listed, the engine keeps a copy of each key. A snapshot has no edge to these strings, and they
+ * multiply until all rare code has run. So of the orphans with the same text, this returns all but the first.
+ */
+function listCopiedKeys(graph: HeapGraph, orphans: readonly number[]): number[] {
+  const isSeen: Record<string, boolean> = Object.create(null);
+  return orphans.filter((node) => {
+    const text = graph.tryGetText(node);
+    if (text === undefined) return false;
+    const isCopy = isSeen[text] === true;
+    isSeen[text] = true;
+    return isCopy;
+  });
 }
 
 /** Returns by node whether its type matches. */
@@ -87,6 +102,7 @@ export function takeCensus(bounded: readonly string[]): Census {
 
   walk([0], RUNTIME);
   const orphans = listUnseen((node) => isReferred[node] === 0 && !isOfCompiler[node]);
+  walk(listCopiedKeys(graph, orphans), IGNORED);
   walk(orphans, RUNTIME);
   for (const [node, holder] of postponed.splice(0)) walk([node], holder);
   const compiled = listUnseen((node) => isOfCompiler[node]!);

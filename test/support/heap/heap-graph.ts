@@ -67,9 +67,11 @@ export class HeapGraph {
   /** By node: a class, or a word such as "string", "Function" or "Scope". */
   readonly types: readonly string[];
   readonly firstEdges: Int32Array;
+  readonly #nodes: readonly number[];
   readonly #edges: readonly number[];
   readonly #strings: readonly string[];
   readonly #isNamed: readonly boolean[];
+  readonly #kindOfString: number;
 
   constructor() {
     const { snapshot, nodes, edges, strings } = JSON.parse(takeSnapshot());
@@ -84,9 +86,17 @@ export class HeapGraph {
       this.firstEdges[node + 1] = this.firstEdges[node]! + nodes[at + NODE.edgeCount];
     }
     this.types = types;
+    this.#nodes = nodes;
     this.#edges = edges;
     this.#strings = strings;
     this.#isNamed = edge_types[0].map((kind: string) => NAMED_EDGES.includes(kind));
+    this.#kindOfString = node_types[0].indexOf("string");
+  }
+
+  /** Returns the content of a string that is in one piece. */
+  tryGetText(node: number): string | undefined {
+    const at = node * NODE.size;
+    return this.#nodes[at + NODE.kind] === this.#kindOfString ? this.#strings[this.#nodes[at + NODE.name]!] : undefined;
   }
 
   getTarget(edge: number): number {
