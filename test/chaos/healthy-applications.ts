@@ -8,7 +8,8 @@
  * time. The sinks that commit every ten minutes wait until four fifths, so that their offsets stand still for long. A short run takes
  * longer than `--minutes`, because it leaves out no step.
  *
- * The exit code is 1 if there is any finding, or if an application makes no progress after a step. Errors of applications are only printed.
+ * The exit code is 1 if there is a finding other than those of `isAllowedFinding`, or if an application makes no progress after a step.
+ * Errors of applications are only printed.
  */
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
@@ -116,6 +117,14 @@ async function expectProgress(stage: Stage, workloads: readonly Workload[], step
   say(`${stage.time} ${workloads.length - listStill().length} of ${workloads.length} applications work after ${step}`);
 }
 
+/**
+ * `findings-partial` is about a broker that restarts. And a lag measurement may fall between a default consumer's first Fetch and the next
+ * record, which is written within a second. Its note is then true. If the next measurement repeats the note, that is a failure.
+ */
+function isAllowedFinding(code: string, message: string): boolean {
+  return code === "findings-partial" || (code === "group-began-at-end" && /its end [0-2] s ago/.test(message));
+}
+
 /** Prints each finding and each error once. */
 function watch(stage: Stage, say: (line: string) => void): void {
   const printed = new Set<string>();
@@ -123,11 +132,11 @@ function watch(stage: Stage, say: (line: string) => void): void {
   const look = async (): Promise<void> => {
     for (const { code, group, topic, transactionalId, applications, message, remedy } of await readFindings(stage.kafka)) {
       const names = applications.map(({ clientId }) => clientId);
-      if (!isNew(code, group, topic, transactionalId, names)) continue;
+      const isAllowed = isAllowedFinding(code, message);
+      if (!isNew(code, group, topic, transactionalId, names, isAllowed)) continue;
       const text = `${stage.time} finding ${code} [${names.join(", ")}]: ${message}`;
       say(`${text} ${remedy}`);
-      // This code is about a broker that restarts.
-      if (code !== "findings-partial") stage.failures.push(text);
+      if (!isAllowed) stage.failures.push(text);
     }
     for (const application of (await readApplications(stage.kafka, { isFailing: true }, POLL_MS)).applications) {
       for (const { error, api, reason } of listProblems(application)) {
