@@ -42,6 +42,8 @@ async function produceAndKill(folder: TemporaryFolder, settings: Settings, value
     environment,
     readyTimeoutMs: 120_000,
   });
+  // A new WAL's replica begins in the cluster's bucket, and the broker may be ready before it has moved to the zone's.
+  if (settings.wal === "express:") await weir.waitForLog("wal.side-changed");
   using connection = await KafkaConnection.open(weir.kafkaPort);
   if (values.length === 0) await createTopicRaw(connection, "orders");
   else expect((await fetchAll(connection, "orders", 0)).map(({ value }) => value.toString())).toEqual(values);
