@@ -22,6 +22,7 @@ export const RELEASES: readonly Release[] = [
   { version: "0.3.0", commit: "6f9a63ef", formatLevel: 17 },
   { version: "0.4.0", commit: "ca43525f", formatLevel: 17 },
   { version: "0.5.0", commit: "f647b2c6", formatLevel: 17 },
+  { version: "0.6.0", commit: "3575c8fe", formatLevel: 18 },
 ];
 
 /**
