@@ -1,5 +1,5 @@
 /**
- * The clusters that releases 0.2.0 to 0.5.0 have left in `test/fixtures` open with their tenants, and their backups are restored.
+ * The clusters that releases 0.2.0 to 0.6.0 have left in `test/fixtures` open with their tenants, and their backups are restored.
  * All name the same address of their bucket, so their tests share this file and never run at once.
  */
 import { expect } from "bun:test";
@@ -10,6 +10,8 @@ import { WAL_BLOCK_BYTES } from "../../../src/storage/wal/wal-device.ts";
 import { decodeHeader, deviceBytesOf } from "../../../src/storage/wal/wal-format.ts";
 import expectedOfFormat17 from "../../fixtures/release-6f9a63ef/expected.json";
 import { ask, restoreOrders } from "../../fixtures/release-6f9a63ef/questions.ts";
+import expectedOfFormat18 from "../../fixtures/release-3575c8fe/expected.json";
+import { ask as askOfFormat18, startBroker } from "../../fixtures/release-3575c8fe/questions.ts";
 import { FixtureBrokers, toUrl } from "../../fixtures/release-a0c06d0e/brokers.ts";
 import expected from "../../fixtures/release-a0c06d0e/expected.json";
 import expectedOfOffers from "../../fixtures/release-ca43525f/expected.json";
@@ -194,5 +196,12 @@ testOnMachines("the cluster of commit f647b2c6 opens with only the replica of th
   const impatient = { "takeover.wait.ms": "1000", "takeover.side.wait.ms": "1000" };
   await spawnPeer(cluster, folder.path, 1, impatient).waitForLog("broker 2 has left the cluster", 120_000);
   expect(await askOfPeers(cluster)).toEqual(expectedOfPeers.beforeKill);
+  await cluster.runOffline("audit --scrub");
+});
+
+test("the cluster of commit 3575c8fe opens completely, with slow partitions and a backlog in the WAL's order", async () => {
+  using folder = await unpack("3575c8fe");
+  await using cluster = new FixtureBrokers(folder.path, weirExecutable);
+  expect(await askOfFormat18(cluster, await startBroker(cluster, folder.path))).toEqual(expectedOfFormat18.beforeKill);
   await cluster.runOffline("audit --scrub");
 });
