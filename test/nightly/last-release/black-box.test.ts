@@ -6,7 +6,7 @@ import { hasWeir, weirMissing } from "../../support/weir-process.ts";
 import { checkRelease } from "./check.ts";
 
 testIf(hasWeir, weirMissing)(
-  "the last release's tests of commands, routes and metrics pass, apart from those that expect a wrong result",
+  "the last release's tests of commands, routes and metrics pass, apart from those that have an excuse",
   async () => expect(await checkRelease({ paths: [], lanes: 4 })).toEqual([]),
   3_600_000,
 );

@@ -1,15 +1,26 @@
 /** The check of test/nightly/last-release/ can fail. */
 import { expect, test } from "bun:test";
-import { mkdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { RELEASES } from "../../../src/cluster/releases.ts";
 import { listBlackBoxFiles } from "../../nightly/last-release/black-box-files.ts";
-import { EXCUSED, type Excuse } from "../../nightly/last-release/excused.ts";
+import { EXCUSED, type Excuse, type Reason } from "../../nightly/last-release/excused.ts";
 import { judgeFile, judgeWhole } from "../../nightly/last-release/judge.ts";
 import { addNewRows } from "../../nightly/last-release/reference-pages.ts";
 import { runFile } from "../../nightly/last-release/run-file.ts";
 import { extractRelease } from "../../support/release-source.ts";
 import { TemporaryFolder } from "../../support/temporary.ts";
+import { repositoryRoot } from "../../support/tools.ts";
+
+/** A shorter quotation could be found in any section. */
+const LEAST_QUOTED_WORDS = 6;
+
+/** The unreleased section is the first one. It gets its date before the list of excuses is emptied, so its heading does not matter. */
+function isValidReason({ wrongResult, changedOnPurpose }: Reason, changelog: string): boolean {
+  if (changedOnPurpose === undefined) return wrongResult.trim() !== "";
+  const [, unreleased = ""] = changelog.split(/^## .*$/m);
+  return changedOnPurpose.trim().split(/\s+/).length >= LEAST_QUOTED_WORDS && unreleased.includes(changedOnPurpose);
+}
 
 function makeTree(files: Readonly<Record<string, string>>): TemporaryFolder {
   const folder = new TemporaryFolder("last-release");
@@ -33,7 +44,26 @@ const listFirstLines = (problems: readonly string[]) => problems.map((problem) =
 
 test("the excuses belong to the last release, so a new release empties their list", () => {
   expect(EXCUSED.release).toBe(RELEASES.at(-1)!.version);
-  expect(EXCUSED.tests.filter(({ wrongResult }) => wrongResult.trim() === "")).toEqual([]);
+});
+
+test("each excuse names a wrong result, or quotes a change from the changelog's unreleased section", () => {
+  const changelog = readFileSync(join(repositoryRoot, "CHANGELOG.md"), "utf8");
+  expect(EXCUSED.tests.filter((each) => !isValidReason(each, changelog))).toEqual([]);
+});
+
+test.each<[Reason, boolean]>([
+  [{ wrongResult: "It expects 200 from a broker that does not serve." }, true],
+  [{ wrongResult: " " }, false],
+  [{ changedOnPurpose: "Small records no longer take a parcel" }, true],
+  [{ changedOnPurpose: "Large records no longer take a parcel" }, false],
+  [{ changedOnPurpose: "A ban no longer uses the kernel" }, false],
+  [{ changedOnPurpose: "no longer take a parcel" }, false],
+  [{ changedOnPurpose: "" }, false],
+])("the reason %j is valid: %p", (reason, isValid) => {
+  for (const date of ["unreleased", "2027-01-02"]) {
+    const next = `## 1.2.0 (${date})\n\n### Changed\n\n- Small records no longer take a parcel.\n`;
+    expect(isValidReason(reason, `# Changelog\n\n${next}\n## 1.1.0 (2027-01-01)\n\n- A ban no longer uses the kernel.\n`)).toBe(isValid);
+  }
 });
 
 test("a test may fail only in the way that its excuse names, and be skipped only if the release allowed that", async () => {
