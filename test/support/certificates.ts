@@ -14,6 +14,8 @@ export interface IssueOptions {
   /** For how long it has been valid. Negative: it is not valid yet. */
   readonly ageDays?: number;
   readonly organization?: string;
+  /** Further IP addresses for which it is valid. */
+  readonly addresses?: readonly string[];
 }
 
 const DAY_MS = 86_400_000;
@@ -32,13 +34,10 @@ export class TestAuthority {
   }
 
   /** For localhost and 127.0.0.1. */
-  issue(commonName: string, { organization, ...validity }: IssueOptions = {}): Identity {
+  issue(commonName: string, { organization, addresses = [], ...validity }: IssueOptions = {}): Identity {
     const subject = [{ name: "commonName", value: commonName }];
     if (organization !== undefined) subject.unshift({ name: "organizationName", value: organization });
-    const names = [
-      { type: 2, value: "localhost" },
-      { type: 7, ip: "127.0.0.1" },
-    ];
+    const names = [{ type: 2, value: "localhost" }, ...["127.0.0.1", ...addresses].map((ip) => ({ type: 7, ip }))];
     const pair = makeKeyPair();
     return { cert: this.sign(pair.publicKey, subject, validity, [{ name: "subjectAltName", altNames: names }]), key: pair.privateKey };
   }

@@ -27,6 +27,12 @@ export class LimitedMemory {
     return Number(/^oom_kill (\d+)$/m.exec(readFileSync(join(this.#group, "memory.oom_control"), "utf8"))![1]);
   }
 
+  /** The memory of its processes that the kernel cannot drop. */
+  readUsedBytes(): number {
+    const stat = readFileSync(join(this.#group, "memory.stat"), "utf8");
+    return [...stat.matchAll(/^total_(?:rss|shmem) (\d+)$/gm)].reduce((sum, [, bytes]) => sum + Number(bytes), 0);
+  }
+
   /** After the processes in the group have ended. */
   [Symbol.dispose](): void {
     rmdirSync(this.#group);

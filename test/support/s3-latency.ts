@@ -28,12 +28,14 @@ export function drawLatencyMs({ method }: SeenRequest, bytes: number, model: Lat
   return p50 * (p99 / p50) ** (normal / P99_DEVIATIONS) + bytes / model.bytesPerMs;
 }
 
+/** The bytes that a request sends, or that its response will have. */
+export function countBytes(objects: ReadonlyMap<string, Uint8Array>, request: SeenRequest): number {
+  const size = request.method === "GET" ? (objects.get(request.key)?.length ?? 0) : request.body.length;
+  const [, first = "", last = ""] = /^bytes=(\d*)-(\d+)$/.exec(request.headers.get("range") ?? "") ?? [];
+  return last === "" ? size : Math.min(size, Number(last) - (first === "" ? 0 : Number(first) - 1));
+}
+
 /** A value for `FakeS3.delayMs`. It is rounded, because timers count whole milliseconds. */
 export function delayByModel(objects: ReadonlyMap<string, Uint8Array>, model: LatencyModel): (request: SeenRequest) => number {
-  return (request) => {
-    const size = request.method === "GET" ? (objects.get(request.key)?.length ?? 0) : request.body.length;
-    const [, first = "", last = ""] = /^bytes=(\d*)-(\d+)$/.exec(request.headers.get("range") ?? "") ?? [];
-    const askedBytes = last === "" ? size : Number(last) - (first === "" ? 0 : Number(first) - 1);
-    return Math.round(drawLatencyMs(request, Math.min(size, askedBytes), model));
-  };
+  return (request) => Math.round(drawLatencyMs(request, countBytes(objects, request), model));
 }

@@ -1,21 +1,22 @@
 /**
  * The program behind `bucket.ts`.
  *
- *   bun bucket-server.ts HOST PORT SPEED CONTROL_SOCKET
+ *   bun bucket-server.ts HOST PORT SPEED CONTROL_SOCKET [IDENTITY]
  *
- * SPEED is a `BucketSpeed` as JSON.
+ * SPEED is a `BucketSpeed` as JSON. With IDENTITY, a certificate and its key as JSON, it serves HTTPS.
  */
 import type { Past } from "../../bench/long-history/past.ts";
 import { FakeS3, refusal, type SeenRequest } from "../../support/fake-s3.ts";
-import { delayByModel, LATENCY_MODELS } from "../../support/s3-latency.ts";
+import { countBytes, delayByModel, LATENCY_MODELS } from "../../support/s3-latency.ts";
 import { SeededRandom } from "../../unit/support/seeded-random.ts";
 import type { BucketSpeed } from "./bucket.ts";
 
-const [hostname = "", port, speedText = "", socketPath = ""] = process.argv.slice(2);
+const [hostname = "", port, speedText = "", socketPath = "", identity] = process.argv.slice(2);
 const speed = JSON.parse(speedText) as BucketSpeed;
 
 const random = new SeededRandom(1);
 const counts: Record<string, number> = {};
+const bytes: Record<string, number> = {};
 let past: Past | undefined;
 let refusedPrefix: string | undefined;
 let refusedShare = 0;
@@ -27,7 +28,11 @@ function classify({ method, key, query, body }: SeenRequest): { readonly verb: s
   return { verb: method, key };
 }
 
-const s3 = new FakeS3(undefined, { hostname, port: Number(port), latencyMs: typeof speed === "string" ? 0 : speed.getMs });
+const s3 = new FakeS3(identity && JSON.parse(identity), {
+  hostname,
+  port: Number(port),
+  latencyMs: typeof speed === "string" ? 0 : speed.getMs,
+});
 s3.intercept = (request) => {
   // The list of requests would keep every deleted object in memory.
   s3.requests.length = 0;
@@ -35,6 +40,7 @@ s3.intercept = (request) => {
   // A key is PREFIX/CLUSTER_ID/FOLDER/...
   const kind = `${verb} ${key.split("/")[2] ?? "other"}`;
   counts[kind] = (counts[kind] ?? 0) + 1;
+  bytes[kind] = (bytes[kind] ?? 0) + countBytes(s3.objects, request);
   if (random.nextFloat() < refusedShare) return refusal(503, "SlowDown");
   return refusedPrefix !== undefined && key.startsWith(refusedPrefix) ? refusal(503, "ServiceUnavailable") : past?.answer(request);
 };
@@ -54,6 +60,7 @@ Bun.serve({
   unix: socketPath,
   routes: {
     "/counts": () => Response.json(counts),
+    "/bytes": () => Response.json(bytes),
     "/sizes": () => Response.json(Object.fromEntries([...s3.objects].map(([key, bytes]) => [key, bytes.length]))),
     "/delay": (request) => {
       const query = new URL(request.url).searchParams;

@@ -4,6 +4,7 @@
  */
 import { rmSync } from "node:fs";
 import { join } from "node:path";
+import type { Identity, TestAuthority } from "../../support/certificates.ts";
 import type { LATENCY_MODELS } from "../../support/s3-latency.ts";
 import type { Machine } from "./machine.ts";
 import { startService } from "./service.ts";
@@ -23,18 +24,21 @@ export class Bucket {
   readonly endpoint: string;
   readonly #socketPath: string;
   readonly #speed: BucketSpeed;
+  readonly #identity: Identity | undefined;
   /** Of the servers that were lost. */
   #earlierCounts: RequestCounts = {};
 
-  private constructor(machine: Machine, folder: string, speed: BucketSpeed) {
+  private constructor(machine: Machine, folder: string, speed: BucketSpeed, authority?: TestAuthority) {
     this.#speed = speed;
+    this.#identity = authority?.issue(machine.name, { addresses: [machine.address] });
     this.machine = machine;
-    this.endpoint = `http://${machine.address}:${PORT}`;
+    this.endpoint = `${authority === undefined ? "http" : "https"}://${machine.address}:${PORT}`;
     this.#socketPath = join(folder, `${machine.name}.socket`);
   }
 
-  static async start(machine: Machine, folder: string, speed: BucketSpeed): Promise<Bucket> {
-    const bucket = new Bucket(machine, folder, speed);
+  /** With `authority`, it serves HTTPS. */
+  static async start(machine: Machine, folder: string, speed: BucketSpeed, authority?: TestAuthority): Promise<Bucket> {
+    const bucket = new Bucket(machine, folder, speed, authority);
     await bucket.startEmpty();
     return bucket;
   }
@@ -50,7 +54,8 @@ export class Bucket {
     const { machine } = this;
     rmSync(this.#socketPath, { force: true });
     await machine.boot();
-    await startService(machine, "bucket-server.ts", [machine.address, `${PORT}`, JSON.stringify(this.#speed), this.#socketPath]);
+    const args = [machine.address, `${PORT}`, JSON.stringify(this.#speed), this.#socketPath];
+    await startService(machine, "bucket-server.ts", this.#identity === undefined ? args : [...args, JSON.stringify(this.#identity)]);
   }
 
   /** A value for `object.store` or for a side of `wal`. The server has one bucket, so places differ by their prefix. */
@@ -61,6 +66,11 @@ export class Bucket {
   /** Since its start. */
   async readCounts(): Promise<RequestCounts> {
     return addCounts(this.#earlierCounts, this.machine.state === "off" ? {} : ((await this.#ask("counts")) as RequestCounts));
+  }
+
+  /** The bytes that those requests have sent or asked for, since its last start. */
+  readBytes(): Promise<RequestCounts> {
+    return this.#ask("bytes") as Promise<RequestCounts>;
   }
 
   /** Key, with its prefix -> bytes. */

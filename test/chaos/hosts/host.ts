@@ -48,6 +48,8 @@ export class Host extends Machine {
   wal: string | undefined;
   /** The setting `brokers` of its last start. Their ports count up. */
   brokerCount = 1;
+  /** For an HTTP listener with TLS and logins: the PEM of who has signed its certificate, and USER:PASSWORD. */
+  https: { readonly ca: string; readonly login: string } | undefined;
   readonly #gateway: Gateway;
   readonly #defaults: BrokerOptions;
   #broker: { readonly wrapper: ChildProcess; readonly exited: Promise<number> } | undefined;
@@ -177,8 +179,10 @@ export class Host extends Machine {
 
   /** Asks the HTTP listener of the first broker, or of the one with this index. */
   async get(path: string, index = 0): Promise<{ readonly status: number; readonly text: string }> {
-    const url = `http://127.0.0.1:${await this.forward(HTTP_PORT + index)}${path}`;
-    const answer = await fetch(url, { signal: AbortSignal.timeout(5000), keepalive: false });
+    const { https } = this;
+    const url = `${https === undefined ? "http" : "https"}://127.0.0.1:${await this.forward(HTTP_PORT + index)}${path}`;
+    const secured = https && { tls: { ca: https.ca }, headers: { authorization: `Basic ${btoa(https.login)}` } };
+    const answer = await fetch(url, { signal: AbortSignal.timeout(5000), keepalive: false, ...secured });
     return { status: answer.status, text: await answer.text() };
   }
 

@@ -5,6 +5,7 @@
 import { spawn } from "node:child_process";
 import { copyFileSync, mkdirSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";
+import type { TestAuthority } from "../../support/certificates.ts";
 import { TemporaryFolder } from "../../support/temporary.ts";
 import { mustRunTool, repositoryRoot } from "../../support/tools.ts";
 import { hasWeir, weirExecutable, weirMissing } from "../../support/weir-process.ts";
@@ -69,6 +70,8 @@ export interface HostsOptions extends BrokerOptions {
   readonly bucketLatencyMs?: number;
   /** A model of `s3-latency.ts` for the cluster's bucket, instead of that time. */
   readonly bucketSpeed?: Extract<BucketSpeed, string>;
+  /** The cluster's bucket is behind HTTPS, with a certificate from this authority. Brokers then need `AWS_CA_BUNDLE`. */
+  readonly bucketAuthority?: TestAuthority;
   /** Each zone has its own part of the network and a machine for clients. The bucket takes 50 ms for a PUT, and 25 ms otherwise. */
   readonly zones?: boolean;
   /** Large packets, for limits of tens of MB a second. */
@@ -129,7 +132,10 @@ export class Hosts {
     const store = cleanup.use(new Machine("bucket", BUCKET_MEMBER, network, folder));
     const clients = cleanup.use(new Machine("clients", CLIENTS_MEMBER, network, folder));
     await clients.boot();
-    const [bucket, gateway] = await Promise.all([Bucket.start(store, folder, chooseSpeed(options)), Gateway.start(clients, folder)]);
+    const [bucket, gateway] = await Promise.all([
+      Bucket.start(store, folder, chooseSpeed(options), options.bucketAuthority),
+      Gateway.start(clients, folder),
+    ]);
     cleanup.use(gateway);
     const fastBuckets = new Map<string, Bucket>();
     for (const [index, zone] of (hasFastBuckets(options) ? ZONES : []).entries()) {
