@@ -16,6 +16,11 @@ export const CHECKPOINT_BATCHES = 1_000;
 export const CHECKPOINT_BYTES = 16 * 1024 * 1024;
 export const CHECKPOINT_NEW_PRODUCERS = 100;
 /**
+ * A slow partition reaches none of those numbers for hours. But each upload adds a block to its replay, which costs the same however small
+ * the block is. So a checkpoint is also due after this many uploads, unless it outweighs their records.
+ */
+export const REPLAYED_UPLOADS = 16;
+/**
  * Normally a checkpoint of the producer state is postponed while it is larger than the records appended since the last one. After this many
  * uploads without a checkpoint, its size no longer postpones it. The reason is that opening the log may take one object store request for
  * each upload since the last checkpoint.
@@ -53,6 +58,11 @@ export class CheckpointSchedule {
     this.#newProducers += 1;
   }
 
+  /** Counts an upload from before the partition was opened. Otherwise a partition that moves often would never reach its checkpoint. */
+  countUpload(): void {
+    this.#uploads += 1;
+  }
+
   require(): void {
     this.#isRequired = true;
   }
@@ -61,8 +71,9 @@ export class CheckpointSchedule {
   tryTake(sizeBytes: number, force: boolean): boolean {
     this.#uploads += 1;
     const isLate = this.#batches >= this.#dueBatches || this.#bytes >= CHECKPOINT_BYTES || this.#newProducers >= CHECKPOINT_NEW_PRODUCERS;
-    const isAffordable = sizeBytes <= Math.max(this.#bytes, SMALL_CHECKPOINT_BYTES) || this.#uploads >= CHECKPOINT_UPLOADS;
-    const isDue = sizeBytes <= this.#bytes * CHECKPOINT_SHARE || (isLate && isAffordable);
+    const isAffordable = sizeBytes <= Math.max(this.#bytes, SMALL_CHECKPOINT_BYTES);
+    const isOld = isAffordable ? isLate || this.#uploads >= REPLAYED_UPLOADS : isLate && this.#uploads >= CHECKPOINT_UPLOADS;
+    const isDue = sizeBytes <= this.#bytes * CHECKPOINT_SHARE || isOld;
     const isWanted = force || isDue || this.#isRequired || (sizeBytes <= SMALL_CHECKPOINT_BYTES && this.#isCompacted());
     if (!isDue && !(isWanted && this.#batches > 0)) return false;
     this.#batches = 0;

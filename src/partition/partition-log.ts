@@ -679,6 +679,11 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     return this.encodeState();
   }
 
+  /** Notes that opening has replayed the batches of one more uploaded range. */
+  countReplayedRange(): void {
+    this.#checkpoints.countUpload();
+  }
+
   /** Makes the partition's next upload store a checkpoint of its producer state and leader epochs. */
   requireCheckpoint(): void {
     this.#checkpoints.require();

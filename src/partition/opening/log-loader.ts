@@ -18,6 +18,7 @@ import type { ReadLimits, RecordsSlice, Stream, StreamId } from "../../storage/t
 import type { Logger } from "../../telemetry/telemetry.ts";
 import { forEachHead, forEachHeader } from "../batch/stored-batches.ts";
 import { decodeCheckpoint, type PartitionCheckpoint } from "../checkpoint-format.ts";
+import { REPLAYED_UPLOADS } from "../checkpoint-schedule.ts";
 import type { Flows } from "../flows.ts";
 import { cutCheckpoint } from "../forking.ts";
 import { PartitionLog } from "../partition-log.ts";
@@ -125,6 +126,7 @@ export class LogLoader {
         log.leaveSource();
       }
       const ownStart = Math.max(replayStart, forkedEnd ?? 0);
+      for (const _range of walkRanges(ranges, id, ownStart).take(REPLAYED_UPLOADS)) log.countReplayedRange();
       // The stream drops its heads if the partition moves away during the next await.
       const { recoveredHeads, nextOffset } = stream;
       const headsStart = recoveredHeads.length === 0 ? nextOffset : Math.max(ownStart, stream.localStartOffset);
@@ -214,7 +216,7 @@ export class LogLoader {
     const nowMs = this.#options.clock.latestWallMs();
     let batches = 0;
     for (let at = fromOffset; at < endOffset; ) {
-      const limits = { endOffset, maxBytes: this.#findReadBytes(stream.id, at, endOffset), atLeastOneBatch: true };
+      const limits = { endOffset, maxBytes: this.#findReadBytes(stream.id, at, endOffset), atLeastOneBatch: true, isScan: true };
       const slice = stream.tryRead(at, limits) ?? (await this.#read(stream, at, limits));
       try {
         if (slice.sizeBytes === 0) {

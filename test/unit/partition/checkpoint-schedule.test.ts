@@ -1,6 +1,11 @@
 import { expect, test } from "bun:test";
 import { checkpointBytesAtMost } from "../../../src/partition/checkpoint-format.ts";
-import { CHECKPOINT_BATCHES, CHECKPOINT_UPLOADS, CheckpointSchedule } from "../../../src/partition/checkpoint-schedule.ts";
+import {
+  CHECKPOINT_BATCHES,
+  CHECKPOINT_UPLOADS,
+  CheckpointSchedule,
+  REPLAYED_UPLOADS,
+} from "../../../src/partition/checkpoint-schedule.ts";
 
 const BATCH_BYTES = 69;
 
@@ -26,4 +31,22 @@ test("checkpoints do not outweigh the records of an application that makes a pro
 
 test("a large checkpoint is taken after a limited number of uploads, so that opening needs few requests", () => {
   expect(upload(2 * CHECKPOINT_UPLOADS, 5, 40_000).map(({ at }) => at + 1)).toEqual([CHECKPOINT_UPLOADS, 2 * CHECKPOINT_UPLOADS]);
+});
+
+/** Returns after how many uploads of one record a slow partition takes a checkpoint. */
+function countSlowUploads(producerCount: number, earlierUploads = 0): number {
+  const schedule = new CheckpointSchedule(CHECKPOINT_BATCHES, () => false);
+  for (let count = 0; count < earlierUploads; count++) schedule.countUpload();
+  for (let count = 1; ; count++) {
+    schedule.countBatch(370);
+    if (schedule.tryTake(checkpointBytesAtMost(1, producerCount, 5 * producerCount, 0), false)) return count;
+  }
+}
+
+test("a slow partition with many producers takes a checkpoint after few uploads, unless it would outweigh their records", () => {
+  expect({ 20: countSlowUploads(20), 200: countSlowUploads(200) }).toEqual({ 20: REPLAYED_UPLOADS, 200: 87 });
+});
+
+test("the uploads that a new owner has replayed count towards its first checkpoint", () => {
+  expect(countSlowUploads(20, REPLAYED_UPLOADS - 3)).toBe(3);
 });

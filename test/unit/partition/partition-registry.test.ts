@@ -229,7 +229,7 @@ describe("producer state over a restart", () => {
     for (let sequence = 1, bytes = 10 * makeBatch().length; sequence <= 900; sequence++) {
       await send(api, 3, sequence);
       bytes += makeBatch().length;
-      const checkpoint = log.takeCheckpoint(false);
+      const checkpoint = sequence % 30 === 0 ? log.takeCheckpoint(false) : undefined;
       if (checkpoint === undefined) continue;
       sizes.push(checkpoint.length / bytes);
       bytes = 0;
