@@ -395,7 +395,7 @@ export const WEIR_SETTINGS = [
     "merge.interval.ms",
     "long",
     "3600000",
-    "Small segment objects are merged this often, and earlier when there are 360 of them. -1: never, which lets metadata grow with each upload.",
+    "Small segment objects are merged this often, and earlier when there are 360 of them, or when slow partitions have very many tiny ranges in them. -1: never, which lets metadata grow with each upload.",
     { min: -1 },
   ),
   ours(

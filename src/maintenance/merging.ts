@@ -2,7 +2,8 @@
  * Decides when segment objects are merged, and which ones (`storage/merge/merger.ts` does it). Every `merge.interval.ms` a broker does five
  * things:
  *
- * 1. It merges the small objects of its uploads. That happens earlier when many have gathered, or the cluster's metadata is very large.
+ * 1. It merges the small objects of its uploads. That happens earlier when many have gathered, when slow partitions have many tiny
+ * ranges in them, or when the cluster's metadata is very large.
  * 2. It merges offset ranges again where a partition has many (`storage/merge/tier-plan.ts`).
  * 3. It rewrites objects that are mostly unused or hold deleted records (`reclaiming/`).
  * 4. While CPU is spare, it compresses the objects that uploads left uncompressed for lack of CPU.
@@ -175,7 +176,7 @@ export class Merging {
     const stepBytes = (this.#options.limit.getBytesPerSecond() * STEP_SECONDS) / 2;
     const listStreams = (): Promise<readonly MergeStream[]> => this.#listStreams(findTierLimits);
     const isEarlyDue = this.#checks % (CHECKS_PER_INTERVAL / CROWDED.mergesPerInterval) === 0 && isCrowded(this.#options.metadata.image);
-    await this.#attempt(() => this.#mergeUploads(isDue || isEarlyDue ? 2 : MANY_INPUTS));
+    await this.#attempt(() => this.#mergeUploads(isDue || isEarlyDue));
     const hasMoreTiers = await this.#attempt(() => this.#mergeTiers(isThorough, stepBytes));
     const hasMoreDead = isThorough && (await this.#attempt(() => this.#reclaimer.run(listStreams, stepBytes, signal)));
     const hasMoreYielded = isThorough && (await this.#attempt(() => this.#compressYielded(stepBytes)));
@@ -197,15 +198,16 @@ export class Merging {
     }
   }
 
-  /** Merges the small objects that uploads have written into larger ones, for as long as there are at least `minInputs` of them. */
-  async #mergeUploads(minInputs: number): Promise<void> {
+  /** Merges the small objects that uploads have written into larger ones, if that is due or cannot wait. */
+  async #mergeUploads(isDue: boolean): Promise<void> {
     const { merger, clock, logger } = this.#options;
     for (;;) {
       const startMs = clock.monotonicMs();
       const streams = await this.#listStreams(findRangeLimits);
       const inputs = await merger.findInputs(streams);
-      if (inputs.size < MANY_INPUTS) this.#caughtUpMs = startMs;
-      if (inputs.size < minInputs) return;
+      const isUrgent = inputs.size >= MANY_INPUTS || (inputs.size >= 2 && (await merger.hasManyTinyRanges(streams)));
+      if (!isUrgent) this.#caughtUpMs = startMs;
+      if (!isUrgent && !(isDue && inputs.size >= 2)) return;
       const result = await merger.merge(streams, inputs, this.#tasks.signal);
       logger.info("merge.done", "small segment objects were merged into larger ones", { ...result });
       if (result.inputCount === inputs.size) this.#caughtUpMs = startMs;

@@ -529,7 +529,7 @@ export class LocalStorage implements Storage, MovableStorage {
   }
 
   createRewriter(replacements: ObjectReplacementPort, limiter: RateLimiter): Rewriter {
-    return new Rewriter({ ...this.#rewriting, replacements, limiter });
+    return new Rewriter({ ...this.#rewriting, cache: this.#cache, replacements, limiter });
   }
 
   /**

@@ -8,6 +8,7 @@ import { PAGE_DAMAGED, readPage } from "../../metadata/pages/page-reader.ts";
 import type { RangeEntry, SegmentObject } from "../../metadata/range-run.ts";
 import { decodeCheckpoint, type PartitionCheckpoint } from "../../partition/checkpoint-format.ts";
 import { cutCheckpoint } from "../../partition/forking.ts";
+import { IndexCache } from "../../storage/segment/index-cache.ts";
 import { openBlock } from "../../storage/segment/open-block.ts";
 import { isUnreadable, readIndex, SHORT_TAIL_BYTES } from "../../storage/segment/read-index.ts";
 import { segmentDamaged } from "../../storage/segment/segment-format.ts";
@@ -172,9 +173,14 @@ function toStream(topic: TopicState, partition: number, object: SegmentObject): 
   return { topicId: findSourceId(topic, object) ?? topic.topicId, partition };
 }
 
+/** The checkpoints and first batches are read partition by partition, and most of them are in a few objects. */
+const indexesOfBackups = new WeakMap<Backup, IndexCache>();
+
 function openIndex(source: TopicSource, { key, sizeBytes }: SegmentObject): Promise<SegmentIndex> {
-  const ranges = { getObjectBytes: () => sizeBytes, isShared: () => false };
-  return read(source, key, () => readIndex({ store: source.backup.store, crc32c: source.world.crc32c, ranges }, key, SHORT_TAIL_BYTES));
+  const { backup, world } = source;
+  const indexes = indexesOfBackups.getOrInsertComputed(backup, () => new IndexCache());
+  const from = { store: backup.store, crc32c: world.crc32c, ranges: { getObjectBytes: () => sizeBytes, isShared: () => false } };
+  return read(source, key, () => indexes.get(key, () => readIndex(from, key, SHORT_TAIL_BYTES)));
 }
 
 /** Runs `tryRead`, and retries it if the bytes are damaged, which may have happened in transit. */

@@ -16,6 +16,7 @@ import type { ClusterImage } from "../../metadata/image.ts";
 import type { RangeEntry, SegmentObject } from "../../metadata/range-run.ts";
 import { decodeCheckpoint } from "../../partition/checkpoint-format.ts";
 import { NO_OFFSET } from "../../partition/producer-state.ts";
+import { IndexCache } from "../../storage/segment/index-cache.ts";
 import { readIndexIfWhole } from "../../storage/segment/read-index.ts";
 import { isPageKey } from "../../storage/upload/object-keys.ts";
 import { partitionKey } from "../../transaction/transaction-entry.ts";
@@ -64,6 +65,7 @@ export class RemovedMarkers {
   readonly #world: BackupWorld;
   /** The partitions that were already searched, by `partitionKey`. */
   readonly #searched = new Set<string>();
+  readonly #indexes = new IndexCache();
 
   constructor(options: RemovedMarkersOptions, world: BackupWorld) {
     this.#options = options;
@@ -126,7 +128,7 @@ export class RemovedMarkers {
     // A forked topic may still share the saved producer state (checkpoint) of the topic that it was forked from. Ignore such a checkpoint,
     // because it may reflect commit markers that the fork lacks.
     if (object === undefined || findSourceId(topicState, object) !== undefined) return;
-    const index = await readIndexIfWhole(cluster.store, crc32c, object.key, object.sizeBytes);
+    const index = await this.#indexes.get(object.key, () => readIndexIfWhole(cluster.store, crc32c, object.key, object.sizeBytes));
     const stored = index?.findStream({ topicId: topicState.topicId, partition })?.checkpoint;
     const bytes = stored && (await cluster.store.get(object.key, { start: stored.position, end: stored.position + stored.sizeBytes }));
     // A missing or damaged checkpoint of producer state cannot prove that a commit marker existed. The backup then reports the transaction

@@ -18,6 +18,7 @@
  */
 
 import { assert } from "../../base/assert.ts";
+import { sortInSlices } from "../../base/collections/in-slices.ts";
 import { type PeriodicOptions, PeriodicTasks } from "../../base/periodic.ts";
 import { TimeSlices } from "../../base/time-slices.ts";
 import { Trouble } from "../../base/trouble.ts";
@@ -31,6 +32,7 @@ import type { RecordHold } from "../../partition/record-hold.ts";
 import type { TopicRules, TopicRulesCache } from "../../partition/topic-rules.ts";
 import type { RewriteResult } from "../../storage/compaction/rewriter.ts";
 import type { CommittedRange, CommittedRangesPort, ObjectReplacementPort } from "../../storage/ports.ts";
+import { compareStreams } from "../../storage/segment/segment-writer.ts";
 import { type StreamId, type StreamKey, streamKey } from "../../storage/types.ts";
 import type { Counter, Logger, Metrics } from "../../telemetry/telemetry.ts";
 import { findRangeLimits } from "../merging.ts";
@@ -88,6 +90,8 @@ const FEW_RANGES = 16;
  * checking all partitions may take longer than compacting one.
  */
 const LIST_AGAIN_MS = 5_000;
+/** The dirtiest partitions come first, in steps of a tenth. */
+const DIRTY_RANKS = 10;
 
 /**
  * Returns the offset ranges at the start of a log that are eligible for compaction. It stops at the first range that is not. A range is
@@ -185,7 +189,6 @@ export class Compaction {
   readonly #options: CompactionOptions;
   readonly #tasks: PeriodicTasks;
   readonly #runs: Counter;
-  readonly #readBytes: Counter;
   readonly #writtenBytes: Counter;
   #notes = new Map<StreamKey, CompactionNotes>();
   readonly #running = new Set<StreamKey>();
@@ -202,7 +205,6 @@ export class Compaction {
     this.#tasks = new PeriodicTasks(options);
     const { metrics } = options;
     this.#runs = metrics.counter("weir_compaction_runs_total", "Runs of log compaction over a partition.");
-    this.#readBytes = metrics.counter("weir_compaction_read_bytes_total", "Stored bytes that log compaction has read to rewrite them.");
     this.#writtenBytes = metrics.counter(
       "weir_compaction_written_bytes_total",
       "Bytes of segment objects that log compaction has written.",
@@ -334,7 +336,9 @@ export class Compaction {
     }
     this.#notes = allNotes;
     this.#dirtyBytes = dirtyBytes;
-    return due.sort((left, right) => (right.dirtyRatio ?? 0) - (left.dirtyRatio ?? 0));
+    // Partitions that lie side by side in the objects share their reads. So those that are about equally dirty run in that order.
+    const rank = ({ dirtyRatio = 0 }: Candidate): number => Math.ceil(DIRTY_RANKS * dirtyRatio);
+    return await sortInSlices(slices, due, (left, right) => rank(right) - rank(left) || compareStreams(left.stream, right.stream));
   }
 
   /**
@@ -511,9 +515,8 @@ export class Compaction {
     };
   }
 
-  #count({ readBytes, writtenBytes }: RewriteResult): void {
+  #count({ writtenBytes }: RewriteResult): void {
     this.#runs.add(1);
-    this.#readBytes.add(readBytes);
     this.#writtenBytes.add(writtenBytes);
   }
 }

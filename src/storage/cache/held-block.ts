@@ -8,15 +8,24 @@
 import { assert } from "../../base/assert.ts";
 import type { BufferPool } from "../../base/buffer-pool.ts";
 import type { DataBlock } from "../segment/data-block.ts";
+import type { BlockEntry } from "../segment/segment-index.ts";
+
+/** The memory of the objects that describe a cached block. It is more than the bytes of a slow partition's block. */
+const OVERHEAD_BYTES = 1_024;
+
+/** Returns the memory that a block takes. The cache and the read-ahead both count this, so that the read-ahead fits into the cache. */
+export function countBlockBytes({ rawBytes, batchCount }: Pick<BlockEntry, "rawBytes" | "batchCount">): number {
+  return rawBytes + 4 * batchCount + OVERHEAD_BYTES;
+}
 
 export class HeldBlock {
   readonly block: DataBlock;
   readonly #memory: Uint8Array;
-  readonly #pool: BufferPool;
+  readonly #pool: BufferPool | undefined;
   #holders: number;
 
-  /** `memory` is the buffer from `pool` that contains `block`. `holders` is the initial reference count. */
-  constructor(block: DataBlock, memory: Uint8Array, pool: BufferPool, holders: number) {
+  /** `memory` contains `block`, and is from `pool` if there is one. `holders` is the initial reference count. */
+  constructor(block: DataBlock, memory: Uint8Array, pool: BufferPool | undefined, holders: number) {
     assert(holders > 0, "a block is made for somebody");
     this.block = block;
     this.#memory = memory;
@@ -24,9 +33,9 @@ export class HeldBlock {
     this.#holders = holders;
   }
 
-  /** The memory that this block of records occupies: its whole buffer, plus 4 bytes for the position of each batch. */
+  /** The memory that this block of records occupies: a pooled buffer may be larger than the block. */
   get sizeBytes(): number {
-    return this.#memory.length + 4 * this.block.batchCount;
+    return countBlockBytes({ rawBytes: this.#memory.length, batchCount: this.block.batchCount });
   }
 
   /** Adds a reference to this block. It may be called only while at least one other reference exists. */
@@ -39,6 +48,6 @@ export class HeldBlock {
   release(): void {
     assert(this.#holders > 0, "a block is released once by each holder");
     this.#holders -= 1;
-    if (this.#holders === 0) this.#pool.give(this.#memory);
+    if (this.#holders === 0) this.#pool?.give(this.#memory);
   }
 }

@@ -1,6 +1,6 @@
 /**
  * Reads the blocks and indexes of segment objects from the bucket, verifies them, and caches them in memory. Concurrent readers of the same
- * block or index share one request.
+ * block or index share one request, and so do the readers of small blocks that lie side by side (`shared-spans.ts`).
  *
  * Downloaded bytes count against `fetchBudget` until their blocks are in the cache. Blocks that are being decompressed count against a
  * reserved part of the cache's capacity. So memory use stays within the budget plus the cache, however many readers there are. A request
@@ -10,21 +10,22 @@
  * (`held-block.ts`). If a caller aborts, it only stops waiting. The request continues, because other callers may share it.
  */
 import { assert } from "../../base/assert.ts";
-import { BufferPool } from "../../base/buffer-pool.ts";
+import { allocateUnfilled, BufferPool } from "../../base/buffer-pool.ts";
 import type { Clock } from "../../base/clock.ts";
-import { LruCache } from "../../base/collections/lru-cache.ts";
 import type { BlockJobs } from "../../base/jobs.ts";
 import { checksumInSteps } from "../../base/pieced-bytes.ts";
 import { runSteps } from "../../base/work/steps.ts";
+import { IndexCache } from "../segment/index-cache.ts";
 import { openBlock } from "../segment/open-block.ts";
 import { type IndexSource, readTail, SHORT_TAIL_BYTES } from "../segment/read-index.ts";
+import { POOLED_FROM_BYTES } from "../segment/repack-block.ts";
 import { SEGMENT_TAIL_BYTES, segmentDamaged } from "../segment/segment-format.ts";
 import { type BlockEntry, SegmentIndex, type StreamEntry } from "../segment/segment-index.ts";
 import { type Readiness, type StreamId, streamKey } from "../types.ts";
 import { BlockCache } from "./block-cache.ts";
 import { HeldBlock } from "./held-block.ts";
 import { MemoryBudget } from "./memory-budget.ts";
-import { SmallObjects } from "./small-objects.ts";
+import { type BytePlace, type CountRead, SharedSpans } from "./shared-spans.ts";
 
 /** The most bytes that one ranged GET requests. A single block that is larger is still fetched with one GET. */
 export const FETCH_MAX_BYTES = 4 * 1024 * 1024;
@@ -35,15 +36,9 @@ export const FETCH_MAX_BYTES = 4 * 1024 * 1024;
 const RETAINED_RANGE_BYTES = 2 * FETCH_MAX_BYTES;
 const RETAINED_BLOCK_BYTES = 16 * 1024 * 1024;
 const MEMORY_IDLE_MS = 2_000;
-/**
- * A segment object stores the producer state checkpoints of its partitions next to each other. If their total size is at most this, one GET
- * fetches them all. Otherwise each checkpoint is fetched separately.
- */
-const CHECKPOINTS_READ_BYTES = 256 * 1024;
-const CHECKPOINTS_CACHE_BYTES = 4 * CHECKPOINTS_READ_BYTES;
 /** The most memory for record blocks that are being decompressed at the same time. */
 const OPENING_MAX_BYTES = 16 * 1024 * 1024;
-const SMALL_OBJECTS_MAX_BYTES = 32 * 1024 * 1024;
+const SPANS_MAX_BYTES = 32 * 1024 * 1024;
 /**
  * Read-ahead pauses while this many GET requests are in flight. The S3 client sends at most 192 requests at a time, and uploads must not
  * queue behind reads.
@@ -71,8 +66,6 @@ interface BlockFlight {
 
 /** The downloaded bytes of consecutive blocks of a segment object, before decompression. */
 interface FetchedRange {
-  /** The byte position in the segment object at which `bytes` begins. */
-  readonly position: number;
   readonly bytes: Uint8Array;
   readonly release: () => void;
 }
@@ -87,31 +80,32 @@ export class SegmentCache {
   readonly #rangeBuffers: BufferPool;
   readonly #blockBuffers: BufferPool;
   readonly #blocks: BlockCache;
-  readonly #indexes: LruCache<SegmentIndex>;
-  readonly #smallObjects: SmallObjects;
+  readonly #indexes: IndexCache;
+  /** Log compaction reads through these too. */
+  readonly spans: SharedSpans;
   readonly #blockFlights = new Map<string, BlockFlight>();
-  /** Maps the key of a segment object to the bytes of all producer state checkpoints that the object stores. */
-  readonly #checkpoints = new LruCache<Uint8Array>(CHECKPOINTS_CACHE_BYTES);
-  readonly #checkpointFlights = new Map<string, Promise<Uint8Array | undefined>>();
-  readonly #indexFlights = new Map<string, Promise<SegmentIndex | undefined>>();
   #rangeRequests = 0;
 
   constructor(options: SegmentCacheOptions) {
     this.#options = options;
     const indexCapacity = Math.max(Math.floor(options.capacityBytes / 8), SEGMENT_TAIL_BYTES);
-    this.#indexes = new LruCache(indexCapacity);
-    const smallCapacity = Math.min(Math.floor(options.capacityBytes / 4), SMALL_OBJECTS_MAX_BYTES);
-    this.#smallObjects = new SmallObjects(options.store, options.fetchBudget, smallCapacity);
+    this.#indexes = new IndexCache(indexCapacity);
+    const spanCapacity = Math.min(Math.floor(options.capacityBytes / 4), SPANS_MAX_BYTES);
+    this.spans = new SharedSpans(options.store, options.fetchBudget, spanCapacity);
     const openingCapacity = Math.max(Math.min(Math.floor(options.capacityBytes / 16), OPENING_MAX_BYTES), 1);
     this.#openingBudget = new MemoryBudget(openingCapacity);
-    this.#blocks = new BlockCache(Math.max(options.capacityBytes - indexCapacity - smallCapacity - openingCapacity, 0));
+    this.#blocks = new BlockCache(Math.max(options.capacityBytes - indexCapacity - spanCapacity - openingCapacity, 0));
     const pool = { clock: options.clock, idleMs: MEMORY_IDLE_MS, poisonReleased: options.poisonReleased ?? false };
     this.#rangeBuffers = new BufferPool({ ...pool, retainedBytes: RETAINED_RANGE_BYTES });
     this.#blockBuffers = new BufferPool({ ...pool, retainedBytes: RETAINED_BLOCK_BYTES });
   }
 
   get usedBytes(): number {
-    return this.#blocks.usedBytes + this.#indexes.usedBytes + this.#checkpoints.usedBytes + this.#smallObjects.usedBytes;
+    return this.#blocks.usedBytes + this.#indexes.usedBytes + this.spans.usedBytes;
+  }
+
+  get indexCapacityBytes(): number {
+    return this.#indexes.capacityBytes;
   }
 
   /**
@@ -120,19 +114,19 @@ export class SegmentCache {
    */
   get canReadAhead(): boolean {
     const hasMemory = this.#options.fetchBudget.usedBytes * 2 <= this.#options.fetchBudget.capacityBytes;
-    return hasMemory && this.#rangeRequests + this.#indexFlights.size < READ_AHEAD_REQUESTS;
+    return hasMemory && this.#rangeRequests + this.#indexes.flightCount < READ_AHEAD_REQUESTS;
   }
 
   /**
-   * How many uncompressed bytes of prefetched blocks the cache can keep. This is only two thirds of its capacity, because each block's
-   * memory is rounded up, and because other readers need space too.
+   * How many bytes of prefetched blocks the cache can keep. This is only two thirds of its capacity, because the memory of a large block
+   * is rounded up, and because other readers need space too.
    */
   get readAheadBytes(): number {
     return Math.floor((2 * this.#blocks.keptCapacityBytes) / 3);
   }
 
   peekIndex(objectKey: string): SegmentIndex | undefined {
-    return this.#indexes.get(objectKey);
+    return this.#indexes.tryGet(objectKey);
   }
   /** Returns a block if it is in the cache, and otherwise undefined. The caller must release the block. */
   takeBlock(objectKey: string, blockNumber: number): HeldBlock | undefined {
@@ -147,15 +141,13 @@ export class SegmentCache {
    * Returns the index of a segment object, or undefined if the object does not exist. On a cache miss, the end of the object is fetched
    * with a ranged GET. If that returns the whole of a small object, the blocks of the partition `stream` are cached too.
    */
-  getIndex(objectKey: string, stream: StreamId, objectBytes?: number): Promise<SegmentIndex | undefined> {
-    const cached = this.#indexes.get(objectKey);
-    if (cached !== undefined) return Promise.resolve(cached);
-    return this.#singleFlight(this.#indexFlights, objectKey, () =>
-      this.#fetchIndex(objectKey, stream, objectBytes ?? this.#options.ranges?.getObjectBytes?.(objectKey)),
+  getIndex(objectKey: string, stream: StreamId, objectBytes?: number, countRead?: CountRead): Promise<SegmentIndex | undefined> {
+    return this.#indexes.get(objectKey, () =>
+      this.#fetchIndex(objectKey, stream, objectBytes ?? this.#options.ranges?.getObjectBytes?.(objectKey), countRead),
     );
   }
 
-  async #fetchIndex(objectKey: string, stream: StreamId, objectBytes: number | undefined): Promise<SegmentIndex | undefined> {
+  async #fetchIndex(objectKey: string, stream: StreamId, objectBytes?: number, countRead?: CountRead): Promise<SegmentIndex | undefined> {
     // A large object with the records of only one partition has a small index. So fewer bytes are fetched from its end than usual, because
     // the rest would be wasted.
     const isShort = this.#options.ranges?.isShared?.(objectKey) === false && (objectBytes ?? 0) > SEGMENT_TAIL_BYTES;
@@ -163,24 +155,14 @@ export class SegmentCache {
     try {
       const tail = await readTail(this.#options.store, objectKey, isShort ? SHORT_TAIL_BYTES : SEGMENT_TAIL_BYTES, { objectBytes });
       if (tail === undefined) return undefined;
+      countRead?.(tail.bytes.length);
       const index = SegmentIndex.open(objectKey, tail.bytes, tail.sizeBytes, this.#options.crc32c);
-      this.#indexes.set(objectKey, index, index.sizeBytes);
-      this.#adoptCheckpoints(index, tail.bytes, tail.sizeBytes - tail.bytes.length);
+      this.spans.adopt(index, tail.bytes);
       if (tail.bytes.length === tail.sizeBytes) await this.#adoptBlocks(index, stream, tail.bytes);
       return index;
     } finally {
       lease.release();
     }
-  }
-
-  /**
-   * Caches the producer state checkpoints of a segment object, if the GET for the object's index has returned them too. They are stored
-   * directly before the index. A new leader then needs no further request to load the producer state of the object's partitions.
-   */
-  #adoptCheckpoints({ objectKey, checkpointsPosition, position }: SegmentIndex, tail: Uint8Array, tailPosition: number): void {
-    if (checkpointsPosition < tailPosition || checkpointsPosition === position) return;
-    const bytes = new Uint8Array(tail.subarray(checkpointsPosition - tailPosition, position - tailPosition));
-    this.#checkpoints.set(objectKey, bytes, bytes.length);
   }
 
   /**
@@ -248,14 +230,10 @@ export class SegmentCache {
       storedBytes += entry.storedBytes;
       entries.push(entry);
     }
-    const whole = this.#smallObjects.tryRead(index, stream);
-    const range = whole === undefined ? this.#fetchRange(index.objectKey, entries) : this.#shareRange(whole, entries);
-    this.#rangeRequests += 1;
-    const noteAnswer = (): void => {
-      this.#rangeRequests -= 1;
-    };
-    range.then(noteAnswer, noteAnswer);
-    const opened = entries.map((entry) => this.#startFlight(index, stream, entry, range));
+    const place = { start: entries[0]!.position, end: placeOf(entries.at(-1)!).end };
+    const shared = this.spans.tryRead(index, stream, place);
+    const range = shared === undefined ? this.#fetchRange(index.objectKey, place) : this.#shareRange(shared);
+    const opened = entries.map((entry) => this.#startFlight(index, stream, entry, place.start, range));
     void Promise.allSettled(opened).then(() =>
       range.then(
         (fetched) => fetched?.release(),
@@ -265,32 +243,33 @@ export class SegmentCache {
     return number + entries.length;
   }
 
-  async #fetchRange(objectKey: string, entries: readonly BlockEntry[]): Promise<FetchedRange | undefined> {
-    const start = entries[0]?.position ?? 0;
-    const last = entries.at(-1);
-    const end = (last?.position ?? 0) + (last?.storedBytes ?? 0);
-    const lease = await this.#options.fetchBudget.acquire(end - start);
-    const memory = this.#rangeBuffers.take(end - start);
+  async #fetchRange(objectKey: string, place: BytePlace): Promise<FetchedRange | undefined> {
+    const sizeBytes = place.end - place.start;
+    this.#rangeRequests += 1;
+    const lease = await this.#options.fetchBudget.acquire(sizeBytes);
+    const memory = sizeBytes < POOLED_FROM_BYTES ? undefined : this.#rangeBuffers.take(sizeBytes);
     const release = (): void => {
-      this.#rangeBuffers.give(memory);
+      if (memory !== undefined) this.#rangeBuffers.give(memory);
       lease.release();
     };
+    let bytes: Uint8Array | undefined;
     try {
-      const bytes = await this.#options.store.get(objectKey, { start, end }, { priority: "reads", into: memory.subarray(0, end - start) });
-      if (bytes !== undefined) return { position: start, bytes, release };
-    } catch (error) {
-      release();
-      throw error;
+      bytes = await this.#options.store.get(objectKey, place, {
+        priority: "reads",
+        ...(memory && { into: memory.subarray(0, sizeBytes) }),
+      });
+      return bytes && { bytes, release };
+    } finally {
+      this.#rangeRequests -= 1;
+      if (bytes === undefined) release();
     }
-    release();
-    return undefined;
   }
 
-  async #shareRange(whole: Promise<Uint8Array | undefined>, entries: readonly BlockEntry[]): Promise<FetchedRange | undefined> {
-    const bytes = await whole;
+  async #shareRange(shared: Promise<Uint8Array | undefined>): Promise<FetchedRange | undefined> {
+    const bytes = await shared;
     if (bytes === undefined) return undefined;
-    const lease = await this.#options.fetchBudget.acquire(entries.reduce((sum, { storedBytes }) => sum + storedBytes, 0));
-    return { position: 0, bytes, release: () => lease.release() };
+    const lease = await this.#options.fetchBudget.acquire(bytes.length);
+    return { bytes, release: () => lease.release() };
   }
 
   /**
@@ -301,6 +280,7 @@ export class SegmentCache {
     index: SegmentIndex,
     stream: StreamId,
     entry: BlockEntry,
+    rangeStart: number,
     range: Promise<FetchedRange | undefined>,
   ): Promise<HeldBlock | undefined> {
     const key = blockKey(index.objectKey, entry.number);
@@ -308,7 +288,7 @@ export class SegmentCache {
       try {
         const fetched = await range;
         if (fetched === undefined) return undefined;
-        const position = entry.position - fetched.position;
+        const position = entry.position - rangeStart;
         const held = await this.#open(index, stream, entry, fetched.bytes.subarray(position, position + entry.storedBytes));
         for (let i = 0; i < flight.waiters; i += 1) held.retain();
         this.#blocks.set(key, held);
@@ -328,13 +308,15 @@ export class SegmentCache {
   /** Verifies and decompresses a downloaded block. The result has one reference, which is meant for the cache. */
   async #open(index: SegmentIndex, stream: StreamId, entry: BlockEntry, stored: Uint8Array): Promise<HeldBlock> {
     const lease = await this.#openingBudget.acquire(entry.rawBytes);
-    const memory = this.#blockBuffers.take(entry.rawBytes);
+    // The pool's smallest buffer has 4 KiB, which is ten times the block of a slow partition.
+    const pool = entry.rawBytes < POOLED_FROM_BYTES ? undefined : this.#blockBuffers;
+    const memory = pool?.take(entry.rawBytes) ?? allocateUnfilled(entry.rawBytes);
     try {
       const block = await openBlock(stream, { objectKey: index.objectKey, entry, stored }, this.#options.jobs, memory);
-      return new HeldBlock(block, memory, this.#blockBuffers, 1);
+      return new HeldBlock(block, memory, pool, 1);
     } catch (error) {
-      this.#blockBuffers.give(memory);
-      this.#smallObjects.forget(index.objectKey);
+      pool?.give(memory);
+      this.spans.forget(index, placeOf(entry));
       throw error;
     } finally {
       lease.release();
@@ -349,56 +331,27 @@ export class SegmentCache {
     const checkpoint = entry.checkpoint;
     if (checkpoint === undefined) return undefined;
     if (checkpoint.sizeBytes === 0) return new Uint8Array(0);
-    const start = index.checkpointsPosition;
-    const isSmall = index.position - start <= CHECKPOINTS_READ_BYTES;
-    const range = isSmall
-      ? { start, end: index.position }
-      : { start: checkpoint.position, end: checkpoint.position + checkpoint.sizeBytes };
-    const read = isSmall ? await this.#getCheckpoints(index.objectKey, range) : await this.#options.store.get(index.objectKey, range);
-    if (read === undefined) return undefined;
-    const at = checkpoint.position - range.start;
-    const bytes = isSmall ? read.slice(at, at + checkpoint.sizeBytes) : read;
+    const place = { start: checkpoint.position, end: checkpoint.position + checkpoint.sizeBytes };
+    const shared = this.spans.tryRead(index, entry.stream, place);
+    const bytes = await (shared?.then((view) => view && new Uint8Array(view)) ?? this.#options.store.get(index.objectKey, place));
+    if (bytes === undefined) return undefined;
     const { clock, crc32c } = this.#options;
     const crc = await runSteps(clock, "reading a checkpoint", checksumInSteps(crc32c, bytes, 0, bytes.length));
     if (bytes.length !== checkpoint.sizeBytes || crc !== checkpoint.crc) {
-      this.#checkpoints.delete(index.objectKey);
+      this.spans.forget(index, place);
       throw segmentDamaged(index.objectKey, `checkpoint of ${streamKey(entry.stream)}`, "wrong CRC32C");
     }
     return bytes;
   }
 
-  /**
-   * Fetches all producer state checkpoints of a segment object with one request, and caches them. This saves requests after a leader
-   * change, when the new leader needs the checkpoints of many partitions at about the same time.
-   */
-  #getCheckpoints(objectKey: string, range: { readonly start: number; readonly end: number }): Promise<Uint8Array | undefined> {
-    const cached = this.#checkpoints.get(objectKey);
-    if (cached !== undefined) return Promise.resolve(cached);
-    return this.#singleFlight(this.#checkpointFlights, objectKey, async () => {
-      const bytes = await this.#options.store.get(objectKey, range);
-      if (bytes !== undefined) this.#checkpoints.set(objectKey, bytes, bytes.length);
-      return bytes;
-    });
-  }
-
-  /**
-   * Drops the cached index, checkpoints and downloaded bytes of a segment object. It is called after a GET has found that the object no
-   * longer exists.
-   */
+  /** Drops the cached index of a segment object. It is called after a GET has found that the object no longer exists. */
   forget(objectKey: string): void {
-    this.#indexes.delete(objectKey);
-    this.#smallObjects.forget(objectKey);
-    this.#checkpoints.delete(objectKey);
+    this.#indexes.forget(objectKey);
   }
+}
 
-  #singleFlight<Value>(flights: Map<string, Promise<Value>>, key: string, begin: () => Promise<Value>): Promise<Value> {
-    const flying = flights.get(key);
-    if (flying !== undefined) return flying;
-    const flight = begin().finally(() => flights.delete(key));
-    flights.set(key, flight);
-    flight.catch(() => undefined);
-    return flight;
-  }
+function placeOf({ position, storedBytes }: BlockEntry): BytePlace {
+  return { start: position, end: position + storedBytes };
 }
 
 function blockKey(objectKey: string, blockNumber: number): string {

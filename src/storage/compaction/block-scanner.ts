@@ -1,20 +1,29 @@
 /**
- * Reads a partition's uploaded records from the bucket in offset order, for log compaction. It bypasses the consumers' caches.
+ * Reads a partition's uploaded records from the bucket in offset order, for log compaction. It shares the consumers' indexes and spans, which
+ * serve many partitions. It bypasses their cache of blocks.
  *
  * Several GET requests run ahead of the block that is being processed. If a broker has many partitions, each has only a small range in each
  * object. Reading those ranges one request at a time would be slower than the producers write.
  */
 import type { BufferPool } from "../../base/buffer-pool.ts";
-import { LruCache } from "../../base/collections/lru-cache.ts";
-import type { GetOptions } from "../../objectstore/object-store.ts";
+import type { Crc32c } from "../../base/crc32c.ts";
+import { abortableWait } from "../../base/waits/abortable-wait.ts";
+import type { ObjectStore } from "../../objectstore/object-store.ts";
+import type { Counter, Metrics } from "../../telemetry/telemetry.ts";
+import type { SegmentCache } from "../cache/segment-cache.ts";
+import type { BytePlace } from "../cache/shared-spans.ts";
 import type { CommittedRange } from "../ports.ts";
 import type { StoredBlock } from "../segment/open-block.ts";
-import { type IndexSource, readIndex } from "../segment/read-index.ts";
-import { SEGMENT_TAIL_BYTES, segmentDamaged, segmentMissing } from "../segment/segment-format.ts";
+import { POOLED_FROM_BYTES } from "../segment/repack-block.ts";
+import { segmentDamaged, segmentMissing } from "../segment/segment-format.ts";
 import type { BlockEntry, SegmentIndex } from "../segment/segment-index.ts";
 import { type StreamId, streamKey } from "../types.ts";
 
-export interface BlockScannerOptions extends IndexSource {
+export interface BlockScannerOptions {
+  readonly store: ObjectStore;
+  readonly cache: SegmentCache;
+  readonly crc32c: Crc32c;
+  readonly metrics: Metrics;
   readonly buffers: BufferPool;
 }
 
@@ -41,8 +50,8 @@ interface BlockRead {
   readonly sizeBytes: number;
   readonly isLast: boolean;
   readonly stored: Promise<Uint8Array>;
-  /** A buffer from the pool, into which the object store client may write the response. */
-  readonly memory: Uint8Array;
+  /** A buffer from the pool, into which the object store client may write the response. A small read has none. */
+  readonly memory: Uint8Array | undefined;
 }
 
 /** The most bytes that one GET requests. A single block that is larger is still fetched with one GET. */
@@ -50,17 +59,17 @@ const READ_BYTES = 4 * 1024 * 1024;
 const READS_AHEAD = 16;
 /** The approximate memory that one scan of a partition needs, for the response that is being processed and for the read-ahead. */
 export const SCAN_BYTES = 2 * READ_BYTES;
-/**
- * The size of the cache of segment object indexes. Indexes are small, and each one serves all partitions that have records in its object.
- */
-const INDEX_CACHE_BYTES = 4 * 1024 * 1024;
 
 export class BlockScanner {
   readonly #options: BlockScannerOptions;
-  readonly #indexes = new LruCache<SegmentIndex>(INDEX_CACHE_BYTES);
+  readonly #readBytes: Counter;
 
   constructor(options: BlockScannerOptions) {
     this.#options = options;
+    this.#readBytes = options.metrics.counter(
+      "weir_compaction_read_bytes_total",
+      "Bytes that log compaction has read from the object store, in both passes and with indexes.",
+    );
   }
 
   /**
@@ -77,7 +86,7 @@ export class BlockScanner {
         const block = { objectKey: index.objectKey, entry, stored: own, endOffset: range.endOffset };
         yield { range, block, isLast: isLast && entry === entries.at(-1) };
       }
-      buffers.give(memory);
+      if (memory !== undefined) buffers.give(memory);
     }
   }
 
@@ -103,7 +112,7 @@ export class BlockScanner {
 
   async *#beginReads(stream: StreamId, ranges: readonly CommittedRange[], signal: AbortSignal): AsyncGenerator<BlockRead, undefined> {
     for (const range of ranges) {
-      const index = await this.#readIndex(stream, range.objectKey, signal);
+      const index = await this.#readIndex(stream, range, signal);
       const blocks = index.listBlocks(range.storedAs ?? stream, range.baseOffset, range.endOffset);
       if (blocks === undefined || blocks.length === 0)
         throw segmentDamaged(range.objectKey, "index", `it lacks ${streamKey(stream)} at offset ${range.baseOffset}`);
@@ -111,8 +120,8 @@ export class BlockScanner {
         const entries = takeSome(blocks);
         const start = entries[0]!.position;
         const end = entries.at(-1)!.position + entries.at(-1)!.storedBytes;
-        const memory = this.#options.buffers.take(end - start);
-        const stored = this.#read(stream, range.objectKey, { start, end }, { signal, into: memory.subarray(0, end - start) });
+        const memory = end - start < POOLED_FROM_BYTES ? undefined : this.#options.buffers.take(end - start);
+        const stored = this.#read(stream, index, entries, { start, end }, signal, memory?.subarray(0, end - start));
         // The scan may end before it awaits this prefetch, so a failure must not become an unhandled rejection. If the scan does await it,
         // the error is thrown there.
         stored.catch(() => undefined);
@@ -122,20 +131,46 @@ export class BlockScanner {
     return undefined;
   }
 
-  async #readIndex(stream: StreamId, objectKey: string, signal: AbortSignal): Promise<SegmentIndex> {
-    const known = this.#indexes.get(objectKey);
-    if (known !== undefined) return known;
-    const index = await readIndex(this.#options, objectKey, SEGMENT_TAIL_BYTES, signal);
+  readonly #countRead = (bytes: number): void => this.#readBytes.add(bytes);
+
+  async #readIndex(stream: StreamId, { objectKey, storedAs, objectBytes }: CommittedRange, signal: AbortSignal): Promise<SegmentIndex> {
+    const index = await waitForShared(this.#options.cache.getIndex(objectKey, storedAs ?? stream, objectBytes, this.#countRead), signal);
     if (index === undefined) throw segmentMissing(objectKey, streamKey(stream));
-    this.#indexes.set(objectKey, index, index.sizeBytes);
     return index;
   }
 
-  async #read(stream: StreamId, objectKey: string, place: { start: number; end: number }, options: GetOptions): Promise<Uint8Array> {
-    const bytes = await this.#options.store.get(objectKey, place, { ...options, priority: "background" });
-    if (bytes === undefined) throw segmentMissing(objectKey, streamKey(stream));
+  async #read(
+    stream: StreamId,
+    index: SegmentIndex,
+    entries: readonly BlockEntry[],
+    place: BytePlace,
+    signal: AbortSignal,
+    into: Uint8Array | undefined,
+  ): Promise<Uint8Array> {
+    const { store, cache, crc32c } = this.#options;
+    const shared = cache.spans.tryRead(index, stream, place, this.#countRead);
+    const view = shared && (await waitForShared(shared, signal));
+    if (view !== undefined) {
+      // A span that was damaged in transit would otherwise stay cached, and fail every later run.
+      const isWhole = ({ position, storedBytes, crc }: BlockEntry): boolean =>
+        crc32c(view, position - place.start, position - place.start + storedBytes) === crc;
+      if (view.length === place.end - place.start && entries.every(isWhole)) return view;
+      cache.spans.forget(index, place);
+    }
+    this.#countRead(place.end - place.start);
+    const bytes = await store.get(index.objectKey, place, { signal, priority: "background", ...(into && { into }) });
+    if (bytes === undefined) throw segmentMissing(index.objectKey, streamKey(stream));
     return bytes;
   }
+}
+
+/** An abort ends only the wait, because consumers may share the request. */
+function waitForShared<Value>(request: Promise<Value>, signal: AbortSignal): Promise<Value> {
+  request.catch(() => undefined);
+  return abortableWait(signal, (resolve, reject) => {
+    request.then(resolve, reject);
+    return () => {};
+  });
 }
 
 function takeSome(entries: BlockEntry[]): BlockEntry[] {

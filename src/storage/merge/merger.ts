@@ -14,7 +14,7 @@
 
 import type { BufferPool } from "../../base/buffer-pool.ts";
 import type { Clock } from "../../base/clock.ts";
-import { sortInSlices } from "../../base/collections/in-slices.ts";
+import { forEachInSlices, sortInSlices } from "../../base/collections/in-slices.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import type { Jobs, RunningJob } from "../../base/jobs.ts";
 import type { RateLimiter } from "../../base/rates/rate-limiter.ts";
@@ -104,6 +104,12 @@ interface OffsetSpan {
   readonly endOffset: number;
 }
 
+interface UnmergedRanges {
+  readonly keys: readonly string[];
+  /** How many of these ranges are below TINY_RANGE_BYTES. */
+  readonly tinyCount: number;
+}
+
 interface Pass {
   readonly indexes: ReadonlyMap<string, SegmentIndex>;
   readonly signal: AbortSignal;
@@ -129,6 +135,13 @@ const SMALL_SHARE = 1 / 4;
  * input objects.
  */
 const DEAD_INDEX_SHARE = 1 / 4;
+/**
+ * A range below this size is small beside the index of a shared object. Only such ranges cause an early merge. Larger ones are better left
+ * for an hour, because they then become so large that they are never copied again.
+ */
+const TINY_RANGE_BYTES = 32 * 1024;
+/** A larger cache allows no more entries than this, because the blocks must fit into the cache for spans, which does not grow. */
+const TINY_INDEX_MAX_BYTES = 4 * 1024 * 1024;
 const MAX_INDEXES_AT_ONCE = 16;
 /**
  * S3 accepts only about 90 MB/s in one request. So if merging's rate limit is above this value, merged objects are made proportionally
@@ -148,10 +161,10 @@ export class Merger {
    */
   readonly #damaged: DamagedParts;
   /**
-   * Caches, for each partition, the keys of the unmerged segment objects in which it has small offset ranges. The WeakMap's key comes from
+   * Caches, for each partition, its small offset ranges in unmerged segment objects. The WeakMap's key comes from
    * `getRangesToken`, and is replaced whenever the partition's ranges change. So an unchanged partition is not scanned again.
    */
-  readonly #unmergedKeys = new WeakMap<object, readonly string[]>();
+  readonly #unmerged = new WeakMap<object, UnmergedRanges>();
   /**
    * Caches, for each partition, the offsets from the start of its first large range to the end of its last one. A range is large if it is
    * too big to be merged again (`isLarge`). The WeakMap's key comes from `getRangesToken`, and is replaced whenever the partition's ranges
@@ -250,7 +263,7 @@ export class Merger {
     const slices = new TimeSlices(this.#options.clock, "merging");
     this.#damaged.review();
     for (const { stream } of streams) {
-      for (const key of this.#getUnmergedKeys(stream)) if (this.canCopy(stream, key)) keys.add(key);
+      for (const key of this.#getUnmerged(stream).keys) if (this.canCopy(stream, key)) keys.add(key);
       if (slices.isOver) await slices.next();
       const checkpoint = this.#options.ranges.getCheckpoint(stream);
       if (checkpoint !== undefined && this.#canMove(stream, checkpoint) && !this.#isWithLarge(stream, checkpoint))
@@ -282,15 +295,33 @@ export class Merger {
     return [...keys];
   }
 
-  #getUnmergedKeys(stream: StreamId): readonly string[] {
+  /**
+   * Returns whether the index entries that a merge would save take more than a quarter of the cache for indexes. With 2 GiB of memory, 1,000
+   * slow partitions reach that after 36 uploads. Readers go through the objects partition by partition, so they would soon read each index
+   * again for each block.
+   */
+  async hasManyTinyRanges(streams: readonly MergeStream[]): Promise<boolean> {
+    const { clock, cache } = this.#options;
+    let spareCount = 0;
+    await forEachInSlices(new TimeSlices(clock, "merging"), streams, ({ stream }) => {
+      spareCount += Math.max(this.#getUnmerged(stream).tinyCount - 1, 0);
+    });
+    return spareCount * (STREAM_ENTRY_BYTES + BLOCK_ENTRY_BYTES) >= Math.min(cache.indexCapacityBytes / 4, TINY_INDEX_MAX_BYTES);
+  }
+
+  #getUnmerged(stream: StreamId): UnmergedRanges {
     const { ranges } = this.#options;
     const token = ranges.getRangesToken?.(stream);
-    const known = token && this.#unmergedKeys.get(token);
+    const known = token && this.#unmerged.get(token);
     if (known !== undefined) return known;
-    const keys: string[] = [];
-    for (const range of ranges.getRanges(stream)) if (!isMergedKey(range.objectKey) && !this.isLarge(range)) keys.push(range.objectKey);
-    if (token !== undefined) this.#unmergedKeys.set(token, keys);
-    return keys;
+    const found = { keys: [] as string[], tinyCount: 0 };
+    for (const range of ranges.getRanges(stream)) {
+      if (isMergedKey(range.objectKey) || this.isLarge(range)) continue;
+      found.keys.push(range.objectKey);
+      if (range.sizeBytes < TINY_RANGE_BYTES) found.tinyCount += 1;
+    }
+    if (token !== undefined) this.#unmerged.set(token, found);
+    return found;
   }
 
   /** Returns whether an offset range is small and is still in the object in which it was uploaded, so that it awaits its first merge. */

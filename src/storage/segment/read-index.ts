@@ -58,7 +58,8 @@ export async function readTail(
   if (tail === undefined || tailBytes >= Math.min(tail.sizeBytes, SEGMENT_TAIL_BYTES)) return tail;
   const { buffer, byteOffset, length } = tail.bytes;
   const indexLength = new DataView(buffer, byteOffset, length).getUint32(length - FOOTER_BYTES + 8);
-  return indexLength + FOOTER_BYTES > length ? await store.getTail(objectKey, SEGMENT_TAIL_BYTES, options) : tail;
+  const neededBytes = Math.min(indexLength + FOOTER_BYTES, SEGMENT_TAIL_BYTES);
+  return neededBytes > length ? await store.getTail(objectKey, neededBytes, options) : tail;
 }
 
 /**

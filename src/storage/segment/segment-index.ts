@@ -145,6 +145,20 @@ export class SegmentIndex {
     return this.position;
   }
 
+  /** Calls `visit` with the bytes [start, end) that each partition's blocks take, and then with those of each checkpoint. */
+  forEachPart(visit: (start: number, end: number) => void): void {
+    const view = this.#view;
+    const blocksAt = format.INDEX_HEADER_BYTES + format.STREAM_ENTRY_BYTES * this.streamCount;
+    for (let at = format.INDEX_HEADER_BYTES; at < blocksAt; at += format.STREAM_ENTRY_BYTES) {
+      const first = blocksAt + format.BLOCK_ENTRY_BYTES * view.getUint32(at + 20);
+      const last = first + format.BLOCK_ENTRY_BYTES * (view.getUint32(at + 24) - 1);
+      if (last >= first) visit(getUint64(view, first), getUint64(view, last) + view.getUint32(last + 8));
+    }
+    for (let at = format.INDEX_HEADER_BYTES; at < blocksAt; at += format.STREAM_ENTRY_BYTES) {
+      if (view.getUint32(at + 28) !== 0) visit(getUint64(view, at + 32), getUint64(view, at + 32) + view.getUint32(at + 40));
+    }
+  }
+
   /**
    * Returns the index entry of a partition, or undefined if the object has none. The binary search allocates no typed arrays, because a
    * single Fetch request for old records of many partitions calls it hundreds of times.

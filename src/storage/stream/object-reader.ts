@@ -3,7 +3,7 @@
  * After a 404 it asks the metadata again, because merging or log compaction may have moved the records. If the metadata still names the
  * missing object, the read fails with an error. It never returns an empty result for that.
  */
-import type { HeldBlock } from "../cache/held-block.ts";
+import { countBlockBytes, type HeldBlock } from "../cache/held-block.ts";
 import type { SegmentCache } from "../cache/segment-cache.ts";
 import type { CommittedRange } from "../ports.ts";
 import { segmentDamaged, segmentMissing } from "../segment/segment-format.ts";
@@ -234,7 +234,7 @@ export class ObjectReader {
         const end = this.cache.prefetchBlocks(index, id, blockNumber, lastWithin(located, cursor.missingBytes));
         for (let number = blockNumber; number < end; number += 1) {
           const entry = index.getBlock(number);
-          cursor.noteAsked(Math.min(entry.endOffset, range.endOffset, endOffset), entry.rawBytes);
+          cursor.noteAsked(Math.min(entry.endOffset, range.endOffset, endOffset), countBlockBytes(entry));
         }
       }
     } finally {
@@ -288,7 +288,7 @@ function lastWithin(located: Located, windowBytes: number): number {
   let bytes = 0;
   while (through + 1 < end) {
     const next = located.index.getBlock(through + 1);
-    bytes += next.rawBytes;
+    bytes += countBlockBytes(next);
     if (bytes > windowBytes || next.baseOffset >= located.range.endOffset) break;
     through += 1;
   }

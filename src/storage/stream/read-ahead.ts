@@ -33,7 +33,7 @@ export interface WindowLimits {
   readonly room: ReadAheadRoom;
 }
 
-/** The read-ahead state of one sequential consumer. All sizes are those of uncompressed blocks. */
+/** The read-ahead state of one sequential consumer. All sizes are the memory of cached blocks (`countBlockBytes`). */
 export class Cursor {
   /**
    * The size of the consumer's read-ahead window. It is 0 until the consumer has read once, or a prefetch was requested for its next read.

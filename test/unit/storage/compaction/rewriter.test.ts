@@ -37,16 +37,23 @@ class SlowStore extends GateStore {
 }
 
 /** Two streams with a range in each of a few objects. */
-async function openFilled() {
+async function openFilled(batchBytes = 40) {
   let store: SlowStore | undefined;
   const makeStore = (clock: Clock) => {
     store = new SlowStore(clock);
     return store;
   };
-  const world = await openWorld({ deviceBlocks: 2_048, streams: [STREAM_A, STREAM_B], makeStore, storage: { uploadSizeBytes: 64 << 20 } });
+  const world = await openWorld({
+    deviceBlocks: 2_048,
+    ringBlocks: 256,
+    wal: { maxCommitBytes: 128 * 1024 },
+    streams: [STREAM_A, STREAM_B],
+    makeStore,
+    storage: { uploadSizeBytes: 64 << 20, segmentZstdLevel: 0 },
+  });
   const streams = [STREAM_A, STREAM_B].map((id) => openStream(world, id));
   for (let upload = 0; upload < UPLOADS; upload++) {
-    for (const stream of streams) expect(tryAppendBatch(world, stream, makeBatch(stream.nextOffset, 2, 99, 40), 3)).toBe(true);
+    for (const stream of streams) expect(tryAppendBatch(world, stream, makeBatch(stream.nextOffset, 2, 99, batchBytes), 3)).toBe(true);
     await drive(world.clock, world.storage.flushToObjects());
   }
   return { world, store: store!, rewriter: world.storage.createRewriter(world.metadata, new RateLimiter(world.clock, RATE)) };
@@ -59,7 +66,8 @@ const keepAll: RewriteRules = {
 };
 
 test("streams of the same objects share their indexes, and reads do not wait for each other", async () => {
-  const { world, store, rewriter } = await openFilled();
+  // Smaller blocks would arrive with the index.
+  const { world, store, rewriter } = await openFilled(33_000);
   const scan = async (id: StreamId) => {
     store.rangedReads = 0;
     let batches = 0;

@@ -2,7 +2,6 @@
 import { expect, test } from "bun:test";
 import { MemoryStore } from "../../../../src/objectstore/memory-store.ts";
 import { readTail, SHORT_TAIL_BYTES } from "../../../../src/storage/segment/read-index.ts";
-import { SEGMENT_TAIL_BYTES } from "../../../../src/storage/segment/segment-format.ts";
 import { SegmentIndex } from "../../../../src/storage/segment/segment-index.ts";
 import { writeSegment } from "../../../../src/storage/segment/segment-writer.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
@@ -11,7 +10,7 @@ import { finishBlock } from "./segment-samples.ts";
 
 test.each([
   [100, SHORT_TAIL_BYTES],
-  [1_000, SEGMENT_TAIL_BYTES],
+  [1_000, 64_112],
 ])("the index of %d blocks comes with a tail of %d bytes", async (blockCount, tailBytes) => {
   const block = (offset: number) => finishBlock([{ baseOffset: offset, lastOffset: offset, maxTimestampMs: 0, length: 3_000 }], 0, false);
   const blocks = Array.from({ length: blockCount }, (_, offset) => block(offset));

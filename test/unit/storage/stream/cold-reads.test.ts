@@ -19,7 +19,8 @@ import {
 } from "../storage-harness.ts";
 
 const GET_MS = 20;
-const BATCH_BYTES = 10_000;
+/** A smaller block would share its request with those of other streams (`cache/shared-spans.test.ts`). */
+const BATCH_BYTES = 33_000;
 const ONE_BATCH = { ...NO_LIMIT, maxBytes: BATCH_BYTES };
 
 class SlowStore extends GateStore {
@@ -53,10 +54,11 @@ class SlowStore extends GateStore {
 /** Each object has one batch of each stream, and each batch is a block. The batch at offset N is in object N. */
 async function openCold(streamCount: number, objects: number, blockCacheBytes = 64 << 20) {
   const ids = Array.from({ length: streamCount }, (_, partition) => ({ topicId: TOPIC_A, partition }));
-  const storage = { uploadSizeBytes: 1 << 20, uploadIntervalMs: 1_000_000 };
+  const storage = { uploadSizeBytes: 1 << 20, uploadIntervalMs: 1_000_000, segmentZstdLevel: 0 };
   const writer = await openWorld({
     deviceBlocks: 4096,
     ringBlocks: 512,
+    wal: { maxCommitBytes: 256 * 1024 },
     storage,
     streams: ids,
     makeStore: (clock) => new SlowStore(clock),
