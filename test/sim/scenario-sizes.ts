@@ -40,6 +40,12 @@ export function pickRestlessSizes(random: SeededRandom): Sizes {
   };
 }
 
+/** No merge is due by time, so partitions have a tiny range in each of many objects. Those ranges cause a merge after some seconds. */
+export function pickSlowSizes(random: SeededRandom): Sizes {
+  const sizes = { ...pickSizes(random), uploadIntervalMs: random.pick([200, 400]), checkpointBatches: 1_000 };
+  return { ...sizes, settings: [`merge.interval.ms=${random.pick([200_000, 600_000])}`, "log.cleaner.backoff.ms=5000"] };
+}
+
 /** Coordinators rewrite their logs every few seconds, or now and then. */
 export function pickRewriteBytes(random: SeededRandom): number {
   return random.pick([2, 8, 32]) * KIBIBYTE;

@@ -16,6 +16,7 @@ import {
   pickRestlessSizes,
   pickRewriteBytes,
   pickSizes,
+  pickSlowSizes,
   pickTightSizes,
   pickTransactionSizes,
 } from "./scenario-sizes.ts";
@@ -312,6 +313,19 @@ const clusterCompaction: Scenario = {
   pickSizes: pickChangelogSizes,
 };
 
+/** Each partition gets about one small batch in an upload, from one of many producers. Retries meet a state that was replayed. */
+const SLOW_PARTITIONS = {
+  pairsClients: false,
+  churnsTopics: false,
+  members: 0,
+  changelogClients: 1,
+  largestSkewMs: 0,
+  largePercent: 0,
+  evenBatchBytes: 300,
+  soakShare: 0,
+  pickSizes: pickSlowSizes,
+} satisfies Partial<Scenario>;
+
 const DISASTERS: DisasterPlan["weights"] = { loseVolume: 5, loseCluster: 3, reboot: 2, rebootWithoutVolume: 2, mistake: 1 };
 
 /** A volume or a machine is lost about twice a minute, among the usual faults. */
@@ -597,6 +611,25 @@ export const SCENARIOS: readonly Scenario[] = [
     everyMs: 8_000,
     pauseMs: 50,
     pickSizes: (random) => ({ ...pickRecoverySizes(random), uploadIntervalMs: 1_500 }),
+  },
+  {
+    ...mixed,
+    ...SLOW_PARTITIONS,
+    name: "slow-partitions",
+    producers: 20,
+    partitions: 15,
+    pauseMs: 200,
+    actions: { ...MIXED, partitionThenEnd: 12, clockJump: 0 },
+  },
+  {
+    ...cluster,
+    ...SLOW_PARTITIONS,
+    name: "cluster-slow-partitions",
+    producers: 6,
+    partitions: 10,
+    pauseMs: 1_200,
+    nodes: { ...cluster.nodes, count: 2, soakShare: 0 },
+    everyMs: 12_000,
   },
 ];
 
