@@ -65,7 +65,11 @@ export class ImageCommittedRanges implements CommittedRangesPort {
    * partition are moved that way.
    */
   isShared(objectKey: string): boolean {
-    return (this.#log.image.getObject(objectKey)?.references ?? 0) > 2;
+    return this.countReferences(objectKey) > 2;
+  }
+
+  countReferences(objectKey: string): number {
+    return this.#log.image.getObject(objectKey)?.references ?? 0;
   }
 
   getCommittedEnd(stream: StreamId): number {

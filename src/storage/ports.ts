@@ -203,6 +203,8 @@ export interface CommittedRangesPort {
   getObjectBytes?(objectKey: string): number | undefined;
   /** Returns whether a segment object is known to hold data of several partitions. If this method is missing, that is unknown. */
   isShared?(objectKey: string): boolean;
+  /** Returns how many ranges and checkpoints of a segment object are in use. An object that only a page lists has none. */
+  countReferences?(objectKey: string): number;
   getCommittedEnd(stream: StreamId): number;
   /** Returns the WAL id and the leader epoch of the partition's leader, or undefined if the partition was deleted. */
   getOwner(stream: StreamId): StreamOwner | undefined;

@@ -11,6 +11,7 @@ import type { AbortedTransaction } from "../../partition/producers/aborted-trans
 import type { CommittedRange, CommittedRangesPort } from "../../storage/ports.ts";
 import { findCachedRange, prefetchPages } from "../../storage/stream/paged-ranges.ts";
 import type { ReadLimits } from "../../storage/types.ts";
+import { TINY_RANGE_BYTES } from "../../storage/upload/large-ranges.ts";
 
 export interface NamedRanges extends Omit<ReadLimits, "emptyBatchBytes"> {
   readonly fromOffset: number;
@@ -18,6 +19,8 @@ export interface NamedRanges extends Omit<ReadLimits, "emptyBatchBytes"> {
 }
 
 const RANGES_MAX = 4;
+/** An object with more ranges and checkpoints than this has an index that outweighs the records of a slow partition. */
+const FEW_REFERENCES = 64;
 /**
  * A leader answers a relay with the locations of records in the object store. At most this many aborted transactions may begin within
  * those records, and the rest is cut off. Otherwise it might list thousands, although only the first records fit into one response.
@@ -26,9 +29,11 @@ const ABORTED_MAX = 64;
 
 /**
  * Lists where the records from `fromOffset` on are stored, as ranges of segment objects. A broker that has forwarded the fetch can then
- * read them itself. `sizeBytes` is an estimate. Returns undefined in two cases:
+ * read them itself. `sizeBytes` is an estimate. Returns undefined in three cases:
  * - No uploaded record lies between `fromOffset` and `limits.endOffset`.
  * - The locations are not in memory, but in a page that has not been loaded.
+ * - The records are a tiny range among many in their object. The leader's caches hold the indexes of its own unmerged objects. A relay
+ *   would need those of all brokers.
  */
 export function nameRanges(
   committed: CommittedRangesPort,
@@ -43,6 +48,7 @@ export function nameRanges(
   do {
     const range = findCachedRange(committed, log, endOffset);
     if (range === undefined || range.page !== undefined || range.baseOffset >= limits.endOffset) break;
+    if (range.sizeBytes < TINY_RANGE_BYTES && (committed.countReferences?.(range.objectKey) ?? 0) > FEW_REFERENCES) break;
     ranges.push(range);
     sizeBytes += (range.sizeBytes * (range.endOffset - Math.max(endOffset, range.baseOffset))) / (range.endOffset - range.baseOffset);
     endOffset = Math.min(range.endOffset, limits.endOffset);

@@ -30,7 +30,7 @@ import { BLOCK_ENTRY_BYTES, type BlockCodec, SEGMENT_TAIL_BYTES, STREAM_ENTRY_BY
 import type { SegmentIndex } from "../segment/segment-index.ts";
 import { compareStreams, writeSegment } from "../segment/segment-writer.ts";
 import { type StreamId, streamKey } from "../types.ts";
-import { findLargeBytes } from "../upload/large-ranges.ts";
+import { findLargeBytes, TINY_RANGE_BYTES } from "../upload/large-ranges.ts";
 import { isMergedKey, isYieldedKey, mergedKey, yieldedKey } from "../upload/object-keys.ts";
 import type { ObjectWriter } from "../upload/object-writer.ts";
 import { hasYielded } from "./block-joiner.ts";
@@ -135,11 +135,6 @@ const SMALL_SHARE = 1 / 4;
  * input objects.
  */
 const DEAD_INDEX_SHARE = 1 / 4;
-/**
- * A range below this size is small beside the index of a shared object. Only such ranges cause an early merge. Larger ones are better left
- * for an hour, because they then become so large that they are never copied again.
- */
-const TINY_RANGE_BYTES = 32 * 1024;
 /** A larger cache allows no more entries than this, because the blocks must fit into the cache for spans, which does not grow. */
 const TINY_INDEX_MAX_BYTES = 4 * 1024 * 1024;
 const MAX_INDEXES_AT_ONCE = 16;
@@ -298,7 +293,7 @@ export class Merger {
   /**
    * Returns whether the index entries that a merge would save take more than a quarter of the cache for indexes. With 2 GiB of memory, 1,000
    * slow partitions reach that after 36 uploads. Readers go through the objects partition by partition, so they would soon read each index
-   * again for each block.
+   * again for each block. Larger ranges do not count, because after an hour they are often so large that they are never copied again.
    */
   async hasManyTinyRanges(streams: readonly MergeStream[]): Promise<boolean> {
     const { clock, cache } = this.#options;

@@ -12,3 +12,6 @@ const LARGE_RANGE_BYTES = 8 * 1024 * 1024;
 export function findLargeBytes(uploadSizeBytes: number): number {
   return Math.min(LARGE_RANGE_BYTES, Math.ceil(uploadSizeBytes / 8));
 }
+
+/** A range below this size is *tiny*: it is small beside the index of an object that many partitions share. */
+export const TINY_RANGE_BYTES = 32 * 1024;
