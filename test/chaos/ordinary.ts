@@ -3,12 +3,14 @@
  *
  *   bun test/chaos/ordinary.ts [STEP...] [--age young,aged] [--executable FILE] [--override KEY=VALUE]... [--speed 15]
  *     [--slow-topics 30] [--fast-partitions 12] [--fast-rate 2] (MB a second) [--wal-size 16GiB] [--patience 300] (seconds)
+ *   bun test/chaos/ordinary.ts --price HOURS    what the bucket costs, with the same options
  *
  * The steps are those of `ordinary/run.ts`. The default is all. The exit code is 1 after a finding. Times are never a finding.
  */
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { FULL_SIZE, whyNoOrdinaryCluster } from "./ordinary/cluster.ts";
+import { measurePrice } from "./ordinary/price.ts";
 import { type Outcome, runOrdinary, STEPS, type Step } from "./ordinary/run.ts";
 
 const text = (fallback: string | number) => ({ type: "string", default: String(fallback) }) as const;
@@ -17,6 +19,7 @@ const { values, positionals } = parseArgs({
   options: {
     age: text("young,aged"),
     executable: { type: "string" },
+    price: { type: "string" },
     override: { type: "string", multiple: true, default: [] },
     speed: text(15),
     "slow-topics": text(FULL_SIZE.slowTopics),
@@ -32,22 +35,27 @@ if (whyNot !== undefined) throw new Error(whyNot);
 const unknown = positionals.find((step) => !STEPS.includes(step as Step));
 if (unknown !== undefined) throw new Error(`no step "${unknown}"; there is ${STEPS.join(", ")}`);
 
+const speed = Number(values.speed);
+const options = {
+  slowTopics: Number(values["slow-topics"]),
+  fastPartitions: Number(values["fast-partitions"]),
+  fastBytesPerSecond: 1e6 * Number(values["fast-rate"]),
+  walSize: values["wal-size"],
+  patienceSeconds: Number(values.patience),
+  executable: values.executable && resolve(values.executable),
+  settings: Object.fromEntries(values.override.map((pair) => pair.split(/=(.*)/, 2))),
+  say: console.log,
+};
+if (values.price !== undefined) {
+  await measurePrice(options, speed, Number(values.price));
+  process.exit(0);
+}
+
 const outcomes = new Map<string, Outcome>();
 for (const age of values.age.split(",")) {
   if (age !== "young" && age !== "aged") throw new Error(`no age "${age}"; there is young, aged`);
   console.log(`--- ${age}`);
-  const outcome = await runOrdinary(positionals.length > 0 ? (positionals as Step[]) : STEPS, {
-    age,
-    speed: Number(values.speed),
-    slowTopics: Number(values["slow-topics"]),
-    fastPartitions: Number(values["fast-partitions"]),
-    fastBytesPerSecond: 1e6 * Number(values["fast-rate"]),
-    walSize: values["wal-size"],
-    patienceSeconds: Number(values.patience),
-    executable: values.executable && resolve(values.executable),
-    settings: Object.fromEntries(values.override.map((pair) => pair.split(/=(.*)/, 2))),
-    say: console.log,
-  });
+  const outcome = await runOrdinary(positionals.length > 0 ? (positionals as Step[]) : STEPS, { ...options, age, speed });
   for (const finding of outcome.findings) console.log(`FINDING: ${finding}`);
   outcomes.set(age, outcome);
 }

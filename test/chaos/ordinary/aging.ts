@@ -3,7 +3,7 @@ import type { Settings } from "../hosts/host.ts";
 import { listMerges, type OrdinaryCluster } from "./cluster.ts";
 
 const UPLOAD_MS = 10_000;
-const HOUR_UPLOADS = 360;
+export const HOUR_UPLOADS = 360;
 /** The hourly merge must not come while the producers stop. */
 const AGED_UPLOADS = 345;
 /** A cluster that has reached its worst moment stays there, so that each step meets all unmerged objects. */
