@@ -25,7 +25,7 @@ export interface BytePlace {
 export type CountRead = (bytes: number) => void;
 
 const PART_MAX_BYTES = 32 * 1024;
-const SPAN_MAX_BYTES = 256 * 1024;
+const SPAN_MAX_BYTES = 128 * 1024;
 /** A saved request is worth this many downloaded bytes. */
 const REQUEST_BYTES = 8 * 1024;
 /** The memory of a cached span, apart from its bytes. */

@@ -291,17 +291,26 @@ export class Merger {
   }
 
   /**
-   * Returns whether the index entries that a merge would save take more than a quarter of the cache for indexes. With 2 GiB of memory, 1,000
-   * slow partitions reach that after 36 uploads. Readers go through the objects partition by partition, so they would soon read each index
-   * again for each block. Larger ranges do not count, because after an hour they are often so large that they are never copied again.
+   * Returns whether tiny ranges make the indexes of the unmerged objects take more than a quarter of their cache. With 2 GiB of memory,
+   * 1,000 slow partitions reach that after 36 uploads. Readers go through the objects partition by partition, so they would soon read each
+   * index again for each block. Larger ranges do not count, because after an hour they are often so large that they are never copied again.
    */
   async hasManyTinyRanges(streams: readonly MergeStream[]): Promise<boolean> {
     const { clock, cache } = this.#options;
-    let spareCount = 0;
+    const counts = new Map<string, number>();
+    let [rangeCount, spareCount, fullestCount] = [0, 0, 0];
     await forEachInSlices(new TimeSlices(clock, "merging"), streams, ({ stream }) => {
-      spareCount += Math.max(this.#getUnmerged(stream).tinyCount - 1, 0);
+      const { keys, tinyCount } = this.#getUnmerged(stream);
+      rangeCount += keys.length;
+      spareCount += Math.max(tinyCount - 1, 0);
+      for (const key of keys) {
+        counts.set(key, (counts.get(key) ?? 0) + 1);
+        fullestCount = Math.max(fullestCount, counts.get(key)!);
+      }
     });
-    return spareCount * (STREAM_ENTRY_BYTES + BLOCK_ENTRY_BYTES) >= Math.min(cache.indexCapacityBytes / 4, TINY_INDEX_MAX_BYTES);
+    // A partition that has moved here needs the whole index of its former owner's objects. So each object counts like the fullest one.
+    const indexBytes = counts.size * fullestCount * (STREAM_ENTRY_BYTES + BLOCK_ENTRY_BYTES);
+    return spareCount > 0 && (indexBytes * spareCount) / rangeCount >= Math.min(cache.indexCapacityBytes / 4, TINY_INDEX_MAX_BYTES);
   }
 
   #getUnmerged(stream: StreamId): UnmergedRanges {

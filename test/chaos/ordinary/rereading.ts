@@ -67,16 +67,16 @@ function compact(cluster: OrdinaryCluster): Promise<Rereading> {
   const { slowTopics } = cluster.options;
   const partitions = 100 * Math.floor(slowTopics / 3);
   return measure(cluster, async (recordCount) => {
-    await cluster.clients.tell("compact");
+    await cluster.clients.tell("compact", 10_000);
     let runs = 0;
     const isDone = async (): Promise<boolean> => {
       runs = await cluster.readMetric("weir_compaction_runs_total");
       return runs >= partitions;
     };
     await cluster.waitUntil("every partition is compacted", isDone).catch(() => {});
+    await cluster.clients.tell("compact", 604_800_000);
     return { recordBytes: (RECORD_BYTES * recordCount * runs) / (100 * slowTopics), doneShare: Math.min(runs / partitions, 1) };
   });
 }
 
-/** Compaction changes the logs, so it comes last. */
 export const REREADINGS = { replay, "replay-java": replayWithJava, compaction: compact } as const;

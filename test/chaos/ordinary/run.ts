@@ -6,7 +6,7 @@ import { RECOVERIES, type Recovery } from "./recoveries.ts";
 import { REREADINGS, type Rereading } from "./rereading.ts";
 
 /** They run in this order. */
-export const STEPS = ["replay", "replay-java", "latency", "lost", "kill", "move", "rolling", "outage", "compaction"] as const;
+export const STEPS = ["replay", "replay-java", "compaction", "latency", "lost", "kill", "move", "rolling", "outage"] as const;
 export type Step = (typeof STEPS)[number];
 
 export interface RunOptions extends ClusterOptions {
@@ -31,7 +31,6 @@ export async function runOrdinary(steps: readonly Step[], options: RunOptions): 
     let isServing = false;
     for (const step of STEPS.filter((each) => steps.includes(each))) {
       if (step in REREADINGS) {
-        await cluster.clients.tell("pace", 0, 0);
         reportRereading(cluster, step, await REREADINGS[step as keyof typeof REREADINGS](cluster));
         continue;
       }

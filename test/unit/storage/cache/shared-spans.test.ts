@@ -5,7 +5,7 @@ import { GateStore } from "../gate-store.ts";
 import { drive, expectBatches, makeBatch, NO_LIMIT, openStream, openWorld, STREAM_A, tryAppendBatch } from "../storage-harness.ts";
 
 const BATCH_BYTES = 4 * 1024;
-/** Their blocks fill five spans. The last one is also returned with the index. */
+/** Their blocks fill ten spans. The last two are also returned with the index. */
 const STREAMS = 280;
 
 async function takeOver({ blockCacheBytes = 16 << 20, getBytes = (_partition: number) => BATCH_BYTES } = {}) {
@@ -39,7 +39,7 @@ const sum = (numbers: readonly number[]): number => numbers.reduce((total, each)
 test("a span takes two requests for all its streams: the first stream's block, and the whole span", async () => {
   const { world, sizes, readAll } = await takeOver();
   await readAll();
-  expect(sizes.map((bytes) => (bytes < 2 * BATCH_BYTES ? "block" : "span"))).toEqual(Array(4).fill(["block", "span"]).flat());
+  expect(sizes.map((bytes) => (bytes < 2 * BATCH_BYTES ? "block" : "span"))).toEqual(Array(8).fill(["block", "span"]).flat());
   expect(world.storage.heldBytes).toBe(0);
 });
 
@@ -54,14 +54,14 @@ test("the readers of slow streams do not download the blocks of a fast one betwe
   const { sizes, read } = await takeOver({ getBytes: (partition) => (partition === 10 ? 200_000 : BATCH_BYTES) });
   for (let at = 0; at < 20; at++) if (at !== 10) await read(at);
   expect(sizes).toHaveLength(4);
-  expect(sum(sizes)).toBeLessThan(256 * 1024 + 14 * BATCH_BYTES);
+  expect(sum(sizes)).toBeLessThan(128 * 1024 + 14 * BATCH_BYTES);
 });
 
 test("spans that push each other out of the cache are not downloaded for each block", async () => {
-  const { sizes, read } = await takeOver({ blockCacheBytes: 1_100 * 1024 });
-  for (let at = 0; at < 55; at++) for (const first of [0, 65, 130]) await read(first + at);
-  const [spanCount, readCount] = [3, 3 * 55];
-  expect(sum(sizes)).toBeLessThan(spanCount * 256 * 1024 + readCount * (2 * BATCH_BYTES + 9 * 1024));
+  const { sizes, read } = await takeOver({ blockCacheBytes: 560 * 1024 });
+  for (let at = 0; at < 26; at++) for (const first of [0, 32, 63]) await read(first + at);
+  const [spanCount, readCount] = [3, 3 * 26];
+  expect(sum(sizes)).toBeLessThan(spanCount * 128 * 1024 + readCount * (2 * BATCH_BYTES + 9 * 1024));
 });
 
 test("a request that failed is not remembered", async () => {

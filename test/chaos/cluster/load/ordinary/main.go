@@ -12,7 +12,7 @@
 //	leaders       the leader and the leader epoch of every partition
 //	count         the number of records in the slow topics
 //	replay        a new group reads the slow topics from their start
-//	compact       makes log compaction due at once
+//	compact MS    sets segment.ms of the compacted topics
 //	verify        compares what is stored with what was acknowledged; the producers must be stopped
 package main
 
@@ -115,7 +115,7 @@ func (l *load) run(ctx context.Context, words []string) (any, error) {
 	case "replay":
 		return l.replay(ctx)
 	case "compact":
-		return nil, l.compact(ctx)
+		return nil, l.compact(ctx, words[1])
 	case "verify":
 		return l.verify(ctx)
 	}
@@ -145,7 +145,7 @@ func (l *load) create(ctx context.Context) error {
 	return nil
 }
 
-func (l *load) compact(ctx context.Context) error {
+func (l *load) compact(ctx context.Context, segmentMs string) error {
 	client := l.network.connect(noZone, "operator")
 	defer client.Close()
 	request := kmsg.NewPtrIncrementalAlterConfigsRequest()
@@ -154,7 +154,7 @@ func (l *load) compact(ctx context.Context) error {
 		if p.wasCompacted = p.isCompacted; p.isCompacted && p.index == 0 {
 			request.Resources = append(request.Resources, kmsg.IncrementalAlterConfigsRequestResource{
 				ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: p.topic,
-				Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "segment.ms", Value: kmsg.StringPtr("30000")}}})
+				Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "segment.ms", Value: &segmentMs}}})
 		}
 	}
 	l.ledger.Unlock()
