@@ -88,9 +88,9 @@ export class SegmentCache {
 
   constructor(options: SegmentCacheOptions) {
     this.#options = options;
-    const indexCapacity = Math.max(Math.floor(options.capacityBytes / 8), SEGMENT_TAIL_BYTES);
+    const indexCapacity = Math.max(Math.floor((3 * options.capacityBytes) / 16), SEGMENT_TAIL_BYTES);
     this.#indexes = new IndexCache(indexCapacity);
-    const spanCapacity = Math.min(Math.floor(options.capacityBytes / 4), SPANS_MAX_BYTES);
+    const spanCapacity = Math.min(Math.floor((3 * options.capacityBytes) / 16), SPANS_MAX_BYTES);
     this.spans = new SharedSpans(options.store, options.fetchBudget, spanCapacity);
     const openingCapacity = Math.max(Math.min(Math.floor(options.capacityBytes / 16), OPENING_MAX_BYTES), 1);
     this.#openingBudget = new MemoryBudget(openingCapacity);

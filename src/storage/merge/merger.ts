@@ -291,7 +291,7 @@ export class Merger {
   }
 
   /**
-   * Returns whether tiny ranges make the indexes of the unmerged objects take more than a quarter of their cache. With 2 GiB of memory,
+   * Returns whether tiny ranges make the indexes of the unmerged objects take more than a sixth of their cache. With 2 GiB of memory,
    * 1,000 slow partitions reach that after 36 uploads. Readers go through the objects partition by partition, so they would soon read each
    * index again for each block. Larger ranges do not count, because after an hour they are often so large that they are never copied again.
    */
@@ -310,7 +310,7 @@ export class Merger {
     });
     // A partition that has moved here needs the whole index of its former owner's objects. So each object counts like the fullest one.
     const indexBytes = counts.size * fullestCount * (STREAM_ENTRY_BYTES + BLOCK_ENTRY_BYTES);
-    return spareCount > 0 && (indexBytes * spareCount) / rangeCount >= Math.min(cache.indexCapacityBytes / 4, TINY_INDEX_MAX_BYTES);
+    return spareCount > 0 && (indexBytes * spareCount) / rangeCount >= Math.min(cache.indexCapacityBytes / 6, TINY_INDEX_MAX_BYTES);
   }
 
   #getUnmerged(stream: StreamId): UnmergedRanges {

@@ -7,7 +7,9 @@ export const HOUR_UPLOADS = 360;
 /** The hourly merge must not come while the producers stop. */
 const AGED_UPLOADS = 345;
 /** A cluster that has reached its worst moment stays there, so that each step meets all unmerged objects. */
-const NO_MERGES = { "merge.interval.ms": "-1" };
+export const NO_MERGES = { "merge.interval.ms": "-1" };
+/** The balancer would move partitions after each restart, and while the aging saturates the brokers. */
+export const NO_BALANCER = { "auto.leader.rebalance.enable": "false" };
 
 /** The timers of a cluster whose time passes `speed` times as fast. A busy machine uploads a little late, so its hour is a tenth longer. */
 export function scaleTimers(speed: number): Settings {
@@ -35,7 +37,7 @@ export async function startYoung(cluster: OrdinaryCluster): Promise<void> {
 /** The cluster is nearly an hour old, and has as many unmerged objects as any merge has found. Its brokers have just started. */
 export async function startAged(cluster: OrdinaryCluster, speed: number): Promise<void> {
   const { hosts, clients, options } = cluster;
-  cluster.timers = scaleTimers(speed);
+  cluster.timers = { ...scaleTimers(speed), ...NO_BALANCER };
   await cluster.start();
   await runUntilUploads(cluster, speed, AGED_UPLOADS);
   const most = hosts.present.reduce((sum, host) => sum + Math.max(0, ...listMerges(host)), 0);
@@ -50,9 +52,10 @@ export async function startAged(cluster: OrdinaryCluster, speed: number): Promis
   await cluster.restartAll(NO_MERGES);
 }
 
-/** Starts the usual load and the groups. */
+/** Lets the usual load run on an even cluster, without merges and with the balancer. */
 export async function serve(cluster: OrdinaryCluster): Promise<void> {
   const { clients } = cluster;
+  if (cluster.timers !== NO_MERGES) await cluster.restartAll(NO_MERGES);
   await clients.tell("follow");
   await clients.tell("pace", 1, 1);
   await cluster.waitWhole();

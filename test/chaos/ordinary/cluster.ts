@@ -124,11 +124,28 @@ export class OrdinaryCluster {
     });
   }
 
-  /** Kills all brokers at once, and starts them again. Their partitions stay where they are, and their caches are empty. */
+  /** Kills all brokers at once, and starts them again. The first ones take the others' partitions, which are then moved back. */
   async restartAll(timers = this.timers): Promise<void> {
+    const places = new Map((await this.listLeaders()).map((leader) => [nameOf(leader), leader.nodeId]));
     this.timers = timers;
     await Promise.all(this.hosts.present.map((host) => host.kill()));
     await Promise.all(this.hosts.present.map((host) => this.startBroker(host)));
+    await this.waitUntil("the partitions are back", () =>
+      this.tryPlace((leaders) => leaders.map((leader) => ({ ...leader, nodeId: places.get(nameOf(leader))! }))),
+    );
+  }
+
+  async listLeaders(): Promise<Leader[]> {
+    return (await this.clients.tell("leaders")).filter(({ topic }) => /^(orders|stock|clicks)/.test(topic));
+  }
+
+  /** Moves the partitions that `plan` returns to their new leaders. Returns whether all were there already. */
+  async tryPlace(plan: (leaders: readonly Leader[]) => readonly Leader[]): Promise<boolean> {
+    const leaders = await this.listLeaders();
+    const places = new Map(leaders.map((leader) => [nameOf(leader), leader.nodeId]));
+    const moves = plan(leaders).filter((move) => move.nodeId !== places.get(nameOf(move)));
+    for (const [to, moved] of Map.groupBy(moves, ({ nodeId }) => nodeId)) await this.move(moved, to);
+    return moves.length === 0;
   }
 
   /** Runs a command of `weir` as the administrator. */
@@ -147,11 +164,11 @@ export class OrdinaryCluster {
   async waitWhole(): Promise<void> {
     const nodeIds = this.hosts.present.map(findNodeId);
     await this.waitUntil("the cluster is whole", async () => {
-      const leaders = (await this.clients.tell("leaders")).filter(({ topic }) => /^(orders|stock|clicks)/.test(topic));
-      const moves = [...Map.groupBy(leaders, ({ topic }) => topic).values()].flatMap((ofTopic) => planEvenShares(ofTopic, nodeIds));
-      for (const [to, moved] of Map.groupBy(moves, ({ nodeId }) => nodeId)) await this.move(moved, to);
+      const isEven = await this.tryPlace((leaders) =>
+        [...Map.groupBy(leaders, ({ topic }) => topic).values()].flatMap((ofTopic) => planEvenShares(ofTopic, nodeIds)),
+      );
       const metrics = await Promise.all(this.hosts.present.map((host) => host.get("/metrics")));
-      return moves.length === 0 && metrics.every(({ text }) => text.includes('\nweir_wal_side{kind="peer"} 1'));
+      return isEven && metrics.every(({ text }) => text.includes('\nweir_wal_side{kind="peer"} 1'));
     });
   }
 

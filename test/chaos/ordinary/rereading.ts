@@ -1,8 +1,10 @@
-/** What it costs a broker with empty caches to read the slow topics again. The producers must be stopped. */
+/** What it costs a broker with empty caches to read the slow topics again. The producers are stopped for that. */
 import { join } from "node:path";
 import { repositoryRoot } from "../../support/tools.ts";
+import type { Settings } from "../hosts/host.ts";
 import { ZONES } from "../hosts/hosts.ts";
-import { FILES, type OrdinaryCluster } from "./cluster.ts";
+import { NO_BALANCER, NO_MERGES } from "./aging.ts";
+import { FILES, findNodeId, type OrdinaryCluster } from "./cluster.ts";
 
 const KAFKA_TOOL = join(repositoryRoot, "test", "support", "kafka-peer", "kafka-tool.sh");
 /** Of a key and a value. */
@@ -21,8 +23,9 @@ export interface Rereading {
 type Work = (recordCount: number) => Promise<Pick<Rereading, "recordBytes" | "doneShare">>;
 
 /** The partitions are opened before the count begins. */
-async function measure(cluster: OrdinaryCluster, work: Work): Promise<Rereading> {
-  await cluster.restartAll();
+async function measure(cluster: OrdinaryCluster, work: Work, timers: Settings = NO_MERGES): Promise<Rereading> {
+  await cluster.clients.tell("pace", 0, 0);
+  await cluster.restartAll({ ...timers, ...NO_BALANCER });
   await cluster.clients.tell("probe");
   const recordCount = await cluster.clients.tell("count");
   const [before, beganMs] = [await cluster.readGets(), performance.now()];
@@ -41,6 +44,19 @@ function replay(cluster: OrdinaryCluster): Promise<Rereading> {
     const { records, bytes } = await cluster.clients.tell("replay");
     return { recordBytes: bytes, doneShare: records / recordCount };
   });
+}
+
+/** The count includes the opening of the moved partitions, and the merges that follow it. */
+function replayAfterMoves(cluster: OrdinaryCluster): Promise<Rereading> {
+  const work: Work = async (recordCount) => {
+    const nodeIds = cluster.hosts.present.map(findNodeId);
+    await cluster.tryPlace((leaders) =>
+      leaders.map((leader) => ({ ...leader, nodeId: nodeIds[Math.floor(leader.partition / nodeIds.length) % nodeIds.length]! })),
+    );
+    const { records, bytes } = await cluster.clients.tell("replay");
+    return { recordBytes: bytes, doneShare: records / recordCount };
+  };
+  return measure(cluster, work, {});
 }
 
 function replayWithJava(cluster: OrdinaryCluster): Promise<Rereading> {
@@ -79,4 +95,4 @@ function compact(cluster: OrdinaryCluster): Promise<Rereading> {
   });
 }
 
-export const REREADINGS = { replay, "replay-java": replayWithJava, compaction: compact } as const;
+export const REREADINGS = { replay, "replay-java": replayWithJava, compaction: compact, "replay-moved": replayAfterMoves } as const;

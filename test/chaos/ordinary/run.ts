@@ -6,7 +6,18 @@ import { RECOVERIES, type Recovery } from "./recoveries.ts";
 import { REREADINGS, type Rereading } from "./rereading.ts";
 
 /** They run in this order. */
-export const STEPS = ["replay", "replay-java", "compaction", "latency", "lost", "kill", "move", "rolling", "outage"] as const;
+export const STEPS = [
+  "replay",
+  "replay-java",
+  "compaction",
+  "latency",
+  "lost",
+  "kill",
+  "move",
+  "rolling",
+  "replay-moved",
+  "outage",
+] as const;
 export type Step = (typeof STEPS)[number];
 
 export interface RunOptions extends ClusterOptions {
@@ -28,14 +39,12 @@ export async function runOrdinary(steps: readonly Step[], options: RunOptions): 
   const recoveries = new Map<string, Recovery>();
   try {
     await (options.age === "young" ? startYoung(cluster) : startAged(cluster, options.speed));
-    let isServing = false;
     for (const step of STEPS.filter((each) => steps.includes(each))) {
       if (step in REREADINGS) {
         reportRereading(cluster, step, await REREADINGS[step as keyof typeof REREADINGS](cluster));
         continue;
       }
-      await (isServing ? cluster.waitWhole() : serve(cluster));
-      isServing = true;
+      await serve(cluster);
       await cluster.clients.tell("begin");
       if (step === "latency") await measureLatency(cluster);
       else if (step === "outage") await meetOutage(cluster);

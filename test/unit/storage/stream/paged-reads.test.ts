@@ -189,6 +189,16 @@ test("a GET of a page that hangs does not hold up later readers", async () => {
   expect(await read(0)).toBe(1);
 });
 
+test("an owner names a tiny range to a relay only if its object has few others", async () => {
+  const { world, run } = await openPaged(2, 1);
+  await run(resolveRange(world.metadata, STREAM_A, 0));
+  const name = (references: number) => {
+    const committed = Object.assign(world.metadata, { countReferences: () => references });
+    return nameRanges(committed, STREAM_A as PartitionLog, 0, NO_LIMIT, false)?.named.ranges.length;
+  };
+  expect([name(64), name(65)]).toEqual([2, undefined]);
+});
+
 test("an owner names no page to a relay, and reads the next page ahead", async () => {
   const { world, leaves, run } = await openPaged(4, 1);
   const name = () =>

@@ -59,8 +59,11 @@ func (l *load) waitRead(ctx context.Context, r *reader, ends map[*partition]int6
 	return nil
 }
 
-// follow gives each group a member in each zone. The second group has the protocol of KIP-848.
+// follow gives each group a member in each zone, unless it has them. The second group has the protocol of KIP-848.
 func (l *load) follow(ctx context.Context) error {
+	if len(l.groups) > 0 {
+		return nil
+	}
 	ends, topics := l.ledger.listEnds(l.ledger.all()), slices.Collect(maps.Keys(l.ledger.topics))
 	for index, name := range []string{"billing", "search", "audit"} {
 		if err := l.commit(ctx, name, ends); err != nil {
