@@ -31,7 +31,7 @@ interface Answers {
   figures: { readonly acknowledged: Latencies; readonly read: Latencies; readonly errors: readonly string[] };
   probe: { readonly takenMs: number; readonly readMs: number };
   leaders: readonly Leader[];
-  replay: { readonly records: number; readonly bytes: number };
+  replay: { readonly records: number; readonly bytes: number; readonly isWhole: boolean };
   verify: { readonly records: number; readonly findings: readonly string[] };
 }
 

@@ -39,11 +39,9 @@ async function measure(cluster: OrdinaryCluster, work: Work, timers: Settings = 
   };
 }
 
-function replay(cluster: OrdinaryCluster): Promise<Rereading> {
-  return measure(cluster, async (recordCount) => {
-    const { records, bytes } = await cluster.clients.tell("replay");
-    return { recordBytes: bytes, doneShare: records / recordCount };
-  });
+async function replay({ clients }: OrdinaryCluster, recordCount: number): ReturnType<Work> {
+  const { records, bytes, isWhole } = await clients.tell("replay");
+  return { recordBytes: bytes, doneShare: isWhole ? 1 : records / recordCount };
 }
 
 /** The count includes the opening of the moved partitions, and the merges that follow it. */
@@ -53,8 +51,7 @@ function replayAfterMoves(cluster: OrdinaryCluster): Promise<Rereading> {
     await cluster.tryPlace((leaders) =>
       leaders.map((leader) => ({ ...leader, nodeId: nodeIds[Math.floor(leader.partition / nodeIds.length) % nodeIds.length]! })),
     );
-    const { records, bytes } = await cluster.clients.tell("replay");
-    return { recordBytes: bytes, doneShare: records / recordCount };
+    return replay(cluster, recordCount);
   };
   return measure(cluster, work, {});
 }
@@ -95,4 +92,9 @@ function compact(cluster: OrdinaryCluster): Promise<Rereading> {
   });
 }
 
-export const REREADINGS = { replay, "replay-java": replayWithJava, compaction: compact, "replay-moved": replayAfterMoves } as const;
+export const REREADINGS = {
+  replay: (cluster: OrdinaryCluster) => measure(cluster, (recordCount) => replay(cluster, recordCount)),
+  "replay-java": replayWithJava,
+  compaction: compact,
+  "replay-moved": replayAfterMoves,
+} as const;

@@ -149,10 +149,10 @@ func (l *load) replay(ctx context.Context) (any, error) {
 	r := &reader{name: name, positions: map[*partition]int64{}}
 	go l.read(r, client)
 	// If the time runs out, the answer says how far it got.
-	_ = l.waitRead(ctx, r, l.ledger.listEnds(l.ledger.slow))
+	err := l.waitRead(ctx, r, l.ledger.listEnds(l.ledger.slow))
 	l.ledger.Lock()
 	defer l.ledger.Unlock()
-	return map[string]any{"records": r.count, "bytes": r.bytes}, nil
+	return map[string]any{"records": r.count, "bytes": r.bytes, "isWhole": err == nil}, nil
 }
 
 // verify reads everything that was ever acknowledged, and waits for the groups too.
