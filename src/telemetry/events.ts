@@ -65,6 +65,8 @@ export const EVENTS = {
   "parcels.unreadable": "Another broker's parcel (relay object) is missing, damaged or late. That broker sends the records directly.",
   "relay.read-failed":
     "This broker, as a zone proxy, could not read the segment objects that the leader named. The leader reads them instead.",
+  "relay.batches-failed":
+    "This relay has lost a leader. The batches that were open there get REQUEST_TIMED_OUT, and a producer without idempotence may store them twice. Those with `acks=0` may be lost.",
   "relay.way-changed":
     "This broker now sends relayed records in parcels, or over the network, because that is cheaper at its load. The line has both prices.",
   "relay.gone":

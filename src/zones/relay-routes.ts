@@ -90,6 +90,11 @@ export class RelayRoutes {
     return this.#map.get(owner) ?? NO_RELAYS;
   }
 
+  /** Whether clients are sent to this broker for the partitions of `owner`. */
+  isRelayOf(owner: number): boolean {
+    return this.#isRelayOf(this.#map, owner);
+  }
+
   /**
    * Returns the node id of the leader to which this broker, as its relay, forwards requests for the partition. Returns undefined if
    * this broker does not forward them.
@@ -98,7 +103,7 @@ export class RelayRoutes {
     const mode = this.getMode(topic);
     if (mode === "none" || (isProduce && mode !== "all")) return undefined;
     const owner = this.#options.metadata.image.getPartition(topic.topicId, partition)?.ownerNodeId ?? -1;
-    return this.#isRelayOf(this.#map, owner) || this.#isWithin(this.#replacedMs.get(owner), HAND_OVER_MS) ? owner : undefined;
+    return this.isRelayOf(owner) || this.#isWithin(this.#replacedMs.get(owner), HAND_OVER_MS) ? owner : undefined;
   }
 
   /**

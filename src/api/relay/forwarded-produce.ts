@@ -77,13 +77,16 @@ export interface SplitProduce<Key> {
   readonly parts: ReadonlyMap<Key, ProduceRequest>;
 }
 
-export function splitProduce<Key>(request: ProduceRequest, keyOf: (topic: TopicProduceData, partition: number) => Key): SplitProduce<Key> {
+export function splitProduce<Key>(
+  request: ProduceRequest,
+  keyOf: (topic: TopicProduceData, batch: PartitionProduceData) => Key,
+): SplitProduce<Key> {
   const keys: Key[] = [];
   const parts = new Map<Key, ProduceRequest>();
   for (const topic of request.topicData) {
     const ofTopic = new Map<Key, PartitionProduceData[]>();
     for (const partition of topic.partitionData) {
-      const key = keyOf(topic, partition.index);
+      const key = keyOf(topic, partition);
       keys.push(key);
       if (!ofTopic.get(key)?.push(partition)) ofTopic.set(key, [partition]);
     }
@@ -110,9 +113,15 @@ export function joinProduce<Key>(
 }
 
 /** Builds a response that says that nothing was appended, and makes the client look up the leader again. */
-export function refuseProduce({ topicData }: ProduceRequest): ProduceResponse {
-  const refuse = ({ index }: PartitionProduceData) =>
-    newPartitionProduceResponse({ index, baseOffset: -1n, errorCode: ErrorCodes.NOT_LEADER_OR_FOLLOWER });
+export function refuseProduce(request: ProduceRequest): ProduceResponse {
+  return failProduce(request, { errorCode: ErrorCodes.NOT_LEADER_OR_FOLLOWER });
+}
+
+export function failProduce(
+  { topicData }: ProduceRequest,
+  error: Pick<PartitionProduceResponse, "errorCode"> & { readonly errorMessage?: string },
+): ProduceResponse {
+  const refuse = ({ index }: PartitionProduceData) => newPartitionProduceResponse({ index, baseOffset: -1n, ...error });
   return newProduceResponse({
     responses: topicData.map(({ name, topicId, partitionData }) =>
       newTopicProduceResponse({ name, topicId, partitionResponses: partitionData.map(refuse) }),

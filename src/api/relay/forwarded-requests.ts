@@ -16,7 +16,6 @@ import { type ApiHandler, factsOf, type RequestContext, type SerialHandler } fro
 import { toPlainResponse } from "../listings/encoded-response.ts";
 import { readSplit, runSplit } from "../listings/split-work.ts";
 import type { ApiServices } from "../services.ts";
-import { laneEnded } from "./relay-troubles.ts";
 
 type Keep = (topicName: string, partition: number) => boolean;
 
@@ -119,8 +118,8 @@ export function forwardRequests<Request, Response>(
     const lane = relay.isDraining ? undefined : relay.channels.getLane(context, owner);
     const leftMs = clampDeadline((part as Partial<ListOffsetsRequest>).timeoutMs || USUAL_TIMEOUT_MS);
     const outcome = (await lane?.ask({ apiKey: own.api.key, apiVersion, leftMs, head: NO_HEAD, body })) ?? "not-sent";
-    if (outcome === "unknown") throw laneEnded(owner, lane?.endReason);
-    if (outcome === "not-sent") return shape.refuse(part);
+    // An unknown outcome needs no error of its own, because each of these requests can be repeated without harm.
+    if (typeof outcome === "string") return shape.refuse(part);
     return readSplit(clock, context, new Reader(outcome), own.api.readResponse, own.api.readResponseInSteps);
   };
   const findOwner = (name: string, partition: number): number | undefined => {

@@ -1,11 +1,6 @@
 /** The errors with which a relay closes a client's connection, or a leader ends a relayed one. */
 import { Trouble } from "../../base/trouble.ts";
 
-export function laneEnded(owner: number, reason: string | undefined): Trouble {
-  const message = `the outcome of a request that was relayed to broker ${owner} is unknown, so the client's connection is closed: ${reason}`;
-  return new Trouble({ code: "relay-lane-ended", message, retryable: true });
-}
-
 export function notForwarded(owner: number): Trouble {
   const message = `a produce request with acks=0 could not be relayed to broker ${owner}, so the client's connection is closed`;
   return new Trouble({ code: "produce-unacknowledged-error", message, retryable: true });

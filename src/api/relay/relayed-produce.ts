@@ -2,7 +2,8 @@
  * Serves a Produce at a relay. Batches for leaders in other zones travel over a lane or through parcels. All other
  * batches go to the ordinary handler, which also counts the whole request against the client's quota. The client gets one response.
  *
- * If the outcome of a forwarded request is unknown, the client's connection is closed, and none of its later requests is forwarded.
+ * The trouble of one leader fails only that leader's batches. They get NOT_LEADER_OR_FOLLOWER if they were not forwarded, and
+ * REQUEST_TIMED_OUT if their outcome is unknown. The connection stays open, because it also carries the responses of other leaders.
  */
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import { inspectFirstBatch, tryReadIdempotentProducer } from "../../partition/batch/batch-validation.ts";
@@ -21,10 +22,11 @@ import { type Begun, type ProduceServer, ProduceWrapper } from "../produce/produ
 import { findProducedTopic } from "../served-log.ts";
 import type { ApiServices } from "../services.ts";
 import { findLeaderFor } from "./client-routes.ts";
-import { decodeProduceAnswer, encodeProduceHead, joinProduce, refuseProduce, splitProduce } from "./forwarded-produce.ts";
-import { laneEnded, notForwarded } from "./relay-troubles.ts";
+import { decodeProduceAnswer, encodeProduceHead, failProduce, joinProduce, refuseProduce, splitProduce } from "./forwarded-produce.ts";
+import { notForwarded } from "./relay-troubles.ts";
+import { REJECTED, UnsequencedOrder } from "./unsequenced-order.ts";
 
-type Services = Pick<ApiServices, "authorizer" | "clock" | "metadata" | "partitions" | "relay" | "zoneTraffic">;
+type Services = Pick<ApiServices, "admin" | "authorizer" | "clock" | "logger" | "metadata" | "partitions" | "relay" | "zoneTraffic">;
 
 /** The destination of the partitions that this broker handles itself. The other destinations are the node ids of leaders. */
 const HERE = -1;
@@ -35,11 +37,11 @@ export class RelayedProduce extends ProduceWrapper {
   readonly #services: Services;
   readonly #relay: Relay;
   /**
-   * For each connection, the monotonic time at which this broker last rejected a batch instead of forwarding it. That happens if it does
-   * not know the topic yet, for example. The connection's next batches may be forwarded, and so overtake the rejected batch.
+   * For each connection, the monotonic time at which this broker last failed a batch itself. That happens if it does not know the
+   * topic yet, or has lost the leader. The connection's next batches may be forwarded, and so overtake that batch.
    */
   readonly #refusedMs = new WeakMap<ConnectionView, number>();
-  readonly #broken = new WeakSet<ConnectionView>();
+  readonly #orders = new WeakMap<ConnectionView, UnsequencedOrder>();
 
   constructor(services: Services, relay: Relay, inner: ProduceServer) {
     super(inner);
@@ -89,18 +91,32 @@ export class RelayedProduce extends ProduceWrapper {
     };
     if (isKnown && !(routes.isInUse && request.topicData.some(isRelayed))) return this.inner.begin(request, context);
     const mayForward = this.#mayForward(request, context);
-    const { keys, parts } = splitProduce(request, (data, partition) => (mayForward ? this.#findOwner(data, partition, context) : HERE));
+    let order: UnsequencedOrder | undefined;
+    const { keys, parts } = splitProduce(request, (data, batch) => {
+      if (!mayForward) return HERE;
+      const topic = this.#findTopic(data, context);
+      const destination = this.#findOwner(topic, batch.index, context);
+      if (topic === undefined || request.acks === 0 || tryReadIdempotentProducer(batch.records) !== undefined) return destination;
+      order ??= this.#orders.getOrInsertComputed(context.connection, () => new UnsequencedOrder(this.#services.clock));
+      return order.admit(topic.topicId, batch, destination);
+    });
     // All parts are encoded before any of them begins, because encoding can throw. Otherwise some parts could be under way, and nobody
     // would await their responses.
     const forwarded = [...parts].flatMap(([owner, part]) =>
-      owner === HERE ? [] : { owner, part, body: encode(part, context, this.#relay.buffers) },
+      owner === HERE || owner === REJECTED ? [] : { owner, part, body: encode(part, context, this.#relay.buffers) },
     );
     const own = this.inner.begin(parts.get(HERE) ?? { ...request, topicData: [] }, context);
     const all = new Map([[HERE, own]]);
     for (const { owner, part, body } of forwarded) all.set(owner, this.#forward(owner, part, body, context));
+    if (parts.has(REJECTED)) all.set(REJECTED, { admitted: undefined, answer: Promise.resolve(refuseProduce(parts.get(REJECTED)!)) });
     const waits = [...all.values()].flatMap(({ admitted }) => admitted ?? []);
     const admitted = waits.length === 0 ? undefined : Promise.all(waits).then(() => {});
-    return { admitted, answer: this.#answer(request, keys, all, context) };
+    const answer = this.#answer(request, keys, all, context);
+    order?.follow(
+      Array.from(parts, ([destination, part]) => [part, all.get(destination)!.answer]),
+      answer,
+    );
+    return { admitted, answer };
   }
 
   #findTopic(data: TopicProduceData, { apiVersion }: RequestContext): TopicView | undefined {
@@ -117,9 +133,8 @@ export class RelayedProduce extends ProduceWrapper {
     return transactionalId !== null && isAllowed(this.#services, context, PERMISSIONS[0].transaction, transactionalId, true);
   }
 
-  #findOwner(data: TopicProduceData, partition: number, context: RequestContext): number {
+  #findOwner(topic: TopicView | undefined, partition: number, context: RequestContext): number {
     const { metadata, clock } = this.#services;
-    const topic = this.#findTopic(data, context);
     const owner = topic && this.#relay.routes.findOwner(topic, partition, true);
     if (topic !== undefined && owner !== undefined && isAllowed(this.#services, context, PERMISSIONS[0].topic, topic.name, true))
       return owner;
@@ -147,19 +162,18 @@ export class RelayedProduce extends ProduceWrapper {
    * requests in order.
    */
   async #ask(owner: number, part: ProduceRequest, body: Uint8Array, context: RequestContext): Promise<AskOutcome> {
-    const { metadata, clock } = this.#services;
+    const { metadata, clock, logger } = this.#services;
     const { routes, channels, writer, way: choice, isDraining } = this.#relay;
     const { connection, apiVersion } = context;
-    if (this.#broken.has(connection)) return "unknown";
     const streams = part.topicData.flatMap((data) =>
       data.partitionData.map(({ index }) => ({ topic: this.#findTopic(data, context), index })),
     );
     const listViews = () => streams.map(({ topic, index }) => topic && metadata.image.getPartition(topic.topicId, index));
     const isStillWanted = (): boolean => listViews().some((view) => view?.ownerNodeId === owner);
     const lane = isDraining ? undefined : channels.getLane(context, owner);
-    const noteNotSent = (): void => void this.#refusedMs.set(connection, clock.monotonicMs());
+    const noteFailure = (): void => void this.#refusedMs.set(connection, clock.monotonicMs());
     if (lane === undefined) {
-      noteNotSent();
+      noteFailure();
       return "not-sent";
     }
     const isAfterRefusal = clock.monotonicMs() - (this.#refusedMs.get(connection) ?? Number.NEGATIVE_INFINITY) < FIRST_BATCHES_MS;
@@ -178,18 +192,28 @@ export class RelayedProduce extends ProduceWrapper {
       onSentDirectly: () => {
         way = usesParcels ? "peer" : "lane";
       },
-      onLaneEnded: (isSent) => (isSent ? this.#broken.add(connection) : noteNotSent()),
+      onLaneEnded: noteFailure,
     });
     if (outcome !== "not-sent") this.#relay.count("Produce", way, body.length);
-    if (outcome === "unknown") throw laneEnded(owner, lane.endReason);
+    if (outcome === "unknown") logger.warn("relay.batches-failed", describeUnknown(owner), { peer: owner, reason: lane.endReason });
     return outcome;
   }
 
   #readAnswer(owner: number, part: ProduceRequest, outcome: AskOutcome, { apiVersion }: RequestContext): ProduceResponse | undefined {
-    if (outcome === "unknown") throw laneEnded(owner, "an earlier request of the connection has no response");
-    if (part.acks === 0 && outcome === "not-sent") throw notForwarded(owner);
-    if (outcome === "not-sent") return refuseProduce(part);
-    return part.acks === 0 ? undefined : decodeProduceAnswer(outcome, apiVersion);
+    if (part.acks === 0) return typeof outcome === "string" ? this.#dropUnacknowledged(owner, outcome) : undefined;
+    if (outcome === "unknown") return failProduce(part, { errorCode: ErrorCodes.REQUEST_TIMED_OUT, errorMessage: describeUnknown(owner) });
+    return outcome === "not-sent" ? refuseProduce(part) : decodeProduceAnswer(outcome, apiVersion);
+  }
+
+  /**
+   * Only a closed connection makes a producer with acks=0 read Metadata again. But that also loses its unread requests for other leaders.
+   * So the connection is closed only if Metadata would no longer send the producer here.
+   */
+  #dropUnacknowledged(owner: number, outcome: "not-sent" | "unknown"): undefined {
+    const { admin, logger } = this.#services;
+    if (this.#relay.isDraining || admin.isDown(owner) || !this.#relay.routes.isRelayOf(owner)) throw notForwarded(owner);
+    if (outcome === "not-sent")
+      logger.warn("relay.batches-failed", `batches with acks=0 are lost, because broker ${owner} is not reached`, { peer: owner });
   }
 
   async #answer(
@@ -223,6 +247,10 @@ export class RelayedProduce extends ProduceWrapper {
     }
     response.nodeEndpoints = listNodeEndpoints(image, leaders, context.connection.listenerName);
   }
+}
+
+function describeUnknown(owner: number): string {
+  return `broker ${owner} has not responded to relayed batches, and may or may not have stored them`;
 }
 
 /**

@@ -20,10 +20,10 @@ export interface Ask extends Omit<LaneRequest, "groups"> {
    */
   readonly onSentDirectly?: () => void;
   /**
-   * Called if the relayed connection (lane) ends before this request has a response. `isSent` says whether the request was sent to the
-   * leader. The call is synchronous, so it comes before a later request can open a new lane.
+   * Called if the relayed connection (lane) ends before this request has a response. The call is synchronous, so it comes before a later
+   * request can open a new lane.
    */
-  readonly onLaneEnded?: (isSent: boolean) => void;
+  readonly onLaneEnded?: () => void;
 }
 
 /**
@@ -131,8 +131,7 @@ export class RelayLane {
   end(why: LaneEnd, reason: string, overdueSinceMs?: number): void {
     if (this.#endReason !== undefined) return;
     this.#endReason = reason;
-    const sent = new Set(this.#sent.values().map(({ ask }) => ask));
-    for (const ask of this.#open) ask.onLaneEnded?.(sent.has(ask));
+    for (const ask of this.#open) ask.onLaneEnded?.();
     for (const { resolve, timer } of this.#sent.values()) {
       timer.cancel();
       resolve("unknown");

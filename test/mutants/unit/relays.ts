@@ -35,8 +35,8 @@ export const RELAY_RULES: readonly Mutant[] = [
     name: "unknown-outcome-refused",
     harm: "a client is told that a batch was not appended, and it may have been",
     file: RELAYED_PRODUCE,
-    find: '    if (outcome === "unknown") throw laneEnded(owner, lane.endReason);\n',
-    replace: '    if (outcome === "unknown") return "not-sent";\n',
+    find: "{ errorCode: ErrorCodes.REQUEST_TIMED_OUT, errorMessage",
+    replace: "{ errorCode: ErrorCodes.NOT_LEADER_OR_FOLLOWER, errorMessage",
     tests: WRITES,
   },
   {
@@ -45,6 +45,14 @@ export const RELAY_RULES: readonly Mutant[] = [
     file: RELAYED_PRODUCE,
     find: "const mayOvertake = isAfterRefusal || ",
     replace: "const mayOvertake = ",
+    tests: WRITES,
+  },
+  {
+    name: "unsequenced-batch-overtakes-failed",
+    harm: "a producer without idempotence has a batch stored ahead of the retry of an earlier one",
+    file: "src/api/relay/unsequenced-order.ts",
+    find: "    if (pipeline.unseenCount > 0) return REJECTED;\n",
+    replace: "",
     tests: WRITES,
   },
   {

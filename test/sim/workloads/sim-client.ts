@@ -106,6 +106,12 @@ export class SimConnection {
     return answer;
   }
 
+  /** For a request that gets no response. */
+  sendOnly<Request>(api: ApiDefinition<Request, unknown>, version: number, request: Request): void {
+    this.unsent.push(this.encode(api, version, request, ++this.correlationId));
+    this.flush();
+  }
+
   #followReplicas({ responses }: FetchResponse): void {
     let isSentOn = false;
     for (const { topic, partitions } of responses) {

@@ -42,8 +42,8 @@ const EXCUSED: ReadonlySet<string> = new Set([
 /** Ends of a start that a flipped bit on the volume explains. */
 const DAMAGE: ReadonlySet<string> = new Set(["wal-behind", "wal-header-damaged", "wal-damaged"]);
 
-/** A broker that is cut off closes a client's connection, and so does a relay that does not know a request's outcome. */
-const CLOSED_ON_PURPOSE = /^(?:broker-cut-off|relay-lane-ended):/;
+/** A broker that is cut off closes a client's connection. */
+const CLOSED_ON_PURPOSE = /^broker-cut-off:/;
 
 export interface Incarnation {
   readonly process: SimProcess;

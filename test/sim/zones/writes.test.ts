@@ -1,11 +1,16 @@
 // Slow: `npm test` leaves this file to CI.
 /** Produce through a relay. Broker 1 owns partition 0, and broker 2 is its relay in zone b. */
 import { expect, test } from "bun:test";
-import { initProducerId } from "../../support/raw-client.ts";
+import { ErrorCodes } from "../../../src/protocol/error-codes.ts";
+import { listOffsetsApi, newListOffsetsPartition, newListOffsetsRequest } from "../../../src/protocol/messages/list-offsets.ts";
+import { produceApi } from "../../../src/protocol/messages/produce.ts";
+import { initProducerId, produceRequest } from "../../support/raw-client.ts";
+import { encodeBatch } from "../../support/record-batch.ts";
 import { beginTransaction } from "./scripted-transaction.ts";
-import { FIRST_BATCHES_MS, listParts, NOT_LEADER, ScriptedZones } from "./scripted-zones.ts";
+import { FIRST_BATCHES_MS, listParts, NOT_LEADER, ScriptedZones, TOPIC } from "./scripted-zones.ts";
 
 const REFUSED = `error ${NOT_LEADER}`;
+const UNKNOWN = `error ${ErrorCodes.REQUEST_TIMED_OUT}`;
 
 /** The options of a batch, by its sequence. */
 function makeProducer(cluster: ScriptedZones) {
@@ -28,7 +33,7 @@ test.each(["put", "get"] as const)("a lane keeps the order when the %s of a late
   cluster.finish();
 });
 
-test("a request with an unknown outcome closes the client's connection, and the next one is not appended", () => {
+test("a request with an unknown outcome says so, and the next one is not appended", () => {
   const cluster = new ScriptedZones();
   const [owner, relay] = [cluster.getHost(1).address, cluster.getHost(2).address];
   const client = cluster.connect(2);
@@ -42,9 +47,69 @@ test("a request with an unknown outcome closes the client's connection, and the 
   cluster.network.resetBetween(relay, owner);
   cluster.run(1_200);
   release();
-  expect([lost(), next(), client.connection.wasDropped]).toEqual([undefined, undefined, true]);
+  expect([lost(), next(), client.connection.wasDropped]).toEqual([UNKNOWN, REFUSED, false]);
   cluster.run(1_000);
-  expect([cluster.connect(2).produce(0, "after")(), cluster.read(0)]).toEqual([1, ["before", "after"]]);
+  expect([client.produce(0, "after")(), cluster.read(0)]).toEqual([1, ["before", "after"]]);
+  cluster.finish();
+});
+
+/** Broker 2 hears nothing from broker 1 for a while. */
+function silenceOwner(cluster: ScriptedZones, forMs: number): void {
+  cluster.network.cutOneWay(cluster.getHost(1).address, cluster.getHost(2).address, cluster.scheduler.nowMs + forMs);
+}
+
+test("a silent owner fails only its own batches, and the client gets the responses of the others", () => {
+  const cluster = new ScriptedZones({ prices: [] });
+  const client = cluster.connect(2);
+  expect(client.produce(0, "before")()).toBe(0);
+  silenceOwner(cluster, 4_000);
+  const answers = [0, 1, 2, 1].map((partition) => client.produce(partition, "beside"));
+  expect(answers.map((answer) => answer())).toEqual([UNKNOWN, 0, 0, 1]);
+  expect(client.connection.wasDropped).toBe(false);
+  cluster.finish();
+});
+
+test("a silent owner fails only its own partitions of a ListOffsets", () => {
+  const cluster = new ScriptedZones({ prices: [] });
+  const client = cluster.connect(2);
+  expect(client.produce(0, "before")()).toBe(0);
+  silenceOwner(cluster, 4_000);
+  const partitions = [0, 1, 2].map((partitionIndex) => newListOffsetsPartition({ partitionIndex, timestamp: -1n }));
+  const answer = client.send(listOffsetsApi, 7, newListOffsetsRequest({ replicaId: -1, topics: [{ name: TOPIC, partitions }] }))();
+  expect(answer?.topics[0]?.partitions.map(({ errorCode }) => errorCode)).toEqual([NOT_LEADER, 0, 0]);
+  cluster.finish();
+});
+
+test("an unreached owner does not cost a producer with acks=0 its connection", () => {
+  const cluster = new ScriptedZones({ prices: [] });
+  const client = cluster.connect(2);
+  expect(client.produce(0, "before")()).toBe(0);
+  silenceOwner(cluster, 4_500);
+  cluster.run(3_800);
+  for (const partition of [0, 2]) {
+    client.connection.sendOnly(produceApi, 12, { ...produceRequest(TOPIC, partition, encodeBatch({ values: ["blind"] })), acks: 0 });
+    cluster.run(50);
+  }
+  expect([client.connection.wasDropped, cluster.read(2)]).toEqual([false, ["blind"]]);
+  cluster.finish();
+});
+
+test("a batch without a sequence does not overtake one whose failure the client has not seen", () => {
+  const cluster = new ScriptedZones({ prices: [] });
+  const client = cluster.connect(2);
+  expect([client.produce(0, "before")(), client.produce(2, "before")()]).toEqual([0, 0]);
+  const relay = cluster.getHost(2).address;
+  // The response to `slow` delays the failure of `first`.
+  cluster.network.cutOneWay(cluster.getHost(3).address, relay, cluster.scheduler.nowMs + 2_000);
+  cluster.network.cutOneWay(relay, cluster.getHost(1).address, cluster.scheduler.nowMs + 100);
+  const [slow, first] = [client.produce(2, "slow"), client.produce(0, "first")];
+  cluster.run(50);
+  cluster.network.resetBetween(relay, cluster.getHost(1).address);
+  cluster.run(1_500);
+  const second = client.produce(0, "second");
+  expect([slow(), first(), second()]).toEqual([1, UNKNOWN, REFUSED]);
+  cluster.run(80);
+  expect([client.produce(0, "first")(), client.produce(0, "second")()]).toEqual([1, 2]);
   cluster.finish();
 });
 
@@ -116,7 +181,7 @@ test("a new producer's second batch does not overtake a first one that its relay
   cluster.finish();
 });
 
-test("the owner refuses a request of an earlier leader epoch, after the partition has moved away and back", () => {
+test("a batch without a sequence does not overtake one that is open at the former owner", () => {
   const cluster = new ScriptedZones();
   const client = cluster.connect(2);
   const release = cluster.holdParcel("get");
@@ -124,6 +189,21 @@ test("the owner refuses a request of an earlier leader epoch, after the partitio
   cluster.run(100);
   cluster.move(0, 3);
   const second = client.produce(0, "second");
+  cluster.run(300);
+  release();
+  expect([first(), second(), cluster.read(0)]).toEqual([REFUSED, REFUSED, []]);
+  cluster.run(80);
+  expect([client.produce(0, "first")(), client.produce(0, "second")()]).toEqual([0, 1]);
+  cluster.finish();
+});
+
+test("the owner refuses a request of an earlier leader epoch, after the partition has moved away and back", () => {
+  const cluster = new ScriptedZones();
+  const release = cluster.holdParcel("get");
+  const first = cluster.connect(2).produce(0, "first");
+  cluster.run(100);
+  cluster.move(0, 3);
+  const second = cluster.connect(2).produce(0, "second");
   cluster.run(300);
   cluster.move(0, 1);
   release();
