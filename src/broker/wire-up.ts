@@ -388,7 +388,7 @@ function wireServices(early: EarlyParts, status: Status): BrokerParts {
   const registry = services.add("handed-over", wireRegistry(parts, security.authorizer));
   const relay = services.add("answered", wireRelay(parts, cluster));
   services.add("ended", relay?.zoneStores);
-  const lag = wireLag(parts, coordinators, cluster, server.applications);
+  const lag = wireLag(parts, coordinators, cluster, server.applications, relay);
   services.add("begun", lag?.sampler);
   services.add("begun", lag?.findings);
   observeClientState(parts, lag);

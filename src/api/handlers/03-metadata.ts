@@ -138,7 +138,7 @@ export class MetadataHandler extends BaseHandler<Services, MetadataRequest, Lazy
   }
 
   #describeTopic(request: MetadataRequest, replicas: Replicas, topic: TopicView, context: RequestContext): TopicAnswer {
-    const route = OWNER_LISTING.read(request) === undefined ? routeReplicas(this.services, context, topic) : undefined;
+    const route = OWNER_LISTING.read(request) === undefined ? routeReplicas(this.services, context, request, topic) : undefined;
     // A topic that is being restored is listed without leaders, so that producers and consumers retry with their usual backoff.
     const isWithheld = isRestoring(topic) && OWNER_LISTING.read(request) === undefined;
     const partitions = indexedList(topic.partitionCount, (partitionIndex): MetadataResponsePartition => {

@@ -1,9 +1,10 @@
 /**
  * Directs a client to the relay in its own availability zone. That is a broker which forwards requests to a leader in another
- * zone. The client is redirected through the leader and replicas in Metadata responses, and through the preferred read replica (KIP-392).
- * The leader epoch is always the real leader's. A client whose zone has no relay uses the real leader.
+ * zone. The client is redirected through the leader in Metadata responses, and through the preferred read replica (KIP-392).
+ * The leader epoch and the first replica are always the real leader's. A client whose zone has no relay uses the real leader.
  */
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
+import type { MetadataRequest } from "../../protocol/messages/metadata.ts";
 import { findBroker, findEndpoint } from "../answers.ts";
 import type { FetchTarget } from "../fetch/fetch-read.ts";
 import type { RequestContext } from "../handler.ts";
@@ -52,31 +53,40 @@ export function findWayBack(services: Services, context: RequestContext, topic: 
 }
 
 /**
- * Returns a function that adds the relays to each partition's replicas in a Metadata response, or undefined if the topic is
- * not relayed. The relays of all zones are listed as in sync, even beyond the replication factor. That is because Metadata requests do not
- * carry `client.rack`, and Java reads only from a listed replica.
+ * Returns a function that names the client's relay as each partition's leader in a Metadata response, or undefined if the topic is not
+ * relayed. The replicas stay the true ones, because tools write them back in reassignments.
+ *
+ * Java's consumer reads only from a preferred replica that is listed, and Metadata requests do not carry its `client.rack`. So it alone
+ * gets the missing relays of all zones behind the true replicas.
  */
 export function routeReplicas(
   services: Services,
   context: RequestContext,
+  request: MetadataRequest,
   topic: TopicView,
 ): ((usual: PartitionReplicas) => PartitionReplicas) | undefined {
   const routes = services.relay?.routes;
   if (routes === undefined || routes.getMode(topic) === "none") return undefined;
-  const routed = new Map<readonly number[], Pick<PartitionReplicas, "replicaNodes" | "isrNodes" | "offlineReplicas">>();
-  const route = (usual: PartitionReplicas) => {
-    const owner = usual.leaderId;
-    const relays = [...routes.getRelays(owner).values()].filter((relay) => hasListener(services, context, relay));
-    const first = [...new Set([findLeaderFor(services, context, topic, owner), owner, ...relays])];
-    const replicaNodes = [...new Set([...first, ...usual.replicaNodes])].slice(0, Math.max(first.length, usual.replicaNodes.length));
-    const isOffline = (nodeId: number): boolean => usual.offlineReplicas.includes(nodeId) && !first.includes(nodeId);
-    return { replicaNodes, isrNodes: replicaNodes.filter((nodeId) => !isOffline(nodeId)), offlineReplicas: replicaNodes.filter(isOffline) };
+  const isLedByRelay = routes.getMode(topic) === "all" && services.zoneTraffic.clientZones.find(context) !== undefined;
+  const listsRelays = !isLedByRelay && isJavaConsumer(context, request);
+  const routed = new Map<readonly number[], Omit<PartitionReplicas, "leaderEpoch">>();
+  const route = ({ leaderId: owner, replicaNodes, isrNodes, offlineReplicas }: PartitionReplicas) => {
+    const relays = listsRelays ? [...routes.getRelays(owner).values()] : [];
+    const more = relays.filter((relay) => !replicaNodes.includes(relay) && hasListener(services, context, relay));
+    const leaderId = findLeaderFor(services, context, topic, owner);
+    return { leaderId, replicaNodes: [...replicaNodes, ...more], isrNodes: [...isrNodes, ...more], offlineReplicas };
   };
-  return (usual) => {
-    if (usual.leaderId < 0) return usual;
-    const { replicaNodes, isrNodes, offlineReplicas } = routed.getOrInsertComputed(usual.replicaNodes, () => route(usual));
-    return { leaderId: replicaNodes[0]!, leaderEpoch: usual.leaderEpoch, replicaNodes, isrNodes, offlineReplicas };
-  };
+  return (usual) =>
+    usual.leaderId < 0 ? usual : { ...routed.getOrInsertComputed(usual.replicaNodes, () => route(usual)), leaderEpoch: usual.leaderEpoch };
+}
+
+/**
+ * Java's admin client never allows the creation of topics. From version 13 on, it describes topics with another API. A consumer that is
+ * taken for an admin client is served by the leader (`ignored-replicas.ts`).
+ */
+function isJavaConsumer({ connection, clientId, apiVersion }: RequestContext, { allowAutoTopicCreation }: MetadataRequest): boolean {
+  if (connection.clientSoftwareName !== "apache-kafka-java") return false;
+  return allowAutoTopicCreation || /consumer/i.test(clientId ?? "") || (apiVersion >= 13 && !/admin/i.test(clientId ?? ""));
 }
 
 function hasListener({ metadata }: Pick<ApiServices, "metadata">, { connection }: RequestContext, nodeId: number): boolean {

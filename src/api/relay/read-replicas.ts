@@ -40,7 +40,7 @@ export class ReadReplicas implements FetchRoutes {
   chooseReplicas(context: RequestContext, rackId: string): FetchReadOptions["findReplica"] {
     const { routes } = this.#relay;
     if (!routes.isInUse || context.apiVersion < REPLICAS_FROM_VERSION) return undefined;
-    if (rackId === "" && this.#ignored.isIgnoring(context.connection)) return undefined;
+    if (this.#ignored.isIgnoring(context.connection)) return undefined;
     const replica = findRelayFor(this.#services, context, this.#services.config.nodeId, rackId);
     return replica === undefined ? undefined : (topic) => (routes.getMode(topic) === "none" ? undefined : replica);
   }

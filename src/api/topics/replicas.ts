@@ -1,8 +1,9 @@
 /**
  * Computes the replica lists that clients see. Weir does not replicate partitions between brokers, but any running broker can take a
  * partition over. So a partition lists its leader first, and then other running brokers up to its replication factor, all as in sync.
- * Brokers that a client has assigned come before the others (`metadata/replica-assignments.ts`). If too few brokers run, absent ones fill
- * the list as offline replicas (`absent-brokers.ts`), because clients derive the replication factor from the list's length.
+ * Brokers that a client has assigned come before the others (`metadata/replica-assignments.ts`). Without an assignment, the leader's relays
+ * come first, because consumers read from them. If too few brokers run, absent ones fill the list as offline replicas
+ * (`absent-brokers.ts`), because clients derive the replication factor from the list's length.
  *
  * A partition has no leader while its broker is stopped or down. All brokers give nearly the same response. They notice at almost the same
  * time that a broker is down, and everything else depends only on the cluster's metadata and the time.
@@ -13,6 +14,7 @@ import type { ClusterAdmin } from "../../cluster/cluster-admin.ts";
 import { isRunning } from "../../metadata/broker-status.ts";
 import type { BrokerView, ImageView, PartitionView, TopicView } from "../../metadata/cluster-metadata.ts";
 import { getAssignment } from "../../metadata/replica-assignments.ts";
+import type { RelayRoutes } from "../../zones/relay-routes.ts";
 import { listAbsentBrokers } from "./absent-brokers.ts";
 
 /**
@@ -32,6 +34,7 @@ type Lists = Pick<PartitionReplicas, "replicaNodes" | "isrNodes" | "offlineRepli
 export interface ReplicaSources {
   readonly admin: Pick<ClusterAdmin, "isDown">;
   readonly clock: Pick<Clock, "wallMs">;
+  readonly relay: { readonly routes: Pick<RelayRoutes, "getMode" | "getRelays"> } | undefined;
 }
 
 const NONE: number[] = [];
@@ -47,10 +50,12 @@ export class Replicas {
   readonly #ring: readonly number[];
   readonly #leaders: ReadonlySet<number>;
   /** Caches the replica lists of partitions without a manual assignment, by the leader's node id and then by the list's length. */
-  readonly #usual = new Map<number, Lists[]>();
+  readonly #usual = { direct: new Map<number, Lists[]>(), relayed: new Map<number, Lists[]>() };
+  readonly #relay: ReplicaSources["relay"];
   #absent: readonly number[] | undefined;
 
-  constructor(image: ImageView, { admin, clock }: ReplicaSources) {
+  constructor(image: ImageView, { admin, clock, relay }: ReplicaSources) {
+    this.#relay = relay;
     this.#image = image;
     this.#clock = clock;
     this.#ring = alternateRacks(image.brokers().filter((broker) => isRunning(broker) && !admin.isDown(broker.nodeId)));
@@ -63,7 +68,8 @@ export class Replicas {
     return this.#absent;
   }
 
-  describe({ topicId, replicationFactor }: TopicView, partition: number): PartitionReplicas {
+  describe(topic: TopicView, partition: number): PartitionReplicas {
+    const { topicId } = topic;
     const view = this.#image.getPartition(topicId, partition);
     if (view === undefined) return { leaderId: -1, leaderEpoch: -1, replicaNodes: NONE, isrNodes: NONE, offlineReplicas: NONE };
     const { ownerNodeId, leaderEpoch } = view;
@@ -71,7 +77,7 @@ export class Replicas {
     const { replicas } = getAssignment(this.#image, topicId, partition, leaderEpoch);
     const first = firstReplicaOf(view);
     const { replicaNodes, isrNodes, offlineReplicas } =
-      replicas === undefined ? this.#listUsual(first, replicationFactor) : this.#split(this.list(first, replicas.length, replicas));
+      replicas === undefined ? this.#listUsual(first, topic) : this.#split(this.list(first, replicas.length, replicas));
     if (leaderId >= 0) return { leaderId, leaderEpoch, replicaNodes, isrNodes, offlineReplicas };
     // The partition has no leader, and no replica is reported as in sync. No broker can take over yet, because some records exist only in
     // the former leader's WAL, which cannot be reached.
@@ -124,10 +130,13 @@ export class Replicas {
 
   readonly #isInSync = (nodeId: number): boolean => this.#leaders.has(nodeId);
 
-  #listUsual(owner: number, factor: number): Lists {
-    const byLength = this.#usual.getOrInsert(owner, []);
+  #listUsual(owner: number, topic: TopicView): Lists {
+    const factor = topic.replicationFactor;
+    const routes = this.#relay?.routes;
+    const isRelayed = routes !== undefined && routes.getMode(topic) !== "none";
+    const byLength = this.#usual[isRelayed ? "relayed" : "direct"].getOrInsert(owner, []);
     const length = factor <= this.#ring.length ? factor : Math.min(factor, this.#ring.length + this.absent.length + 1);
-    byLength[length] ??= this.#split(this.list(owner, length, NONE));
+    byLength[length] ??= this.#split(this.list(owner, length, isRelayed ? [...routes.getRelays(owner).values()] : NONE));
     return byLength[length];
   }
 }

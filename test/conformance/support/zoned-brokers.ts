@@ -1,6 +1,7 @@
 /** Brokers on loopback that name different zones. Partitions stay where a test puts them. */
 
 import { STANDARD_AUTHORIZER } from "../../../src/config/security/authorizer-settings.ts";
+import { apiVersionsApi, newApiVersionsRequest } from "../../../src/protocol/messages/api-versions.ts";
 import {
   createTopicsApi,
   newCreatableReplicaAssignment,
@@ -44,6 +45,11 @@ function secure(users: readonly string[], port: number): Record<string, string> 
     "authorizer.class.name": STANDARD_AUTHORIZER,
     "super.users": `User:${users[0]}`,
   };
+}
+
+export async function introduceAsJava(connection: KafkaConnection): Promise<void> {
+  const software = { clientSoftwareName: "apache-kafka-java", clientSoftwareVersion: "4.0.0" };
+  await connection.request(apiVersionsApi, 3, newApiVersionsRequest(software));
 }
 
 export class ZonedBrokers {
@@ -97,7 +103,7 @@ export class ZonedBrokers {
     return connection;
   }
 
-  /** `owners`: a node id for each partition. Resolves when every broker lists a replica in each zone, which is the owner or its relay. */
+  /** `owners`: a node id for each partition. Resolves when every broker names the owner or its relay in each zone. */
   async createTopic(name: string, owners: readonly number[], relay: "reads" | "all"): Promise<void> {
     const topic = newCreatableTopic({
       ...{ name, numPartitions: -1, replicationFactor: -1 },
@@ -109,13 +115,17 @@ export class ZonedBrokers {
     if (topics[0]?.errorCode !== 0) throw new Error(`topic ${name} was refused: ${topics[0]?.errorMessage}`);
     for (const index of this.#brokers.keys()) {
       using asked = await this.connect(index + 1);
+      await introduceAsJava(asked);
       await waitUntil(`broker ${index + 1} lists the relays of ${name}`, async () => {
-        const {
-          brokers,
-          topics: [known],
-        } = await readMetadata(asked, [name]);
-        const zones = new Set(brokers.map(({ rack }) => rack)).size;
-        return known?.partitions.filter(({ replicaNodes }) => replicaNodes.length === zones).length === owners.length;
+        const { brokers } = await readMetadata(asked, []);
+        for (const zone of new Set(brokers.map(({ rack }) => rack))) {
+          asked.clientId = `consumer,zone=${zone}`;
+          const partitions = (await readMetadata(asked, [name])).topics[0]?.partitions ?? [];
+          const isInZone = (id: number): boolean => brokers.some(({ nodeId, rack }) => nodeId === id && rack === zone);
+          const served = partitions.filter(({ leaderId, replicaNodes }) => (relay === "all" ? [leaderId] : replicaNodes).some(isInZone));
+          if (served.length < owners.length) return false;
+        }
+        return true;
       });
     }
   }

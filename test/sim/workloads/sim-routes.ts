@@ -91,8 +91,7 @@ async function findLeader(
   const request = newMetadataRequest({ topics: [newMetadataRequestTopic({ name: topic })], allowAutoTopicCreation: false });
   const { topics, brokers } = await connection.request(metadataApi, METADATA_VERSION, request);
   const found = topics[0]?.partitions.find(({ partitionIndex }) => partitionIndex === partition);
-  // Java reads from a preferred replica only if Metadata lists it.
-  const wanted = preferredId !== undefined && found?.replicaNodes.includes(preferredId) === true ? preferredId : found?.leaderId;
+  const wanted = brokers.some(({ nodeId }) => nodeId === preferredId) ? preferredId : found?.leaderId;
   return brokers.find(({ nodeId }) => nodeId === wanted);
 }
 

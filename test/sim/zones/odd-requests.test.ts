@@ -26,14 +26,18 @@ test("a transactional id that is no UTF-8 and cannot be encoded again closes the
   expect(cluster.history.findings).toMatchObject([{ detail: expect.stringContaining("transactionalId of 60000 bytes is too long") }]);
 });
 
-test("a consumer without client.rack that ignores the preferred replica gets its records from the owner, and is told again later", () => {
-  const cluster = new ScriptedZones({ mode: "reads" });
-  expect(cluster.connect(1).produce(0, "one")()).toBe(0);
-  const consumer = cluster.connect(1, "b");
-  const ask = () => consumer.fetch({ 0: 0 })();
-  for (let count = 0; count < 10; count++) expect(listParts(ask())).toMatchObject([{ preferredReadReplica: 2 }]);
-  expect(listValues(ask())).toEqual(["one"]);
-  cluster.run(30_000);
-  expect(listParts(ask())).toMatchObject([{ preferredReadReplica: 2 }]);
-  cluster.finish();
-});
+test.each(["client-id", "rack"] as const)(
+  "a consumer with a zone by %s that ignores the preferred replica is served by the owner for a while",
+  (by) => {
+    const cluster = new ScriptedZones({ mode: "reads" });
+    expect(cluster.connect(1).produce(0, "one")()).toBe(0);
+    const consumer = cluster.connect(1, "b");
+    consumer.connection.naming = { zone: "b", by };
+    const ask = () => consumer.fetch({ 0: 0 })();
+    for (let count = 0; count < 10; count++) expect(listParts(ask())).toMatchObject([{ preferredReadReplica: 2 }]);
+    expect(listValues(ask())).toEqual(["one"]);
+    cluster.run(30_000);
+    expect(listParts(ask())).toMatchObject([{ preferredReadReplica: 2 }]);
+    cluster.finish();
+  },
+);

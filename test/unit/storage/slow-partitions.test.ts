@@ -18,7 +18,7 @@ const NO_MERGES = [...SETTINGS, "merge.interval.ms=-1"];
 class SlowTopic {
   readonly #broker: AgingBroker;
   readonly #producerIds: number[] = [];
-  #lastBatch = Buffer.alloc(0);
+  #lastBatch: Buffer = Buffer.alloc(0);
   rounds = 0;
   recordBytes = 0;
 

@@ -15,7 +15,6 @@ import type { HostAndPort } from "../sim-routes.ts";
 export interface Leadership {
   readonly leaderId: number;
   readonly leaderEpoch: number;
-  readonly replicas: readonly number[];
   readonly topicId: string;
 }
 
@@ -135,10 +134,9 @@ export class ClusterView {
       if (connection !== "opening" && host !== undefined && host !== connection.host) connection.close();
     }
     for (const { name, topicId, partitions } of answer.topics) {
-      for (const { partitionIndex, leaderId, leaderEpoch, replicaNodes: replicas } of partitions) {
+      for (const { partitionIndex, leaderId, leaderEpoch } of partitions) {
         const log = history.log(name ?? "", partitionIndex);
-        if (leaderEpoch >= (this.#leaders.get(log)?.leaderEpoch ?? -1))
-          this.#leaders.set(log, { leaderId, leaderEpoch, replicas, topicId });
+        if (leaderEpoch >= (this.#leaders.get(log)?.leaderEpoch ?? -1)) this.#leaders.set(log, { leaderId, leaderEpoch, topicId });
       }
     }
   }

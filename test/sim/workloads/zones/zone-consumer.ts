@@ -124,10 +124,9 @@ export class ZoneConsumer {
     for (const reading of this.#readings) {
       const leader = reading.isAsked ? undefined : this.#view.tryGetLeader(reading.log);
       if (leader === undefined) continue;
-      const { leaderId, leaderEpoch, replicas, topicId } = leader;
+      const { leaderId, leaderEpoch, topicId } = leader;
       const { preferred } = reading;
-      const isUsable =
-        preferred?.leaderEpoch === leaderEpoch && replicas.includes(preferred.nodeId) && this.#view.isReachable(preferred.nodeId);
+      const isUsable = preferred?.leaderEpoch === leaderEpoch && this.#view.isReachable(preferred.nodeId);
       if (preferred !== undefined && !isUsable) {
         reading.preferred = undefined;
         this.#view.refresh();
