@@ -119,6 +119,8 @@ export const FORMAT_LEVELS = {
    * a zone once. An older release could not read those streams. Nothing new is stored.
    */
   cheapStreams: 18,
+  /** Cluster format 19 allows `weir.zone.parcels`. An older release would ignore it, and refuse further changes of the topic's settings. */
+  topicParcels: 19,
 } as const;
 export type FormatFeature = keyof typeof FORMAT_LEVELS;
 export const NEWEST_FORMAT = Math.max(...Object.values(FORMAT_LEVELS));

@@ -25,6 +25,8 @@ export interface TopicRules extends BatchRules {
    * that. For internal topics it is always "none".
    */
   readonly relay: RelayMode;
+  /** The topic's `weir.zone.parcels`. */
+  readonly allowsParcels: boolean;
   /**
    * Says whether each record's key, value or both must have a registered schema id. It is undefined if the topic has no schema validation,
    * and empty if it has only `valueCheck`.
@@ -132,6 +134,7 @@ export class TopicRulesCache {
     const maxMessageBytes = getMaxBatchBytes(this.#config, configs);
     return {
       relay: isInternal ? "none" : get("weir.zone.relay"),
+      allowsParcels: get("weir.zone.parcels"),
       ...parseSchemaDemands(topicName, get),
       // Retention never applies to __share_group_state. Its records are deltas, and retention would remove the snapshots that they apply
       // to.

@@ -44,6 +44,9 @@ export class RelayRoutes {
   readonly #options: RelayRoutesOptions;
   /** The relay mode of each topic, by topic id. Topics with the mode "none" are left out. */
   readonly #modes = new Map<string, RelayMode>();
+  /** The ids of the relayed topics with `weir.zone.parcels=false`. */
+  readonly #withoutParcels = new Set<string>();
+  #revision = 0;
   /** The ids of topics for which relaying was turned off while this process ran. Their consumers may still fetch from a relay. */
   readonly #formerTopicIds = new Set<string>();
   /**
@@ -74,6 +77,15 @@ export class RelayRoutes {
 
   getMode({ topicId }: TopicView): RelayMode {
     return this.#modes.get(topicId) ?? "none";
+  }
+
+  allowsParcels(topicId: string): boolean {
+    return !this.#withoutParcels.has(topicId);
+  }
+
+  /** Rises when a topic's mode, its use of parcels or a relay changes. */
+  get revision(): number {
+    return this.#revision;
   }
 
   /** True if any topic is relayed, or was while this process ran. Consumers may then have been redirected to a relay. */
@@ -142,6 +154,10 @@ export class RelayRoutes {
     const before = this.#modes.get(topicId) ?? "none";
     if (topic === undefined || mode !== "none") this.#formerTopicIds.delete(topicId);
     else if (before !== "none") this.#formerTopicIds.add(topicId);
+    const allowsParcels = mode === "none" || topicRules.get(topic!).allowsParcels;
+    if (mode !== before || allowsParcels !== this.allowsParcels(topicId)) this.#revision += 1;
+    if (allowsParcels) this.#withoutParcels.delete(topicId);
+    else this.#withoutParcels.add(topicId);
     if (mode === before) return;
     if (mode === "none") this.#modes.delete(topicId);
     else this.#modes.set(topicId, mode);
@@ -176,6 +192,7 @@ export class RelayRoutes {
   #replaceMap(map: RelayMap): void {
     const before = this.#map;
     this.#map = map;
+    this.#revision += 1;
     for (const [owner, relays] of map) {
       const former = before.get(owner) ?? NO_RELAYS;
       const isSame = relays.size === former.size && relays.entries().every(([zone, relay]) => former.get(zone) === relay);

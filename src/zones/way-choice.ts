@@ -1,6 +1,7 @@
 /**
  * Decides whether this broker sends relayed records in parcels, or over its lanes. A lane costs the fee between zones for its compressed
- * bytes. Parcels cost mostly their requests, however little they carry, and are slower.
+ * bytes. Parcels cost mostly their requests, however little they carry, and are slower. Clients of topics with `weir.zone.parcels=false`
+ * always take lanes, and are not counted here.
  *
  * The records of about the last ten seconds are priced both ways. The broker begins with lanes, and takes parcels when they save a fifth.
  * It returns to lanes as soon as parcels cost more, and then stays for a minute. So a load at the break-even changes its latency seldom.

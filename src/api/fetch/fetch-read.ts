@@ -116,6 +116,8 @@ export interface FetchReadOptions {
    * themselves (`fetch-ranges.ts`).
    */
   readonly namesRanges?: (target: FetchTarget) => boolean;
+  /** If true, locations are given only for records that are not in memory, for which this broker would wait for the object store too. */
+  readonly namesOnlyCold?: boolean;
 }
 
 export function isSameTopic(left: FetchTarget, right: FetchTarget): boolean {
@@ -463,7 +465,7 @@ function tryReadOne(services: Services, read: FetchRead, one: TargetRead & { log
   const atLeastOneBatch = read.bytes === 0;
   if (left <= 0 && !atLeastOneBatch) return true;
   const limits = { endOffset: one.seenEnd, maxBytes: Math.max(left, 0), atLeastOneBatch };
-  if (tryName(services, read, one, limits, options)) return true;
+  if (!options.namesOnlyCold && tryName(services, read, one, limits, options)) return true;
   const bounds = { endOffset: limits.endOffset, maxBytes: limits.maxBytes, atLeastOneBatch, emptyBatchBytes: BATCH_HEADER_BYTES };
   let slice = one.log.tryRead(one.fromOffset, bounds);
   while (slice?.sizeBytes === 0 && slice.nextOffset > one.fromOffset) {
@@ -471,7 +473,7 @@ function tryReadOne(services: Services, read: FetchRead, one: TargetRead & { log
     slice.release();
     slice = one.log.tryRead(one.fromOffset, bounds);
   }
-  if (slice === undefined) return false;
+  if (slice === undefined) return options.namesOnlyCold === true && tryName(services, read, one, limits, options);
   take(read, one, one.log, slice, options.isReadCommitted);
   return true;
 }

@@ -2,11 +2,9 @@
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import type { RequestContext } from "../handler.ts";
 import type { FetchRead, FetchReadOptions, FetchTarget } from "./fetch-read.ts";
-import type { FetchWaitOptions } from "./fetch-wait.ts";
+import type { FetchWaitOptions, SessionRead } from "./fetch-wait.ts";
 
 export interface FetchRoutes {
-  /** Whether any topic is relayed now. */
-  readonly isInUse: boolean;
   /** Whether a client may have been sent to a relay. */
   readonly wasInUse: boolean;
   /**
@@ -15,7 +13,7 @@ export interface FetchRoutes {
    */
   chooseReplicas(context: RequestContext, rackId: string): FetchReadOptions["findReplica"];
   /** Reads the partitions from their leaders. Returns undefined if this broker is the relay for none of them. */
-  tryRead(targets: readonly FetchTarget[], options: FetchWaitOptions): Promise<FetchRead> | undefined;
+  tryRead(wanted: readonly FetchTarget[] | SessionRead, options: FetchWaitOptions): Promise<FetchRead> | undefined;
   /** Takes a finished read, and may replace a partition's NOT_LEADER_OR_FOLLOWER by a preferred read replica. */
   followReplicas(read: FetchRead, context: RequestContext, rackId: string): void;
   /** Returns the broker that this client is told as the leader of a partition that `owner` leads. */

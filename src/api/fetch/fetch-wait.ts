@@ -24,13 +24,18 @@ import {
   type TargetRead,
   tryReadAgain,
 } from "./fetch-read.ts";
-import type { SessionFetch } from "./fetch-sessions.ts";
 import type { SessionPartitions } from "./session-partitions.ts";
 
 export type FetchWaitServices = Pick<
   ApiServices,
   "authorizer" | "clock" | "config" | "crc32c" | "fencing" | "logger" | "metadata" | "partitions" | "ranges" | "waiters"
 >;
+
+/** A fetch in a session. A later request has used the session if the two epochs differ. */
+export interface SessionRead {
+  readonly session: { readonly partitions: SessionPartitions; readonly epoch: number };
+  readonly epoch: number;
+}
 
 export interface FetchWaitOptions extends FetchReadOptions {
   readonly minBytes: number;
@@ -47,7 +52,7 @@ export interface FetchWaitOptions extends FetchReadOptions {
  */
 export async function readWhenEnough(
   services: FetchWaitServices,
-  wanted: readonly FetchTarget[] | SessionFetch,
+  wanted: readonly FetchTarget[] | SessionRead,
   options: FetchWaitOptions,
 ): Promise<FetchRead> {
   const { clock, waiters, fencing } = services;
@@ -104,7 +109,7 @@ function listLogs({ reads }: FetchRead): Awaitable[] {
  * Returns the partitions of the request's fetch session. Returns undefined if it has no session, or if a later request has used the session
  * since.
  */
-function findSession(wanted: readonly FetchTarget[] | SessionFetch): SessionPartitions | undefined {
+export function findSession(wanted: readonly FetchTarget[] | SessionRead): SessionPartitions | undefined {
   return "session" in wanted && wanted.session.epoch === wanted.epoch ? wanted.session.partitions : undefined;
 }
 

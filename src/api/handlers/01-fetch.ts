@@ -162,15 +162,8 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
   }
 
   #read(fetch: OpenFetch, options: FetchWaitOptions): Promise<FetchRead> {
-    const services = this.services;
-    if (fetch.kind === "incremental") {
-      // A fetch normally skips the idle partitions of its session. With relays it reads all of them, because a client may have to be sent to
-      // another broker although the partition's log has not changed.
-      if (this.#routes?.isInUse !== true) return readWhenEnough(services, fetch, options);
-      fetch.session.partitions.wakeAll();
-    }
-    const targets = fetch.kind === "incremental" ? fetch.session.partitions.listAwake() : fetch.targets;
-    return this.#routes?.tryRead(targets, options) ?? readWhenEnough(services, targets, options);
+    const wanted = fetch.kind === "incremental" ? fetch : fetch.targets;
+    return this.#routes?.tryRead(wanted, options) ?? readWhenEnough(this.services, wanted, options);
   }
 
   #answer(fetch: OpenFetch, read: FetchRead, context: RequestContext, isReadCommitted: boolean): FetchResponse {
@@ -254,5 +247,6 @@ function toResult(one: TargetRead): PartitionResult {
     logStartOffset: ends.logStartOffset,
     recordsBytes: one.slice?.sizeBytes ?? 0,
     isDiverging: (one.divergingEpoch ?? one.replica) !== undefined,
+    target: one.target,
   };
 }

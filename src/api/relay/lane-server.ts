@@ -60,7 +60,10 @@ export class LaneServer implements LaneHandler {
       pauseReading: () => {},
     };
     this.#polls = new PollServer(parts, relay);
-    closed.addEventListener("abort", () => this.endWait());
+    closed.addEventListener("abort", () => {
+      this.#polls.close();
+      this.#stopWaiting.abort();
+    });
   }
 
   endWait(): void {

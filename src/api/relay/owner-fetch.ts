@@ -2,16 +2,10 @@
  * Manages, at a relay, the part of a client's Fetch that goes to one remote leader. It decides when to fetch from that leader,
  * whether to wait for it, and what to return. A fetch from the relay to the leader is called a poll.
  */
-import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
-import { type FetchTarget, newTargetRead, type TargetRead } from "../fetch/fetch-read.ts";
-import { isAsked, type PollClient, type PolledPartition, type PollLimits, RESULT_KEPT_MS, type Wanted } from "./poll-client.ts";
-
-export interface RelayedTarget {
-  readonly target: FetchTarget;
-  readonly topic: TopicView;
-  readonly wanted: Wanted;
-}
+import { newTargetRead, type TargetRead } from "../fetch/fetch-read.ts";
+import { type PollClient, type PollLimits, RESULT_KEPT_MS } from "./poll-client.ts";
+import { isAsked, type PolledPartition, type Wanted } from "./polled-partitions.ts";
 
 /**
  * The maximum number of requests that a relay sends to one leader during one Fetch of a client. It prevents a busy loop if the
@@ -20,9 +14,7 @@ export interface RelayedTarget {
 const POLLS_MAX = 4;
 
 export class OwnerFetch {
-  /** Sends this relay's fetches to the partitions' leader. It is undefined if the leader cannot be reached. */
-  readonly #client: PollClient | undefined;
-  readonly #wanted = new Map<PolledPartition, Wanted>();
+  readonly #client: PollClient;
   readonly #limits: Omit<PollLimits, "maxWaitMs">;
   #pollCount = 0;
   /** True once the leader has responded to a forwarded fetch that was sent during the client's current Fetch request. */
@@ -36,19 +28,14 @@ export class OwnerFetch {
    */
   #renewal: "none" | "asked" | "answered" = "none";
 
-  constructor(client: PollClient | undefined, targets: readonly RelayedTarget[], limits: Omit<PollLimits, "maxWaitMs">) {
+  constructor(client: PollClient, limits: Omit<PollLimits, "maxWaitMs">) {
     this.#client = client;
     this.#limits = limits;
-    if (client !== undefined) for (const { wanted } of targets) this.#wanted.set(client.getPartition(wanted), wanted);
-  }
-
-  get #hasFailed(): boolean {
-    return this.#client === undefined || this.#client.hasFailed;
   }
 
   /** True if the client should get a response now, because a partition has records or an error, or the leader is unreachable. */
   get hasNews(): boolean {
-    return this.#hasFailed || this.#wanted.entries().some(([partition, wanted]) => hasResult(partition, wanted));
+    return this.#client.hasFailed || this.#isAnyPending(hasResult);
   }
 
   get isDone(): boolean {
@@ -57,9 +44,8 @@ export class OwnerFetch {
 
   /** Whether the client's Fetch must wait for this leader's response, even if other leaders have already returned data. */
   get isAwaited(): boolean {
-    if (this.#hasFailed || this.#isFresh) return false;
-    if (this.#client?.isOwed === true && !this.hasNews) return true;
-    return this.#wanted.entries().some(([partition, wanted]) => lacksEnds(partition, wanted));
+    if (this.#client.hasFailed || this.#isFresh) return false;
+    return (this.#client.isOwed && !this.hasNews) || this.#isAnyPending(lacksEnds);
   }
 
   /**
@@ -69,14 +55,14 @@ export class OwnerFetch {
    */
   advance(leftMs: number, onAnswered: () => void): void {
     const client = this.#client;
-    if (client === undefined || client.hasFailed) return;
+    if (client.hasFailed) return;
     const { isAwaited } = this;
     if (client.isPolling) {
       if (this.#pollCount > 0) return;
       // A fetch that this relay sent for an earlier request of the client is still pending at the leader. The current request takes it
       // over.
       client.onAnswered = onAnswered;
-      if (isAwaited || leftMs <= 0 || this.#wanted.entries().some(([partition, wanted]) => !isAsked(partition, wanted))) client.endWait();
+      if (isAwaited || leftMs <= 0 || this.#isAnyPending((partition) => !isAsked(partition))) client.endWait();
     } else if (isAwaited || !this.isDone) {
       this.#poll(client, isAwaited ? 0 : leftMs, leftMs, onAnswered);
     }
@@ -91,33 +77,37 @@ export class OwnerFetch {
    */
   renewOldEnds(nowMs: number, leftMs: number, onAnswered: () => void): boolean {
     const client = this.#client;
-    if (client === undefined || client.hasFailed) return false;
-    if (!this.#wanted.entries().some(([partition, wanted]) => this.#hasOldEnds(partition, wanted, nowMs))) return false;
+    if (client.hasFailed) return false;
+    if (!this.#hasOldIdleEnds(nowMs) && !this.#isAnyPending((partition) => this.#hasOldEnds(partition, nowMs))) return false;
     this.#renewal = "asked";
     if (client.isPolling) client.endWait();
     else this.#poll(client, 0, leftMs, onAnswered);
     return true;
   }
 
-  /**
-   * Returns one partition's result for the client's response. Records that are larger than `roomBytes` stay for the next Fetch. `nowMs` is
-   * the time at which the long poll ended.
-   */
-  take({ target, topic, wanted }: RelayedTarget, roomBytes: number, nowMs: number): TargetRead {
-    const one = newTargetRead(target);
-    one.topic = topic;
-    const partition = this.#client?.getPartition(wanted);
-    const result = partition !== undefined && isAsked(partition, wanted) ? partition.result : undefined;
-    one.ends = partition?.ends;
-    if (partition !== undefined && result !== undefined && (result.slice?.sizeBytes ?? 0) <= roomBytes) {
+  /** Lists the partitions that the client's response may have to mention. `nowMs` is the time at which the long poll ended. */
+  listPending(nowMs: number): Iterable<PolledPartition> {
+    const { partitions, hasFailed } = this.#client;
+    if (hasFailed || this.#hasOldIdleEnds(nowMs)) partitions.makeAllPending();
+    return partitions.pending;
+  }
+
+  /** Returns a pending partition's result for the client's response. Records that are larger than `roomBytes` stay for the next Fetch. */
+  take(partition: PolledPartition, roomBytes: number, nowMs: number): TargetRead {
+    const { partitions, hasFailed } = this.#client;
+    const one = newRelayedRead(partition.wanted!);
+    const result = isAsked(partition) ? partition.result : undefined;
+    one.ends = partition.ends;
+    const fits = result !== undefined && (result.slice?.sizeBytes ?? 0) <= roomBytes;
+    // The partition becomes pending again when the leader mentions it, when the client lists it, and after an error.
+    const isConfirmed = isAsked(partition) && partition.endsMs === Number.POSITIVE_INFINITY;
+    if (isConfirmed && (fits || (result === undefined && !lacksEnds(partition)))) partitions.pending.delete(partition);
+    if (fits) {
       partition.result = undefined;
       return Object.assign(one, result);
     }
-    if (!this.#hasFailed && partition !== undefined && hasStorageError(partition, wanted)) one.errorCode = ErrorCodes.KAFKA_STORAGE_ERROR;
-    else if (this.#hasFailed || partition?.ends === undefined || this.#hasOldEnds(partition, wanted, nowMs)) {
-      one.errorCode = ErrorCodes.NOT_LEADER_OR_FOLLOWER;
-      one.isUnverified = true;
-    }
+    if (!hasFailed && hasStorageError(partition)) one.errorCode = ErrorCodes.KAFKA_STORAGE_ERROR;
+    else if (hasFailed || partition.ends === undefined || this.#hasOldEnds(partition, nowMs)) return failUnreached(one);
     return one;
   }
 
@@ -126,7 +116,6 @@ export class OwnerFetch {
    * result may serve the client's next request.
    */
   end(): void {
-    if (this.#client === undefined) return;
     this.#client.onAnswered = undefined;
     this.#client.isOwed = false;
   }
@@ -139,27 +128,53 @@ export class OwnerFetch {
       if (this.#renewal === "asked") this.#renewal = "answered";
       onAnswered();
     };
-    client.poll(this.#wanted, { ...this.#limits, maxWaitMs });
+    client.poll({ ...this.#limits, maxWaitMs });
   }
 
-  #hasOldEnds(partition: PolledPartition, wanted: Wanted, nowMs: number): boolean {
-    return this.#renewal !== "answered" && !hasResult(partition, wanted) && nowMs - partition.endsMs > RESULT_KEPT_MS;
+  #isAnyPending(test: (partition: PolledPartition) => boolean): boolean {
+    for (const partition of this.#client.partitions.pending) if (test(partition)) return true;
+    return false;
+  }
+
+  #hasOldEnds(partition: PolledPartition, nowMs: number): boolean {
+    return this.#renewal !== "answered" && !hasResult(partition) && nowMs - this.#client.partitions.getEndsMs(partition) > RESULT_KEPT_MS;
+  }
+
+  /** The same for the partitions that are not pending. */
+  #hasOldIdleEnds(nowMs: number): boolean {
+    const { partitions } = this.#client;
+    return (
+      this.#renewal !== "answered" && partitions.pending.size < partitions.wantedCount && nowMs - partitions.getEndsMs() > RESULT_KEPT_MS
+    );
   }
 }
 
-function hasResult(partition: PolledPartition, wanted: Wanted): boolean {
-  return partition.result !== undefined && isAsked(partition, wanted);
+export function newRelayedRead({ target, topic }: Pick<Wanted, "target" | "topic">): TargetRead {
+  const one = newTargetRead(target);
+  one.topic = topic;
+  return one;
 }
 
-function hasStorageError(partition: PolledPartition, wanted: Wanted): boolean {
-  return partition.hasStorageError && isAsked(partition, wanted);
+/** Gives a partition the error for a leader that does not respond. */
+export function failUnreached(one: TargetRead): TargetRead {
+  one.errorCode = ErrorCodes.NOT_LEADER_OR_FOLLOWER;
+  one.isUnverified = true;
+  return one;
+}
+
+function hasResult(partition: PolledPartition): boolean {
+  return partition.result !== undefined && isAsked(partition);
+}
+
+function hasStorageError(partition: PolledPartition): boolean {
+  return partition.hasStorageError && isAsked(partition);
 }
 
 /**
  * Returns whether the relay must ask the leader for the partition's high watermark and other log offsets before it can respond. That is so
  * if it has no records or error for the partition, and knows no high watermark at or above the fetch offset.
  */
-function lacksEnds(partition: PolledPartition, wanted: Wanted): boolean {
-  if (hasResult(partition, wanted) || hasStorageError(partition, wanted)) return false;
-  return partition.ends === undefined || partition.ends.highWatermark < wanted.fetchOffset;
+function lacksEnds(partition: PolledPartition): boolean {
+  if (hasResult(partition) || hasStorageError(partition)) return false;
+  return partition.ends === undefined || partition.ends.highWatermark < partition.wanted!.target.fetchOffset;
 }

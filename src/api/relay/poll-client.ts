@@ -8,23 +8,15 @@
 import type { TimerHandle } from "../../base/clock.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { fetchApi } from "../../protocol/messages/fetch.ts";
-import type { RangeReader } from "../../storage/storage.ts";
-import { type RecordsSlice, type StreamId, streamKey } from "../../storage/types.ts";
+import type { RecordsSlice } from "../../storage/types.ts";
 import type { RelayLane } from "../../zones/lanes/relay-lane.ts";
 import type { Relay } from "../../zones/relay.ts";
-import type { LogEnds, TargetRead } from "../fetch/fetch-read.ts";
 import type { ApiServices } from "../services.ts";
-import { decodePollAnswer, encodePoll, type PollChange, type PollNews, type PollPosition } from "./poll-messages.ts";
+import { decodePollAnswer, encodePoll, type PollNews } from "./poll-messages.ts";
 import { loadNamed, loadSent, type NotLoaded } from "./poll-records.ts";
+import { type PolledPartition, PolledPartitions } from "./polled-partitions.ts";
 
 type Services = Pick<ApiServices, "clock" | "logger" | "metadata" | "storage">;
-
-/** One partition of the client's current Fetch request, with its fetch position and size limit. */
-export interface Wanted extends StreamId, Omit<PollPosition, "ownerReads"> {
-  /** The partition's leader epoch according to this broker's cluster metadata. */
-  readonly leaderEpoch: number;
-  readonly isReadCommitted: boolean;
-}
 
 export interface PollLimits {
   readonly apiVersion: number;
@@ -34,29 +26,6 @@ export interface PollLimits {
   readonly maxWaitMs: number;
 }
 
-/** What the leader has returned for one partition. It has records, an error or a diverging epoch. */
-export type PollResult = Pick<TargetRead, "errorCode" | "divergingEpoch" | "aborted" | "slice">;
-
-export interface PolledPartition {
-  readonly handle: number;
-  readonly topicId: string;
-  readonly reader: RangeReader;
-  /** The fetch position that the leader currently has for this partition in the incremental session, if it has one. */
-  asked: (Wanted & PollPosition) | undefined;
-  isKnownToOwner: boolean;
-  ownerReads: boolean;
-  ends: LogEnds | undefined;
-  /** The monotonic time at which the leader last confirmed the log offsets in `ends`. */
-  endsMs: number;
-  /**
-   * True if the leader last returned KAFKA_STORAGE_ERROR for the partition. Only the first such error ends the client's long poll.
-   * Otherwise each Fetch would end at once while the leader cannot open the partition.
-   */
-  hasStorageError: boolean;
-  /** What the leader has returned for the fetch position in `asked`. */
-  result: PollResult | undefined;
-}
-
 export const RESULT_KEPT_MS = 1_000;
 /** After this relay has failed to read from the bucket, it asks the leader to send records over the connection for this long. */
 const DIRECT_MS = 5_000;
@@ -64,6 +33,7 @@ const NO_HEAD = new Uint8Array(0);
 
 export class PollClient {
   readonly lane: RelayLane;
+  readonly partitions = new PolledPartitions();
   /**
    * True if this relay has dropped records from this leader, because the client did not fetch them in time. The client's next Fetch then
    * waits for this leader. Otherwise a slow consumer would only ever get the records of other leaders.
@@ -73,13 +43,10 @@ export class PollClient {
   onAnswered: ((mustRepeat: boolean) => void) | undefined;
   readonly #services: Services;
   readonly #relay: Relay;
-  readonly #partitions = new Map<string, PolledPartition>();
-  readonly #byHandle: PolledPartition[] = [];
-  /**
-   * The relaying broker and the leader refer to each partition by a number, its handle. These handles are free for reuse, because their
-   * topics were deleted. The leader has no fetch position for them, so it accepts another partition under the same handle.
-   */
-  readonly #freeHandles: number[] = [];
+  /** The partitions that have got a result since the last poll was sent. */
+  #held: PolledPartition[] = [];
+  /** The revision of the routes at which all topics were last checked for their deletion. */
+  #revision = -1;
   #state: "idle" | "polling" | "ending" | "failed" = "idle";
   #expiry: TimerHandle | undefined;
   #directUntilMs = Number.NEGATIVE_INFINITY;
@@ -98,23 +65,6 @@ export class PollClient {
     return this.#state === "failed";
   }
 
-  getPartition(id: StreamId): PolledPartition {
-    const known = this.#partitions.get(streamKey(id));
-    if (known !== undefined) return known;
-    const reader = this.#services.storage.openRanges({ topicId: id.topicId, partition: id.partition });
-    const state = { asked: undefined, isKnownToOwner: false, ownerReads: false, ends: undefined, endsMs: 0, result: undefined };
-    const partition = {
-      handle: this.#freeHandles.pop() ?? this.#byHandle.length,
-      topicId: id.topicId,
-      reader,
-      hasStorageError: false,
-      ...state,
-    };
-    this.#partitions.set(streamKey(id), partition);
-    this.#byHandle[partition.handle] = partition;
-    return partition;
-  }
-
   endWait(): void {
     if (this.#state !== "polling") return;
     this.#state = "ending";
@@ -122,13 +72,17 @@ export class PollClient {
   }
 
   /**
-   * Sends a fetch for the `wanted` partitions to the leader, and drops the unused results of the previous one. It must not be called while
-   * a fetch is in progress.
+   * Sends a fetch for the wanted partitions to the leader, and drops the unused results of the previous one. It must not be called while a
+   * fetch is in progress.
    */
-  poll(wanted: ReadonlyMap<PolledPartition, Wanted>, { apiVersion, maxWaitMs, ...limits }: PollLimits): void {
+  poll({ apiVersion, maxWaitMs, ...limits }: PollLimits): void {
     this.#dropResults();
-    const changes = this.#byHandle.flatMap((partition) => change(partition, wanted.get(partition)) ?? []);
-    this.#forgetDeleted();
+    const changes = this.partitions.takeChanges();
+    const { revision } = this.#relay.routes;
+    const { image } = this.#services.metadata;
+    const left = changes.flatMap(({ handle, position }) => (position === undefined ? this.partitions.get(handle).topicId : []));
+    this.partitions.forgetDeleted((id) => image.getTopicById(id) !== undefined, revision === this.#revision ? new Set(left) : undefined);
+    this.#revision = revision;
     const isDirect = this.#services.clock.monotonicMs() < this.#directUntilMs;
     const body = encodePoll({ ...limits, maxBytes: Math.min(limits.maxBytes, this.#relay.fetched.roomBytes), isDirect, changes });
     this.#state = "polling";
@@ -143,19 +97,6 @@ export class PollClient {
   }
 
   /**
-   * Drops the partitions of deleted topics, and frees their handles. A consumer with a pattern subscription keeps its connection for
-   * months, while topics come and go.
-   */
-  #forgetDeleted(): void {
-    const { image } = this.#services.metadata;
-    for (const [key, { asked, topicId, handle }] of this.#partitions) {
-      if (asked !== undefined || image.getTopicById(topicId) !== undefined) continue;
-      this.#partitions.delete(key);
-      this.#freeHandles.push(handle);
-    }
-  }
-
-  /**
    * Loads the records of the leader's response, and stores each partition's result. Returns false if some records could not be loaded, and
    * must be requested again.
    */
@@ -163,11 +104,11 @@ export class PollClient {
     const { clock } = this.#services;
     const loaded = await Promise.all(answer.map((news) => this.#load(news)));
     for (const [index, { handle, errorCode, ends, divergingEpoch, aborted }] of answer.entries()) {
-      const partition = this.#byHandle[handle]!;
+      const partition = this.partitions.noteNews(handle);
       const outcome = loaded[index];
       const slice = typeof outcome === "string" ? undefined : outcome;
       partition.ends = ends;
-      if (outcome !== undefined) partition.ownerReads = outcome === "owner-reads";
+      if (outcome !== undefined) this.partitions.setOwnerReads(partition, outcome === "owner-reads");
       if (outcome === "direct") this.#directUntilMs = clock.monotonicMs() + DIRECT_MS;
       const hadStorageError = partition.hasStorageError;
       partition.hasStorageError = errorCode === ErrorCodes.KAFKA_STORAGE_ERROR;
@@ -175,50 +116,33 @@ export class PollClient {
       if (slice === undefined && errorCode === ErrorCodes.NONE && divergingEpoch === undefined) continue;
       const inSlice = aborted.filter(({ firstOffset }) => firstOffset < (slice?.nextOffset ?? 0));
       partition.result = { errorCode, divergingEpoch, aborted: inSlice, slice };
+      this.#held.push(partition);
       this.#expiry ??= clock.schedule(RESULT_KEPT_MS, () => {
         this.isOwed ||= this.#dropResults();
       });
     }
-    for (const partition of this.#byHandle) if (partition.asked !== undefined) partition.endsMs = clock.monotonicMs();
+    this.partitions.noteAnswered(clock.monotonicMs());
     return loaded.every((outcome) => typeof outcome !== "string");
   }
 
   #load({ handle, records }: PollNews): Promise<RecordsSlice | NotLoaded> | undefined {
     if (records === undefined) return undefined;
-    if ("ranges" in records) return loadNamed(this.#services, this.#relay, this.#byHandle[handle]!.reader, records);
-    return loadSent(this.#relay, records);
+    if (!("ranges" in records)) return loadSent(this.#relay, records);
+    const polled = this.partitions.get(handle);
+    polled.reader ??= this.#services.storage.openRanges({ topicId: polled.topicId, partition: polled.partition });
+    return loadNamed(this.#services, this.#relay, polled.reader, records);
   }
 
   /** Drops the fetched results that no client Fetch has used. Returns whether there were any. */
   #dropResults(): boolean {
     this.#expiry?.cancel();
     this.#expiry = undefined;
-    const held = this.#byHandle.filter(({ result }) => result !== undefined);
+    const held = this.#held.filter(({ result }) => result !== undefined);
+    this.#held = [];
     for (const partition of held) {
       partition.result?.slice?.release();
       partition.result = undefined;
     }
     return held.length > 0;
   }
-}
-
-/** Returns whether the fetch position that the leader has for the partition is the one that the client wants now. */
-export function isAsked({ asked }: PolledPartition, wanted: Wanted): boolean {
-  return (
-    asked?.fetchOffset === wanted.fetchOffset &&
-    asked.maxBytes === wanted.maxBytes &&
-    asked.currentLeaderEpoch === wanted.currentLeaderEpoch &&
-    asked.lastFetchedEpoch === wanted.lastFetchedEpoch &&
-    asked.leaderEpoch === wanted.leaderEpoch &&
-    asked.isReadCommitted === wanted.isReadCommitted
-  );
-}
-
-function change(partition: PolledPartition, wanted: Wanted | undefined): PollChange | undefined {
-  const { handle, asked, ownerReads, isKnownToOwner } = partition;
-  if (wanted === undefined ? asked === undefined : isAsked(partition, wanted) && asked?.ownerReads === ownerReads) return undefined;
-  partition.asked = wanted && { ...wanted, ownerReads };
-  partition.isKnownToOwner = true;
-  partition.hasStorageError = false;
-  return { handle, stream: isKnownToOwner ? undefined : wanted, position: partition.asked };
 }

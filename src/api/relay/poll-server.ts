@@ -10,8 +10,9 @@ import type { MemoryLease } from "../../storage/cache/memory-budget.ts";
 import type { StreamId } from "../../storage/types.ts";
 import type { LaneRelay, RecordsAnswer } from "../../zones/lanes/owner-lane.ts";
 import type { Relay } from "../../zones/relay.ts";
-import { type FetchRead, type FetchTarget, type LogEnds, releaseRead, type TargetRead } from "../fetch/fetch-read.ts";
+import { type FetchRead, type FetchTarget, type LogEnds, releaseRead, type TargetRead, UNKNOWN_ENDS } from "../fetch/fetch-read.ts";
 import { type FetchWaitOptions, type FetchWaitServices, readWhenEnough } from "../fetch/fetch-wait.ts";
+import { type PartitionResult, SessionPartitions } from "../fetch/session-partitions.ts";
 import type { RequestContext } from "../handler.ts";
 import { measureRead, type RecordCountServices, RecordCounts } from "../topics/record-counts.ts";
 import type { FetchedEnds } from "./fetched-ends.ts";
@@ -52,13 +53,17 @@ export class PollServer {
   readonly #streams = new Map<number, StreamId>();
   /** The last records that the relay was told to read from the bucket, by partition handle. */
   readonly #relayed = new Map<number, { readonly fetchOffset: number; readonly bytes: number }>();
+  /** The relay's fetch positions by partition handle. */
+  readonly #targets = new Map<number, PolledTarget>();
   /**
-   * The relay's fetch positions by partition handle, in the order in which they are served. The order matters, because only the first
+   * The same positions, of which a poll reads only those that have changed. Their order matters, because only the first
    * partition may exceed its size limit (KIP-74).
    * For fairness, a partition moves to the end once its fetch offset changes. It keeps its place until then, even if the relay was told
    * where its records are. The relay may not have had room for their first batch in its response to the client.
    */
-  readonly #targets = new Map<number, PolledTarget>();
+  readonly #partitions = new SessionPartitions(true);
+  /** The handles of the partitions with `weir.zone.parcels=false`, as of that revision of the routes. One keeps all others out of parcels. */
+  #withoutParcels = { handles: new Set<number>(), revision: -1 };
   #stopWaiting = new AbortController();
 
   constructor({ services, relay, shipper, fetchedEnds }: PollServerParts, peer: LaneRelay) {
@@ -74,12 +79,18 @@ export class PollServer {
     this.#stopWaiting.abort();
   }
 
+  close(): void {
+    this.#partitions.close();
+    this.endWait();
+  }
+
   async answer(body: Uint8Array, maxWaitMs: number, context: RequestContext): Promise<RecordsAnswer> {
     const poll = decodePoll(body);
     this.#apply(poll);
     this.#stopWaiting = new AbortController();
     const { isReadCommitted, isDirect, minBytes } = poll;
-    const read = await this.#read(isDirect, {
+    const allowsParcels = this.#withoutParcels.handles.size === 0;
+    const read = await this.#read(allowsParcels && !isDirect, {
       context,
       usesTopicIds: true,
       isReadCommitted,
@@ -88,32 +99,48 @@ export class PollServer {
       maxWaitMs,
       stopWaiting: this.#stopWaiting.signal,
       namesRanges: (target) => !isDirect && !(target as PolledTarget).ownerReads,
+      namesOnlyCold: !allowsParcels,
     });
     try {
-      return await this.#describe(read, this.#chooseWay(read, isDirect), context);
+      this.#partitions.select(read.reads.map(toResult));
+      return await this.#describe(read, this.#chooseWay(read, isDirect, allowsParcels), context);
     } finally {
       releaseRead(read);
     }
   }
 
   #apply({ changes }: Poll): void {
+    const { routes } = this.#relay;
+    if (this.#withoutParcels.revision !== routes.revision) {
+      const handles = this.#targets.values().flatMap(({ topicId, handle }) => (routes.allowsParcels(topicId) ? [] : [handle]));
+      this.#withoutParcels = { handles: new Set(handles), revision: routes.revision };
+    }
     for (const { handle, stream: named, position } of changes) {
       if (named !== undefined) this.#streams.set(handle, named);
       const stream = this.#streams.get(handle);
       if (stream === undefined) throw new DamagedBytes(`a relayed fetch names the unknown partition ${handle}`);
-      if (position?.fetchOffset !== this.#targets.get(handle)?.fetchOffset) this.#targets.delete(handle);
-      if (position !== undefined) this.#targets.set(handle, { topicName: "", ...stream, ...position, handle, told: undefined });
+      const former = this.#targets.get(handle);
+      if (former !== undefined && former.fetchOffset !== position?.fetchOffset) {
+        this.#targets.delete(handle);
+        this.#partitions.forget(former);
+        this.#withoutParcels.handles.delete(handle);
+      }
+      if (position === undefined) continue;
+      const target = { topicName: "", ...stream, ...position, handle, told: undefined };
+      this.#targets.set(handle, target);
+      this.#partitions.put(target);
+      if (!routes.allowsParcels(stream.topicId)) this.#withoutParcels.handles.add(handle);
     }
   }
 
-  async #read(isDirect: boolean, options: FetchWaitOptions): Promise<FetchRead> {
+  async #read(mayUseParcel: boolean, options: FetchWaitOptions): Promise<FetchRead> {
     const services = this.#services;
-    const targets = [...this.#targets.values()];
+    const targets = { session: { partitions: this.#partitions, epoch: 0 }, epoch: 0 };
     // The relay may have learned that a partition has moved here before this broker has. So catch up with the metadata log first.
-    if (targets.some(({ topicId, partition }) => services.partitions.find(topicId, partition) === "not-owner"))
+    if (this.#partitions.listAwake().some(({ topicId, partition }) => services.partitions.find(topicId, partition) === "not-owner"))
       await services.metadata.readOn();
     const read = await readWhenEnough(services, targets, options);
-    if (isDirect || read.isUrgent || !this.#relay.way.usesParcels) return read;
+    if (!mayUseParcel || read.isUrgent || !this.#relay.way.usesParcels) return read;
     const needsParcel = read.reads.some(
       ({ log, slice }) => log !== undefined && slice !== undefined && !this.#shipper.isShipped(log, slice),
     );
@@ -124,8 +151,9 @@ export class PollServer {
     return readWhenEnough(services, targets, { ...options, maxWaitMs: 0 });
   }
 
-  #chooseWay({ reads }: FetchRead, isDirect: boolean): Way {
+  #chooseWay({ reads }: FetchRead, isDirect: boolean, allowsParcels: boolean): Way {
     const [{ way }, { nodeId }] = [this.#relay, this.#peer];
+    if (!allowsParcels) return isDirect || !allows(this.#services.metadata.image, "cheapStreams") ? "direct" : "lane";
     for (const { log, slice } of reads) {
       if (log === undefined || slice === undefined) continue;
       way.noteFetched(nodeId, this.#fetchedEnds.advance(log, nodeId, slice));
@@ -192,6 +220,12 @@ export class PollServer {
       return { ...news, errorCode: ErrorCodes.KAFKA_STORAGE_ERROR, ends: undefined, aborted: [] };
     }
   }
+}
+
+/** The result reports no records, so that the partition keeps its place in the order. */
+function toResult({ errorCode, log }: TargetRead): PartitionResult {
+  const { highWatermark, logStartOffset } = (errorCode === ErrorCodes.NONE ? log : undefined) ?? UNKNOWN_ENDS;
+  return { errorCode, highWatermark, logStartOffset, recordsBytes: 0, isDiverging: false };
 }
 
 function copyEnds({ highWatermark, lastStableOffset, logStartOffset }: LogEnds): LogEnds {

@@ -5,7 +5,7 @@ import { streamKey } from "../../storage/types.ts";
 import type { Relay } from "../../zones/relay.ts";
 import { type FetchRead, type FetchReadOptions, type FetchTarget, UNKNOWN_ENDS } from "../fetch/fetch-read.ts";
 import type { FetchRoutes } from "../fetch/fetch-routes.ts";
-import type { FetchWaitOptions, FetchWaitServices } from "../fetch/fetch-wait.ts";
+import type { FetchWaitOptions, FetchWaitServices, SessionRead } from "../fetch/fetch-wait.ts";
 import type { RequestContext } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
 import { findLeaderFor, findRelayFor, findWayBack } from "./client-routes.ts";
@@ -29,10 +29,6 @@ export class ReadReplicas implements FetchRoutes {
     this.#ignored = new IgnoredReplicas(services.clock);
   }
 
-  get isInUse(): boolean {
-    return this.#relay.routes.isInUse;
-  }
-
   get wasInUse(): boolean {
     return this.#relay.routes.wasInUse;
   }
@@ -45,8 +41,8 @@ export class ReadReplicas implements FetchRoutes {
     return replica === undefined ? undefined : (topic) => (routes.getMode(topic) === "none" ? undefined : replica);
   }
 
-  tryRead(targets: readonly FetchTarget[], options: FetchWaitOptions): Promise<FetchRead> | undefined {
-    return this.#relayed.tryRead(targets, options);
+  tryRead(wanted: readonly FetchTarget[] | SessionRead, options: FetchWaitOptions): Promise<FetchRead> | undefined {
+    return this.#relayed.tryRead(wanted, options);
   }
 
   /**

@@ -1,15 +1,17 @@
 /**
  * Serves a Fetch at a relay. Its partitions may be led by this broker and by several others. All are fetched in parallel, and
- * the first with data ends the wait.
+ * the first with data ends the wait. In a fetch session, only the partitions that have changed cost time.
  */
+import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { RelayLane } from "../../zones/lanes/relay-lane.ts";
 import type { Relay } from "../../zones/relay.ts";
-import { dropRecords, type FetchRead, type FetchTarget, findTargetTopic, type TargetRead } from "../fetch/fetch-read.ts";
-import { type FetchWaitOptions, type FetchWaitServices, readWhenEnough } from "../fetch/fetch-wait.ts";
+import { dropRecords, type FetchRead, type FetchTarget, findTargetTopic, isSameTopic, type TargetRead } from "../fetch/fetch-read.ts";
+import { type FetchWaitOptions, type FetchWaitServices, findSession, readWhenEnough, type SessionRead } from "../fetch/fetch-wait.ts";
+import type { RemoteReading, SessionPartitions, Turn } from "../fetch/session-partitions.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
-import { OwnerFetch, type RelayedTarget } from "./owner-fetch.ts";
+import { failUnreached, newRelayedRead, OwnerFetch } from "./owner-fetch.ts";
 import { PollClient } from "./poll-client.ts";
 
 type Services = FetchWaitServices & Pick<ApiServices, "storage">;
@@ -20,86 +22,129 @@ type Services = FetchWaitServices & Pick<ApiServices, "storage">;
  */
 const LATE_MS = 5_000;
 
+/** Where the partitions of a fetch session, or of a single request, are read. */
+interface Routing {
+  /** The revision of the routes by which all partitions were routed. */
+  revision: number;
+  /** By the leader's node id. */
+  readonly clients: Map<number, PollClient>;
+  /** The current request's partitions whose leader cannot be reached. */
+  unreached: TargetRead[];
+}
+
+const NO_READING: RemoteReading = { stop() {} };
+
 export class RelayedFetch {
   readonly #services: Services;
   readonly #relay: Relay;
   readonly #clients = new WeakMap<RelayLane, PollClient>();
+  readonly #sessions = new WeakMap<SessionPartitions, Routing>();
 
   constructor(services: Services, relay: Relay) {
     this.#services = services;
     this.#relay = relay;
   }
 
-  /**
-   * Fetches the partitions from their leaders, and returns the reads in the order of `targets`. Returns undefined if this broker is the
-   * relay for none of them.
-   */
-  tryRead(targets: readonly FetchTarget[], options: FetchWaitOptions): Promise<FetchRead> | undefined {
+  /** Fetches the partitions from their leaders. Returns undefined if this broker is the relay for none of them. */
+  tryRead(wanted: readonly FetchTarget[] | SessionRead, options: FetchWaitOptions): Promise<FetchRead> | undefined {
+    return "session" in wanted ? this.#tryReadSession(wanted, options) : this.#tryReadAll(wanted, options);
+  }
+
+  /** The reads have the order of `targets`. */
+  #tryReadAll(targets: readonly FetchTarget[], options: FetchWaitOptions): Promise<FetchRead> | undefined {
     if (!this.#relay.routes.isInUse) return undefined;
-    const byOwner = this.#listRelayed(targets, options);
-    if (byOwner.size === 0) return undefined;
-    const { context, isReadCommitted, minBytes, maxBytes } = options;
-    const limits = { apiVersion: context.apiVersion, isReadCommitted, minBytes, maxBytes };
-    const owners = new Map<OwnerFetch, readonly RelayedTarget[]>();
-    for (const [owner, relayed] of byOwner) {
-      owners.set(new OwnerFetch(this.#getClient(this.#relay.channels.getLane(context, owner)), relayed, limits), relayed);
+    const routing: Routing = { revision: 0, clients: new Map(), unreached: [] };
+    const tryRelay = this.#makeRouter(routing, options);
+    const own = targets.filter((target, turn) => tryRelay({ target, turn }) === undefined);
+    if (own.length === targets.length) return undefined;
+    return this.#read(routing, own.length === 0 ? undefined : own, options).then((read) => {
+      const reads = new Map(read.reads.map((one) => [one.target, one]));
+      return { ...read, reads: targets.flatMap((target) => reads.get(target) ?? []) };
+    });
+  }
+
+  /** The reads of this broker's own partitions come first. */
+  #tryReadSession(fetch: SessionRead, options: FetchWaitOptions): Promise<FetchRead> | undefined {
+    const { routes, channels } = this.#relay;
+    const session = findSession(fetch);
+    if (session === undefined || !(routes.isInUse || this.#sessions.has(session))) return undefined;
+    const routing = this.#sessions.getOrInsertComputed(session, () => ({ revision: routes.revision, clients: new Map(), unreached: [] }));
+    // A lane can have ended, and the session can have moved to another connection.
+    const isKept = ([owner, { lane, partitions }]: [number, PollClient]): boolean =>
+      partitions.user === routing && channels.getLane(options.context, owner) === lane;
+    if (routing.revision !== routes.revision || !routing.clients.entries().every(isKept)) {
+      session.wakeAll();
+      routing.clients.clear();
     }
-    return this.#read(targets, owners, options);
+    routing.revision = routes.revision;
+    routing.unreached = [];
+    session.route(this.#makeRouter(routing, options));
+    for (const [owner, { partitions }] of routing.clients) if (partitions.wantedCount === 0) routing.clients.delete(owner);
+    if (routing.clients.size + routing.unreached.length === 0) return undefined;
+    return this.#read(routing, session.hasLocal ? fetch : undefined, options);
   }
 
   /**
-   * Groups the partitions for which this broker is the relay by the node id of their leader. Partitions that ACLs do not let the
-   * client read are left out, so that the local read rejects them.
+   * Returns a function that starts to read a partition from its leader, if this broker is its relay. Partitions that ACLs do not let the
+   * client read are left to the local read, which rejects them.
    */
-  #listRelayed(
-    targets: readonly FetchTarget[],
-    { context, usesTopicIds, isReadCommitted }: FetchWaitOptions,
-  ): Map<number, RelayedTarget[]> {
+  #makeRouter(routing: Routing, options: FetchWaitOptions): (partition: Turn) => RemoteReading | undefined {
+    const { context, usesTopicIds, isReadCommitted } = options;
     const { image } = this.#services.metadata;
-    const byOwner = new Map<number, RelayedTarget[]>();
-    for (const target of targets) {
-      const topic = findTargetTopic(image, target, usesTopicIds);
+    let last: { readonly target: FetchTarget; readonly topic: TopicView | undefined; isAllowed?: boolean } | undefined;
+    return ({ target, turn }) => {
+      if (last === undefined || !isSameTopic(last.target, target))
+        last = { target: { ...target }, topic: findTargetTopic(image, target, usesTopicIds) };
+      const { topic } = last;
       const owner = topic && this.#relay.routes.findOwner(topic, target.partition, false);
-      if (topic === undefined || owner === undefined || !isAllowed(this.#services, context, PERMISSIONS[1].topic, topic.name, true))
-        continue;
+      if (topic === undefined || owner === undefined) return undefined;
+      last.isAllowed ??= isAllowed(this.#services, context, PERMISSIONS[1].topic, topic.name, true);
+      if (!last.isAllowed) return undefined;
       target.topicName = topic.name;
+      const client = routing.clients.get(owner) ?? this.#tryAddClient(routing, owner, options);
       const leaderEpoch = image.getPartition(topic.topicId, target.partition)?.leaderEpoch ?? -1;
-      byOwner.getOrInsert(owner, []).push({ target, topic, wanted: { ...target, topicId: topic.topicId, leaderEpoch, isReadCommitted } });
-    }
-    return byOwner;
+      if (client !== undefined) return client.partitions.want({ target, turn, topic, leaderEpoch, isReadCommitted });
+      routing.unreached.push(failUnreached(newRelayedRead({ target, topic })));
+      return NO_READING;
+    };
   }
 
-  #getClient(lane: RelayLane | undefined): PollClient | undefined {
+  #tryAddClient(routing: Routing, owner: number, { context }: FetchWaitOptions): PollClient | undefined {
+    const lane = this.#relay.channels.getLane(context, owner);
     if (lane === undefined) return undefined;
-    return this.#clients.getOrInsertComputed(lane, () => new PollClient(this.#services, this.#relay, lane));
+    const client = this.#clients.getOrInsertComputed(lane, () => new PollClient(this.#services, this.#relay, lane));
+    client.partitions.use(routing);
+    routing.clients.set(owner, client);
+    return client;
   }
 
   async #read(
-    targets: readonly FetchTarget[],
-    owners: ReadonlyMap<OwnerFetch, readonly RelayedTarget[]>,
+    { clients, unreached }: Routing,
+    own: readonly FetchTarget[] | SessionRead | undefined,
     options: FetchWaitOptions,
   ): Promise<FetchRead> {
-    const relayed = new Set([...owners.values()].flatMap((ofOwner) => ofOwner.map(({ target }) => target)));
-    const own = targets.filter((target) => !relayed.has(target));
+    const { context, isReadCommitted, minBytes, maxBytes } = options;
+    const limits = { apiVersion: context.apiVersion, isReadCommitted, minBytes, maxBytes };
+    const owners = Array.from(clients.values(), (client) => new OwnerFetch(client, limits));
     const stopWaiting = new AbortController();
-    const local = own.length === 0 ? undefined : readWhenEnough(this.#services, own, { ...options, stopWaiting: stopWaiting.signal });
-    const endedMs = await this.#wait([...owners.keys()], local, options);
+    const local = own && readWhenEnough(this.#services, own, { ...options, stopWaiting: stopWaiting.signal });
+    const endedMs = await this.#wait(owners, unreached.length > 0, local, options);
     stopWaiting.abort();
     // Take the results of the remote leaders before awaiting the local read, because those results expire. They also come first when the
     // response's size limit is divided up, because local records can be read again at no cost.
-    const reads = new Map<FetchTarget, TargetRead>();
     let bytes = 0;
-    const add = (one: TargetRead): void => {
-      reads.set(one.target, one);
+    const count = (one: TargetRead): TargetRead => {
       bytes += one.slice?.sizeBytes ?? 0;
+      return one;
     };
-    const getRoomBytes = (): number => (bytes === 0 ? Number.POSITIVE_INFINITY : Math.max(0, options.maxBytes - bytes));
-    for (const [owner, ofOwner] of owners) {
-      for (const one of ofOwner) add(inClientTerms(owner.take(one, getRoomBytes(), endedMs), options));
-      owner.end();
-    }
-    for (const one of (await local)?.reads ?? []) add((one.slice?.sizeBytes ?? 0) > getRoomBytes() ? dropRecords(one) : one);
-    return { reads: targets.map((target) => reads.get(target)!), bytes, isUrgent: false };
+    const getRoomBytes = (): number => (bytes === 0 ? Number.POSITIVE_INFINITY : Math.max(0, maxBytes - bytes));
+    const remote = owners
+      .flatMap((owner) => Array.from(owner.listPending(endedMs), (partition) => ({ owner, partition, turn: partition.wanted!.turn })))
+      .sort((left, right) => left.turn - right.turn)
+      .map(({ owner, partition }) => count(inClientTerms(owner.take(partition, getRoomBytes(), endedMs), options)));
+    for (const owner of owners) owner.end();
+    const here = ((await local)?.reads ?? []).map((one) => count((one.slice?.sizeBytes ?? 0) > getRoomBytes() ? dropRecords(one) : one));
+    return { reads: [...here, ...remote, ...unreached], bytes, isUrgent: false };
   }
 
   /**
@@ -108,6 +153,7 @@ export class RelayedFetch {
    */
   async #wait(
     owners: readonly OwnerFetch[],
+    hasErrors: boolean,
     local: Promise<FetchRead> | undefined,
     { maxWaitMs, context, stopWaiting }: FetchWaitOptions,
   ): Promise<number> {
@@ -125,7 +171,7 @@ export class RelayedFetch {
     const step = (): void => {
       if (isOver) return;
       const nowMs = clock.monotonicMs();
-      const hasNews = ofOwn === "news" || owners.some((owner) => owner.hasNews) || waiters.isDraining || stopWaiting.aborted;
+      const hasNews = hasErrors || ofOwn === "news" || owners.some((owner) => owner.hasNews) || waiters.isDraining || stopWaiting.aborted;
       const leftMs = Math.max(0, deadlineMs - nowMs);
       for (const owner of owners) owner.advance(leftMs, step);
       if (owners.some((owner) => owner.isAwaited)) return;

@@ -41,6 +41,8 @@ export class RelayedProduce extends ProduceWrapper {
    * topic yet, or has lost the leader. The connection's next batches may be forwarded, and so overtake that batch.
    */
   readonly #refusedMs = new WeakMap<ConnectionView, number>();
+  /** For each connection, a topic without parcels that it has written to. Its batches must not wait in a lane behind those of other topics. */
+  readonly #urgentTopicIds = new WeakMap<ConnectionView, string>();
   readonly #orders = new WeakMap<ConnectionView, UnsequencedOrder>();
 
   constructor(services: Services, relay: Relay, inner: ProduceServer) {
@@ -95,6 +97,7 @@ export class RelayedProduce extends ProduceWrapper {
     const { keys, parts } = splitProduce(request, (data, batch) => {
       if (!mayForward) return HERE;
       const topic = this.#findTopic(data, context);
+      if (topic !== undefined && !routes.allowsParcels(topic.topicId)) this.#urgentTopicIds.set(context.connection, topic.topicId);
       const destination = this.#findOwner(topic, batch.index, context);
       if (topic === undefined || request.acks === 0 || tryReadIdempotentProducer(batch.records) !== undefined) return destination;
       order ??= this.#orders.getOrInsertComputed(context.connection, () => new UnsequencedOrder(this.#services.clock));
@@ -178,8 +181,9 @@ export class RelayedProduce extends ProduceWrapper {
     }
     const isAfterRefusal = clock.monotonicMs() - (this.#refusedMs.get(connection) ?? Number.NEGATIVE_INFINITY) < FIRST_BATCHES_MS;
     const mayOvertake = isAfterRefusal || streams.some(({ topic }) => topic !== undefined && routes.hasChangedLately(topic, owner));
-    choice.noteProduced(owner, body.length);
-    const { usesParcels } = choice;
+    const allowsParcels = this.#allowsParcels(connection);
+    if (allowsParcels) choice.noteProduced(owner, body.length);
+    const usesParcels = allowsParcels && choice.usesParcels;
     let way: RelayWay = "parcel";
     const outcome = await lane.ask({
       apiKey: produceApi.key,
@@ -197,6 +201,11 @@ export class RelayedProduce extends ProduceWrapper {
     if (outcome !== "not-sent") this.#relay.count("Produce", way, body.length);
     if (outcome === "unknown") logger.warn("relay.batches-failed", describeUnknown(owner), { peer: owner, reason: lane.endReason });
     return outcome;
+  }
+
+  #allowsParcels(connection: ConnectionView): boolean {
+    const topicId = this.#urgentTopicIds.get(connection);
+    return topicId === undefined || this.#relay.routes.allowsParcels(topicId);
   }
 
   #readAnswer(owner: number, part: ProduceRequest, outcome: AskOutcome, { apiVersion }: RequestContext): ProduceResponse | undefined {

@@ -47,7 +47,7 @@ const BOUND_AT_START = /^(listeners|listener\..*|principal\.builder\.class|sasl\
 const KERBEROS_IN_USE: readonly string[] = [NAME_RULES, SERVICE_NAME];
 
 /** The dynamic settings that cannot be set for a single broker. */
-const SAME_FOR_ALL: readonly SettingName[] = ["zone.relay", REST_PROXY_MODE, "findings.silenced"];
+const SAME_FOR_ALL: readonly SettingName[] = ["zone.relay", "zone.parcels", REST_PROXY_MODE, "findings.silenced"];
 
 export function groupSettings(): Iterable<GroupSetting<KafkaSettingName>> {
   return GROUP_SETTINGS.values();

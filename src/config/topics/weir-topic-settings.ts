@@ -47,6 +47,20 @@ export const WEIR_TOPIC_SETTINGS = [
     doc: "With reads, consumers read this topic from a broker in their own zone. With all, producers write to one too.",
   },
   {
+    name: "weir.zone.parcels",
+    type: "boolean",
+    defaultValue: "true",
+    isInternal: true,
+    synonyms: ["zone.parcels"],
+    format: "topicParcels",
+    isForInternalTopics: false,
+    isPlacement: true,
+    meaning: acts(
+      "Only in Weir. With `true`, relayed records go through the bucket while that is cheaper, and take about 200 ms longer. With `false` they never wait for that.",
+    ),
+    doc: "If false, relayed records of this topic never wait for a parcel in the bucket, even if that would be cheaper.",
+  },
+  {
     name: "weir.balance",
     type: "boolean",
     defaultValue: "",

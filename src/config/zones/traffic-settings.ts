@@ -15,6 +15,15 @@ export const TRAFFIC_SETTINGS = [
     ),
     updateMode: "cluster-wide",
   },
+  {
+    ...ours(
+      "zone.parcels",
+      "boolean",
+      "true",
+      "The default of `weir.zone.parcels`. With `true`, relays send records through the bucket while that is cheaper than the network, which takes about 200 ms on S3 Standard. With `false` they never do. Give all brokers the same value, or set it at run time for the whole cluster.",
+    ),
+    updateMode: "cluster-wide",
+  },
   ours(
     "zone.buckets",
     "string",

@@ -71,7 +71,7 @@ export const RELAY_MUTANTS: readonly Mutant[] = [
     name: "late-answer-for-other-offset",
     harm: "a consumer that has sought gets the records of its former position",
     file: "src/api/relay/owner-fetch.ts",
-    find: "partition !== undefined && isAsked(partition, wanted) ? partition.result : undefined",
+    find: "isAsked(partition) ? partition.result : undefined",
     replace: "partition?.result",
     scenario: "zones-calm",
     minutes: 0.5,

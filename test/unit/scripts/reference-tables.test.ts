@@ -34,6 +34,7 @@ const FEATURE_WORDS: Record<FormatFeature, string> = {
   topicRestores: "Restoring one topic",
   tenantLinks: "links into a tenant",
   cheapStreams: "Compressed streams",
+  topicParcels: "weir.zone.parcels",
 };
 
 test("the page of format levels names each feature in the row of its level", () => {

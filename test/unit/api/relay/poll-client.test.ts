@@ -3,11 +3,12 @@ import { expect, test } from "bun:test";
 import { PollClient } from "../../../../src/api/relay/poll-client.ts";
 import { decodePoll, encodePollAnswer } from "../../../../src/api/relay/poll-messages.ts";
 import type { ApiServices } from "../../../../src/api/services.ts";
+import type { TopicView } from "../../../../src/metadata/cluster-metadata.ts";
 import type { RelayLane } from "../../../../src/zones/lanes/relay-lane.ts";
 import type { Relay } from "../../../../src/zones/relay.ts";
 import { ApiHarness } from "../../support/api-harness.ts";
 
-const POSITION = { partition: 0, fetchOffset: 0, maxBytes: 1, currentLeaderEpoch: 0, lastFetchedEpoch: -1, leaderEpoch: 0 };
+const POSITION = { partition: 0, fetchOffset: 0, maxBytes: 1, currentLeaderEpoch: 0, lastFetchedEpoch: -1 };
 const LIMITS = { apiVersion: 12, isReadCommitted: false, minBytes: 1, maxBytes: 1, maxWaitMs: 0 };
 
 function openLane() {
@@ -20,13 +21,17 @@ function openLane() {
     return encodePollAnswer([]).bytes;
   };
   const parts = { ...services, storage: { openRanges: () => ({}) } } as unknown as ApiServices;
-  const client = new PollClient(parts, { fetched: { roomBytes: 1 } } as Relay, { ask } as unknown as RelayLane);
+  const client = new PollClient(parts, { fetched: { roomBytes: 1 }, routes: { revision: 0 } } as Relay, { ask } as unknown as RelayLane);
   /** Resolves with the topics that the owner then reads. */
   const poll = async (topicIds: readonly string[]): Promise<Set<string>> => {
-    const wanted = topicIds.map((topicId) => ({ ...POSITION, topicId, isReadCommitted: false }));
+    client.partitions.use({});
+    for (const topicId of topicIds) {
+      const target = { ...POSITION, topicId, topicName: "" };
+      client.partitions.want({ target, turn: 0, topic: { topicId } as TopicView, leaderEpoch: 0, isReadCommitted: false });
+    }
     await new Promise((resolve) => {
       client.onAnswered = resolve;
-      client.poll(new Map(wanted.map((each) => [client.getPartition(each), each])), LIMITS);
+      client.poll(LIMITS);
     });
     return new Set(table.values().flatMap(({ topicId, isAsked }) => (isAsked ? [topicId] : [])));
   };
