@@ -6,6 +6,8 @@
  *   error ROLE TEXT                      an error has reached the application, or a member has lost its partitions
  *   ended ROLE TEXT                      the same, and the role does nothing more
  *   committed ROLE                       a member of a group has committed its offsets, which a line on stdin asks for
+ *
+ * Those with Java and librdkafka end with their stdin.
  */
 import { join } from "node:path";
 import { javaProgram, SHORT_LIVED } from "../../conformance/support/clients.ts";
@@ -104,12 +106,16 @@ export class Progress {
   readonly newestMs = new Map<number, number>();
   /** "PARTITION MADE_MS" of each record. */
   readonly records = new Set<string>();
+  /** The partition of each record that came a second time, and of each other one that came after a newer one. */
+  readonly doubled: number[] = [];
+  readonly overtaken: number[] = [];
   /** The record that has waited longest. */
   longest = { waitMs: 0, partition: 0, madeMs: 0 };
 }
 
 export class Application {
   readonly title: string;
+  readonly topic: string;
   readonly library: Library;
   /** "ROLE TEXT" of each error since the start. */
   readonly errors: string[] = [];
@@ -120,8 +126,9 @@ export class Application {
   /** By the wall clock, which the machines share. */
   #sinceMs = 0;
 
-  private constructor(title: string, library: Library, command: readonly string[]) {
+  private constructor({ title, topic }: ApplicationOptions, library: Library, command: readonly string[]) {
     this.title = title;
+    this.topic = topic;
     this.library = library;
     this.begin();
     this.#program = new LineProgram(command, (line) => this.#take(line));
@@ -129,11 +136,21 @@ export class Application {
 
   /** The library must be built. The application ends with its machine. */
   static async start(hosts: Hosts, library: Library, options: ApplicationOptions): Promise<Application> {
-    const { title, topic, intervalMs, args = [], machine = hosts.clients } = options;
+    const { topic, machine = hosts.clients } = options;
     for (const name of library.writers.length > 1 ? [topic, `${topic}-out`] : [topic]) {
       await hosts.weir(["topic", "create", name, "--partitions", `${PARTITIONS}`, "--bootstrap-server", hosts.bootstrap]);
     }
-    return new Application(title, library, [...machine.wrapper, ...library.command(hosts.bootstrap, topic, intervalMs), ...args]);
+    return Application.run(library, hosts.bootstrap, { ...options, machine });
+  }
+
+  /** The topic must exist. */
+  static run(library: Library, bootstrap: string, options: ApplicationOptions & { readonly machine: Machine }): Application {
+    const { topic, intervalMs, args = [], machine } = options;
+    return new Application(options, library, [...machine.wrapper, ...library.command(bootstrap, topic, intervalMs), ...args]);
+  }
+
+  [Symbol.dispose](): void {
+    this.#program.end();
   }
 
   /** By role. */
@@ -180,7 +197,10 @@ export class Application {
     const progress = this.#progress.get(role);
     if (word !== "done" || progress === undefined || madeMs <= this.#sinceMs) return;
     if (!progress.firstMs.has(partition)) progress.firstMs.set(partition, nowMs - this.#sinceMs);
-    progress.newestMs.set(partition, madeMs);
+    const newestMs = progress.newestMs.get(partition) ?? 0;
+    if (progress.records.has(`${partition} ${madeMs}`)) progress.doubled.push(partition);
+    else if (madeMs < newestMs) progress.overtaken.push(partition);
+    progress.newestMs.set(partition, Math.max(newestMs, madeMs));
     progress.records.add(`${partition} ${madeMs}`);
     if (nowMs - madeMs > progress.longest.waitMs) progress.longest = { waitMs: nowMs - madeMs, partition, madeMs };
   }

@@ -33,7 +33,7 @@ public class ConnectedClient {
     partitions = Integer.parseInt(args[2]);
     intervalMs = Long.parseLong(args[3]);
     common.put("bootstrap.servers", args[0]);
-    for (int i = 4; i < args.length; i++) common.put(args[i].split("=")[0], args[i].split("=")[1]);
+    for (int i = 4; i < args.length; i++) common.put(args[i].split("=")[0], args[i].split("=", 2)[1]);
   }
 
   public static void main(String[] args) {
@@ -43,7 +43,10 @@ public class ConnectedClient {
   void start() {
     startRole("producer", this::produce);
     startRole("consumer", () -> consume("consumer", Map.of()));
-    startRole("stdin", () -> new BufferedReader(new InputStreamReader(System.in)).lines().forEach(line -> askedCommits++));
+    startRole("stdin", () -> {
+      new BufferedReader(new InputStreamReader(System.in)).lines().forEach(line -> askedCommits++);
+      System.exit(0);
+    });
   }
 
   Map<String, Object> settings(Map<String, ?> own) {

@@ -15,9 +15,18 @@ export const LOGIN = { user: "admin", password: "ordinary-password" };
 /** These are on every machine. */
 export const FILES = { authority: `${DISK}/ca.pem`, weir: `${DISK}/admin.properties`, java: `${DISK}/java.properties` };
 
+const SCRAM = ["security.protocol=SASL_SSL", "sasl.mechanism=SCRAM-SHA-512"];
+/** The settings of `weir` and of librdkafka. */
+export const OWN_LOGIN = [...SCRAM, `ssl.ca.location=${FILES.authority}`, `sasl.username=${LOGIN.user}`, `sasl.password=${LOGIN.password}`];
+export const JAVA_LOGIN = [
+  ...[...SCRAM, "ssl.truststore.type=PEM", `ssl.truststore.location=${FILES.authority}`],
+  `sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="${LOGIN.user}" password="${LOGIN.password}";`,
+];
+
 /** Those of docs/production.md, step 4. */
 export const PRODUCTION: Settings = {
   "zone.relay": "all",
+  "zone.parcels": "false",
   "machine.capacity": "130000000",
   listeners: `SASL_SSL://:${KAFKA_PORT}`,
   "peer.listener": ":9192",
@@ -118,7 +127,7 @@ export class OrdinaryCluster {
     };
     const variables = [`AWS_CA_BUNDLE=${FILES.authority}`, `KAFKA_CLIENT_USERS=${LOGIN.user}`, `KAFKA_CLIENT_PASSWORDS=${LOGIN.password}`];
     return host.start({
-      settings,
+      settings: Object.fromEntries(Object.entries(settings).filter(([, value]) => value !== "")),
       wrapper: [...this.#memories.get(host)!.wrapper, "env", ...variables],
       ...(executable && { executable }),
     });
@@ -208,13 +217,10 @@ export class OrdinaryCluster {
   }
 
   #install({ diskPath }: Machine): void {
-    const common = [`bootstrap.servers=${this.hosts.bootstrap}`, "security.protocol=SASL_SSL", "sasl.mechanism=SCRAM-SHA-512"];
-    const own = [`ssl.ca.location=${FILES.authority}`, `sasl.username=${LOGIN.user}`, `sasl.password=${LOGIN.password}`];
-    const module = `org.apache.kafka.common.security.scram.ScramLoginModule required username="${LOGIN.user}" password="${LOGIN.password}";`;
-    const java = ["ssl.truststore.type=PEM", `ssl.truststore.location=${FILES.authority}`, `sasl.jaas.config=${module}`];
+    const bootstrap = `bootstrap.servers=${this.hosts.bootstrap}`;
     writeFileSync(join(diskPath, "ca.pem"), this.#authority.cert);
-    writeFileSync(join(diskPath, "admin.properties"), [...common, ...own].join("\n"));
-    writeFileSync(join(diskPath, "java.properties"), [...common, ...java].join("\n"));
+    writeFileSync(join(diskPath, "admin.properties"), [bootstrap, ...OWN_LOGIN].join("\n"));
+    writeFileSync(join(diskPath, "java.properties"), [bootstrap, ...JAVA_LOGIN].join("\n"));
   }
 }
 

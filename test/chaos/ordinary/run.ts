@@ -1,6 +1,7 @@
 /** Runs steps on the ordinary cluster at one age, prints their figures, and judges the counts. */
 import { serve, startAged, startYoung } from "./aging.ts";
 import { type ClusterOptions, OrdinaryCluster } from "./cluster.ts";
+import { meetOwnerFaults, meetSilence } from "./default-clients.ts";
 import { measureLatency, meetOutage } from "./load-steps.ts";
 import { RECOVERIES, type Recovery } from "./recoveries.ts";
 import { REREADINGS, type Rereading } from "./rereading.ts";
@@ -15,6 +16,8 @@ export const STEPS = [
   "kill",
   "move",
   "rolling",
+  "silent",
+  "unsequenced",
   "replay-moved",
   "outage",
 ] as const;
@@ -31,6 +34,8 @@ export interface Outcome {
   readonly recoveries: ReadonlyMap<string, Recovery>;
 }
 
+const OTHER_STEPS = { latency: measureLatency, silent: meetSilence, unsequenced: meetOwnerFaults, outage: meetOutage } as const;
+
 /** The most GETs for each opened partition and unmerged object, and the most bytes that are read for each byte of records. */
 const MOST_TIMES = 5;
 
@@ -46,8 +51,7 @@ export async function runOrdinary(steps: readonly Step[], options: RunOptions): 
       }
       await serve(cluster);
       await cluster.clients.tell("begin");
-      if (step === "latency") await measureLatency(cluster);
-      else if (step === "outage") await meetOutage(cluster);
+      if (step in OTHER_STEPS) await OTHER_STEPS[step as keyof typeof OTHER_STEPS](cluster);
       else recoveries.set(step, reportRecovery(cluster, step, await RECOVERIES[step as keyof typeof RECOVERIES](cluster)));
       const { acknowledged, errors } = await cluster.clients.tell("figures");
       options.say(`  the producers' longest wait: ${seconds(acknowledged.maxMs)}${errors.map((error) => `\n  ${error}`).join("")}`);

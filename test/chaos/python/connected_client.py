@@ -1,5 +1,6 @@
 """ConnectedClient.java with librdkafka. It takes the same arguments and prints the same lines."""
 
+import os
 import select
 import sys
 import threading
@@ -50,7 +51,9 @@ def consume():
         message = consumer.poll(1)
         if message is not None:
             report("consumer", message.error(), message)
-        if select.select([sys.stdin], [], [], 0)[0] and sys.stdin.readline():
+        if select.select([sys.stdin], [], [], 0)[0]:
+            if not sys.stdin.readline():
+                os._exit(0)
             commit(consumer)
 
 

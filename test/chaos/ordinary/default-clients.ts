@@ -1,0 +1,117 @@
+/** The steps of the ordinary cluster in which applications with Java's and librdkafka's defaults meet a fault in another zone. */
+import { Application, java, type Library, librdkafka, PARTITIONS } from "../hosts/applications.ts";
+import { type Host, KAFKA_PORT } from "../hosts/host.ts";
+import { ZONES } from "../hosts/hosts.ts";
+import { findNodeId, JAVA_LOGIN, type OrdinaryCluster, OWN_LOGIN } from "./cluster.ts";
+
+const FREEZE_MS = 8_000;
+let startedCount = 0;
+
+interface Plan {
+  readonly library: Library;
+  readonly zone: string;
+  /** The broker to which it first connects. */
+  readonly first: Host;
+  readonly args?: readonly string[];
+}
+
+const findVictim = ({ hosts }: OrdinaryCluster): Host => hosts.present.find(({ zone }) => zone === ZONES[2])!;
+
+/** Each broker leads a third of the application's topic. */
+async function start(cluster: OrdinaryCluster, { library, zone, first, args = [] }: Plan, intervalMs: number): Promise<Application> {
+  const topic = `application-${startedCount++}`;
+  await library.build?.();
+  await cluster.weir("topic", "create", topic, "--partitions", `${PARTITIONS}`);
+  await spread(cluster, topic);
+  const options = { title: library.name, topic, intervalMs, machine: cluster.hosts.clientsIn(zone) };
+  const login = library === java ? JAVA_LOGIN : OWN_LOGIN;
+  return Application.run(library, `${first.address}:${KAFKA_PORT}`, { ...options, args: [...login, ...args] });
+}
+
+/** Partition N gets the host of the zone N % 3. */
+async function spread(cluster: OrdinaryCluster, topic: string): Promise<void> {
+  for (const host of cluster.hosts.present) {
+    const partitions = Array.from({ length: PARTITIONS / 3 }, (_, nth) => 3 * nth + ZONES.indexOf(host.zone as (typeof ZONES)[number]));
+    await cluster.weir("cluster", "move", `${topic}:${partitions}`, "--to", `${findNodeId(host)}`);
+  }
+}
+
+async function waitWorking({ options }: OrdinaryCluster, applications: readonly Application[]): Promise<void> {
+  const nowMs = Date.now();
+  await Promise.all(applications.map((each) => each.waitWorking(nowMs, 1000 * options.patienceSeconds)));
+}
+
+/** The applications are in the two other zones. Half of them have first connected to the host that falls silent. */
+export async function meetSilence(cluster: OrdinaryCluster): Promise<void> {
+  const { hosts, clients, options, findings } = cluster;
+  const victim = findVictim(cluster);
+  using running = new DisposableStack();
+  const applications: Application[] = [];
+  for (const library of [java, librdkafka]) {
+    for (const [at, first] of [victim, hosts.present.find(({ zone }) => zone === ZONES[1])!].entries())
+      applications.push(running.use(await start(cluster, { library, zone: ZONES[at]!, first }, 100)));
+  }
+  await waitWorking(cluster, applications);
+  for (const application of applications) application.begin();
+  await victim.crash();
+  await clients.tell("gone", victim.address);
+  // A client can meet the silent host much later, when it next asks for Metadata.
+  await Bun.sleep(45_000);
+  await waitWorking(cluster, applications);
+  for (const [title, ofLibrary] of Map.groupBy(applications, ({ title }) => title)) {
+    const list = (role: string): string =>
+      ofLibrary.map(({ progress }) => (progress.get(role)!.longest.waitMs / 1000).toFixed(1)).join(" and ");
+    options.say(`silent: with ${title}, the producers waited at most ${list("producer")} s, and the consumers ${list("consumer")} s`);
+    findings.push(...ofLibrary.flatMap(({ errors }) => errors.filter((error) => error.startsWith("producer"))));
+  }
+  await victim.lose();
+  await cluster.addHost(victim.zone);
+}
+
+const OWNER_FAULTS = {
+  async killed(cluster: OrdinaryCluster, host: Host) {
+    await host.kill();
+    await cluster.startBroker(host);
+  },
+  async drained(cluster: OrdinaryCluster, host: Host) {
+    await host.stop();
+    await cluster.startBroker(host);
+  },
+  async frozen(_cluster: OrdinaryCluster, host: Host) {
+    await host.freeze();
+    await Bun.sleep(FREEZE_MS);
+    await host.thaw();
+    // The broker finds that it was taken over, ends, and is started again.
+    await host.waitExit();
+    host.exitCodes.pop();
+    await host.waitReady();
+  },
+};
+
+/** Producers without idempotence write every 10 ms. Their consumers count what is stored twice, or behind a newer record. */
+export async function meetOwnerFaults(cluster: OrdinaryCluster): Promise<void> {
+  const { hosts, options, findings } = cluster;
+  const [victim, first] = [findVictim(cluster), hosts.present.find(({ zone }) => zone === ZONES[0])!];
+  using running = new DisposableStack();
+  const applications = [
+    running.use(await start(cluster, { library: java, zone: ZONES[0], first, args: ["enable.idempotence=false"] }, 10)),
+    running.use(await start(cluster, { library: librdkafka, zone: ZONES[0], first }, 10)),
+  ];
+  for (const [name, fault] of Object.entries(OWNER_FAULTS)) {
+    await cluster.waitWhole();
+    for (const { topic } of applications) await spread(cluster, topic);
+    await waitWorking(cluster, applications);
+    for (const application of applications) application.begin();
+    await fault(cluster, victim);
+    await waitWorking(cluster, applications);
+    for (const { title, progress } of applications) {
+      const { doubled, overtaken } = progress.get("consumer")!;
+      const count = (partitions: readonly number[], isVictims: boolean): number =>
+        partitions.filter((partition) => (partition % 3 === 2) === isVictims).length;
+      const describe = (isVictims: boolean): string =>
+        `${count(doubled, isVictims)} doubled and ${count(overtaken, isVictims)} out of order`;
+      options.say(`an owner is ${name}: with ${title}, its partitions have ${describe(true)}, and the others ${describe(false)}`);
+      if (count(doubled, false) > 0) findings.push(`${title} has doubled records of other brokers when an owner was ${name}`);
+    }
+  }
+}
