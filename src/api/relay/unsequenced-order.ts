@@ -7,7 +7,8 @@
  * - An earlier batch is still open at another broker.
  * - An earlier batch has failed, and the client may not have seen that response yet.
  *
- * Such a rejection does not prolong the second case. A client that never pauses would otherwise be rejected for ever.
+ * Such a rejection counts as a failure too. So the partition opens again once the client has paused, as Java and librdkafka do before a
+ * retry. For a client that never pauses, it opens after about a second.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { PartitionProduceData, ProduceRequest, ProduceResponse } from "../../protocol/messages/produce.ts";
@@ -17,6 +18,8 @@ import { isTemporaryRejection } from "../produce/produce-answers.ts";
 export const REJECTED = -2;
 /** A client has seen a response within this time. Its retry comes later, after 100 ms less a fifth with Java's and librdkafka's defaults. */
 const SEEN_WITHIN_MS = 75;
+/** Rejections stop counting as failures this long after the response to their cause. */
+const PROLONGED_MS = 1_000;
 
 type Answer = Promise<ProduceResponse | undefined>;
 
@@ -27,30 +30,43 @@ interface Pipeline {
   openCount: number;
   /** The failures that the client may not have seen. */
   unseenCount: number;
+  /** A rejection counts as a failure until this monotonic time. */
+  prolongsUntilMs: number;
+}
+
+interface Failure {
+  readonly pipeline: Pipeline;
+  /** False for a rejection that follows from an earlier failure. */
+  readonly isCause: boolean;
 }
 
 export class UnsequencedOrder {
-  readonly #clock: Pick<Clock, "schedule">;
+  readonly #clock: Pick<Clock, "monotonicMs" | "schedule">;
   /** The partitions that have an open batch or an unseen failure. */
   readonly #pipelines = new Map<string, Pipeline>();
   /** The batches of the request that begins now. */
   readonly #admitted = new Map<PartitionProduceData, Pipeline>();
-  #rejected: Pipeline[] = [];
+  #rejected: Failure[] = [];
   /** Resolves when the responses to all requests so far can be sent. */
   #answered: Promise<unknown> = Promise.resolve();
 
-  constructor(clock: Pick<Clock, "schedule">) {
+  constructor(clock: Pick<Clock, "monotonicMs" | "schedule">) {
     this.#clock = clock;
   }
 
   /** Returns `destination` if the batch may go there, and otherwise REJECTED. `follow` must be called after a request's last batch. */
   admit(topicId: string, batch: PartitionProduceData, destination: number): number {
     const key = `${topicId}/${batch.index}`;
-    const pipeline = this.#pipelines.getOrInsertComputed(key, () => ({ key, destination, openCount: 0, unseenCount: 0 }));
-    if (pipeline.unseenCount > 0) return REJECTED;
-    if (pipeline.destination !== destination) {
-      pipeline.unseenCount += 1;
-      this.#rejected.push(pipeline);
+    const pipeline = this.#pipelines.getOrInsertComputed(key, () => ({
+      key,
+      destination,
+      openCount: 0,
+      unseenCount: 0,
+      prolongsUntilMs: 0,
+    }));
+    if (pipeline.unseenCount > 0 || pipeline.destination !== destination) {
+      const isCause = pipeline.unseenCount === 0;
+      if (isCause || this.#clock.monotonicMs() < pipeline.prolongsUntilMs) this.#rejected.push(fail(pipeline, isCause));
       return REJECTED;
     }
     pipeline.openCount += 1;
@@ -70,27 +86,25 @@ export class UnsequencedOrder {
     }
     this.#admitted.clear();
     this.#answered = Promise.allSettled([this.#answered, joined]).then(() => {
+      for (const { pipeline, isCause } of failed) if (isCause) pipeline.prolongsUntilMs = this.#clock.monotonicMs() + PROLONGED_MS;
       if (failed.length > 0) this.#clock.schedule(SEEN_WITHIN_MS, () => this.#noteSeen(failed));
     });
   }
 
-  /** Adds the pipelines whose batch will be retried to `failed`. */
-  #settle(pipelines: readonly (readonly (Pipeline | undefined)[])[], { responses }: ProduceResponse, failed: Pipeline[]): void {
+  /** Adds the batches that will be retried to `failed`. */
+  #settle(pipelines: readonly (readonly (Pipeline | undefined)[])[], { responses }: ProduceResponse, failed: Failure[]): void {
     for (const [topicAt, ofTopic] of pipelines.entries()) {
       for (const [at, pipeline] of ofTopic.entries()) {
         if (pipeline === undefined) continue;
         pipeline.openCount -= 1;
-        if (isTemporaryRejection(responses[topicAt]!.partitionResponses[at]!.errorCode)) {
-          pipeline.unseenCount += 1;
-          failed.push(pipeline);
-        }
+        if (isTemporaryRejection(responses[topicAt]!.partitionResponses[at]!.errorCode)) failed.push(fail(pipeline, true));
         this.#forgetIfQuiet(pipeline);
       }
     }
   }
 
-  #noteSeen(failed: readonly Pipeline[]): void {
-    for (const pipeline of failed) {
+  #noteSeen(failed: readonly Failure[]): void {
+    for (const { pipeline } of failed) {
       pipeline.unseenCount -= 1;
       this.#forgetIfQuiet(pipeline);
     }
@@ -99,4 +113,10 @@ export class UnsequencedOrder {
   #forgetIfQuiet({ key, openCount, unseenCount }: Pipeline): void {
     if (openCount === 0 && unseenCount === 0) this.#pipelines.delete(key);
   }
+}
+
+function fail(pipeline: Pipeline, isCause: boolean): Failure {
+  pipeline.unseenCount += 1;
+  if (isCause) pipeline.prolongsUntilMs = Number.POSITIVE_INFINITY;
+  return { pipeline, isCause };
 }

@@ -51,8 +51,8 @@ export const RELAY_RULES: readonly Mutant[] = [
     name: "unsequenced-batch-overtakes-failed",
     harm: "a producer without idempotence has a batch stored ahead of the retry of an earlier one",
     file: "src/api/relay/unsequenced-order.ts",
-    find: "    if (pipeline.unseenCount > 0) return REJECTED;\n",
-    replace: "",
+    find: "pipeline.unseenCount > 0 || pipeline.destination",
+    replace: "pipeline.destination",
     tests: WRITES,
   },
   {

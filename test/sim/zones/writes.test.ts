@@ -113,6 +113,25 @@ test("a batch without a sequence does not overtake one whose failure the client 
   cluster.finish();
 });
 
+test("a producer without sequences that never pauses is rejected for about a second after a failure", () => {
+  const cluster = new ScriptedZones({ prices: [] });
+  const client = cluster.connect(2);
+  expect(client.produce(0, "before")()).toBe(0);
+  silenceOwner(cluster, 100);
+  const first = client.produce(0, "first");
+  cluster.run(50);
+  cluster.network.resetBetween(cluster.getHost(2).address, cluster.getHost(1).address);
+  expect(first()).toBe(UNKNOWN);
+  const answers = Array.from({ length: 60 }, () => {
+    cluster.run(50);
+    return client.produce(0, "later")();
+  });
+  const rejectedCount = answers.lastIndexOf(REFUSED) + 1;
+  expect(answers.slice(0, rejectedCount)).toEqual(Array(rejectedCount).fill(REFUSED));
+  expect(rejectedCount).toBeWithin(18, 45);
+  cluster.finish();
+});
+
 test("a batch whose relay dies after the append is found as a duplicate", () => {
   const cluster = new ScriptedZones({ zones: ["a", "b", "b"] });
   const batch = makeProducer(cluster);
