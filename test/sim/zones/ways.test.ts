@@ -3,9 +3,16 @@ import { expect, test } from "bun:test";
 import { sumZoneCosts } from "../../../src/client/admin/zones/zone-costs.ts";
 import { COSTS_CALL } from "../../../src/protocol/cost-report.ts";
 import { describeClusterApi, newDescribeClusterRequest } from "../../../src/protocol/messages/describe-cluster.ts";
+import { fetchApi } from "../../../src/protocol/messages/fetch.ts";
+import { incrementalAlterConfigsApi } from "../../../src/protocol/messages/incremental-alter-configs.ts";
+import { produceApi } from "../../../src/protocol/messages/produce.ts";
+import { createTopicRaw, produceRequest } from "../../support/raw-client.ts";
+import { encodeBatch } from "../../support/record-batch.ts";
 import { SeededRandom } from "../../unit/support/seeded-random.ts";
+import { fetchRequest } from "../workloads/transactions/txn-requests.ts";
+import { makeConfigRequest } from "../workloads/zones/sim-zones.ts";
 import { isOfParcel } from "../world/store-rules.ts";
-import { listValues, ScriptedZones } from "./scripted-zones.ts";
+import { describeAppend, listValues, type ScriptedClient, ScriptedZones, TOPIC } from "./scripted-zones.ts";
 
 const random = new SeededRandom(1);
 const makeNoise = (length: number): string => random.fillBytes(new Uint8Array(length)).toBase64().slice(0, length);
@@ -64,5 +71,62 @@ test("records whose parcels cannot be read count as crossed, in both directions"
   expect([produced.relayed, fetched.relayed, fetched.crossed]).toEqual([0, 0, produced.crossed]);
   expect(relayed!.failedBytes).toBeGreaterThanOrEqual(2 * produced.crossed);
   expect(topics[0]!.advice).toBe("all does not pay");
+  cluster.finish();
+});
+
+function configure(cluster: ScriptedZones, topic: string | undefined, name: string, value: string): void {
+  const answer = cluster.connect(1).send(incrementalAlterConfigsApi, 1, makeConfigRequest(topic, name, value))();
+  expect(answer?.responses[0]?.errorCode).toBe(0);
+  cluster.run(300);
+}
+
+/** Parcels are cheaper for everything, but only the topic `bulk` allows them. Broker 1 leads its partition. */
+function startWithBulk() {
+  const cluster = new ScriptedZones();
+  configure(cluster, undefined, "zone.parcels", "false");
+  const configs = { "weir.zone.relay": "all", "weir.zone.parcels": "true" };
+  expect(cluster.ask(1, (connection) => createTopicRaw(connection, "bulk", { partitions: 3, configs })).errorCode).toBe(0);
+  cluster.run(500);
+  const partition = cluster.listOwners("bulk").indexOf(1);
+  const produceBulk = (client: ScriptedClient) =>
+    cluster.start(client.connection.request(produceApi, 12, produceRequest("bulk", partition, encodeBatch({ values: ["bulk"] }))));
+  expect(describeAppend(produceBulk(cluster.connect(2))()!)).toBe(0);
+  const positions = new Map([[{ topic: "bulk", partition }, 0]]);
+  const read = cluster.connect(3).send(fetchApi, 12, fetchRequest({ positions, isCommitted: false, maxBytes: 1 << 20, maxWaitMs: 0 }));
+  expect([listValues(read()), cluster.listWays()]).toEqual([["bulk"], ["Fetch parcel", "Produce parcel"]]);
+  const countParcels = (): number[] => ["Produce", "Fetch"].map((api) => cluster.brokers.launcher.relayedBytes.get(`${api} parcel`)!);
+  return { cluster, produceBulk, countParcels };
+}
+
+test("a topic without parcels is written and read over lanes, while its brokers use parcels for another", () => {
+  const { cluster, countParcels } = startWithBulk();
+  const [producer, consumer, before] = [cluster.connect(2), cluster.connect(3), countParcels()];
+  expect([producer.produce(0, "quiet")(), listValues(consumer.fetch({ 0: 0 })())]).toEqual([0, ["quiet"]]);
+  expect([countParcels(), cluster.listWays()]).toEqual([before, ["Fetch lane", "Fetch parcel", "Produce lane", "Produce parcel"]]);
+  configure(cluster, TOPIC, "weir.zone.parcels", "true");
+  expect([producer.produce(0, "later")(), listValues(consumer.fetch({ 0: 1 })())]).toEqual([1, ["later"]]);
+  expect(countParcels().map((bytes, at) => bytes > before[at]!)).toEqual([true, true]);
+  cluster.finish();
+});
+
+test("a producer of a topic without parcels never waits behind its own parcel for another topic", () => {
+  const { cluster, produceBulk, countParcels } = startWithBulk();
+  const [producer, before] = [cluster.connect(2), countParcels()];
+  expect([producer.produce(0, "quiet")(), describeAppend(produceBulk(producer)()!)]).toEqual([0, 1]);
+  expect(countParcels()).toEqual(before);
+  cluster.finish();
+});
+
+test("without parcels, a relay reads only those uploaded records from the bucket that their leader does not have in memory", () => {
+  const cluster = new ScriptedZones({ settings: ["zone.parcels=false"], sizes: { uploadIntervalMs: 1_000 } });
+  expect(cluster.connect(1).produce(0, "one")()).toBe(0);
+  cluster.run(3_000);
+  expect([cluster.read(0), listValues(cluster.connect(2).fetch({ 0: 0 })()), cluster.listWays()]).toEqual([
+    ["one"],
+    ["one"],
+    ["Fetch lane"],
+  ]);
+  cluster.move(0, 3);
+  expect([listValues(cluster.connect(2).fetch({ 0: 0 })()), cluster.listWays()]).toEqual([["one"], ["Fetch lane", "Fetch segment"]]);
   cluster.finish();
 });

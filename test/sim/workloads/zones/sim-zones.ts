@@ -39,6 +39,7 @@ const SET = 0;
 const DELETE = 1;
 /** A producer's first batches are the ones that can be overtaken, so producers are often new. */
 const LONGEST_LIFE_MS = 40_000;
+const PARCELS_PERCENT = 20;
 const HOME_PERCENT = 25;
 const IDEMPOTENT_PERCENT = 65;
 
@@ -119,6 +120,13 @@ export class SimZones implements Workload {
       const isRemoved = topic !== undefined && random.chance(15);
       if (topic === TOPICS[1] && random.chance(HOME_PERCENT))
         await configure(place, topic, "weir.zone", isRemoved ? null : nameZone(random.nextInt(ZONES)));
+      else if (random.chance(PARCELS_PERCENT))
+        await configure(
+          place,
+          topic,
+          topic === undefined ? "zone.parcels" : "weir.zone.parcels",
+          isRemoved ? null : `${random.chance(60)}`,
+        );
       else await setMode(place, topic, isRemoved ? null : random.pick(MODES));
     }
     // The balancer would undo the last drain of `sim-operator.ts`.
