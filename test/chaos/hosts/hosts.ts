@@ -174,6 +174,11 @@ export class Hosts {
     return this.#parts.network.readCrossings();
   }
 
+  /** Of the host that is added as the nth, from 1. */
+  addressOf(nth: number): string {
+    return this.#parts.network.addressOf(nth);
+  }
+
   /** Of all fast buckets together. */
   async readFastCounts(): Promise<RequestCounts> {
     return addCounts(...(await Promise.all([...this.fastBuckets.values()].map((bucket) => bucket.readCounts()))));

@@ -59,6 +59,8 @@ export function whyNoOrdinaryCluster(): string | undefined {
 export class OrdinaryCluster {
   readonly hosts: Hosts;
   readonly options: ClusterOptions;
+  /** The first three hosts, as a DNS name would list them. The hosts' load balancer would hide the clients' addresses, and so their zones. */
+  readonly bootstrap: string;
   readonly clients: OrdinaryClients;
   readonly findings: string[] = [];
   /** Of each broker that starts from now on. */
@@ -68,10 +70,11 @@ export class OrdinaryCluster {
 
   private constructor(hosts: Hosts, authority: TestAuthority, options: ClusterOptions) {
     [this.hosts, this.#authority, this.options] = [hosts, authority, options];
+    this.bootstrap = [1, 2, 3].map((member) => `${hosts.addressOf(member)}:${KAFKA_PORT}`).join();
     for (const machine of [hosts.clients, ...ZONES.map((zone) => hosts.clientsIn(zone))]) this.#install(machine);
     const { wrapper, zones } = hosts.zonedLoad;
     const flags = {
-      bootstrap: hosts.bootstrap,
+      bootstrap: this.bootstrap,
       authority: join(hosts.clients.diskPath, "ca.pem"),
       login: `${LOGIN.user}:${LOGIN.password}`,
       "slow-topics": options.slowTopics,

@@ -1,6 +1,6 @@
 /** The steps of the ordinary cluster in which applications with Java's and librdkafka's defaults meet a fault in another zone. */
 import { Application, java, type Library, librdkafka, PARTITIONS } from "../hosts/applications.ts";
-import type { Host } from "../hosts/host.ts";
+import { type Host, KAFKA_PORT } from "../hosts/host.ts";
 import { ZONES } from "../hosts/hosts.ts";
 import { findNodeId, JAVA_LOGIN, type OrdinaryCluster, OWN_LOGIN } from "./cluster.ts";
 
@@ -26,7 +26,10 @@ async function start(cluster: OrdinaryCluster, plan: Plan, intervalMs: number): 
   await spread(cluster, topic, Number(knowsAll));
   const options = { title: library.name, topic, intervalMs, machine: cluster.hosts.clientsIn(zone) };
   const login = library === java ? JAVA_LOGIN : OWN_LOGIN;
-  const application = Application.run(library, cluster.hosts.bootstrap, { ...options, args: [...login, ...args] });
+  const application = Application.run(library, cluster.hosts.present.map(({ address }) => `${address}:${KAFKA_PORT}`).join(), {
+    ...options,
+    args: [...login, ...args],
+  });
   if (!knowsAll) return application;
   await waitWorking(cluster, [application]);
   await cluster.weir("config", "set", "topic", topic, "weir.zone.relay=all");

@@ -1,5 +1,6 @@
 /** Runs steps on the ordinary cluster at one age, prints their figures, and judges the counts. */
 import { serve, startAged, startYoung } from "./aging.ts";
+import { meetBulkJob } from "./bulk-job.ts";
 import { type ClusterOptions, OrdinaryCluster } from "./cluster.ts";
 import { meetOwnerFaults, meetSilence } from "./default-clients.ts";
 import { measureLatency, meetOutage } from "./load-steps.ts";
@@ -18,6 +19,7 @@ export const STEPS = [
   "rolling",
   "silent",
   "unsequenced",
+  "bulk",
   "replay-moved",
   "outage",
 ] as const;
@@ -34,7 +36,13 @@ export interface Outcome {
   readonly recoveries: ReadonlyMap<string, Recovery>;
 }
 
-const OTHER_STEPS = { latency: measureLatency, silent: meetSilence, unsequenced: meetOwnerFaults, outage: meetOutage } as const;
+const OTHER_STEPS = {
+  latency: measureLatency,
+  silent: meetSilence,
+  unsequenced: meetOwnerFaults,
+  bulk: meetBulkJob,
+  outage: meetOutage,
+} as const;
 
 /** The most GETs for each opened partition and unmerged object, and the most bytes that are read for each byte of records. */
 const MOST_TIMES = 5;
