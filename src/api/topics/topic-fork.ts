@@ -172,36 +172,24 @@ async function findEndOffsets(
   { timeoutMs, isDryRun }: ForkOptions,
 ): Promise<readonly number[] | undefined> {
   const { clock, metadata, partitions, storage } = services;
-  const deadlineMs = clampDeadline(timeoutMs);
-  const endMs = clock.monotonicMs() + deadlineMs;
   const committedEnd = (partition: number): number => metadata.image.getPartition(topicId, partition)?.committedEndOffset ?? 0;
   const listMissing = (): readonly number[] => [...ends.keys()].filter((partition) => committedEnd(partition) < ends[partition]!.offset);
   const isOwn = (partition: number): boolean => partitions.find(topicId, partition) !== "not-owner";
-  // The records that a start has found in the WAL are uploaded only after their partition is opened.
-  const unopened = listMissing().filter((partition) => partitions.find(topicId, partition) === undefined);
-  if (unopened.length > 0) {
-    const opening = Promise.all(unopened.map((partition) => partitions.openForClient(topicId, partition)));
-    if ((await withDeadline(clock, deadlineMs, opening)) === undefined) return undefined;
-  }
-  if (listMissing().some(isOwn)) {
-    const late = new AbortController();
-    const timer = clock.schedule(Math.max(0, endMs - clock.monotonicMs()), () => late.abort(TIMED_OUT));
-    try {
-      await storage.flushToObjects(late.signal);
-    } catch (error) {
-      if (late.signal.aborted) return undefined;
-      throw error;
-    } finally {
-      timer.cancel();
+  const late = new AbortController();
+  const upload = async (): Promise<void> => {
+    // The records that a start has found in the WAL are uploaded only after their partition is opened.
+    const unopened = listMissing().filter((partition) => partitions.find(topicId, partition) === undefined);
+    await Promise.all(unopened.map((partition) => partitions.openForClient(topicId, partition)));
+    if (listMissing().some(isOwn)) await storage.flushToObjects(late.signal);
+    // Wait only for the partitions that other brokers lead, because this broker has just uploaded its own. If one of its own still ends
+    // below the requested offset, that offset does not exist, and the controller will reject the fork.
+    while (!isDryRun && listMissing().some((partition) => !isOwn(partition))) {
+      await clock.sleep(CHECK_INTERVAL_MS, late.signal);
+      await metadata.readOn();
     }
-  }
-  // Wait only for the partitions that other brokers lead, because this broker has just uploaded its own. If one of its own still ends below
-  // the requested offset, that offset does not exist, and the controller will reject the fork.
-  while (!isDryRun && listMissing().some((partition) => !isOwn(partition))) {
-    if (clock.monotonicMs() >= endMs) return undefined;
-    await clock.sleep(CHECK_INTERVAL_MS);
-    await metadata.readOn();
-  }
+  };
+  if (listMissing().length > 0) await withDeadline(clock, clampDeadline(timeoutMs), upload(), () => late.abort());
+  if (late.signal.aborted) return undefined;
   return Promise.all(
     ends.map(({ offset, takesMore }, partition) => {
       const end = committedEnd(partition);

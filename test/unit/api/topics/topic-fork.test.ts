@@ -12,6 +12,9 @@ import {
 } from "../../../../src/protocol/messages/create-topics.ts";
 import { AclResource, Operation } from "../../../../src/security/authorizer.ts";
 import { ApiHarness } from "../../support/api-harness.ts";
+import { settle } from "../../support/manual-clock.ts";
+
+const TIMEOUT_MS = 10_000;
 
 async function fork(api: ApiHarness, source: string, at: string, more: { readonly numPartitions?: number; readonly name?: string } = {}) {
   const configs = Object.entries({ [FORK_SOURCE]: source, [FORK_AT]: at, "segment.ms": "70000" });
@@ -22,7 +25,7 @@ async function fork(api: ApiHarness, source: string, at: string, more: { readonl
     configs: configs.map(([name, value]) => newCreatableTopicConfig({ name, value })),
     ...more,
   });
-  const answer = await api.call(createTopicsApi, 7, newCreateTopicsRequest({ topics: [topic], timeoutMs: 1_000 }));
+  const answer = await api.call(createTopicsApi, 7, newCreateTopicsRequest({ topics: [topic], timeoutMs: TIMEOUT_MS }));
   return answer!.topics[0]!;
 }
 
@@ -67,7 +70,7 @@ test("what cannot be forked is refused with the reason", async () => {
 test("a fork right after a start opens the source's partition, so that its records in the WAL are uploaded", async () => {
   const api = new ApiHarness();
   const { topicId } = api.metadata.addTopic("source", 2);
-  spyOn(api.storage, "flushToObjects").mockImplementation(async () => {
+  spyOn(api.services.storage, "flushToObjects").mockImplementation(async () => {
     if (api.partitions.getOpen(topicId, 0) !== undefined) api.metadata.setPartition(topicId, 0, { committedEndOffset: 9 });
   });
   const created = await fork(api, "source", "5+,0");
@@ -102,4 +105,30 @@ test("an undeletion needs READ on the old name, and removes the deleted topic on
   expect(await undelete("b")).toBe("protected");
   await allow(api, "source", Operation.DELETE);
   expect(await undelete("c")).toBe("removed");
+});
+
+test.each(["opening", "upload", "other leader"] as const)("a fork that waits for the %s times out, and stops waiting", async (wait) => {
+  const api = new ApiHarness();
+  api.metadata.addTopic("source", 1);
+  spyOn(api.partitions, "find").mockReturnValue(wait === "other leader" ? "not-owner" : undefined);
+  // The opening takes most of the time, so the upload gets only the rest.
+  spyOn(api.partitions, "openForClient").mockImplementation(async () => {
+    await api.clock.sleep(wait === "opening" ? 10 * TIMEOUT_MS : 0.9 * TIMEOUT_MS);
+    return "not-owner";
+  });
+  const flushes = spyOn(api.services.storage, "flushToObjects").mockImplementation((signal) => api.clock.sleep(10 * TIMEOUT_MS, signal));
+  const polls = spyOn(api.metadata, "readOn");
+  let errorCode: number | undefined;
+  void fork(api, "source", "5").then((answer) => {
+    errorCode = answer.errorCode;
+  });
+  await settle();
+  await api.clock.advance(TIMEOUT_MS - 1);
+  expect(errorCode).toBeUndefined();
+  await api.clock.advance(1);
+  expect(errorCode).toBe(ErrorCodes.REQUEST_TIMED_OUT);
+  expect(flushes.mock.calls.map(([signal]) => signal?.aborted)).toEqual(wait === "upload" ? [true] : []);
+  polls.mockClear();
+  await api.clock.advance(TIMEOUT_MS);
+  expect(polls).not.toHaveBeenCalled();
 });
