@@ -117,14 +117,6 @@ async function expectProgress(stage: Stage, workloads: readonly Workload[], step
   say(`${stage.time} ${workloads.length - listStill().length} of ${workloads.length} applications work after ${step}`);
 }
 
-/**
- * `findings-partial` is about a broker that restarts. And a lag measurement may fall between a default consumer's first Fetch and the next
- * record, which is written within a second. Its note is then true. If the next measurement repeats the note, that is a failure.
- */
-function isAllowedFinding(code: string, message: string): boolean {
-  return code === "findings-partial" || (code === "group-began-at-end" && /its end [0-2] s ago/.test(message));
-}
-
 /** Prints each finding and each error once. */
 function watch(stage: Stage, say: (line: string) => void): void {
   const printed = new Set<string>();
@@ -132,11 +124,11 @@ function watch(stage: Stage, say: (line: string) => void): void {
   const look = async (): Promise<void> => {
     for (const { code, group, topic, transactionalId, applications, message, remedy } of await readFindings(stage.kafka)) {
       const names = applications.map(({ clientId }) => clientId);
-      const isAllowed = isAllowedFinding(code, message);
-      if (!isNew(code, group, topic, transactionalId, names, isAllowed)) continue;
+      if (!isNew(code, group, topic, transactionalId, names)) continue;
       const text = `${stage.time} finding ${code} [${names.join(", ")}]: ${message}`;
       say(`${text} ${remedy}`);
-      if (!isAllowed) stage.failures.push(text);
+      // That finding is about a broker that restarts.
+      if (code !== "findings-partial") stage.failures.push(text);
     }
     for (const application of (await readApplications(stage.kafka, { isFailing: true }, POLL_MS)).applications) {
       for (const { error, api, reason } of listProblems(application)) {

@@ -23,6 +23,11 @@ const CHECK_INTERVAL_MS = 28_000;
  * topic, that is reported quickly.
  */
 const NEW_MS = 25_000;
+/**
+ * A group that began at the end of a topic is reported only if it has received no record for this long. On a busy topic, a lag measurement
+ * can fall between a consumer's first Fetch and its first record.
+ */
+const LEAST_WAITING_MS = 5_000;
 /** Each lag measurement asks the brokers for the members' fetch offsets in at most this many partitions of one group. */
 export const GROUP_PROBES_MAX = 500;
 
@@ -132,9 +137,10 @@ export class ConsumerWatch {
         onBeganAtEnd(topic, skipped);
       }
       const watched = topics.get(topic);
-      if (skipped > 0 && isWaiting)
-        findings.push({ kind: "began-at-end", group, clients: [probed[0]!.client], topic, records: skipped, forMs });
-      else if (watched !== undefined && nowMs - this.#sinceMs >= NEW_MS) watched.hasBegun = true;
+      if (skipped > 0 && isWaiting) {
+        if (forMs >= LEAST_WAITING_MS)
+          findings.push({ kind: "began-at-end", group, clients: [probed[0]!.client], topic, records: skipped, forMs });
+      } else if (watched !== undefined && nowMs - this.#sinceMs >= NEW_MS) watched.hasBegun = true;
     }
     this.#findings = findings;
   }

@@ -26,6 +26,21 @@ test.each([true, false])("a new group that begins at the end is reported until i
   expect(listBeginnings(world)).toMatchObject([{ topic: "t", records: 3 }]);
 });
 
+test("a consumer that has only just begun at the end is not reported, because its first record may be on its way", async () => {
+  const world = await start();
+  const member = await Member.join(world);
+  member.askForEnd();
+  member.fetchAtEnd();
+  const findAfter = async (forMs: number) => {
+    await world.h.clock.advance(forMs);
+    await world.sample();
+    return findAll(world);
+  };
+  expect(await findAfter(4_000)).toEqual([]);
+  expect(listBeginnings(world)).toMatchObject([{ topic: "t", records: 3 }]);
+  expect(await findAfter(10_000)).toMatchObject([{ code: "group-began-at-end" }]);
+});
+
 test("a consumer that asks for the end has not begun there, if it reads from the beginning or from its group's offset", async () => {
   for (const offset of [undefined, 3]) {
     const world = await start();
