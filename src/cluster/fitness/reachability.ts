@@ -15,7 +15,7 @@ import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import { getOwnRegistration, hasMark } from "../../metadata/balance/marks.ts";
 import { isRunning } from "../../metadata/broker-status.ts";
 import type { Ownership } from "../../partition/ownership.ts";
-import type { StreamId } from "../../storage/types.ts";
+import { type StreamId, streamKey } from "../../storage/types.ts";
 import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
 import { Holdings } from "../balance/holdings.ts";
 import { findLongestPause } from "../load/activity.ts";
@@ -84,8 +84,9 @@ const DESERTED_SAMPLES = 10;
  */
 const RESUME_WITHIN_MS = 35_000;
 /**
- * For this long after partitions have moved here, this broker does not compare its client activity with that of other brokers. The clients
- * of a lost machine wait for up to 90 s before they look for another leader.
+ * For this long after a partition has moved here, its lack of clients says nothing about this broker. The clients of a lost machine wait
+ * for up to 90 s before they look for another leader. Each partition has its own time, so that new arrivals do not postpone the check of
+ * the other partitions.
  */
 const AFTER_ARRIVAL_MS = 90_000;
 /**
@@ -117,6 +118,8 @@ export class Reachability {
    * - `desertions`: how often it had no clients while its topics were busy on other brokers.
    */
   #counts = { returns: 0, verdicts: 0, desertions: 0 };
+  /** The partitions whose clients may still wait for the former leader, and the end of that wait. The earliest end comes first. */
+  readonly #arrivals = new Map<string, number>();
   #desertedSamples = 0;
   #compareFromMs = 0;
 
@@ -132,11 +135,11 @@ export class Reachability {
     metrics.observedGauge("weir_broker_misses_clients", returnedHelp, () => Number(this.#returned !== undefined));
     meter.onTold((arrived, listeners) => this.#await(arrived, listeners));
     meter.onSampled(() => this.#noteSample());
-    ownership.onChange(({ gained }) => {
-      // After partitions have moved here, their clients may still wait for the former leader. So postpone comparing this broker's traffic
-      // with that of other brokers. A partition with leader epoch 0 does not count, because it is new and had no former leader.
-      if (gained.some((id) => metadata.image.getPartition(id.topicId, id.partition)?.leaderEpoch !== 0))
-        this.#compareFromMs = Math.max(this.#compareFromMs, clock.monotonicMs() + AFTER_ARRIVAL_MS);
+    ownership.onChange(({ gained, lost }) => {
+      for (const id of [...lost, ...gained]) this.#arrivals.delete(streamKey(id));
+      // A partition with leader epoch 0 is new, and had no former leader.
+      const moved = gained.filter((id) => metadata.image.getPartition(id.topicId, id.partition)?.leaderEpoch !== 0);
+      for (const id of moved) this.#arrivals.set(streamKey(id), clock.monotonicMs() + AFTER_ARRIVAL_MS);
     });
   }
 
@@ -195,7 +198,11 @@ export class Reachability {
   }
 
   #noteSample(): void {
-    const { meter, isHindered } = this.#options;
+    const { meter, isHindered, clock } = this.#options;
+    for (const [key, untilMs] of this.#arrivals) {
+      if (untilMs > clock.monotonicMs()) break;
+      this.#arrivals.delete(key);
+    }
     const isUsed = (id: StreamId): boolean => ((meter.getActivity(id).writes | meter.getActivity(id).reads) & 1) !== 0;
     this.#awaited = this.#awaited.filter((awaited) => {
       awaited.samples += Number(!isHindered());
@@ -204,7 +211,7 @@ export class Reachability {
       // Reads or writes on a partition that has moved here also prove that clients reach this broker. Watching the listeners is not enough.
       // A client may go through a broker in its own zone (a relay), and then uses none of this broker's client listeners.
       if (!this.#isReached(listeners, arrivedMs) && !partitions.some(isUsed)) return true;
-      this.#count("proven");
+      this.#endTrial(awaited, "proven");
       this.#counts = { returns: 0, verdicts: 0, desertions: 0 };
       return false;
     });
@@ -219,8 +226,17 @@ export class Reachability {
     if (!this.#awaited.includes(overdue)) return undefined;
     if (!hasLoadEnded) return overdue;
     this.#awaited = this.#awaited.filter((other) => other !== overdue);
-    this.#count("quiet");
+    this.#endTrial(overdue, "quiet");
     return undefined;
+  }
+
+  /**
+   * A broker that runs has handed these partitions over, and has redirected their regular clients by now. So no client waits for the
+   * former leader any more.
+   */
+  #endTrial({ partitions }: Awaited, outcome: "proven" | "quiet"): void {
+    for (const id of partitions) this.#arrivals.delete(streamKey(id));
+    this.#count(outcome);
   }
 
   /**
@@ -237,7 +253,7 @@ export class Reachability {
     const own = [abandoned, holdings.listMovable(nodeId, false), ...holdings.listStrayed(nodeId).values()].flat();
     const partitions = await findBusyElsewhere(
       this.#options,
-      own.filter((id) => !this.#isInternal(id)),
+      own.filter((id) => !this.#isInternal(id) && !this.#arrivals.has(streamKey(id))),
     );
     if (partitions.length === 0 || this.#isReached([])) return undefined;
     this.#compareFromMs = clock.monotonicMs() + longestPauseMs(AFTER_DESERTED, ++this.#counts.desertions);

@@ -257,6 +257,65 @@ test(
   TIMEOUT_MS,
 );
 
+test(
+  "idle partitions that keep arriving do not hide a broken listener",
+  () => {
+    const cluster = start(2, 4);
+    const victim = cluster.hosts[1]!;
+    const idle = [...cluster.createTopic(1, "idle", 8).entries()].flatMap(([partition, owner]) => (owner === 1 ? [partition] : []));
+    const producer = new SteadyProducer(cluster, TOPIC);
+    cluster.run(12_000);
+    cluster.network.shutOutClients(victim.address, "refuse");
+    for (const partition of idle.slice(0, 3)) {
+      expect(cluster.reassign(1, "idle", partition, 2)).toBe(ErrorCodes.NONE);
+      cluster.run(8_000);
+    }
+    awaitVerdict(cluster, victim, 21_000);
+    expect({ led: countOwned(cluster, 2), unserved: producer.listUnserved() }).toEqual({ led: 0, unserved: [] });
+  },
+  TIMEOUT_MS,
+);
+
+test(
+  "a listener that breaks soon after busy partitions were handed over is found as early as any other",
+  () => {
+    const cluster = start(1, 4);
+    const producer = new SteadyProducer(cluster, TOPIC);
+    cluster.run(12_000);
+    const victim = cluster.add({ kind: "s3" });
+    cluster.runUntil("it has its share", () => countOwned(cluster, 2) === 2);
+    cluster.run(6_000);
+    cluster.network.shutOutClients(victim.address, "refuse");
+    awaitVerdict(cluster, victim, 45_000);
+    expect({ led: countOwned(cluster, 2), unserved: producer.listUnserved() }).toEqual({ led: 0, unserved: [] });
+  },
+  TIMEOUT_MS,
+);
+
+test(
+  "a broker keeps the partitions of a lost one while their clients still wait for that one",
+  () => {
+    const cluster = start(3, 4);
+    const [healthy, , lost] = cluster.hosts;
+    const writeTo = (owners: readonly number[]) =>
+      new SteadyProducer(cluster, TOPIC, { partitions: [0, 1, 2, 3].filter((each) => owners.includes(cluster.listOwners(TOPIC)[each]!)) });
+    for (const [partition, owner] of [2, 2, 3, 3].entries()) cluster.reassign(1, TOPIC, partition, owner);
+    cluster.run(2_000);
+    writeTo([2]);
+    const waiting = writeTo([3]);
+    cluster.run(12_000);
+    waiting.isPaused = true;
+    cluster.brokers.lose(lost!);
+    cluster.runUntil("it has a partition of the lost one", () => countOwned(cluster, 1) > 0);
+    cluster.run(80_000);
+    expect({ marks: marksOf(cluster, healthy!), returns: listEvents(cluster, "broker.misses-clients") }).toEqual({
+      marks: [],
+      returns: [],
+    });
+  },
+  TIMEOUT_MS,
+);
+
 test.each([
   ["leaves a broker whose listener breaks", true],
   ["stays with a healthy broker if it gets no keys", false],

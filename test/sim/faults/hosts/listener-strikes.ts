@@ -20,7 +20,7 @@ const REMEMBERED_MS = 62_000;
 const MOVE_WITHIN_MS = 5_000;
 /** A calm cluster needs 15 s. */
 const WITHIN = { leastMs: 55_000, pauses: 4 };
-/** A broker does not blame itself while another one is suspected. Its next check waits until 90 s after the partition has arrived. */
+/** A broker does not blame itself while another one is suspected. Its next check leaves out that broker's partitions for 90 s. */
 const NEXT_CHECK_MS = 90_000;
 
 export const LISTENER_STRIKES = {
