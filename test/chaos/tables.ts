@@ -23,6 +23,7 @@ import { movePartition } from "../support/registry-rig.ts";
 import { TemporaryFolder } from "../support/temporary.ts";
 import { WeirProcess } from "../support/weir-process.ts";
 import { CLIENTS, COLUMNS, compareRows, consume, keepLastValues } from "./tables/compare.ts";
+import { OpenWaits } from "./tables/open-waits.ts";
 
 const BROKERS = [1, 2, 3];
 const PATIENCE_MS = 120_000;
@@ -37,6 +38,7 @@ class Brokers {
   /** Also those that have ended. */
   readonly processes: WeirProcess[] = [];
   readonly folder = new TemporaryFolder("tables");
+  readonly waits = new OpenWaits();
   readonly #running = new Map<number, WeirProcess>();
   readonly #ports = getFreePorts(2 * BROKERS.length);
   readonly #settings: Readonly<Record<string, string>>;
@@ -63,7 +65,8 @@ class Brokers {
       ...this.#settings,
     };
     const [kafkaPort, httpPort] = this.#ports.slice(2 * id - 2) as [number, number];
-    const weir = await WeirProcess.start({ folder: this.folder.path, settings, kafkaPort, httpPort, readyTimeoutMs: PATIENCE_MS });
+    const starting = WeirProcess.start({ folder: this.folder.path, settings, kafkaPort, httpPort, readyTimeoutMs: PATIENCE_MS });
+    const weir = await this.waits.track(`the start of broker ${id}`, starting);
     this.processes.push(weir);
     this.#running.set(id, weir);
   }
@@ -79,7 +82,8 @@ class Brokers {
         (each) => each.leaderId,
       );
     };
-    return askUntil(ask, (owners) => owners.length > 0 && owners.every((id) => id > 0) && isWanted(owners, brokers), PATIENCE_MS);
+    const asking = askUntil(ask, (owners) => owners.length > 0 && owners.every((id) => id > 0) && isWanted(owners, brokers), PATIENCE_MS);
+    return this.waits.track(`the leaders of ${topic} at broker ${asked}`, asking);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -110,10 +114,8 @@ async function startWriter(brokers: Brokers, seed: number) {
     writeUntil(until: number, isEvolved: boolean): Promise<Record<string, number>> {
       answer = Promise.withResolvers();
       program.writeLine(JSON.stringify({ until, isEvolved }));
-      return Promise.race([
-        answer.promise,
-        program.exited.then(() => Promise.reject(new Error(`the writer has ended: ${program.errors}`))),
-      ]);
+      const ended = program.exited.then(() => Promise.reject(new Error(`the writer has ended: ${program.errors}`)));
+      return brokers.waits.track(`the writer to reach record ${Math.round(until)}`, Promise.race([answer.promise, ended]));
     },
     [Symbol.asyncDispose]: () => program.kill(),
   };
@@ -128,10 +130,11 @@ async function inflict(brokers: Brokers, isKill: boolean, random: () => number):
   // Spreads the faults over the phases of a table's interval.
   await Bun.sleep(random() * 600);
   if (!isKill) {
-    await movePartition(brokers.get(other), topic, partition, other);
-    return `move of ${topic}-${partition} from broker ${owner} to ${other}`;
+    const move = `move of ${topic}-${partition} from broker ${owner} to ${other}`;
+    await brokers.waits.track(`the ${move}`, movePartition(brokers.get(other), topic, partition, other));
+    return move;
   }
-  await brokers.get(owner).kill();
+  await brokers.waits.track(`the end of broker ${owner}`, brokers.get(owner).kill());
   const isTakenOver = random() < 0.5;
   if (isTakenOver) await brokers.waitForOwners(other, topic, (owners) => !owners.includes(owner));
   await brokers.start(owner);
@@ -147,13 +150,16 @@ export interface TableRunOptions {
   readonly outside?: boolean;
   /** Keeps the brokers' logs also when nothing is found. */
   readonly logs?: boolean;
+  /** A run that lasts so long says what it waits for, and keeps the brokers' logs. It then goes on. */
+  readonly overdueMs?: number;
 }
 
 async function writeUnderFaults(brokers: Brokers, { records, kills, moves, seed }: TableRunOptions, say: (line: string) => void) {
-  await using writer = await startWriter(brokers, seed);
+  await using writer = await brokers.waits.track("the topics and their schemas", startWriter(brokers, seed));
   let counts = await writer.writeUntil(records / 10, false);
   for (const { topic, mode } of TOPICS) {
-    await runVerb(brokers.get(1), "config", "set", "topic", topic, `weir.table=${mode}`, "weir.table.interval.ms=1000");
+    const setting = runVerb(brokers.get(1), "config", "set", "topic", topic, `weir.table=${mode}`, "weir.table.interval.ms=1000");
+    await brokers.waits.track(`the table settings of ${topic}`, setting);
   }
   const [random, faults] = [seededRandom(seed), kills + moves];
   for (let fault = 1; fault <= faults; fault++) {
@@ -166,9 +172,21 @@ async function writeUnderFaults(brokers: Brokers, { records, kills, moves, seed 
   return counts;
 }
 
+/** A test's timeout runs no clean-up, and names no place. So this reports shortly before it. */
+function reportWhenOverdue({ waits, processes }: Brokers, overdueMs: number, say: (line: string) => void): Disposable {
+  const timer = setTimeout(() => {
+    say(`the run has not ended after ${overdueMs / 1000} s`);
+    for (const line of waits.describe()) say(line);
+    say(`logs of the brokers: ${keepLogs(processes, "tables")}`);
+  }, overdueMs);
+  return { [Symbol.dispose]: () => clearTimeout(timer) };
+}
+
 export async function runTableFaults(options: TableRunOptions, say: (line: string) => void) {
   await using catalog = options.outside ? await startOutsideCatalog() : undefined;
   await using brokers = new Brokers(catalog === undefined ? {} : { "table.catalog.uri": catalog.uri });
+  using _report = options.overdueMs === undefined ? undefined : reportWhenOverdue(brokers, options.overdueMs, say);
+  const { waits } = brokers;
   const findings: string[] = [];
   const counts: Record<string, number> = {};
   try {
@@ -176,14 +194,16 @@ export async function runTableFaults(options: TableRunOptions, say: (line: strin
     Object.assign(counts, await writeUnderFaults(brokers, options, say));
     const expected: (readonly string[])[] = [];
     for (const { topic, mode } of TOPICS) {
-      const { lines, ends } = await consume(brokers.bootstrap, topic);
+      const { lines, ends } = await waits.track(`the consumer of ${topic}`, consume(brokers.bootstrap, topic));
       expected.push(mode === "append" ? lines : keepLastValues(lines));
       counts[`${topic}: records of the consumer`] = lines.length;
-      counts[`${topic}: files`] = (await waitForOffsets(brokers.get(1), topic, ends)).table!.files!;
+      const { table } = await waits.track(`the table of ${topic} to have all records`, waitForOffsets(brokers.get(1), topic, ends));
+      counts[`${topic}: files`] = table!.files!;
     }
     const queries = TOPICS.map(({ topic }) => ({ table: topic, columns: COLUMNS }));
     for (const reader of options.readers) {
-      const outcomes = await exportTables(reader, catalog ?? lakeOf(brokers.get(2)), queries, brokers.folder.path);
+      const exporting = exportTables(reader, catalog ?? lakeOf(brokers.get(2)), queries, brokers.folder.path);
+      const outcomes = await waits.track(`${reader} to read the tables`, exporting);
       for (const [index, { topic }] of TOPICS.entries()) {
         const rows = readRows(outcomes[index]!);
         counts[`${topic}: rows in ${reader}`] = rows.length;

@@ -13,7 +13,8 @@ const TIMEOUT_MS = 900_000;
 testIf(missing === undefined, missing ?? "")(
   "after kills and moves, tables have what a read_committed consumer gets",
   async () => {
-    const { findings, counts } = await runTableFaults({ records: 40_000, kills: 3, moves: 6, readers: ["duckdb"], seed: 1 }, () => {});
+    const options = { records: 40_000, kills: 3, moves: 6, readers: ["duckdb"], seed: 1, overdueMs: TIMEOUT_MS - 20_000 } as const;
+    const { findings, counts } = await runTableFaults(options, console.log);
     expect(findings).toEqual([]);
     expect(counts["orders: rows in duckdb"]).toBeGreaterThanOrEqual(40_000);
     expect(counts.aborted).toBeGreaterThan(0);
