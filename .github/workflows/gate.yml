@@ -30,3 +30,4 @@ jobs:
             build/ci
             build/test
             build/chaos/logs-*
+            build/chaos/hosts-*

@@ -8,7 +8,8 @@ concurrency:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 75
+    # .ci/run takes up to 70 minutes. The installation and the nightly tests that a change selects come on top.
+    timeout-minutes: 150
     container:
       image: rust:1.95.0-bookworm
       # The tests make network namespaces, mounts and loop devices.
@@ -30,3 +31,4 @@ jobs:
             build/ci
             build/test
             build/chaos/logs-*
+            build/chaos/hosts-*
