@@ -31,7 +31,7 @@ export async function countAll(probes: Iterable<HeapProbe>): Promise<Census> {
   return sum;
 }
 
-export const isBounded = (label: string): boolean => Object.hasOwn(BOUNDED_HOLDERS, label.slice(0, label.lastIndexOf(": ")));
+export const isBounded = (label: string): boolean => BOUNDED_HOLDERS.includes(label.slice(0, label.lastIndexOf(": ")));
 
 /** Returns the labels that have gained at least `least` objects, with their gains, the largest first. Bounded holders are left out. */
 export function findGrowth(before: Census, after: Census, least: number): ReadonlyMap<string, number> {

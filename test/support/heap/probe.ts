@@ -8,7 +8,7 @@ import { BOUNDED_HOLDERS } from "./bounded-holders.ts";
 import { type Census, takeCensus } from "./census.ts";
 import { trackCollections } from "./heap-graph.ts";
 
-const count = (): Census => takeCensus(Object.keys(BOUNDED_HOLDERS));
+const count = (): Census => takeCensus(BOUNDED_HOLDERS);
 const openChannel = () => new BroadcastChannel("heap-probe");
 
 function serve(path: string): void {
