@@ -4,8 +4,8 @@
  * The order of the modules is the one of src/README.md; `allowedImports` below is where it is stated for the machine.
  */
 import { dirname, join, normalize } from "node:path/posix";
-import { BORDER_EXCEPTIONS } from "./border-exceptions.ts";
-import { checkBorder, listCrossings } from "./lib/core-border.ts";
+import { BORDER_EXCEPTIONS, SERVICE_EXCEPTIONS } from "./border-exceptions.ts";
+import { checkBorder, listCrossings, listServiceCrossings } from "./lib/core-border.ts";
 import { runMain } from "./lib/process.ts";
 import { blankComments, type Finding, lineOf, readSourceFiles, report, type SourceFile } from "./lib/source-files.ts";
 
@@ -179,7 +179,11 @@ export function findCycles(files: readonly SourceFile[]): Finding[] {
 function main(): number {
   const files = readSourceFiles((path) => path.startsWith("src/") && /\.tsx?$/.test(path));
   const crossings = listCrossings(new Map(files.map((file) => [file.path, importsOf(file).map(({ target }) => target)])));
-  return report("layers", [...checkLayers(files), ...checkBorder(crossings, BORDER_EXCEPTIONS)]);
+  return report("layers", [
+    ...checkLayers(files),
+    ...checkBorder(crossings, BORDER_EXCEPTIONS),
+    ...checkBorder(listServiceCrossings(files), SERVICE_EXCEPTIONS, "service"),
+  ]);
 }
 
 if (import.meta.main) await runMain(main);

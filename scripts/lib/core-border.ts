@@ -1,8 +1,9 @@
 /**
  * The border of Weir's core, which is Kafka's log, groups, transactions, security, storage and the cluster. A file of the core imports no
- * optional part, unless `../border-exceptions.ts` lists it.
+ * optional part, and takes no service of one from `ApiServices`, unless `../border-exceptions.ts` lists it.
  */
-import type { Finding } from "./source-files.ts";
+import { join } from "node:path/posix";
+import { blankComments, type Finding, type SourceFile } from "./source-files.ts";
 
 /** The paths below src/ of each optional part. A path that ends with a slash is a folder, and any other one is the start of a file's name. */
 const OPTIONAL_PARTS: Readonly<Record<string, readonly string[]>> = {
@@ -43,7 +44,7 @@ const COMMANDS = ["main.ts", "cli/", "client/", "bench/", "audit/"];
 const isBelow = (path: string, starts: readonly string[]): boolean => starts.some((start) => path.startsWith(`src/${start}`));
 const findPart = (path: string): string | undefined => Object.keys(OPTIONAL_PARTS).find((part) => isBelow(path, OPTIONAL_PARTS[part]!));
 
-/** The optional parts that each file of the core imports, by its path below src/. */
+/** The optional parts that each file of the core uses, by its path below src/. */
 export type Crossings = Readonly<Record<string, readonly string[]>>;
 
 /** `imports` has the imported paths of each file. */
@@ -55,14 +56,46 @@ export function listCrossings(imports: ReadonlyMap<string, readonly string[]>): 
   return Object.fromEntries(entries.filter(([, parts]) => parts.length > 0));
 }
 
+const SERVICES_FILE = "src/api/services.ts";
+
+/** Returns the files that declare the type of each member of `ApiServices`, also through another interface of its file. */
+function listServiceSources(text: string): ReadonlyMap<string, readonly string[]> {
+  const sources = new Map<string, readonly string[]>();
+  const findSources = (type: string): string[] => (type.match(/\w+/g) ?? []).flatMap((name) => sources.get(name) ?? []);
+  for (const [, names = "", path = ""] of text.matchAll(/import type \{([^}]*)\} from "([^"]+)"/g))
+    for (const name of names.match(/\w+/g) ?? []) sources.set(name, [join(SERVICES_FILE, "..", path)]);
+  const bodies = new Map([...text.matchAll(/interface (\w+) \{(.*?)^\}/gms)].map(([, name = "", body = ""]) => [name, body]));
+  for (const [name, body] of bodies) sources.set(name, findSources(body));
+  const members = [...(bodies.get("ApiServices") ?? "").matchAll(/readonly (\w+):([^;]*);/g)];
+  if (members.length === 0) throw new Error(`${SERVICES_FILE} does not declare ApiServices`);
+  return new Map(members.map(([, name = "", type = ""]) => [name, findSources(type)]));
+}
+
+/** `Pick<ApiServices, "links">` and `ApiServices["links"]` give a file the whole service without an import of its part. */
+export function listServiceCrossings(files: readonly SourceFile[]): Crossings {
+  const sources = listServiceSources(blankComments(files.find(({ path }) => path === SERVICES_FILE)?.text ?? ""));
+  const listTaken = (text: string): string[] =>
+    [...blankComments(text).matchAll(/\bApiServices(?:,|\[)([\s|"\w]*)/g)].flatMap(
+      ([, names = ""]) => names.match(/(?<=")\w+(?=")/g) ?? [],
+    );
+  const takers = files.filter(({ text }) => text.includes("ApiServices"));
+  return listCrossings(new Map(takers.map(({ path, text }) => [path, listTaken(text).flatMap((name) => sources.get(name) ?? [])])));
+}
+
+const WORDS = {
+  import: { must: "import", does: "imports" },
+  service: { must: "take a service of", does: "takes a service of" },
+};
+
 /** An exception that is no longer needed is a finding too, so the list only shrinks. */
-export function checkBorder(crossings: Crossings, exceptions: Crossings): Finding[] {
+export function checkBorder(crossings: Crossings, exceptions: Crossings, kind: keyof typeof WORDS = "import"): Finding[] {
+  const { must, does } = WORDS[kind];
   const listOnlyIn = (one: Crossings, other: Crossings, describe: (part: string) => string): Finding[] =>
     Object.entries(one).flatMap(([path, parts]) =>
       parts.filter((part) => other[path]?.includes(part) !== true).map((part) => ({ path: `src/${path}`, message: describe(part) })),
     );
   return [
-    ...listOnlyIn(crossings, exceptions, (part) => `the core must not import the optional part "${part}"; use a wrapper or a port`),
-    ...listOnlyIn(exceptions, crossings, (part) => `it no longer imports "${part}", so remove that from scripts/border-exceptions.ts`),
+    ...listOnlyIn(crossings, exceptions, (part) => `the core must not ${must} the optional part "${part}"; use a wrapper or a port`),
+    ...listOnlyIn(exceptions, crossings, (part) => `it no longer ${does} "${part}", so remove that from scripts/border-exceptions.ts`),
   ];
 }

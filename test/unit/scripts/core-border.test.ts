@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
-import { BORDER_EXCEPTIONS } from "../../../scripts/border-exceptions.ts";
-import { checkBorder, listCrossings } from "../../../scripts/lib/core-border.ts";
+import { BORDER_EXCEPTIONS, SERVICE_EXCEPTIONS } from "../../../scripts/border-exceptions.ts";
+import { checkBorder, listCrossings, listServiceCrossings } from "../../../scripts/lib/core-border.ts";
 
 test("only imports from the core into an optional part cross the border", () => {
   const imports = new Map([
@@ -28,4 +28,39 @@ test("the list of exceptions only shrinks, and has no file on the path of a reco
   expect(paths.filter((path) => closed.test(path))).toEqual([]);
   // Lower these when you remove an entry.
   expect({ files: paths.length, parts: Object.values(BORDER_EXCEPTIONS).flat().length }).toEqual({ files: 26, parts: 59 });
+});
+
+const SERVICES = `
+import type { Clock } from "../base/clock.ts";
+import type { LagSampler } from "../group/lag/lag-sampler.ts";
+import type { LinkPort, LinkServices } from "../link/link-services.ts";
+export interface LagSources {
+  readonly sampler: LagSampler;
+}
+export interface ApiServices {
+  /** It is no LinkPort. */
+  readonly clock: Clock;
+  readonly links: LinkServices;
+  readonly lag: LagSources | undefined;
+}`;
+
+test("a file of the core crosses the border if it takes a service whose type belongs to an optional part", () => {
+  const texts = {
+    "src/api/services.ts": SERVICES,
+    "src/api/handlers/00-produce.ts": 'type Services = Pick<\n  ApiServices,\n  | "clock"\n  | "links"\n>;',
+    "src/api/indexed.ts": 'let lag: ApiServices["lag"];',
+    "src/api/plain.ts": '// Not Pick<ApiServices, "links">.\ntype Services = Pick<ApiServices, "clock"> & Pick<Other, "links">;',
+    "src/api/relay/optional.ts": 'type Services = Pick<ApiServices, "links">;',
+  };
+  const crossings = listServiceCrossings(Object.entries(texts).map(([path, text]) => ({ path, text })));
+  expect(crossings).toEqual({ "api/handlers/00-produce.ts": ["links"], "api/indexed.ts": ["findings"] });
+  expect(checkBorder(crossings, { "api/indexed.ts": ["findings"] }, "service")).toEqual([
+    { path: "src/api/handlers/00-produce.ts", message: expect.stringContaining('must not take a service of the optional part "links"') },
+  ]);
+});
+
+test("the list of files that take optional services only shrinks", () => {
+  const counts = { files: Object.keys(SERVICE_EXCEPTIONS).length, parts: Object.values(SERVICE_EXCEPTIONS).flat().length };
+  // Lower these when you remove an entry.
+  expect(counts).toEqual({ files: 22, parts: 24 });
 });
