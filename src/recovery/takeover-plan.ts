@@ -7,6 +7,8 @@
  * - The broker that ordered this failover has found it dead (the *verdict*).
  * - The lock of its device is free.
  * - It has not responded in time to a *suspicion*, which is a metadata log entry that asks it for a sign of life.
+ *
+ * README.md has a table of all cases, by caller, lock and side.
  */
 import { assert } from "../base/assert.ts";
 import { mistake, Trouble } from "../base/trouble.ts";
