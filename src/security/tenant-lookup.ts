@@ -6,7 +6,7 @@
 import type { Acl } from "./acl.ts";
 
 export interface TenantLookup {
-  /** Returns whether the cluster has a tenant. Closed and deleted tenants count too. */
+  /** Returns whether the cluster has a tenant. A closed one counts, because it keeps its records. A deleted one has none, and does not. */
   hasTenants(): boolean;
   /** Returns the prefix of the tenant that owns this topic or group name, such as `shop.`. The result is empty if no tenant owns it. */
   findNamePrefix(name: string): string;

@@ -2,7 +2,7 @@
 
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
 import { findPartitionExcess } from "../../metadata/maps/tenant-rules.ts";
-import { findNamePrefix, findTenantOfName, TENANTS } from "../../metadata/maps/tenants.ts";
+import { findNamePrefix, findTenantOfName, listLiveTenants, TENANTS } from "../../metadata/maps/tenants.ts";
 import { asksForOtherTenants } from "../../protocol/tenants/named-tenants.ts";
 import { type Acl, Permission } from "../acl.ts";
 import type { TenantLookup } from "../tenant-lookup.ts";
@@ -10,13 +10,14 @@ import { findSharing, isSharedForReading, isSharedOperation, isSharedWith, listS
 
 export class ImageTenants implements TenantLookup {
   readonly #metadata: Pick<ClusterMetadata, "image">;
+  readonly #hasLiveTenants = TENANTS.derive((image) => listLiveTenants(image).length > 0);
 
   constructor(metadata: Pick<ClusterMetadata, "image">) {
     this.#metadata = metadata;
   }
 
   hasTenants(): boolean {
-    return Iterator.from(TENANTS.resources(this.#metadata.image)).next().done !== true;
+    return this.#hasLiveTenants(this.#metadata.image);
   }
 
   findNamePrefix(name: string): string {

@@ -3,7 +3,7 @@
  * streams do not notice it.
  *
  * A stream consists of pieces (`pieces.ts`) if the releases of both brokers know them. Whether a piece is compressed is decided for each
- * piece. So open streams follow when the cluster format is raised, or a tenant is created.
+ * piece. So open streams follow when the cluster format is raised, the first tenant is created, or the last one is deleted.
  */
 
 import type { ConnectionEvents } from "../../base/transport.ts";

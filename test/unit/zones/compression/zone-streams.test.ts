@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import type { TransportConnection } from "../../../../src/base/transport.ts";
 import type { ClusterImage } from "../../../../src/metadata/image.ts";
+import { TENANTS, type Tenant } from "../../../../src/metadata/maps/tenants.ts";
 import type { StreamHandler } from "../../../../src/peer/peer-network.ts";
 import { type StreamPeers, ZoneStreams } from "../../../../src/zones/compression/zone-streams.ts";
 import { addTenant } from "../../support/add-tenant.ts";
@@ -74,4 +75,21 @@ test.each([
   expect(write()).toBe("compressed");
   await addTenant(metadata, "shop");
   expect(write()).toBe(kind);
+});
+
+test("compression returns when the last tenant is deleted, also while its name stays reserved", async () => {
+  const { metadata, write } = await open();
+  const store = async (name: string, state: Pick<Tenant, "isDeleted"> | undefined): Promise<string> => {
+    const tenant = state && { name, admins: [], limits: {}, isClosed: true, ...state };
+    await metadata.alterConfigs([TENANTS.change(metadata.image, name, [[name, tenant]])]);
+    return write();
+  };
+  for (const name of ["shop", "bank"]) await addTenant(metadata, name);
+  expect({
+    oneLeft: await store("bank", { isDeleted: true }),
+    closed: await store("shop", {}),
+    deleted: await store("shop", { isDeleted: true }),
+    released: await store("shop", undefined),
+    createdAgain: await addTenant(metadata, "shop").then(write),
+  }).toEqual({ oneLeft: "raw pieces", closed: "raw pieces", deleted: "compressed", released: "compressed", createdAgain: "raw pieces" });
 });
