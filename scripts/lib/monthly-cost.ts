@@ -3,9 +3,8 @@ import { findExpressBreakEven } from "../../src/client/admin/zones/zone-bucket-c
 import { LEAST_SAVING } from "../../src/cluster/sides/replica-choice.ts";
 import { ZONE_BUCKET_TIMING } from "../../src/config/zones/zone-buckets.ts";
 import { EXPRESS_PRICES, S3_PRICES } from "../../src/objectstore/store-usage.ts";
-import { priceReplica, type ZoneBucketPriceFields } from "../../src/protocol/cost-report.ts";
+import { LEAST_PARCEL_SAVING, priceReplica, type ZoneBucketPriceFields } from "../../src/protocol/cost-report.ts";
 import { ZONE_TIMING } from "../../src/zones/parcels/parcel-timing.ts";
-import { LEAST_PARCEL_SAVING } from "../../src/zones/way-choice.ts";
 import {
   type BucketUsage,
   type Clients,

@@ -46,12 +46,21 @@ export interface ParcelCountFields {
   readonly all: number;
 }
 
+export interface ParcelDelayFields {
+  /** How long a parcel collects records, unless it is full. */
+  readonly intervalMs: number;
+  /** The usual time of its PUT and a GET together. It is an assumption about the kind of bucket, and no measurement. */
+  readonly requestsMs: number;
+}
+
 export type LaneByteFields = Readonly<Record<"produced" | "fetched", number>>;
 
 export interface TopicZoneFields {
   readonly name: string;
   /** The topic's `weir.zone.relay`. It is null in a row that sums up several topics. */
   readonly relay: "none" | "reads" | "all" | null;
+  /** It is present only if the topic has `weir.zone.parcels=false`. */
+  readonly allowsParcels?: false;
   readonly produced: RecordPathFields;
   readonly fetched: RecordPathFields;
   /**
@@ -128,6 +137,8 @@ export interface ZoneCostFields {
   readonly topics: readonly TopicZoneFields[];
   /** How many relay objects (parcels) are needed if one object may hold records of several topics. */
   readonly parcels: ParcelCountFields;
+  /** Brokers of earlier releases omit it. */
+  readonly parcelDelay?: ParcelDelayFields;
   /** The estimated usage of an `express:` WAL. It is absent if the broker is of an earlier release, or its cloud has no zone buckets. */
   readonly expressWal?: ExpressWalFields;
   /** Brokers of earlier releases omit these two. */
@@ -159,6 +170,8 @@ export interface CostReportFields {
 
 export const GIGABYTE = 1e9;
 export const MONTH_MS = 30 * 86_400_000;
+/** A broker takes parcels only if they save this share of the price of its lanes. */
+export const LEAST_PARCEL_SAVING = 0.2;
 
 export function perMonth(dollars: number, { elapsedMs }: Pick<CostReportFields, "elapsedMs">): number {
   return dollars * (MONTH_MS / Math.max(elapsedMs, 1));

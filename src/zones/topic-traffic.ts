@@ -7,7 +7,13 @@
  */
 import type { Clock } from "../base/clock.ts";
 import { ZONE_BUCKET_TIMING } from "../config/zones/zone-buckets.ts";
-import { type ExpressWalFields, type ParcelCountFields, type RecordPathFields, UNKNOWN_ZONE } from "../protocol/cost-report.ts";
+import {
+  type ExpressWalFields,
+  type ParcelCountFields,
+  type ParcelDelayFields,
+  type RecordPathFields,
+  UNKNOWN_ZONE,
+} from "../protocol/cost-report.ts";
 import { WalObjectCount } from "../storage/wal/sides/object-count.ts";
 import type { ClientZones, ZoneClient } from "./client-zones.ts";
 import type { KnownZones } from "./known-zones.ts";
@@ -34,6 +40,7 @@ interface CountedTopic {
 /** Estimates the parcels that relays would write for the bytes of other zones. `parcels/shared-parcels.ts` implements it. */
 export interface ParcelEstimate {
   readonly counts: ParcelCountFields;
+  readonly delay: ParcelDelayFields;
   add(bytes: number, nowMs: number, isFetch: boolean): void;
 }
 
@@ -98,6 +105,10 @@ export class TopicTraffic {
   /** The number of parcels that the bytes of all topics would take. */
   get sharedParcels(): ParcelCountFields {
     return this.#parts.parcels.counts;
+  }
+
+  get parcelDelay(): ParcelDelayFields {
+    return this.#parts.parcels.delay;
   }
 
   get expressWal(): Omit<ExpressWalFields, "prices"> {

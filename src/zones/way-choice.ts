@@ -12,7 +12,7 @@
  */
 import type { Clock } from "../base/clock.ts";
 import { FadingSum } from "../base/rates/fading-sum.ts";
-import { GIGABYTE, perMonth } from "../protocol/cost-report.ts";
+import { GIGABYTE, LEAST_PARCEL_SAVING, perMonth } from "../protocol/cost-report.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 import type { ParcelBill } from "./parcels/parcel-bill.ts";
 import { ParcelCount } from "./parcels/parcel-count.ts";
@@ -35,8 +35,6 @@ export interface WayChoiceOptions {
 export type FetchedBytes = Readonly<Record<"written" | "read" | "onLane", number>>;
 
 const FADE_MS = 10_000;
-/** The cost model uses this too. */
-export const LEAST_PARCEL_SAVING = 0.2;
 const LANES_KEPT_MS = 60_000;
 
 export class WayChoice {

@@ -107,14 +107,15 @@ async function reportZones(
     if (slices.isOver) await slices.next();
     const counts = zoneTraffic.topics.find(topic.topicId);
     if (counts === undefined) continue;
-    const [name, relay] = isVisible(topic.name) ? [topic.name, topicRules.get(topic).relay] : [HIDDEN_TOPICS, null];
+    const [name, rules] = isVisible(topic.name) ? [topic.name, topicRules.get(topic)] : [HIDDEN_TOPICS, undefined];
     const before = topics.get(name);
     const laneBytes = (direction: keyof LaneByteFields): number => counts.onLanes[direction] + (before?.onLanes?.[direction] ?? 0);
     const onLanes = { produced: laneBytes("produced"), fetched: laneBytes("fetched") };
     const shareFetched = counts.shareFetched === undefined ? before?.shareFetched : addPaths(counts.shareFetched, before?.shareFetched);
     topics.set(name, {
       name,
-      relay,
+      relay: rules?.relay ?? null,
+      ...(rules?.allowsParcels === false && { allowsParcels: false }),
       produced: addPaths(counts.produced, before?.produced),
       fetched: addPaths(counts.fetched, before?.fetched),
       ...(shareFetched && { shareFetched }),
@@ -127,13 +128,13 @@ async function reportZones(
   const { vendor } = config.objectStore;
   const ofExpress = vendor.zoneBucketPrices === undefined && config.zoneBuckets.length === 0 ? {} : { expressWal };
   const price = getZonePrice(config);
-  const parcels = zoneTraffic.topics.sharedParcels;
+  const { sharedParcels: parcels, parcelDelay } = zoneTraffic.topics;
   const ofStreams = {
     ...(walStreams && { walStream: { ...walStreams.counts } }),
     ...(relaying && { relay: { ...relaying.reportCosts(), ...zoneTraffic.topics.carried } }),
   };
   const rows = divideParcels([...topics.values()], parcels);
-  return { zone, price, pairs: zoneTraffic.listPairs(), topics: rows, parcels, ...ofExpress, ...ofStreams };
+  return { zone, price, pairs: zoneTraffic.listPairs(), topics: rows, parcels, parcelDelay, ...ofExpress, ...ofStreams };
 }
 
 function divideParcels(topics: readonly Omit<TopicZoneFields, "parcels">[], parcels: ParcelCountFields): readonly TopicZoneFields[] {

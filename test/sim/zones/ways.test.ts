@@ -130,3 +130,19 @@ test("without parcels, a relay reads only those uploaded records from the bucket
   expect([listValues(cluster.connect(2).fetch({ 0: 0 })()), cluster.listWays()]).toEqual([["one"], ["Fetch lane", "Fetch segment"]]);
   cluster.finish();
 });
+
+test("the costs name a topic without parcels whose load would pay for them, and its brokers take them once it allows that", () => {
+  const cluster = new ScriptedZones({ settings: ["zone.parcels=false"], prices: ["zone.price=0.4", "zone.compression=off"] });
+  const producer = cluster.connect(2);
+  const produce = (): void => {
+    for (let count = 0; count < 20; count++) expect(producer.produce(0, makeNoise(50_000))()).toBeGreaterThanOrEqual(0);
+  };
+  produce();
+  expect(cluster.listWays()).toEqual(["Produce lane"]);
+  expect(readCosts(cluster).parcelAdvice).toMatchObject([{ name: TOPIC, addedLatencyMs: 200 }]);
+  configure(cluster, TOPIC, "weir.zone.parcels", "true");
+  produce();
+  expect(cluster.listWays()).toContain("Produce parcel");
+  expect(readCosts(cluster)).not.toHaveProperty("parcelAdvice");
+  cluster.finish();
+});

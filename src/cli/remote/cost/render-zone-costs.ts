@@ -3,7 +3,7 @@
 import { renderBytes } from "../../../base/text/render-bytes.ts";
 import type { Relayed, Relaying } from "../../../client/admin/zones/relay-savings.ts";
 import type { WalChoice } from "../../../client/admin/zones/zone-bucket-costs.ts";
-import type { ZoneCosts } from "../../../client/admin/zones/zone-costs.ts";
+import type { ParcelAdvice, ZoneCosts } from "../../../client/admin/zones/zone-costs.ts";
 import { addPaths } from "../../../protocol/cost-report.ts";
 import { renderDollars, renderFields, renderTable } from "../../output.ts";
 
@@ -45,7 +45,18 @@ export function renderZoneCosts(costs: ZoneCosts): string {
     advice,
   ]);
   const last = producers.length === 0 ? "" : `\n${renderTable(["producers of", "keyed", "fee without relay", "advice"], ofProducers)}`;
-  return `${text}\n${renderTable(header, rows)}${last}`;
+  return `${text}\n${renderTable(header, rows)}${last}${renderParcelAdvice(costs.parcelAdvice)}`;
+}
+
+function renderParcelAdvice(topics: readonly ParcelAdvice[] | undefined): string {
+  if (topics === undefined) return "";
+  const rows = topics.map(({ name, savedDollarsPerMonth, addedLatencyMs }) => [
+    name,
+    renderDollars(savedDollarsPerMonth),
+    `about ${addedLatencyMs} ms`,
+    "set weir.zone.parcels=true if its clients can wait",
+  ]);
+  return `\n${renderTable(["parcels for", "would save per month", "would add", "advice"], rows)}`;
 }
 
 function describeShrinking(bytes: number, sentBytes: number): string {

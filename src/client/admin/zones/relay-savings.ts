@@ -1,6 +1,6 @@
 /**
  * What relays save, or would save, in dollars a month. Bytes that relays have carried are priced by the way that they really took. Other
- * bytes between zones are priced by the cheaper of the two ways, which is the one that a relay would take.
+ * bytes between zones are priced by the way that a relay would take. That is the cheaper one, or the lane if the topic allows no parcels.
  */
 import {
   addPaths,
@@ -8,6 +8,7 @@ import {
   GIGABYTE,
   getRelayableBytes,
   getRemoteBytes,
+  LEAST_PARCEL_SAVING,
   type ParcelCountFields,
   perMonth,
   type RecordPathFields,
@@ -50,6 +51,8 @@ const getLaneBytes = ({ onLanes }: TopicZoneFields, mode: Mode): number =>
   (onLanes?.fetched ?? 0) + (mode === "all" ? (onLanes?.produced ?? 0) : 0);
 const getBucketBytes = ({ produced, fetched }: TopicZoneFields, mode: Mode = "all"): number =>
   fetched.relayed + (mode === "all" ? produced.relayed : 0);
+const getBytesWithoutParcels = (topic: TopicZoneFields, mode: Mode = "all"): number =>
+  topic.allowsParcels === false ? getLaneBytes(topic, mode) : 0;
 const NO_PATHS = { local: 0, crossed: 0, relayed: 0, unknown: 0 };
 
 export function sumStreams(streams: readonly (StreamCountFields | undefined)[]): StreamCountFields {
@@ -62,7 +65,7 @@ export class RelaySavings {
   readonly relayed: Relayed | undefined;
   readonly #readers: number;
   readonly #sentShare: number;
-  /** The parcels' dollars for each byte that relays have carried. */
+  /** The parcels' dollars for each byte that relays have carried, apart from the lanes of topics without parcels. */
   readonly #parcelPrice: number;
   /** What parcels would cost for each byte of a broker. */
   readonly #estimates = new Map<ZoneReport, ByMode>();
@@ -81,7 +84,8 @@ export class RelaySavings {
     const estimateParcels = (report: ZoneReport): number =>
       inBucket(report) * this.#estimates.get(report)![report.zones.topics.some(({ produced }) => produced.relayed > 0) ? "all" : "reads"];
     const parcels = sumOf(reports, (report) => perMonth(report.zones.relay?.parcelDollars ?? estimateParcels(report), report));
-    this.#parcelPrice = parcels / (sumOf(reports, (report) => perMonth(inBucket(report) + onLanes(report), report)) || 1);
+    const paying = (report: ZoneReport): number => inBucket(report) + onLanes(report) - sumOf(report.zones.topics, getBytesWithoutParcels);
+    this.#parcelPrice = parcels / (sumOf(reports, (report) => perMonth(paying(report), report)) || 1);
     const savedFees = sumOf(reports, (report) => feeOf(inBucket(report) + onLanes(report) * (1 - this.#sentShare), report));
     const failedBytes = sumOf(reports, ({ zones }) => zones.relay?.failedBytes ?? 0);
     const relayed = { parcels, savedFees, bucketBytes, laneBytes, failedBytes, sentBytes };
@@ -97,9 +101,10 @@ export class RelaySavings {
     const getSaved = (mode: Mode): number => {
       if (report.zones.relay === undefined) return getRelayableBytes(topic, mode) * (fee - parcelPrices[mode]);
       const [inBucket, onLanes] = [getBucketBytes(topic, mode), getLaneBytes(topic, mode)];
-      const really = fee * (inBucket + onLanes * (1 - this.#sentShare)) - this.#parcelPrice * (inBucket + onLanes);
-      const cheaperPrice = Math.min(lanePrice, parcelPrices[mode]);
-      return really + (getRelayableBytes(topic, mode) - inBucket - onLanes) * (fee - cheaperPrice);
+      const paying = inBucket + onLanes - getBytesWithoutParcels(topic, mode);
+      const really = fee * (inBucket + onLanes * (1 - this.#sentShare)) - this.#parcelPrice * paying;
+      const wayPrice = topic.allowsParcels === false ? fee * (laneShare ?? 1) : Math.min(lanePrice, parcelPrices[mode]);
+      return really + (getRelayableBytes(topic, mode) - inBucket - onLanes) * (fee - wayPrice);
     };
     return {
       produced: topic.produced,
@@ -110,15 +115,39 @@ export class RelaySavings {
     };
   }
 
+  /**
+   * Returns what `weir.zone.parcels=true` on this topic alone would save at one broker, in dollars a month. It is 0 if the broker would
+   * stay on lanes.
+   *
+   * The topic shares no parcel with others, because those may keep their lanes. So it pays a parcel for each interval, and its part of
+   * those that fill up earlier. That is never more than all topics together would take.
+   */
+  priceAllowingParcels(report: ZoneReport, topic: TopicZoneFields): number {
+    const { zones, elapsedMs } = report;
+    const { relay: mode, allowsParcels } = topic;
+    if (allowsParcels !== false || zones.parcelDelay === undefined || mode === null || mode === "none") return 0;
+    const bytes = getLaneBytes(topic, mode);
+    const count = Math.min(zones.parcels[mode], topic.parcels[mode] + elapsedMs / zones.parcelDelay.intervalMs);
+    const { parcelPrice, bytePrice } = this.#getPrices(report);
+    const [lanes, parcels] = [feeOf(bytes * this.#sentShare, report), perMonth(count * parcelPrice + bytes * bytePrice, report)];
+    return parcels < (1 - LEAST_PARCEL_SAVING) * lanes ? lanes - parcels : 0;
+  }
+
+  #estimateParcelPrices(report: ZoneReport): ByMode {
+    const { zones } = report;
+    const { parcelPrice, bytePrice } = this.#getPrices(report);
+    return byMode((mode) => {
+      const bytes = sumOf(zones.topics, (topic) => getRelayableBytes(topic, mode));
+      return (zones.parcels[mode] * parcelPrice) / (bytes || 1) + bytePrice;
+    });
+  }
+
   /** A parcel costs one PUT, and one GET from each other zone. Zone buckets also bill its bytes. */
-  #estimateParcelPrices({ zones, zoneBuckets, prices }: ZoneReport): ByMode {
+  #getPrices({ zoneBuckets, prices }: ZoneReport): { readonly parcelPrice: number; readonly bytePrice: number } {
     const fast = zoneBuckets?.hasParcels === true ? zoneBuckets.prices : undefined;
     const { writes, reads } = fast ?? prices;
     const bytePrice = fast === undefined ? 0 : (fast.writtenGb + fast.readGb + fast.crossedGb) / GIGABYTE;
-    return byMode((mode) => {
-      const bytes = sumOf(zones.topics, (topic) => getRelayableBytes(topic, mode));
-      return (zones.parcels[mode] * (writes + this.#readers * reads)) / 1_000 / (bytes || 1) + bytePrice;
-    });
+    return { parcelPrice: (writes + this.#readers * reads) / 1_000, bytePrice };
   }
 }
 

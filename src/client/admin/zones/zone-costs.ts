@@ -33,6 +33,8 @@ const KEYED_SHARE = 0.1;
  * across while partitions move.
  */
 const STRAY_SHARE = 0.05;
+/** A smaller monthly saving is not worth a slower topic, so that topic is not named. */
+const LEAST_PARCEL_DOLLARS = 10;
 
 interface PairCost {
   readonly from: string;
@@ -55,6 +57,14 @@ export interface ProducerAdvice {
   readonly advice: string;
 }
 
+/** What `weir.zone.parcels=true` would change for a relayed topic that has `false`. */
+export interface ParcelAdvice {
+  readonly name: string;
+  readonly savedDollarsPerMonth: number;
+  /** About how much longer each relayed write and read would take, at the slowest broker that would use parcels. */
+  readonly addedLatencyMs: number;
+}
+
 export interface ZoneCosts {
   readonly dollarsPerMonth: number;
   /** The number of brokers whose cross-zone traffic is not counted, because they have no `broker.rack` or run an earlier release. */
@@ -65,6 +75,8 @@ export interface ZoneCosts {
   readonly allTopics: Relaying;
   /** Advice on how each topic's producers can avoid cross-zone traffic. Topics that nothing was produced to are left out. */
   readonly producers: readonly ProducerAdvice[];
+  /** The topics for which parcels would save real money, with the largest saving first. Absent if there are none. */
+  readonly parcelAdvice?: readonly ParcelAdvice[];
   readonly wal?: WalChoice;
   /** Absent if nothing was relayed. */
   readonly relayed?: Relayed;
@@ -94,6 +106,7 @@ export function sumZoneCosts(allReports: readonly CostReportFields[]): ZoneCosts
     (left, right) => getBestSaving(right) - getBestSaving(left) || left.name.localeCompare(right.name),
   );
   const [wal, walStreams, { relayed }] = [compareWals(reports), sumWalStreams(reports), savings];
+  const parcelAdvice = listParcelAdvice(reports, savings);
   return {
     dollarsPerMonth: pairs.reduce((total, pair) => total + (pair.dollarsPerMonth ?? 0), 0),
     uncountedBrokers: allReports.length - reports.length,
@@ -101,10 +114,31 @@ export function sumZoneCosts(allReports: readonly CostReportFields[]): ZoneCosts
     topics: topics.map((topic) => ({ ...topic, advice: adviseRelaying(topic) })),
     allTopics: topics.reduce(addRelaying, NO_RELAYING),
     producers: listProducers(reports),
+    ...(parcelAdvice.length > 0 && { parcelAdvice }),
     ...(wal && { wal }),
     ...(relayed && { relayed }),
     ...(walStreams && { walStreams }),
   };
+}
+
+function listParcelAdvice(reports: readonly ZoneReport[], savings: RelaySavings): readonly ParcelAdvice[] {
+  const byName = new Map<string, ParcelAdvice>();
+  for (const report of reports) {
+    const { topics, parcelDelay } = report.zones;
+    for (const topic of topics) {
+      const saved = savings.priceAllowingParcels(report, topic);
+      if (saved === 0 || parcelDelay === undefined) continue;
+      const before = byName.get(topic.name);
+      byName.set(topic.name, {
+        name: topic.name,
+        savedDollarsPerMonth: saved + (before?.savedDollarsPerMonth ?? 0),
+        addedLatencyMs: Math.max(parcelDelay.intervalMs + parcelDelay.requestsMs, before?.addedLatencyMs ?? 0),
+      });
+    }
+  }
+  return [...byName.values()]
+    .filter(({ savedDollarsPerMonth }) => savedDollarsPerMonth >= LEAST_PARCEL_DOLLARS)
+    .sort((left, right) => right.savedDollarsPerMonth - left.savedDollarsPerMonth || left.name.localeCompare(right.name));
 }
 
 function sumWalStreams(reports: readonly ZoneReport[]): ZoneCosts["walStreams"] {

@@ -3,7 +3,9 @@ import { reportCosts } from "../../../../src/api/own/cost-report.ts";
 import { HIDDEN_TOPICS } from "../../../../src/api/own/own-service.ts";
 import { parseObjectStore } from "../../../../src/config/storage-urls.ts";
 import { getZoneBucketPrices, parseZoneBucketPrices } from "../../../../src/config/zones/zone-bucket-prices.ts";
+import { parseZoneBuckets } from "../../../../src/config/zones/zone-buckets.ts";
 import { EXPRESS_PRICES } from "../../../../src/objectstore/store-usage.ts";
+import { SharedParcels } from "../../../../src/zones/parcels/shared-parcels.ts";
 import { ApiHarness } from "../../support/api-harness.ts";
 
 test("a broker without a zone reports nothing about zones", async () => {
@@ -25,6 +27,30 @@ test("hidden topics are one row of the report on zones, and the parcels are divi
       { name: HIDDEN_TOPICS, relay: null, fetched: { relayed: 16 << 20 }, parcels: { reads: 2, all: 2 } },
     ],
   });
+});
+
+test.each([
+  [{}, { intervalMs: 100, requestsMs: 100 }],
+  [{ "zone.parcel.ms": "40" }, { intervalMs: 40, requestsMs: 100 }],
+])("with %j, the report has the delay of parcels, and marks the visible topics that allow none", async (settings, parcelDelay) => {
+  const harness = new ApiHarness({ "broker.rack": "a", "zone.relay": "all", "zone.parcels": "false", ...settings });
+  const { metadata, services } = harness;
+  for (const name of ["open", "secret"]) metadata.addTopic(name, 1);
+  for (const topic of metadata.image.topics()) services.zoneTraffic.topics.countFetched({ ...harness.context(12), relayed: {} }, topic, 1);
+  const { zones } = await reportCosts(services, (name) => name === "open");
+  expect({ parcelDelay: zones?.parcelDelay, marks: zones?.topics.map(({ allowsParcels }) => allowsParcels) }).toEqual({
+    parcelDelay,
+    marks: [false, undefined],
+  });
+});
+
+test("parcels add less latency at a broker whose zone has a bucket", () => {
+  const { config } = new ApiHarness().services;
+  const zoneBuckets = parseZoneBuckets("a=s3://fast-a/weir,b=s3://fast-b/weir", "the test", "s3://lake");
+  expect(["a", "c"].map((rack) => new SharedParcels({ ...config, rack, zoneBuckets }).delay)).toEqual([
+    { intervalMs: 25, requestsMs: 10 },
+    { intervalMs: 100, requestsMs: 100 },
+  ]);
 });
 
 test("cost.zone.buckets changes the prices that it names, and refuses what it does not know", async () => {

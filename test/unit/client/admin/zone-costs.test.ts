@@ -126,6 +126,67 @@ test.each([
   expect(costs.topics).toMatchObject([{ savedDollarsPerMonth: { all: expect.closeTo(saved) }, advice }]);
 });
 
+/** A topic with `all` and without parcels, whose writes would cost this fee on lanes that do not compress. */
+function onLanes(name: string, fee: number, fields: Partial<TopicZoneFields> = {}): TopicZoneFields {
+  const plain = topic(name, fee, 0);
+  return { ...plain, relay: "all", allowsParcels: false, onLanes: { produced: plain.produced.crossed, fetched: 0 }, ...fields };
+}
+
+/** Each of the first `leaders` brokers has all these topics. */
+function withLanes(topics: readonly TopicZoneFields[], { leaders = 1, sentShare = 1, parcelDollars = 0, parcels = BUSY } = {}) {
+  const bytes = topics.reduce((sum, each) => sum + (each.onLanes?.produced ?? 0), 0);
+  const bucketBytes = topics.reduce((sum, each) => sum + each.produced.relayed, 0);
+  const relay = { bucketBytes, laneBytes: bytes, bytes, sentBytes: bytes * sentShare, repeatedBytes: 0, failedBytes: 0, parcelDollars };
+  const parcelDelay = { intervalMs: 100, requestsMs: 100 };
+  const fields = { topics, parcels: { reads: 0, all: parcels }, parcelDelay, relay: { ...relay, laneShare: sentShare } };
+  return costsOf(["a", "b", "c"].map((zone, index) => broker(zone, index < leaders ? fields : {})));
+}
+
+test("the topics for which parcels would save real money are named, with the saving of all leaders and the latency", () => {
+  const costs = withLanes([onLanes("quiet", 1), onLanes("logs", 158), onLanes("clicks", 558)], { leaders: 2 });
+  expect(costs.parcelAdvice).toEqual([
+    { name: "clicks", savedDollarsPerMonth: expect.closeTo(1000), addedLatencyMs: 200 },
+    { name: "logs", savedDollarsPerMonth: expect.closeTo(200), addedLatencyMs: 200 },
+  ]);
+  expect(renderZoneCosts(costs).split("\n").slice(-5)).toEqual([
+    "",
+    "PARCELS FOR  WOULD SAVE PER MONTH  WOULD ADD     ADVICE",
+    "clicks       $1000.00              about 200 ms  set weir.zone.parcels=true if its clients can wait",
+    "logs         $200.00               about 200 ms  set weir.zone.parcels=true if its clients can wait",
+    "",
+  ]);
+});
+
+test.each([
+  ["saves less than a fifth, so that its broker would stay on lanes", [onLanes("t", 70)], {}],
+  ["saves only a few dollars", [onLanes("t", 9)], { parcels: 1000 }],
+  ["compresses well", [onLanes("t", 200)], { sentShare: 0.25 }],
+  ["pays only together with others", [onLanes("one", 50), onLanes("two", 50), onLanes("three", 50)], {}],
+  ["is no longer relayed", [onLanes("t", 500, { relay: "none" })], {}],
+  ["has relays only for its reads, of which there are none", [onLanes("t", 500, { relay: "reads" })], {}],
+  ["allows parcels already", [{ ...topic("t", 500, 0), relay: "all", onLanes: { produced: 25e12, fetched: 0 } }], {}],
+] as const)("a topic is not named for parcels if it %s", (_, topics, options) => {
+  const costs = withLanes(topics, options);
+  expect(costs).not.toHaveProperty("parcelAdvice");
+  expect(renderZoneCosts(costs)).not.toContain("PARCELS FOR");
+});
+
+test("a topic pays for its own part of the parcels that fill up early", () => {
+  // A month has 25.92 million intervals. With its own 4.08 million full parcels, the topic takes 30 million of the 100.
+  const costs = withLanes([onLanes("t", 1174, { parcels: { reads: 0, all: 4_080_000 } })], { parcels: 100e6 });
+  expect(costs.parcelAdvice).toMatchObject([{ savedDollarsPerMonth: expect.closeTo(1000) }]);
+});
+
+test("the saving of relays for a topic without parcels is that of lanes, and has no part of another topic's parcels", () => {
+  const unrelayed = { ...topic("direct", 400, 0), allowsParcels: false } as const;
+  const costs = withLanes([topic("bulk", 500, 0, "all"), onLanes("orders", 200), unrelayed], { sentShare: 0.75, parcelDollars: 58 });
+  expect(Object.fromEntries(costs.topics.map(({ name, savedDollarsPerMonth }) => [name, savedDollarsPerMonth.all]))).toEqual({
+    bulk: expect.closeTo(442),
+    orders: expect.closeTo(50),
+    direct: expect.closeTo(100),
+  });
+});
+
 test("a topic whose clients name no zone says so", () => {
   const costs = withTopics({ ...topic("t", 0, 0), fetched: { ...NOTHING, unknown: 5 } });
   expect(costs.topics[0]?.advice).toBe("the zone of its clients is unknown");
