@@ -115,13 +115,18 @@ Parameters:
     MinValue: 0.1
     MaxValue: 0.9
     Description: The value of weir_cluster_use that the groups aim at.
-  # The defaults of these two must stay, so that an update redirects no client. Known zones alone change what groups assign to their
+  # The defaults of these three must stay, so that an update redirects no client. Known zones alone change what groups assign to their
   # members, and start relays for topics that have weir.zone.relay.
   ZoneRelay:
     Type: String
     Default: none
     AllowedValues: [none, reads, all]
-    Description: The setting zone.relay. all is recommended, with ZoneSubnets. With reads, consumers use a broker in their own zone. With all, producers do too.
+    Description: The setting zone.relay. all is recommended, with ZoneParcels=false and ZoneSubnets. With reads, consumers use a broker in their own zone. With all, producers do too.
+  ZoneParcels:
+    Type: String
+    Default: "true"
+    AllowedValues: ["true", "false"]
+    Description: The setting zone.parcels. false is recommended, and needs a package of 0.7.0 or newer. With true, relayed records go through a bucket while that is cheaper, and take longer.
   ZoneSubnets:
     Type: String
     Default: ""
@@ -170,6 +175,7 @@ Rules:
 Conditions:
   NeedsEndpoint: { Fn::Not: [{ Fn::Equals: [{ Ref: RouteTableIds }, ""] }] }
   HasZoneBuckets: { Fn::And: [{ Fn::Not: [{ Fn::Equals: [{ Ref: ZoneIdA }, ""] }] }, { Fn::Not: [{ Fn::Equals: [{ Ref: ZoneIdB }, ""] }] }] }
+  AllowsParcels: { Fn::Equals: [{ Ref: ZoneParcels }, "true"] }
   IsAuto: { Fn::Equals: [{ Ref: Wal }, auto] }
   HasVolumes: { Fn::Or: [{ Condition: IsAuto }, { Condition: HasZoneBuckets }] }
   HasSeveralBrokers: { Fn::Not: [{ Fn::Equals: [{ Ref: BrokersPerInstance }, "1"] }] }
@@ -616,7 +622,7 @@ Resources:
                 broker.rack=$zone
                 zone.relay=${ZoneRelay}
                 zone.subnets=$subnets
-                cloud=aws
+                cloud=aws${ParcelsLine}
                 END
                 if [ -n '${ZoneBuckets}' ]; then echo 'zone.buckets=${ZoneBuckets}${ThirdBucket}' >> settings; fi
                 # The lower of broker.capacity and machine.capacity applies. So the template sets neither if the operator has set one.
@@ -669,6 +675,8 @@ Resources:
                 report SUCCESS || true
               - WalDevices: { Fn::If: [HasVolumes, { Fn::FindInMap: [Instance, { Ref: BrokersPerInstance }, Volumes] }, ""] }
                 WalRemote: { Fn::If: [IsAuto, auto, express] }
+                # Earlier packages do not know this setting. With the default, the user data has no such line.
+                ParcelsLine: { Fn::If: [AllowsParcels, "", "\nzone.parcels=false"] }
                 # AWS says which name each bucket's zone has in this account. So no broker takes its own zone's bucket for another one.
                 ZoneBuckets:
                   Fn::If:

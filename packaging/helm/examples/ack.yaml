@@ -5,6 +5,9 @@ objectStore:
   # The internal endpoint needs no way to the internet, and has no fee for traffic.
   url: oss://my-bucket/weir?region=cn-hangzhou&internal=true
 replicas: 3
+# A client uses a relay only if its zone is known. See docs/kubernetes.md#a-pods-zone.
+zoneRelay: all
+zoneParcels: false
 # On spot nodes, take the kind bucket or peer instead, and list the zones in `zones`.
 wal:
   kind: regional

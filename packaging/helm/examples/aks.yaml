@@ -4,6 +4,9 @@ image:
 objectStore:
   url: az://my-container/weir?account=myaccount
 replicas: 3
+# A client uses a relay only if its zone is known. See docs/kubernetes.md#a-pods-zone.
+zoneRelay: all
+zoneParcels: false
 # On spot nodes, take the kind bucket or peer instead, and list the zones in `zones`.
 wal:
   kind: regional

@@ -26,9 +26,13 @@ zoneLabel: topology.kubernetes.io/zone
 # A zone bucket for each of the zones, such as us-east-1a: s3://NAME--use1-az4--x-s3/weir?region=us-east-1.
 # wal.kind=express needs at least two. wal.kind=auto uses them while they are cheaper. So do relays.
 zoneBuckets: {}
+# With several zones, zoneRelay: all and zoneParcels: false are recommended. The defaults differ, so that an upgrade redirects no client.
 # The setting zone.relay: none, reads or all. With reads, consumers use a broker in their own zone. With all, producers do too.
-# A client's zone must be known for that, for example from zone.subnets in settings. See docs/scaling.md.
+# A client's zone must be known for that, for example from zone.subnets in settings. See docs/kubernetes.md#a-pods-zone.
 zoneRelay: none
+# The setting zone.parcels. With true, relayed records go through the bucket while that is cheaper, and take about 200 ms longer.
+# false needs an image of 0.7.0 or newer.
+zoneParcels: true
 # Brokers in each zone. Not used with autoscaling. A node should get one for every two vCPUs.
 replicas: 1
 

@@ -51,7 +51,7 @@ for (const name of ["gke", "aks", "ack"]) {
     const bucket = values.objectStore.url.replace("my-", "other-");
     const alone = await render({ ...values, zones: ["a", "b"], wal: { kind: "bucket" } });
     expect([alone.config.walRemote?.kind, alone.workloads.map(({ kind }) => kind)]).toEqual(["bucket", ["Deployment", "Deployment"]]);
-    const mirror = await render({ ...values, wal: { kind: "mirror-bucket", bucket } });
+    const mirror = await render({ ...values, zones: ["a", "b"], wal: { kind: "mirror-bucket", bucket } });
     expect(mirror.config.get("wal")).toBe(`mirror:block:/dev/weir-wal,${bucket}`);
   });
 }

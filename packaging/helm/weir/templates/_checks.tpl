@@ -104,6 +104,7 @@
   "broker.rack" "Use zones."
   "zone.buckets" "Use zoneBuckets."
   "zone.relay" "Use zoneRelay."
+  "zone.parcels" "Use zoneParcels."
   "drain.timeout.ms" "Use terminationGracePeriodSeconds."
   "listeners" $listeners
   "advertised.listeners" $listeners

@@ -121,6 +121,10 @@ mirror:block:/dev/weir-wal,{{ $remote }}
 {{- if has .Values.zoneRelay (list "reads" "all") -}}
 {{- $_ = set $all "zone.relay" .Values.zoneRelay -}}
 {{- end -}}
+{{- /* Earlier images do not know this setting, and `helm upgrade --reuse-values` leaves the value out. */ -}}
+{{- if eq (toString .Values.zoneParcels) "false" -}}
+{{- $_ = set $all "zone.parcels" false -}}
+{{- end -}}
 {{- with .Values.zoneBuckets -}}
 {{- $entries := list -}}
 {{- range $zone, $url := . -}}

@@ -6,6 +6,7 @@ import { parseZoneBuckets } from "../../../../src/config/zones/zone-buckets.ts";
 import { parseZoneSubnets } from "../../../../src/config/zones/zone-settings.ts";
 import { evaluate, renderUserData, template } from "../../../chaos/deployment/aws-template.ts";
 import type { Manifest } from "../../../chaos/deployment/helm.ts";
+import { readPage, readRecommendedRelays } from "../../../support/manual.ts";
 import { mustRunTool, repositoryRoot, runTool } from "../../../support/tools.ts";
 
 const { Resources, Parameters } = template;
@@ -155,6 +156,10 @@ describe("BrokersPerInstance", () => {
 });
 
 describe("the zones of clients", () => {
+  const STACK = {
+    ...{ "AWS::Region": "us-east-1", "AWS::StackName": "s", Bucket: "data", PackageBucket: "p", PackageKey: "k", PackageSha256: "0" },
+    ...SUBNETS,
+  };
   const OF_BROKERS = "us-east-1a=10.0.1.0/24,us-east-1b=10.0.2.0/24,us-east-1c=10.0.3.0/24";
   /** The stand-in for the AWS CLI. It prints nothing for a subnet that does not exist. */
   const EC2 = `[ "$1 $2 $3" = "ec2 describe-subnets --filters" ] && case \${4#Name=subnet-id,Values=} in
@@ -167,10 +172,7 @@ describe("the zones of clients", () => {
       const { AllowedPattern, AllowedValues } = Parameters[name];
       expect(value).toMatch(new RegExp(`^(?:${AllowedPattern ?? AllowedValues.join("|")})$`));
     }
-    const userData = renderUserData({
-      ...{ "AWS::Region": "us-east-1", "AWS::StackName": "s", Bucket: "data", PackageBucket: "p", PackageKey: "k", PackageSha256: "0" },
-      ...{ ...SUBNETS, ...parameters },
-    });
+    const userData = renderUserData({ ...STACK, ...parameters });
     const script = [
       "set -euo pipefail",
       `aws() { ${answer}; }`,
@@ -202,6 +204,17 @@ describe("the zones of clients", () => {
     expect(Resources.Role.Properties.Policies[0].PolicyDocument.Statement).toContainEqual(
       expect.objectContaining({ Effect: "Allow", Action: "ec2:DescribeSubnets" }),
     );
+  });
+
+  test.each(["clouds.md", "../packaging/aws/README.md"])("the stack of %s has the recommended set-up", (page) => {
+    const parameters = Object.fromEntries(Array.from(readPage(page).matchAll(/\b(Zone\w+)=(\w+)/g), ([, name, value]) => [name, value]));
+    const userData = renderUserData({ ...STACK, ...parameters });
+    for (const [key, value] of Object.entries(readRecommendedRelays())) expect(userData).toContain(`\n${key}=${value}\n`);
+    expect(parameters.ZoneSubnets).toBe("auto");
+  });
+
+  test("an update alone writes no zone.parcels, which the package of 0.6.0 would reject", () => {
+    expect(renderUserData({ ...STACK, ZoneRelay: "all" })).not.toContain("zone.parcels");
   });
 
   test("further subnets are named by their id, or by their zone and network", async () => {

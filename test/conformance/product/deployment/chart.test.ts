@@ -16,7 +16,7 @@ import {
   type Values,
 } from "../../../chaos/deployment/helm.ts";
 import { resolveEnvironment } from "../../../chaos/deployment/pod-environment.ts";
-import { readSection } from "../../../support/manual.ts";
+import { readRecommendedRelays, readSection } from "../../../support/manual.ts";
 import { TemporaryFolder } from "../../../support/temporary.ts";
 import { repositoryRoot, runTool, testIf } from "../../../support/tools.ts";
 import { hasWeir, weirExecutable, weirMissing } from "../../../support/weir-process.ts";
@@ -92,6 +92,21 @@ describe("workloads", () => {
     const manifests = await renderChart({ zones, zoneRelay: "reads" });
     for (const [index, zone] of zones.entries())
       expect(await readSettings(manifests, index)).toMatchObject({ "zone.relay": "reads", "broker.rack": zone });
+  });
+
+  helmTest("the values of the page's installation and of the examples have the recommended relays", async () => {
+    const installed = /^```yaml\n(.*?)^```$/ms.exec(readSection("kubernetes.md", "## Install"))![1]!;
+    const examples = ["gke", "aks", "ack"].map((name) => readFileSync(join(CHART, "..", "examples", `${name}.yaml`), "utf8"));
+    for (const text of [installed, ...examples])
+      expect(await readSettings(await renderChart(Bun.YAML.parse(text) as Values))).toMatchObject(readRecommendedRelays());
+  });
+
+  helmTest("the values of the last release give the same settings as with its chart, also if Helm reuses them", async () => {
+    for (const values of [{ zones }, { zones, zoneRelay: "all" }]) {
+      const released = await readSettings(await renderChart(values, "weir", getReleasedChart(LAST_VERSION)));
+      for (const added of [{}, { zoneParcels: null }])
+        expect(await readSettings(await renderChart({ ...values, ...added }))).toEqual(released);
+    }
   });
 
   helmTest("with express, every zone has a volume and the same buckets, also a zone without a bucket", async () => {
@@ -399,6 +414,7 @@ describe("refusals", () => {
     ["Use zoneBuckets.", { settings: { "zone.buckets": "a=s3://fast" } }],
     ["tls.secretName is required", { external }],
     ["no listener would use it", { tls }],
+    ["Use zoneParcels", { settings: { "zone.parcels": false } }],
     ["zoneRelay needs at least two zones", { zoneRelay: "all" }],
     ["need each other", { users: { names: ["alice"] } }],
     ["external.host is required", { tls, external: { enabled: true } }],
