@@ -19,6 +19,12 @@ const DOCTOR = { page: "docs/cli.md", promise: "check a broker's configuration: 
 
 export const CORRECTIONS: readonly Correction[] = [
   {
+    version: "0.7.0",
+    row: "a tool that reads the replicas of relayed topics",
+    page: "docs/differences.md",
+    promise: "A partition lists its leader first, then other running brokers up to that factor",
+  },
+  {
     version: "0.6.0",
     row: "a script that reads the exit code of `weir start`",
     page: "docs/operations.md",
