@@ -30,6 +30,7 @@ export class ReleaseTree implements Disposable {
         tree.#awaitAssertion();
         tree.#separateBackup();
       }
+      if (Bun.semver.satisfies(release.version, "<=0.6.0")) tree.#askForRelaysByZone();
       return tree;
     } catch (error) {
       tree[Symbol.dispose]();
@@ -74,6 +75,28 @@ export class ReleaseTree implements Disposable {
     const server = '(name === "BACKUP-BUCKET" ? [...this.#hosts.fastBuckets.values()][0] : bucket)';
     this.#edit("test/long/cluster/production-page.test.ts", (text) =>
       text.replace("fastBuckets: false", "fastBuckets: true").replace(/(?<=&endpoint=\$\{)bucket(?=\.endpoint)/, server),
+    );
+  }
+
+  /**
+   * Up to release 0.6.0, a helper waits until a new relayed topic lists a replica in every zone. That list was a wrong result, and no test
+   * is about it. The helper now asks as Java's consumer of each zone, and waits until a leader or a replica is in that zone.
+   */
+  #askForRelaysByZone(): void {
+    const imports = 'import { apiVersionsApi, newApiVersionsRequest } from "../../../src/protocol/messages/api-versions.ts";';
+    const condition = `
+        await asked.request(apiVersionsApi, 3, newApiVersionsRequest({ clientSoftwareName: "apache-kafka-java", clientSoftwareVersion: "4" }));
+        for (const { rack } of brokers) {
+          asked.clientId = "consumer,zone=" + rack;
+          const partitions = (await readMetadata(asked, [name])).topics[0]?.partitions ?? [];
+          const isInZone = (id) => brokers.some((broker) => broker.nodeId === id && broker.rack === rack);
+          const served = partitions.filter(({ leaderId, replicaNodes }) => (relay === "all" ? [leaderId] : replicaNodes).some(isInZone));
+          if (served.length < owners.length) return false;
+        }
+        return true;`;
+    this.#edit(
+      "test/conformance/support/zoned-brokers.ts",
+      (text) => `${imports}\n${text.replace(/return known\?\.partitions\.filter\(.*replicaNodes\.length === zones.*;/, condition)}`,
     );
   }
 
