@@ -96,13 +96,14 @@ async function consume(bootstrap: string, topic: string, counts: readonly number
     const open = states.flatMap((state, partition) =>
       state.seen < state.wanted ? [{ partition, fetchOffset: state.next, maxBytes: 4 << 20 }] : [],
     );
-    const broker = await cluster.findBroker({ nodeId: String(leaders.get(open[0]?.partition ?? 0)) });
+    const leader = leaders.get(open[0]?.partition ?? 0);
+    const broker = await cluster.findBroker({ nodeId: String(leader) });
     const answer = await broker.fetch({
       maxWaitTime: 1000,
       minBytes: 1,
       maxBytes: 16 << 20,
       isolationLevel: 0,
-      topics: [{ topic, partitions: open }],
+      topics: [{ topic, partitions: open.filter(({ partition }) => leaders.get(partition) === leader) }],
     });
     let came = 0;
     for (const part of answer.responses[0]?.partitions ?? []) {
