@@ -248,7 +248,7 @@ export async function fetchBatches(
   }));
   const next = takeBatches(Buffer.from(bytes), aborted, offset, visit);
   const end = Number(isCommittedOnly ? found.lastStableOffset : found.highWatermark);
-  if (next < end && bytes.length === 0) throw new Error(`Fetch of ${topic} at ${offset} gave nothing below ${end}`);
+  if (next < end && bytes.length === 0) throw new Error(`Fetch of ${topic} at ${offset} gave nothing below ${end}: ${Bun.inspect(found)}`);
   return { next, end };
 }
 
