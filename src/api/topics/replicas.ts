@@ -14,7 +14,6 @@ import type { ClusterAdmin } from "../../cluster/cluster-admin.ts";
 import { isRunning } from "../../metadata/broker-status.ts";
 import type { BrokerView, ImageView, PartitionView, TopicView } from "../../metadata/cluster-metadata.ts";
 import { getAssignment } from "../../metadata/replica-assignments.ts";
-import type { RelayRoutes } from "../../zones/relay-routes.ts";
 import { listAbsentBrokers } from "./absent-brokers.ts";
 
 /**
@@ -31,10 +30,18 @@ export interface PartitionReplicas {
 
 type Lists = Pick<PartitionReplicas, "replicaNodes" | "isrNodes" | "offlineReplicas">;
 
+/** Which brokers read a topic's records for the clients of other zones. */
+export interface ReadRoutes {
+  /** "none" if the topic's clients use its leaders. */
+  getMode(topic: TopicView): string;
+  /** Returns the node id of the leader's relay in each other zone. */
+  getRelays(leaderId: number): ReadonlyMap<string, number>;
+}
+
 export interface ReplicaSources {
   readonly admin: Pick<ClusterAdmin, "isDown">;
   readonly clock: Pick<Clock, "wallMs">;
-  readonly relay: { readonly routes: Pick<RelayRoutes, "getMode" | "getRelays"> } | undefined;
+  readonly relay: { readonly routes: ReadRoutes } | undefined;
 }
 
 const NONE: number[] = [];
