@@ -25,10 +25,14 @@ async function listWithDamage(
   let reads = 0;
   const openObjectStore = async (): Promise<ObjectStore> => {
     const store = await system.openObjectStore();
-    const get = store.get.bind(store);
-    store.get = async (key, range, options) => {
-      const bytes = await get(key, range, options);
-      return key.includes("/data/") && ++reads === damagedRead ? bytes?.fill(0xff) : bytes;
+    const [get, getTail] = [store.get.bind(store), store.getTail.bind(store)];
+    const damage = (key: string, bytes: Uint8Array | undefined) =>
+      key.includes("/data/") && ++reads === damagedRead ? bytes?.fill(0xff) : bytes;
+    store.get = async (key, range, options) => damage(key, await get(key, range, options));
+    store.getTail = async (key, lengthBytes, options) => {
+      const tail = await getTail(key, lengthBytes, options);
+      damage(key, tail?.bytes);
+      return tail;
     };
     return store;
   };

@@ -108,7 +108,7 @@ export class ForwardingBroker extends ApiHarness {
 
   /** All topics get `weir.zone.relay=all`, and the client is in this broker's zone. */
   enableRelays(): void {
-    const routes: Partial<Relay["routes"]> = { isInUse: true, getMode: () => "all", findOwner: () => undefined };
+    const routes: Partial<Relay["routes"]> = { isInUse: true, getMode: () => "all", allowsParcels: () => true, findOwner: () => undefined };
     this.#handler = new RelayedProduce(this.services, { routes } as Relay, this.#handler);
   }
 
