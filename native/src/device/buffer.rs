@@ -6,8 +6,11 @@ use std::ptr::NonNull;
 use super::BLOCK_BYTES;
 
 /// Uninitialised until IO fills it; owned, freed on drop, on any thread.
+///
+/// It lies within a plain allocation that is one block longer. Before version 2.38, glibc does not reuse a freed aligned allocation for
+/// the next one of its size. Reading a backlog of 1 GiB then left 500 MiB in its heaps.
 pub struct AlignedBuffer {
-    start: NonNull<u8>,
+    allocation: NonNull<u8>,
     layout: Layout,
 }
 
@@ -18,27 +21,26 @@ impl AlignedBuffer {
     /// `length` > 0. Aborts the process when memory is out, as Rust's own collections do.
     pub fn new(length: usize) -> Self {
         assert!(length > 0, "an aligned buffer holds something");
-        let layout = Layout::from_size_align(length, BLOCK_BYTES).expect("a length below isize::MAX");
+        let layout = Layout::array::<u8>(length + BLOCK_BYTES).expect("a length below isize::MAX");
         // SAFETY: the layout's size is not 0.
-        let start = unsafe { alloc(layout) };
-        match NonNull::new(start) {
-            Some(start) => Self { start, layout },
+        match NonNull::new(unsafe { alloc(layout) }) {
+            Some(allocation) => Self { allocation, layout },
             None => handle_alloc_error(layout),
         }
     }
 
     pub fn len(&self) -> usize {
-        self.layout.size()
+        self.layout.size() - BLOCK_BYTES
     }
 
     pub fn as_mut_ptr(&self) -> *mut u8 {
-        self.start.as_ptr()
+        self.allocation.as_ptr().map_addr(|address| address.next_multiple_of(BLOCK_BYTES))
     }
 }
 
 impl Drop for AlignedBuffer {
     fn drop(&mut self) {
         // SAFETY: allocated with this layout in `new`, freed once.
-        unsafe { dealloc(self.start.as_ptr(), self.layout) };
+        unsafe { dealloc(self.allocation.as_ptr(), self.layout) };
     }
 }
