@@ -4,7 +4,7 @@
  */
 
 import type { Config } from "../config/config.ts";
-import { deriveSizeLimits } from "../config/limits.ts";
+import { deriveSizeLimits, deriveTakeoverBuffers, deriveWalBatchLimit, type StorageBuffers } from "../config/limits.ts";
 import type { LiveConfig } from "../config/live-config.ts";
 import { findBatchSizeWarning } from "../config/topics/batch-limit.ts";
 import { changesSides, getWalKind } from "../config/wal-kinds.ts";
@@ -29,11 +29,6 @@ import { WAL_BLOCK_BYTES, type WalDevice } from "../storage/wal/wal-device.ts";
 import type { WalHeader } from "../storage/wal/wal-format.ts";
 import type { World } from "./world.ts";
 
-/**
- * The WAL holds at most one batch for each 256 bytes of the broker's memory. Their index then takes a fifth of that memory, and a recovery
- * almost half. With 1 GiB that is 4 million batches, so the default WAL fills with batches of 1 kB just when the index does.
- */
-const MEMORY_FOR_EACH_WAL_BATCH = 256;
 /** The share of the broker's memory for the index of uploaded batches that are still in the WAL. */
 const RETAINED_INDEX_SHARE = 1 / 32;
 /** The cache for lagging consumers' reads of the WAL has this share of `catch.up.memory.bytes`, up to a limit. */
@@ -75,6 +70,17 @@ export interface OpenWalStep {
    * because different failover attempts may read different replicas.
    */
   readonly isTakenOver?: boolean;
+  /**
+   * Whether the process serves clients. The default is true. If false, it only recovers and uploads a failed broker's WAL, so its uploads
+   * are urgent, and it shares the memory with a broker.
+   */
+  readonly hasClients?: boolean;
+}
+
+function findBuffers({ config, hasClients = true }: Pick<OpenWalStep, "config" | "hasClients">): StorageBuffers {
+  const { memoryBytes, ringCapacityBytes, blockCacheBytes, catchUpMemoryBytes, uploadSizeBytes } = config;
+  const buffers = { ringCapacityBytes, blockCacheBytes, catchUpMemoryBytes, uploadSizeBytes };
+  return hasClients ? buffers : deriveTakeoverBuffers(memoryBytes, buffers);
 }
 
 export function getCommittedPosition(metadata: BrokerMetadata): WalPosition {
@@ -84,10 +90,12 @@ export function getCommittedPosition(metadata: BrokerMetadata): WalPosition {
 export async function openOwnWal(step: OpenWalStep): Promise<OpenedWal> {
   const { config, world, device, metadata, wasKnown, nodeId, volume, side, isTakenOver = false } = step;
   const { image } = metadata;
+  const buffers = findBuffers(step);
+  const batchMemoryBytes = config.memoryBytes * config.getNumber("memory.overcommit.factor");
   const opened = await openWal({
     ...world,
     device,
-    ring: world.allocateRing(config.ringCapacityBytes),
+    ring: world.allocateRing(buffers.ringCapacityBytes),
     clusterId: image.clusterId,
     nodeId,
     // A WAL that is new to the metadata log has no recorded upload position, and is opened as an empty WAL.
@@ -96,8 +104,8 @@ export async function openOwnWal(step: OpenWalStep): Promise<OpenedWal> {
     metadataSlotHash: hashText(image.hash),
     largestCommitBytes: config.sizeLimits.largestCommitBytes,
     countHeadBytes,
-    maxEntries: world.maxWalEntries ?? (config.memoryBytes * config.getNumber("memory.overcommit.factor")) / MEMORY_FOR_EACH_WAL_BATCH,
-    readCacheBytes: Math.min(config.catchUpMemoryBytes * READ_CACHE.share, READ_CACHE.maxBytes),
+    maxEntries: world.maxWalEntries ?? deriveWalBatchLimit(batchMemoryBytes, config.get("cluster.brokers") === "one"),
+    readCacheBytes: Math.min(buffers.catchUpMemoryBytes * READ_CACHE.share, READ_CACHE.maxBytes),
     volume,
     side,
     isRingOnly: side !== undefined && getWalKind(config.wal).path === undefined,
@@ -128,11 +136,6 @@ export interface OwnPartitionsStep extends Omit<OpenWalStep, "device" | "wasKnow
   readonly clusterStore: ObjectStore;
   readonly opened: OpenedWal;
   readonly clientState?: ClientState;
-  /**
-   * Whether the process serves clients. The default is true. If false, it only recovers and uploads a failed broker's WAL, so its uploads
-   * are urgent.
-   */
-  readonly hasClients?: boolean;
 }
 
 export function ownPartitions(step: OwnPartitionsStep): OwnedPartitions {
@@ -154,10 +157,8 @@ export function ownPartitions(step: OwnPartitionsStep): OwnedPartitions {
     ranges,
     makeObjectKey: (request) => metadata.makeObjectKey(request),
     isBatchCompressed,
-    blockCacheBytes: config.blockCacheBytes,
-    catchUpMemoryBytes: config.catchUpMemoryBytes,
+    ...findBuffers(step),
     retainedIndexBytes: config.memoryBytes * RETAINED_INDEX_SHARE,
-    uploadSizeBytes: config.uploadSizeBytes,
     keepsTailShort: hasClients && config.get("cluster.brokers") === "many" && !config.isSet("upload.size.bytes"),
     cutRoom: hasClients ? findCutRoom(config, wal, metadata) : undefined,
     isUrgent: !hasClients,

@@ -171,7 +171,7 @@ export function makeSystemWorld(
     profiler: new SystemProfiler(),
     routes: new SystemRoutes(readProcessEnvironment()),
     findCloud: () => tryFindCloud(config, { readTextFile: tryReadFile, connect: connectMetadataService, clock }),
-    evacuators: new EvacuatorProcesses(() => inheritance, clock, logger),
+    evacuators: new EvacuatorProcesses(() => inheritance, clock, logger, { limitBytes: config.memoryBytes, clock }),
     getSchemaDecoder: () => {
       schemaDecoder ??= loadSchemaDecoder(config, { clock, logger, metrics });
       return schemaDecoder;

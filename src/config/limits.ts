@@ -134,6 +134,41 @@ export function deriveMemoryDefaults(limitBytes: number): Readonly<Record<string
   };
 }
 
+/** The large buffers of a process that leads partitions. */
+export interface StorageBuffers {
+  readonly ringCapacityBytes: number;
+  readonly blockCacheBytes: number;
+  readonly catchUpMemoryBytes: number;
+  readonly uploadSizeBytes: number;
+  /** The memory of all running uploads together. The default fits four of `uploadSizeBytes`. */
+  readonly uploadMemoryBytes?: number;
+}
+
+/**
+ * Returns the buffers of a takeover, which runs beside a broker that has `broker` and may use `limitBytes`. Both count against that limit,
+ * and after an outage of the bucket both fill their buffers. So a takeover's buffers take about a sixth of it. Its ring still holds the
+ * usual tail of a failed broker, and only a backlog is read twice.
+ */
+export function deriveTakeoverBuffers(limitBytes: number, broker: StorageBuffers): StorageBuffers {
+  const share = (parts: number, leastBytes: number, mostBytes: number): number => clampToPages(limitBytes / parts, leastBytes, mostBytes);
+  return {
+    ringCapacityBytes: share(16, 32 * MEBIBYTE, broker.ringCapacityBytes),
+    blockCacheBytes: share(64, 16 * MEBIBYTE, broker.blockCacheBytes),
+    catchUpMemoryBytes: share(64, 16 * MEBIBYTE, broker.catchUpMemoryBytes),
+    uploadSizeBytes: Math.min(share(64, 8 * MEBIBYTE, GIBIBYTE), broker.uploadSizeBytes),
+    uploadMemoryBytes: share(16, 32 * MEBIBYTE, GIBIBYTE),
+  };
+}
+
+/**
+ * Returns how many batches may wait in the WAL of a process that may use `limitBytes`. Each takes 50 bytes in the broker's index, and 120
+ * bytes in a start or a takeover. A broker of a cluster needs room for its own backlog and that of a failed broker at once. Decision 0080
+ * in docs/decisions has the measurements.
+ */
+export function deriveWalBatchLimit(limitBytes: number, isAlone: boolean): number {
+  return Math.floor(limitBytes / (isAlone ? 512 : 1_024));
+}
+
 /**
  * Returns the memory limits for state that clients create, such as producer ids, groups and committed offsets, for a process that may use
  * `limitBytes`. A broker that is alone in its cluster allows more, because it never inherits a failed broker's state. Decision 0071 in

@@ -1,10 +1,11 @@
 /** The sandbox of a child process that handles untrusted input. The child calls these functions to give up its privileges for good. */
 import { dlopen, FFIType, ptr, read } from "bun:ffi";
-import { readdirSync, writeFileSync } from "node:fs";
+import { readdirSync } from "node:fs";
 import { getPriority, setPriority } from "node:os";
 import { getSystemErrorName } from "node:util";
 import { tryReadFile } from "../base/system/try-read-file.ts";
 import { getStatusBytes } from "./confined-process.ts";
+import { tryOfferToOomKiller } from "./process-place.ts";
 import { buildSystemCallFilter, getCallNumber, INSTRUCTION_BYTES, OTHER_CALLS } from "./system-call-filter.ts";
 
 /**
@@ -42,7 +43,7 @@ export function becomeSubordinate(name: string, keepsPriority = false): void {
   libc.prctl(PR_SET_NAME, ptr(nameBytes), 0, 0, 0);
   // Disable core dumps. The limit is 1 and not 0, because with 0 the kernel would still pipe a dump to a program.
   setLimit(RLIMIT_CORE, 1);
-  tryTo(() => writeFileSync("/proc/self/oom_score_adj", "1000"));
+  tryOfferToOomKiller("self");
   if (keepsPriority) return;
   const nice = Math.max(getPriority(), LOW_NICE);
   tryTo(() => {

@@ -12,7 +12,8 @@ import type { TroubleReport } from "../base/trouble.ts";
 import type { Logger, LogLevel } from "../telemetry/telemetry.ts";
 import type { EvacuationOrder } from "./evacuation-order.ts";
 import { spawnOwnProgram } from "./own-program.ts";
-import { readProcess, tryRaisePriority } from "./process-place.ts";
+import { readProcess, tryOfferToOomKiller, tryRaisePriority } from "./process-place.ts";
+import { type SharedMemory, shareMemoryWith } from "./shared-memory.ts";
 
 /**
  * The memory size that the recovery process's garbage collector is told to assume. It is a hint, and not a limit. The process shares the
@@ -104,6 +105,7 @@ export class EvacuatorProcesses implements Evacuators {
   readonly #getInheritance: () => unknown;
   readonly #clock: Pick<Clock, "monotonicMs">;
   readonly #logger: Pick<Logger, "level">;
+  readonly #memory: SharedMemory | undefined;
   #standby: Child | undefined;
   #nextStepMs = 0;
   #failures = { count: 0, lastMs: 0 };
@@ -113,7 +115,8 @@ export class EvacuatorProcesses implements Evacuators {
    * `getInheritance` returns this process's settings, which a child process needs to join the same cluster. A child uses the log level that
    * `logger` has when the child begins to recover a WAL.
    */
-  constructor(getInheritance: () => unknown, clock: Pick<Clock, "monotonicMs">, logger: Pick<Logger, "level"> = {}) {
+  constructor(getInheritance: () => unknown, clock: Pick<Clock, "monotonicMs">, logger: Pick<Logger, "level"> = {}, memory?: SharedMemory) {
+    this.#memory = memory;
     this.#logger = logger;
     this.#getInheritance = getInheritance;
     this.#clock = clock;
@@ -165,7 +168,8 @@ export class EvacuatorProcesses implements Evacuators {
     child.parent = parent;
     signal?.addEventListener("abort", () => child.process.kill("SIGKILL"), { once: true });
     tryRaisePriority(child.process.pid);
-    return child.process.exited;
+    const sharing = this.#memory && shareMemoryWith(child.process.pid, this.#memory);
+    return child.process.exited.finally(() => sharing?.cancel());
   }
 
   /**
@@ -197,6 +201,7 @@ export class EvacuatorProcesses implements Evacuators {
       memoryBytes: HEAP_HINT_BYTES,
       ipc: (message: ChildMessage) => void serve(child, message),
     });
+    tryOfferToOomKiller(process.pid);
     const child: Child = { process, parent: undefined, toldSlot: -1, startedMs: this.#clock.monotonicMs() };
     return child;
   }

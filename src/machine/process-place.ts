@@ -3,7 +3,7 @@
  * system does not report it.
  */
 
-import { readdirSync, readlinkSync } from "node:fs";
+import { readdirSync, readlinkSync, writeFileSync } from "node:fs";
 import { getPriority, setPriority } from "node:os";
 import { resolve } from "node:path";
 import { tryReadFile } from "../base/system/try-read-file.ts";
@@ -71,6 +71,15 @@ export function tryRaisePriority(processId: number): void {
     for (const thread of readdirSync(`/proc/${processId}/task`)) setPriority(Number(thread), URGENT_NICE);
   } catch {
     // Raising the priority is not permitted, or the process has ended. That is harmless, because its work only takes longer.
+  }
+}
+
+/** Makes the kernel end this process first when memory runs out. It would otherwise end the largest one, which is the broker. */
+export function tryOfferToOomKiller(processId: number | "self"): void {
+  try {
+    writeFileSync(`/proc/${processId}/oom_score_adj`, "1000");
+  } catch {
+    // The process has ended, or /proc is read-only.
   }
 }
 

@@ -112,14 +112,14 @@ export async function actAsBroker(options: ActAsBrokerOptions, undo: Undo): Prom
   tellSlot();
   metadata.onChange(tellSlot);
 
-  const step = { config, world, nodeId, metadata, wasKnown };
+  const step = { config, world, nodeId, metadata, wasKnown, hasClients: false };
   if (takeover !== undefined) assertClaimAccepted(metadata.image.getRemoteWal(walId), takeover);
   const from = getCommittedPosition(metadata);
   const device = await Promise.race([wal.seal(from), fenced]);
   const opened = await openOwnWal({ ...step, device, isTakenOver: takeover !== undefined });
   assert(opened.end.lsn >= from.lsn, "the recovered WAL ends before its committed position", opened.end.lsn, from.lsn);
   steps?.done("recoverMs");
-  const owned = ownPartitions({ ...step, clusterStore, opened, hasClients: false });
+  const owned = ownPartitions({ ...step, clusterStore, opened });
   undo.add(owned.storage);
   undo.add(owned.partitions);
 

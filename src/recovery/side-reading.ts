@@ -105,7 +105,7 @@ function reportDifferences(surveys: readonly SideSurvey[], { logger }: World): v
   const endLsn = Math.max(...surveys.map(({ scan }) => scan.end.lsn));
   for (const { side, scan } of surveys) {
     const isCut = scan.end.lsn < releasedLsn || (scan.end.lsn < endLsn && scan.remainsEndLsn > scan.end.lsn);
-    const lsn = scan.damage?.gaps[0]?.fromLsn ?? (isCut ? scan.end.lsn : undefined);
+    const lsn = scan.gaps[0]?.fromLsn ?? (isCut ? scan.end.lsn : undefined);
     if (lsn === undefined) continue;
     const message = `${side.device.description} is damaged, torn or old from LSN ${lsn} on; the missing records are read from the other WAL replica`;
     logger.warn("wal.side-incomplete", message, { walId: side.header.walId, lsn, endLsn });

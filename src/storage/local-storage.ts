@@ -108,6 +108,8 @@ export interface LocalStorageOptions {
   readonly poisonReleased?: boolean;
   /** The most uploads of segment objects that may run at once. The default is 4. */
   readonly maxParallelUploads?: number;
+  /** The memory of all running uploads together. The default fits `maxParallelUploads` objects of `uploadSizeBytes`. */
+  readonly uploadMemoryBytes?: number;
   /**
    * The memory for remembering where uploaded batches lie in the WAL, so that consumers can still read them from the ring or the device.
    * The default is the largest value, MAX_RETAINED_INDEX_BYTES.
@@ -175,7 +177,9 @@ export class LocalStorage implements Storage, MovableStorage {
     this.#largeLoadBudget = new MemoryBudget(this.#loadBudget.capacityBytes);
     this.#fetchBudget = new MemoryBudget(Math.max(Math.floor(options.catchUpMemoryBytes / 4), SEGMENT_TAIL_BYTES));
     const maxParallelUploads = options.maxParallelUploads ?? 4;
-    this.#uploadBudget = new MemoryBudget(maxParallelUploads * PartBuilder.memoryBytes(options.uploadSizeBytes));
+    this.#uploadBudget = new MemoryBudget(
+      options.uploadMemoryBytes ?? maxParallelUploads * PartBuilder.memoryBytes(options.uploadSizeBytes),
+    );
     this.#rewriteBuffers = new BufferPool({
       clock: options.clock,
       // The pool keeps as much free memory as one merge may use, less the size of one segment object. The background jobs keep the memory

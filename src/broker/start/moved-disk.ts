@@ -78,7 +78,7 @@ async function checkDisk(options: ScanOptions, known: WalState): Promise<void> {
 async function scanFrom(options: ScanOptions, from: WalPosition): Promise<{ readonly end: WalPosition; readonly continues: boolean }> {
   const scanner = new WalScanner(options);
   try {
-    const result = await scanner.scan(from);
+    const result = await scanner.check(from);
     return { end: result.end, continues: await scanner.continues(from, result) };
   } finally {
     scanner.close();

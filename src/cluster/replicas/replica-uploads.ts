@@ -7,6 +7,7 @@
  * failover.
  */
 import { PeriodicTasks } from "../../base/periodic.ts";
+import { nonRetryable, Trouble } from "../../base/trouble.ts";
 import { isGivenUp } from "../../metadata/takeovers/remote-wals.ts";
 import { EndlessRetry } from "../../objectstore/endless-retry.ts";
 import { readReplicaHeader } from "../../storage/wal/regions/regions.ts";
@@ -33,6 +34,7 @@ export class ReplicaUploads {
   readonly #closedMs = new WeakMap<HeldReplica, number>();
   readonly #uploads = new WeakMap<HeldReplica, Promise<void>>();
   readonly #uploaded = new WeakSet<HeldReplica>();
+  #isStopping = false;
   /**
    * Checks whether any stored replica of another broker's WAL must be uploaded. Call it when a replica has been closed for writes, or has
    * newly appeared in the metadata log.
@@ -64,6 +66,7 @@ export class ReplicaUploads {
    * for writes. Resolves when each is uploaded, or is no longer listed in the metadata log.
    */
   async uploadAll(): Promise<void> {
+    this.#isStopping = true;
     await Promise.all(this.listNeeded().map((replica) => this.#upload(replica)));
   }
 
@@ -94,6 +97,16 @@ export class ReplicaUploads {
     return attempt?.count === 1 && attempt.recoveringBroker?.nodeId === nodeId && !isGivenUp(attempt, owner);
   }
 
+  /**
+   * Holds an upload up if the failover has begun here after it, as it does after an outage of the bucket. Both would read the same replica
+   * and send it over the same network. Rejects once the replica is no longer needed.
+   */
+  async #giveWay(replica: HeldReplica): Promise<void> {
+    while (this.#isListed(replica) && this.#isTakenOverHere(replica) && !this.#isStopping)
+      await this.#options.clock.sleep(CHECK_EVERY_MS, this.#tasks.signal);
+    if (!this.#isListed(replica)) throw nonRetryable("wal-not-reachable", "the replica is no longer needed");
+  }
+
   #upload(replica: HeldReplica): Promise<void> {
     return this.#uploads.getOrInsertComputed(replica, () => this.#uploadUntilDone(replica));
   }
@@ -106,7 +119,12 @@ export class ReplicaUploads {
       // Read the replica's header from the device again. Unlike the header in memory, it records where the replica ends.
       const stored = await readReplicaHeader(replica.region, crc32c);
       const header = typeof stored === "string" ? replica.header : stored;
-      if (this.#isListed(replica)) await uploadListed(replica.region, header, metadata.image, this.#options);
+      const tools = { ...this.#options, whenDue: () => this.#giveWay(replica) };
+      try {
+        if (this.#isListed(replica)) await uploadListed(replica.region, header, metadata.image, tools);
+      } catch (error) {
+        if (!(error instanceof Trouble) || this.#isListed(replica)) throw error;
+      }
     };
     try {
       await this.#retry.run(`uploading the replica of WAL ${replica.header.walId}`, this.#tasks.signal, () => true, attempt);

@@ -16,6 +16,7 @@ import { listWholeFolder, type ObjectStore } from "../../objectstore/object-stor
 import { streamKey } from "../../storage/types.ts";
 import { PayloadReader } from "../../storage/wal/payload-reader.ts";
 import type { RecoveredRun } from "../../storage/wal/recovered-runs.ts";
+import { WalScanner } from "../../storage/wal/scan.ts";
 import { parseSideKey, sidePrefix, walPrefix } from "../../storage/wal/sides/bucket-keys.ts";
 import { type LeftBatch, readLeftBatches } from "../../storage/wal/sides/bucket-remains.ts";
 import { RESCUED_PREFIX, rescuedKey } from "../../storage/wal/sides/rescued-keys.ts";
@@ -73,7 +74,9 @@ export class Rescue {
     const { scan } = await surveySide(side, end.position, this.#options);
     const wasReleased = scan.releasedLsn > end.position.lsn;
     if (end.isKnown && !wasReleased) return false;
-    const groups = this.#readFiles(side, scan.runs);
+    const scanner = new WalScanner({ ...this.#options, ...side });
+    const { runs } = await scanner.scan(end.position).finally(() => scanner.close());
+    const groups = this.#readFiles(side, runs);
     return this.#save({ walId, description: side.device.description, wasReleased, groups }, image);
   }
 

@@ -66,8 +66,8 @@ export interface ScanOptions {
   readonly countHeadBytes?: CountHeadBytes | undefined;
 }
 
-export interface ScanResult {
-  readonly runs: readonly RecoveredRun[];
+/** What the chain of a WAL's commits shows. */
+export interface Chain {
   /** The position after the last valid commit that the scan has found in the WAL. New records are appended there. */
   readonly end: WalPosition;
   /**
@@ -81,6 +81,11 @@ export interface ScanResult {
    */
   readonly releasedLsn: number;
   readonly commitCount: number;
+  readonly gaps: DamageReport["gaps"];
+}
+
+export interface ScanResult extends Chain {
+  readonly runs: readonly RecoveredRun[];
   readonly damage: DamageReport | undefined;
 }
 
@@ -103,12 +108,24 @@ export class WalScanner {
     this.#options = options;
   }
 
+  /** Follows the chain, and indexes all its batches. The result takes memory for each batch. */
   async scan(from: WalPosition): Promise<ScanResult> {
+    const entries = new RecoveredRuns(this.#options.countHeadBytes);
+    const chain = await this.#follow(from, entries);
+    const [runs, { gaps }] = [entries.finish(), chain];
+    return { ...chain, runs, damage: gaps.length === 0 ? undefined : { gaps, streams: findDiscontinuities(runs, gaps) } };
+  }
+
+  /** Checks the same as `scan`, and keeps nothing of the batches. */
+  check(from: WalPosition): Promise<Chain> {
+    return this.#follow(from, undefined);
+  }
+
+  async #follow(from: WalPosition, entries: RecoveredRuns | undefined): Promise<Chain> {
     const { clock, header } = this.#options;
     const endLsn = header.side?.endLsn;
     this.#startedMs = clock.monotonicMs();
     this.#reportedMs = this.#startedMs;
-    const entries = new RecoveredRuns(this.#options.countHeadBytes);
     const gaps: { fromLsn: Lsn; toLsn: Lsn; reason: string }[] = [];
     let position = from;
     let [commitCount, releasedLsn] = [0, 0];
@@ -135,16 +152,14 @@ export class WalScanner {
     assert(releasedLsn <= position.lsn, "the scan ends before a commit that was released", position.lsn, releasedLsn);
     const isAccountedFor = endLsn === undefined || position.lsn >= endLsn || gaps.at(-1)?.toLsn === endLsn;
     assert(isAccountedFor, "a break before the noted end is taken for the end", position.lsn, endLsn);
-    const runs = entries.finish();
-    const damage = gaps.length === 0 ? undefined : { gaps, streams: findDiscontinuities(runs, gaps) };
-    return { runs, end: position, remainsEndLsn: this.#remainsEndLsn, releasedLsn, commitCount, damage };
+    return { end: position, remainsEndLsn: this.#remainsEndLsn, releasedLsn, commitCount, gaps };
   }
 
   /**
    * Returns whether the data on the disk reaches `committed`, the position up to which the metadata log says that this WAL was uploaded.
    * The result is false for a disk that was restored from an old snapshot, because its data ends earlier.
    */
-  async continues(committed: WalPosition, { commitCount }: ScanResult): Promise<boolean> {
+  async continues(committed: WalPosition, { commitCount }: Chain): Promise<boolean> {
     const { side, claimedBy, walEpoch } = this.#options.header;
     if (committed.lsn === 0 || commitCount > 0) return true;
     // The check below looks for the last uploaded commit on the disk. But a remote replica that was created directly after that commit does
@@ -318,7 +333,7 @@ export class WalScanner {
    * Adds the record batches of one commit to `into`. Throws the error "wal-damaged" if the header of a batch is invalid. The commit's
    * checksum has already matched, so this cannot be a torn write, and must not be taken for the end of the log.
    */
-  #collectEntries(commit: CommitHeader, bytes: Buffer, into: RecoveredRuns): void {
+  #collectEntries(commit: CommitHeader, bytes: Buffer, into: RecoveredRuns | undefined): void {
     const { device, crc32c, ring } = this.#options;
     const ringBlock = commit.entryCount === 0 ? -1 : (ring?.keep(bytes) ?? -1);
     let at = COMMIT_HEADER_BYTES;
@@ -332,7 +347,7 @@ export class WalScanner {
       if (entry.kind !== BATCH_ENTRY_KIND) {
         throw newerFormat(device, `holds an entry of kind ${entry.kind} at LSN ${commit.lsn}, which this build does not know`);
       }
-      into.add(entry, { lsn: commit.lsn as Lsn, ringBlock, offset: payloadAt, length: entry.payloadBytes }, bytes);
+      into?.add(entry, { lsn: commit.lsn as Lsn, ringBlock, offset: payloadAt, length: entry.payloadBytes }, bytes);
       at = payloadAt + entry.payloadBytes;
     }
   }

@@ -81,3 +81,23 @@ test("a takeover whose upload always reads damaged bytes is still given up", () 
   cluster.runUntil("the attempt has failed", () => countAttempts(cluster).failed === 1, 20_000);
   expect(listEvents(cluster, "wal.unreadable").length).toBeGreaterThan(0);
 });
+
+test("a holder does not upload a replica any further once its own takeover has begun, late because the bucket was away", () => {
+  const cluster = fillSlowly("peer");
+  cluster.faults.readMsPerMebibyte = 200;
+  const endOutage = cluster.addStoreRule(() => ({ kind: "refuse" }));
+  cluster.kill(cluster.hosts[0]!);
+  cluster.run(10_000);
+  endOutage();
+  const begun = Promise.withResolvers<void>();
+  let heldCount = 0;
+  cluster.addStoreRule(({ key }) => (key.includes("/copy.") && ++heldCount > 0 ? { kind: "hold-reply", until: begun.promise } : undefined));
+  cluster.runUntil("the takeover begins", () => listEvents(cluster, "takeover.started").length > 0);
+  cluster.run(1_000);
+  begun.resolve();
+  awaitTakeover(cluster, 1);
+  cluster.run(30_000);
+  expect(heldCount).toBeGreaterThan(0);
+  const uploads = listEvents(cluster, "wal.copy-uploaded").filter(({ fields }) => fields.peer === 1);
+  expect({ uploads: uploads.length, lost: cluster.listLost() }).toEqual({ uploads: 0, lost: [] });
+});

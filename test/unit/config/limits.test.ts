@@ -1,6 +1,12 @@
 /** The largest batch, and what is said when somebody asks for more. */
 import { describe, expect, test } from "bun:test";
-import { deriveMemoryDefaults, deriveMemoryWalBytes, deriveSizeLimits } from "../../../src/config/limits.ts";
+import {
+  deriveMemoryDefaults,
+  deriveMemoryWalBytes,
+  deriveSizeLimits,
+  deriveTakeoverBuffers,
+  deriveWalBatchLimit,
+} from "../../../src/config/limits.ts";
 import { findBatchSizeWarning } from "../../../src/config/topics/batch-limit.ts";
 
 const MEBIBYTE = 1024 ** 2;
@@ -58,4 +64,26 @@ test("a larger value gets a warning with the limit", () => {
   expect(findBatchSizeWarning(limits, "message.max.bytes", "104857601")).toBe(
     "message.max.bytes=104857601 is above 104857600, the largest record batch that this broker can store (socket.request.max.bytes)",
   );
+});
+
+test.each([0.5, 1, 2, 4, 16])("a broker with %f GiB and its takeover fit that memory, each with a full WAL", (gibibytes) => {
+  const limitBytes = gibibytes * GIBIBYTE;
+  const defaults = deriveMemoryDefaults(limitBytes);
+  const broker = {
+    ringCapacityBytes: defaults["ring.capacity.bytes"]!,
+    blockCacheBytes: defaults["block.cache.bytes"]!,
+    catchUpMemoryBytes: defaults["catch.up.memory.bytes"]!,
+    uploadSizeBytes: defaults["upload.size.bytes"]!,
+  };
+  const takeover = deriveTakeoverBuffers(limitBytes, broker);
+  const batchCount = deriveWalBatchLimit(limitBytes, false);
+  const runtimeBytes = 70 * MEBIBYTE;
+  const brokerBytes = runtimeBytes + broker.ringCapacityBytes + 8 * broker.uploadSizeBytes + 50 * batchCount;
+  const takeoverBytes = runtimeBytes + takeover.ringCapacityBytes + takeover.uploadMemoryBytes! + 120 * batchCount;
+  expect(brokerBytes + takeoverBytes).toBeLessThan(limitBytes);
+});
+
+test("a takeover has no larger buffer than the operator has given its broker", () => {
+  const broker = { ringCapacityBytes: 8 * MEBIBYTE, blockCacheBytes: MEBIBYTE, catchUpMemoryBytes: MEBIBYTE, uploadSizeBytes: 1_000 };
+  expect(deriveTakeoverBuffers(4 * GIBIBYTE, broker)).toMatchObject(broker);
 });

@@ -15,6 +15,12 @@ export interface CommitSource {
   readonly crc32c: Crc32c;
 }
 
+export interface ReadCommits {
+  readonly commits: readonly SideCommit[];
+  /** The buffer in which the commits lie. The caller may free it. */
+  readonly memory: Uint8Array;
+}
+
 const READ_BLOCKS = (4 * 1024 * 1024) / WAL_BLOCK_BYTES;
 
 /**
@@ -22,7 +28,7 @@ const READ_BLOCKS = (4 * 1024 * 1024) / WAL_BLOCK_BYTES;
  * returns up to 4 MiB, or a single commit if that is larger. Rejects with a `Trouble` error if the device fails, or with the code
  * "wal-damaged" if a commit is invalid.
  */
-export async function readCommits(source: CommitSource, fromLsn: Lsn, toLsn: Lsn): Promise<readonly SideCommit[]> {
+export async function readCommits(source: CommitSource, fromLsn: Lsn, toLsn: Lsn): Promise<ReadCommits> {
   const { device, header, crc32c } = source;
   const blocksLeft = Math.min(toLsn - fromLsn, header.capacityBlocks - (fromLsn % header.capacityBlocks));
   const offset = deviceOffsetOf(fromLsn, header);
@@ -40,7 +46,7 @@ export async function readCommits(source: CommitSource, fromLsn: Lsn, toLsn: Lsn
     commits.push({ lsn, endLsn, bytes });
     lsn = endLsn;
   }
-  return commits;
+  return { commits, memory: range };
 }
 
 function damaged({ device }: CommitSource, lsn: Lsn): Trouble {

@@ -17,6 +17,7 @@
  * reads ring memory that has been reused. `cluster/sides/side-manager.ts` decides when and where to switch.
  */
 import { assert } from "../../../base/assert.ts";
+import { freeNow } from "../../../base/buffer-pool.ts";
 import type { Clock } from "../../../base/clock.ts";
 import { Trouble } from "../../../base/trouble.ts";
 import type { Histogram, Metrics } from "../../../telemetry/telemetry.ts";
@@ -356,14 +357,19 @@ export class RemoteSides {
   }
 
   async #copy(to: SideFeed, untilLsn: Lsn): Promise<void> {
+    const sent: { readonly endLsn: Lsn; readonly memory: Uint8Array }[] = [];
     while (to.sentLsn < untilLsn) {
       await to.until(() => to.sentLsn - to.durableLsn < COPY_WINDOW_BLOCKS);
+      // The garbage collector would let a whole backlog pile up.
+      while (sent[0] !== undefined && sent[0].endLsn <= to.durableLsn) freeNow(sent.shift()!.memory);
       // Stop copying if the new remote replica has failed. The WAL does not retain old data for a failed replica, so what is left to copy
       // may already be overwritten.
       if (to.failure !== undefined) return;
       assert(to.sentLsn >= this.#trimmedLsn, "a side is filled from trimmed space", to.sentLsn, this.#trimmedLsn);
-      const commits = this.#inRing?.read(to.sentLsn, untilLsn) ?? (await readCommits(this.#options, to.sentLsn, untilLsn));
-      for (const commit of commits) to.write(commit);
+      const inRing = this.#inRing?.read(to.sentLsn, untilLsn);
+      const read = inRing === undefined ? await readCommits(this.#options, to.sentLsn, untilLsn) : { commits: inRing, memory: undefined };
+      for (const commit of read.commits) to.write(commit);
+      if (read.memory !== undefined) sent.push({ endLsn: to.sentLsn, memory: read.memory });
     }
   }
 

@@ -12,7 +12,7 @@ import { Trouble } from "../../../base/trouble.ts";
 import type { Logger } from "../../../telemetry/telemetry.ts";
 import type { Lsn, WalPosition } from "../../types.ts";
 import { walBehind } from "../open-wal.ts";
-import { type ScanResult, WalScanner } from "../scan.ts";
+import { type Chain, WalScanner } from "../scan.ts";
 import { WAL_BLOCK_BYTES, type WalDevice } from "../wal-device.ts";
 import { deviceOffsetOf, type WalHeader } from "../wal-format.ts";
 import { SealedSide } from "./sealed-side.ts";
@@ -32,7 +32,7 @@ export interface SurveyTools {
 
 export interface SideSurvey {
   readonly side: ReadableSide;
-  readonly scan: ScanResult;
+  readonly scan: Chain;
   /** The ranges of WAL positions (LSNs) in which this replica has intact data, in ascending order. */
   readonly whole: readonly Stretch[];
   /** True if this WAL replica ends before the position from which recovery must read. The replica is then an outdated copy. */
@@ -47,7 +47,7 @@ export async function surveySide(side: ReadableSide, from: WalPosition, tools: S
   for (let attempt = 1; ; attempt++) {
     const scanner = new WalScanner({ ...tools, ...side });
     try {
-      const scan = await scanner.scan(from);
+      const scan = await scanner.check(from);
       const isBehind = scan.remainsEndLsn === from.lsn && !(await scanner.continues(from, scan));
       return { side, scan, whole: listWhole(from, scan), isBehind };
     } catch (error) {
@@ -59,8 +59,7 @@ export async function surveySide(side: ReadableSide, from: WalPosition, tools: S
   }
 }
 
-function listWhole(from: WalPosition, { damage, end }: ScanResult): readonly Stretch[] {
-  const gaps = damage?.gaps ?? [];
+function listWhole(from: WalPosition, { gaps, end }: Chain): readonly Stretch[] {
   const starts = [from.lsn, ...gaps.map(({ toLsn }) => toLsn)];
   return starts.map((fromLsn, index) => ({ fromLsn, toLsn: gaps[index]?.fromLsn ?? end.lsn })).filter((each) => each.fromLsn < each.toLsn);
 }

@@ -8,6 +8,8 @@
  * so an upload without a header is incomplete. Each upload has a random id, because a broker may first upload from an old snapshot of its
  * volume and later from the real volume. The controller's cleanup of `wal/` deletes all these objects.
  */
+
+import { allocateUnfilled, freeNow } from "../../../base/buffer-pool.ts";
 import { forEachAtOnce } from "../../../base/collections/lists.ts";
 import { copyBytes } from "../../../base/copy-bytes.ts";
 import { type Random, randomUuid } from "../../../base/random.ts";
@@ -33,6 +35,8 @@ export interface UploadTools extends SurveyTools {
   /** The cluster's folder in its bucket. */
   readonly store: ObjectStore;
   readonly random: Random;
+  /** Is awaited before each part is written or read back. It can hold the upload up, or end it by rejecting. */
+  readonly whenDue?: () => Promise<void>;
 }
 
 const PART_BLOCKS = 2_048;
@@ -63,15 +67,21 @@ export async function uploadReplica(
 ): Promise<number | undefined> {
   const { store, random, crc32c } = tools;
   const { walId, side } = header;
+  // The bucket is asked first. Otherwise each attempt during its outage would read the whole replica.
+  const earlier = await listUploadedReplicas(store, walId, side.number);
   const survey = await surveySide({ device: region, header }, committed, tools);
   if (survey.isBehind && side.endLsn === undefined) throw walBehind(region, header, committed);
   const endLsn = Math.max(getToldEndLsn(survey), survey.scan.remainsEndLsn);
-  if ((await listUploadedReplicas(store, walId, side.number)).some((copy) => copy.endLsn >= endLsn)) return undefined;
+  if (earlier.some((copy) => copy.endLsn >= endLsn)) return undefined;
   const copy = { name: `${sidePrefix(walId, side.number)}copy.${randomUuid(random)}`, endLsn };
   const shown = { ...header, side: { ...side, first: committed } };
   await forEachAtOnce(listParts(copy, shown), PARALLEL_PARTS, async ({ fromLsn, toLsn }) => {
+    await tools.whenDue?.();
     const bytes = await region.read(deviceOffsetOf(fromLsn, header), (toLsn - fromLsn) * WAL_BLOCK_BYTES);
-    await store.put(partKey(copy, fromLsn), bytes);
+    // Unlike `put`, this sends the bytes without a copy. The key is new, so an object that exists is from an attempt of this call.
+    await store.createOnce(partKey(copy, fromLsn), bytes);
+    // The garbage collector would let a whole replica pile up.
+    freeNow(bytes);
   });
   // The uploaded WAL replica is read back and compared with the original, because the volume with the original may be discarded next. The
   // replica's header object is written only if the two match.
@@ -93,13 +103,16 @@ export async function openUploadedReplica(copy: UploadedReplica, tools: Pick<Upl
   return showReplica(copy, { ...read.header, side: read.header.side }, tools);
 }
 
-function showReplica(copy: UploadedReplica, header: ReplicaHeader, { store, crc32c }: Pick<UploadTools, "store" | "crc32c">): SealedSide {
+function showReplica(copy: UploadedReplica, header: ReplicaHeader, tools: Pick<UploadTools, "store" | "crc32c" | "whenDue">): SealedSide {
+  const { store, crc32c } = tools;
   const pieces = listParts(copy, header).map((part) => ({
     ...part,
     async read(start: number, lengthBytes: number): Promise<Uint8Array> {
-      const bytes = await store.get(partKey(copy, part.fromLsn), { start, end: start + lengthBytes });
+      await tools.whenDue?.();
+      const into = allocateUnfilled(lengthBytes);
+      const bytes = await store.get(partKey(copy, part.fromLsn), { start, end: start + lengthBytes }, { into });
       if (bytes === undefined) throw unreachable(partKey(copy, part.fromLsn), store);
-      return copyBytes(bytes);
+      return bytes.buffer === into.buffer ? into : copyBytes(bytes);
     },
   }));
   return new SealedSide(joinPieces(`${copy.name} in ${store.description}`, header, pieces), header, crc32c);
