@@ -3,9 +3,9 @@
 import type { Socket } from "bun";
 import { freeIfLarge } from "./buffer-pool.ts";
 import { formatRemote } from "./ip-address.ts";
-import { readTcpCounts, readTcpMovement } from "./system/tcp-counts.ts";
+import { readPeerState, readTcpCounts, readTcpMovement } from "./system/tcp-counts.ts";
 import { resetWhenDelivered } from "./system/tcp-reset.ts";
-import type { TcpCounts, TcpMovement, TransportConnection } from "./transport.ts";
+import type { PeerState, TcpCounts, TcpMovement, TransportConnection } from "./transport.ts";
 
 /** The socket methods that inbound and outbound connections have in common. */
 type AnySocket = Pick<Socket, "write" | "pause" | "resume" | "shutdown" | "end" | "terminate" | "remoteAddress" | "remotePort">;
@@ -62,6 +62,10 @@ export class SocketConnection implements TransportConnection {
 
   readMovement(): TcpMovement | undefined {
     return readTcpMovement(descriptorOf(this.socket));
+  }
+
+  readPeer(): PeerState | undefined {
+    return readPeerState(descriptorOf(this.socket));
   }
 }
 

@@ -38,7 +38,12 @@ export interface TransportConnection {
    * counters are available.
    */
   readMovement?(): TcpMovement | undefined;
+  /** Returns what the kernel knows of the other end, also while reading is paused. Returns undefined if it cannot be asked. */
+  readPeer?(): PeerState | undefined;
 }
+
+/** `closed`: its close or reset has arrived, perhaps behind unread bytes. `awaited`: it has not acknowledged all that was sent to it. */
+export type PeerState = "open" | "awaited" | "closed";
 
 /** The transfer progress of a TCP connection since it was opened. */
 export interface TcpMovement extends Movement {

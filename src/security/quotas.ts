@@ -48,10 +48,15 @@ export type RequestQuota = "produce" | "fetch" | "request";
 
 /** A queue in which requests wait for a rate limit, before they take memory or are decoded. */
 export interface RequestLimiter {
-  /** Returns true if the request may begin now. Otherwise it is queued, and `begin` is called later. */
-  tryAdmit(quota: RequestQuota, bytes: number, begin: () => void): boolean;
+  /**
+   * Returns true if the request may begin now. Otherwise it is queued, and `begin` is called later. With `isLast`, it lets all other requests
+   * go first.
+   */
+  tryAdmit(quota: RequestQuota, bytes: number, begin: () => void, isLast?: boolean): boolean;
   /** Takes a request out of its queue, if it waits. */
   remove(begin: () => void): void;
+  /** Takes back the bytes of a Produce that was admitted, and then not served. */
+  refund(bytes: number): void;
 }
 
 /** The rate limits that all users of a tenant have together. `tenants/tenant-quotas.ts` implements them. */

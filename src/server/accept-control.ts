@@ -68,7 +68,7 @@ export class AcceptControl {
     listener.meter.count(nowMs);
     const address = hostOf(remoteAddress);
     const ofAddress = this.#addresses.get(address) ?? 0;
-    const isWelcome = ofAddress < (this.#limits.addressOverrides.get(address) ?? this.#limits.maxPerAddress);
+    const isWelcome = !this.isAddressFull(address);
     if (isWelcome) {
       this.#addresses.set(address, ofAddress + 1);
       this.#connections++;
@@ -76,6 +76,10 @@ export class AcceptControl {
     }
     this.#weigh();
     return isWelcome;
+  }
+
+  isAddressFull(address: string): boolean {
+    return (this.#addresses.get(address) ?? 0) >= (this.#limits.addressOverrides.get(address) ?? this.#limits.maxPerAddress);
   }
 
   closed(listenerName: string, remoteAddress: string): void {

@@ -29,6 +29,7 @@ import type {
 import { codeOf } from "../base/trouble.ts";
 import { distinguishedName } from "../security/distinguished-name.ts";
 import { findForeignHandshake } from "./foreign-protocol.ts";
+import { GIVEN_UP_MS } from "./lasting-effects.ts";
 import { closeDescriptor, deferAccepting, duplicateDescriptor, setBacklog, tryPeekStart } from "./libc.ts";
 import { AcceptLimiter, canLimitAccepting } from "./limiters/accept-limiter.ts";
 import { CloseLimiter } from "./limiters/close-limiter.ts";
@@ -48,11 +49,6 @@ const KEEP_ALIVE_DELAY_MS = 60_000;
 const FIRST_BYTES_S = 3;
 /** The number of socket reads that an authentication takes: ApiVersions, SaslHandshake and the two messages of SCRAM. */
 const LOGIN_CHUNKS = 4;
-/**
- * A TLS client that has waited this long in the listen backlog, and has already disconnected, counts as timed out. Its socket is closed
- * without a handshake.
- */
-const GIVEN_UP_AFTER_MS = 5_000;
 
 interface SocketState {
   readonly events: ConnectionEvents;
@@ -258,7 +254,8 @@ class BunListener implements TransportListener {
   }
 
   #opened(socket: ServerSocket): void {
-    if (this.#tls !== undefined && (readAbandonedMs(descriptorOf(socket)) ?? 0) >= GIVEN_UP_AFTER_MS) {
+    // A TLS client that has timed out in the listen backlog gets no handshake.
+    if (this.#tls !== undefined && (readAbandonedMs(descriptorOf(socket)) ?? 0) >= GIVEN_UP_MS) {
       socket.terminate();
       this.#limiter?.acceptAll();
       return;

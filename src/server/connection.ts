@@ -11,8 +11,9 @@
  * If the client's tenant has limits, a request is copied out of its chunk only when the tenant's rate limiter admits it. Until then the
  * rest of the chunk waits, and does not count against the request memory either.
  *
- * If the client closes the connection, the requests that have arrived whole and have an effect are still finished, without responses. Until
- * then the connection counts against all limits. If the broker terminates it, they are dropped.
+ * If the client closes the connection, the requests that have arrived whole and have an effect are still finished, without responses. They
+ * are dropped if the client has given them up (`lasting-effects.ts`), if they are stuck and a connected client needs their room
+ * (`left-connections.ts`), or if the broker terminates the connection.
  *
  * Related files: `frame-cutter` (bytes to frames), `memory-gate` (memory for frames), `request-queue` (order of requests), `output-queue`
  * (bytes to send).
@@ -31,10 +32,12 @@ import type { Output } from "../protocol/writer.ts";
 import { resolveUser } from "../security/authorizer.ts";
 import type { PrincipalMapping } from "../security/principal-mapping.ts";
 import { POOLED_CHUNK_BYTES } from "./chunk-pool.ts";
+import { ClientWatch } from "./client-watch.ts";
 import type { Rejection, RoutedRequest } from "./dispatcher.ts";
 import { describeFrameSize } from "./foreign-protocol.ts";
 import { FrameCutter } from "./frame-cutter.ts";
 import { FrameProgress } from "./frame-progress.ts";
+import { isGivenUp } from "./lasting-effects.ts";
 import { type ListenerLogin, LOGIN_MS, Login } from "./login.ts";
 import { type MemoryGate, MemoryLease } from "./memory-gate.ts";
 import { OutputQueue } from "./output-queue.ts";
@@ -53,9 +56,6 @@ const OUTPUT_HIGH_WATER_BYTES = 1024 * 1024;
  * part of the cost of closing a connection.
  */
 const CLOSED = new Error("the connection was closed");
-
-/** The requests of a client that has closed its connection are dropped if they take longer than this together. */
-export const FINISH_MS = 60_000;
 
 /** The reasons why the socket is not read, as bit flags. */
 const PAUSE_PARKED = 1;
@@ -147,8 +147,11 @@ export class Connection implements ConnectionEvents, ConnectionView {
   private endTimer: TimerHandle | undefined;
   /** True during the TLS handshake of a listener without SASL. */
   private isShakingHands: boolean;
-  /** The monotonic time at which the socket has closed. Requests that had arrived may still be running then. */
-  private goneMs: number | undefined;
+  /** True once the socket has closed. Requests that had arrived may still be running then. */
+  isGone = false;
+  private readonly watch: ClientWatch;
+  /** False if no request has left the queue since the last check of the deadlines that found the client gone. */
+  private hasAdvanced = true;
   private isTerminated = false;
   /** True once the socket has closed, and no request is left to finish. */
   isClosed = false;
@@ -173,6 +176,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.shared = shared;
     this.activity = new ClientActivity(shared.applications, this);
     this.throttle = new Throttle(shared, () => this.readOn());
+    this.watch = new ClientWatch(transport, shared.clock, () => this.queue.goOn());
     this.isHttpUser = identity.principal !== undefined;
     this.usesStoredNames = this.isHttpUser;
     if (identity.principal === undefined) this.meter = shared.traffic?.meterClient(transport, this);
@@ -207,10 +211,12 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.output = new OutputQueue(transport, shared.staging, (error) => this.loaded(error));
     this.queue = new RequestQueue(shared.dispatcher, this, {
       findRefusal: (request) => this.findRefusal(request),
+      mayProduce: (request, isNext) => this.mayProduce(request, isNext),
       send: (output) => this.send(output),
       rejected: (rejection) => this.endBecause(rejection),
       failed: (request, error) => this.failed(request, error),
       shortened: () => {
+        this.hasAdvanced = true;
         if (this.login?.hasFailed === true) this.endLogin();
         this.cut();
         this.endIfSent();
@@ -237,10 +243,6 @@ export class Connection implements ConnectionEvents, ConnectionView {
 
   get namePrefix(): string {
     return this.usesStoredNames ? "" : this.tenantPrefix;
-  }
-
-  get isGone(): boolean {
-    return this.goneMs !== undefined;
   }
 
   get closed(): AbortSignal {
@@ -352,14 +354,10 @@ export class Connection implements ConnectionEvents, ConnectionView {
    */
   checkDeadlines(nowMs: number, isCrowded = false): void {
     if (this.isClosed) return;
-    if (this.goneMs !== undefined) {
-      if (nowMs - this.goneMs <= FINISH_MS) return;
-      const message = `the client has closed the connection, and its last requests were dropped because they took over ${FINISH_MS} ms`;
-      this.shared.logClosed(this, { reason: "slow", message, clientId: this.clientId });
-      this.release();
-      return;
-    }
     const isMemoryShort = this.gate.budget.waitingCount > 0;
+    this.watch.sweep(this.pauses !== 0);
+    if (this.watch.hasLeft) this.checkLeft(isCrowded || ((isMemoryShort || this.gate.isPressing) && this.holdsMemory));
+    if (this.isGone || this.isClosed) return;
     const isStranger = this.login === undefined ? this.isShakingHands : !this.login.isDone;
     if (isStranger && (isCrowded || isMemoryShort) && this.shared.isServing && nowMs - this.servedSinceMs > LOGIN_MS) {
       const message = `the client did not authenticate within ${LOGIN_MS} ms, and the broker is short of connections or memory`;
@@ -381,6 +379,54 @@ export class Connection implements ConnectionEvents, ConnectionView {
       this.endBecause({ reason: "slow", message, clientId: null });
       this.terminate();
     }
+  }
+
+  /** `isNeeded` says that connected clients are short of something that this connection holds. */
+  private checkLeft(isNeeded: boolean): void {
+    const isStuck = !this.hasAdvanced;
+    this.hasAdvanced = false;
+    this.throttle.goLast();
+    this.shared.left.note(this, isStuck);
+    if (this.queue.hasRunning(this.isGivenUp)) this.drop();
+    else if (isStuck && isNeeded) this.giveWay();
+  }
+
+  private readonly isGivenUp = (request: RoutedRequest): boolean =>
+    this.watch.hasLeft && isGivenUp(request, this.watch.behindMs, this.shared.clock.monotonicMs());
+
+  private mayProduce(request: RoutedRequest, isNext: boolean): boolean {
+    const verdict = this.watch.judge(isNext);
+    if (this.isGivenUp(request)) {
+      this.throttle.refund(this, request.frame.length);
+      this.drop();
+      return false;
+    }
+    if (verdict === "probe") {
+      this.output.sendFirstByte();
+      this.flushLater();
+    }
+    return verdict === "begin";
+  }
+
+  /** Notes that the broker's process has stood still since `sinceMs`. */
+  noteStandstill(sinceMs: number): void {
+    this.watch.notePaused(sinceMs);
+  }
+
+  /** True if the connection's requests have request memory, or wait for it. */
+  get holdsMemory(): boolean {
+    return this.queue.length + this.heldBytes > 0 || (this.budgetWait ?? this.gatheringLease) !== undefined;
+  }
+
+  giveWay(): void {
+    const message = "the client has closed the connection, and its last requests were dropped because connected clients needed their room";
+    this.shared.logClosed(this, { reason: "slow", message, clientId: this.clientId });
+    this.drop();
+  }
+
+  private drop(): void {
+    this.terminate();
+    this.release();
   }
 
   private cut(): void {
@@ -477,13 +523,13 @@ export class Connection implements ConnectionEvents, ConnectionView {
       use(new MemoryLease(budget, bytes));
       return true;
     }
-    this.shared.noteMemoryWait();
     this.budgetWait = budget.waitFor(bytes, () => {
       this.budgetWait = undefined;
       this.lastActivityMs = this.shared.clock.monotonicMs();
       use(new MemoryLease(budget, bytes));
       this.cut();
     });
+    this.shared.noteMemoryWait(!this.watch.hasLeft && this.gate === this.shared.gate);
     return false;
   }
 
@@ -559,8 +605,10 @@ export class Connection implements ConnectionEvents, ConnectionView {
     if (pauses === this.pauses || this.isGone) return;
     const wasPaused = this.pauses !== 0;
     this.pauses = pauses;
-    if (!wasPaused) this.transport.pause();
-    else if (pauses === 0) {
+    if (!wasPaused) {
+      this.watch.notePaused(this.shared.clock.monotonicMs());
+      this.transport.pause();
+    } else if (pauses === 0) {
       this.progress.beginWindow(this.shared.clock.monotonicMs());
       this.transport.resume();
     }
@@ -570,14 +618,19 @@ export class Connection implements ConnectionEvents, ConnectionView {
    * Sends a response. The responses of one event-loop iteration are collected and sent in one socket write. If no other response can
    * follow, this one is written at once.
    */
-  private send(output: Output): void {
+  private send({ pieces }: Output): void {
+    this.watch.noteResponse();
+    if (!this.output.trySkipSentByte(pieces)) {
+      this.terminate();
+      return;
+    }
     const isAlone = this.queue.length === 0 && this.chunks.length === 0 && !this.isFlushScheduled;
-    const writtenBytes = isAlone ? this.output.tryWrite(output.pieces) : undefined;
+    const writtenBytes = isAlone ? this.output.tryWrite(pieces) : undefined;
     if (writtenBytes !== undefined) {
       this.noteSent(writtenBytes);
       return;
     }
-    this.output.push(output.pieces);
+    this.output.push(pieces);
     if (isAlone) this.flush();
     else this.flushLater();
   }
@@ -692,15 +745,16 @@ export class Connection implements ConnectionEvents, ConnectionView {
   /** Is called when the transport has reported the end of the socket. */
   ended(): void {
     if (this.isGone) return;
-    this.goneMs = this.shared.clock.monotonicMs();
+    this.isGone = true;
+    this.watch.noteLeft();
     this.meter?.ended();
     this.output.dispose();
     // A user of the HTTP API closes its connection to cancel its requests.
     const isCancelled = this.isTerminated || this.isHttpUser || this.login?.isDone === false;
-    if (isCancelled || !this.hasRequestsLeft() || this.queue.isGivenUp(this.goneMs)) this.release();
+    if (isCancelled || !this.hasRequestsLeft() || this.queue.hasRunning(this.isGivenUp)) this.release();
     else {
       this.queue.finish();
-      this.cut();
+      this.queue.goOn();
     }
   }
 
@@ -715,6 +769,8 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.activity.end();
     this.login?.close();
     this.throttle.close();
+    this.watch.close();
+    this.shared.left.note(this, false);
     this.endTimer?.cancel();
     this.budgetWait?.cancel();
     this.budgetWait = undefined;

@@ -37,6 +37,7 @@ import { ChunkPool } from "./chunk-pool.ts";
 import { Connection, type ListenerIdentity } from "./connection.ts";
 import { Dispatcher, type RoutedRequest } from "./dispatcher.ts";
 import { IterationFlusher } from "./iteration-flusher.ts";
+import { LeftConnections } from "./left-connections.ts";
 import { LoginFailures, type LoginFailuresOptions } from "./login-failures.ts";
 import { MEMORY_WARNING, MemoryGate, watchMemoryWaits } from "./memory-gate.ts";
 import { STAGING_BYTES } from "./output-queue.ts";
@@ -125,6 +126,7 @@ export class KafkaServer {
   readonly #tasks: PeriodicTasks;
   readonly #charged: ApplicationConnections<Connection> | undefined;
   readonly #memoryWaits: LastingCondition;
+  readonly #left = new LeftConnections<Connection>();
   private nextConnectionId = 1;
   private onEmpty: (() => void) | undefined;
   private isDraining = false;
@@ -195,7 +197,11 @@ export class KafkaServer {
       isServing: false,
       reached: new ReachedListeners(clock),
       noteArrival: (nowMs) => this.noteStandstill(nowMs),
-      noteMemoryWait: () => this.#memoryWaits.watch(),
+      noteMemoryWait: (comesFirst) => {
+        this.#memoryWaits.watch();
+        if (comesFirst) clock.defer(this.#freeMemory);
+      },
+      left: this.#left,
       frameBuffers: new BufferPool({
         clock,
         retainedBytes: Math.min(RETAINED_FRAME_BYTES, options.requestMemoryBytes),
@@ -210,7 +216,7 @@ export class KafkaServer {
         countClose: (reason) => this.closes.get(reason)?.add(1),
       },
       admit: (connection) => this.#admit(connection),
-      findCrowding: (principal, listener) => this.#tenantConnections?.findRefusal(resolveUser(principal).tenantName, listener),
+      findCrowding: (principal, listener) => this.#findCrowding(resolveUser(principal).tenantName, listener),
       charge: (connection, clientId) => this.#charged?.charge(connection, clientId),
       logClosed: (connection, cause) => this.logClosed(connection, cause),
       handlerFailed: (connection, request, error) => this.handlerFailed(connection, request, error),
@@ -406,6 +412,10 @@ export class KafkaServer {
     this.#tasks.close();
   }
 
+  readonly #freeMemory = (): void => {
+    if (this.gate.budget.waitingCount > 0) this.#left.makeRoom(({ holdsMemory }) => holdsMemory);
+  };
+
   private serve(): void {
     this.shared.isServing = true;
     for (const connection of [...this.connections]) connection.startServing();
@@ -416,6 +426,7 @@ export class KafkaServer {
     if (lateMs === undefined || this.catchUp === undefined) return;
     this.standstill.expectIteration(SWEEP_MS);
     this.shared.isServing = false;
+    for (const connection of this.connections) connection.noteStandstill(nowMs - lateMs);
     const message = "the broker process was paused or stalled; requests wait until it has caught up with the cluster's metadata log";
     this.options.logger.info("broker.woken", message, { stoodStillMs: Math.round(lateMs) });
     this.catchUp().then(() => this.serve(), this.options.onBug);
@@ -445,8 +456,10 @@ export class KafkaServer {
   }
 
   private accept(listenerName: string, socket: TransportConnection, identity: ListenerIdentity): ConnectionEvents {
-    const earlyMs = this.measureAddress(hostOf(socket.remoteAddress));
+    const host = hostOf(socket.remoteAddress);
+    const earlyMs = this.measureAddress(host);
     if (earlyMs > 0) return this.refuseLater(listenerName, socket, earlyMs);
+    if (this.accepting.isAddressFull(host)) this.#left.makeRoom((other) => other.host === host);
     if (!this.accepting.opened(listenerName, socket.remoteAddress)) {
       this.closes.get("per-address")?.add(1);
       const message = "a connection was rejected: the client's address already has max.connections.per.ip connections";
@@ -481,10 +494,19 @@ export class KafkaServer {
     connection.terminate();
   }
 
+  /** Returns why a tenant may have no further connection, after one whose client has left has made room. */
+  #findCrowding(tenantName: string, listener: string): LoginRefusal | undefined {
+    const find = () => this.#tenantConnections?.findRefusal(tenantName, listener);
+    const refusal = find();
+    return refusal !== undefined && this.#left.makeRoom((other) => other.tenantName === tenantName) ? find() : refusal;
+  }
+
   #admit(connection: Connection): void {
     // Applies the tenants' connection limits only if the connection is still open. An authentication can finish after its connection has
     // closed.
-    const excess = this.connections.has(connection) ? this.#tenantConnections?.admit(connection) : undefined;
+    if (!this.connections.has(connection)) return;
+    this.#findCrowding(connection.tenantName, connection.listenerName);
+    const excess = this.#tenantConnections?.admit(connection);
     if (excess === undefined) return;
     const { closed, reason: message, fault } = excess;
     this.logClosed(closed, { reason: "tenant-limit", message, fault, clientId: closed.clientId });

@@ -2,7 +2,7 @@
 import { REQUEST_EFFECTS } from "../api/request-effects.ts";
 import type { RoutedRequest } from "./dispatcher.ts";
 
-/** A producer that closes after it has waited this long for an acknowledgement has given up. One that does not wait closes sooner. */
+/** A client that has left, and whose request has waited this long for a response, has given up. Others close without waiting. */
 export const GIVEN_UP_MS = 5_000;
 
 type Fields = { readonly transactionalId?: unknown; readonly memberEpoch?: number; readonly acks?: number } | undefined;
@@ -14,10 +14,15 @@ export function hasLastingEffect({ handler: { api }, message }: RoutedRequest): 
   return typeof (message as Fields)?.transactionalId !== "string" && (message as Fields)?.memberEpoch !== 0;
 }
 
+/** Returns whether a decoded request is a Produce that gets a response. */
+export function awaitsAcknowledgement({ message }: RoutedRequest): boolean {
+  return ((message as Fields)?.acks ?? 0) !== 0;
+}
+
 /**
- * Returns whether the client has closed the connection because this Produce took too long. It then sends all its requests again on a new
- * connection. If the old ones were finished too, they could be appended behind newer records.
+ * Returns whether a client that has left has given up this Produce, which may have waited in the socket from `behindMs` on. The client then
+ * sends all its requests again on a new connection. If the old ones were finished too, they could be appended behind newer records.
  */
-export function isGivenUp({ message, receivedMs }: RoutedRequest, nowMs: number): boolean {
-  return ((message as Fields)?.acks ?? 0) !== 0 && nowMs - receivedMs >= GIVEN_UP_MS;
+export function isGivenUp(request: RoutedRequest, behindMs: number, nowMs: number): boolean {
+  return awaitsAcknowledgement(request) && nowMs - Math.min(request.receivedMs, behindMs) >= GIVEN_UP_MS;
 }

@@ -33,6 +33,8 @@ export interface OutputSink {
 
 const sizeOf = (piece: OutputPiece): number => (piece instanceof Uint8Array ? piece.length : piece.sizeBytes);
 
+const FIRST_BYTE = Uint8Array.of(0);
+
 export class OutputQueue {
   readonly #sink: OutputSink;
   readonly #staging: Uint8Array;
@@ -42,6 +44,7 @@ export class OutputQueue {
   #firstOffset = 0;
   #loading: ByteSource | undefined;
   #isDisposed = false;
+  #hasSentFirstByte = false;
   #heldBytes = 0;
 
   /**
@@ -81,6 +84,22 @@ export class OutputQueue {
     const taken = this.#sink.write(piece);
     if (taken < piece.length && !this.#isDisposed) this.push([piece.subarray(taken)]);
     return taken;
+  }
+
+  /** Sends the first byte of the next response ahead of it (`client-watch.ts`). */
+  sendFirstByte(): void {
+    this.#hasSentFirstByte = true;
+    if (this.tryWrite([FIRST_BYTE]) === undefined) this.push([FIRST_BYTE]);
+  }
+
+  /** Removes that byte from a response, if it was sent. Returns false if the response begins with another one, because it has 16 MiB. */
+  trySkipSentByte(pieces: OutputPiece[]): boolean {
+    if (!this.#hasSentFirstByte) return true;
+    this.#hasSentFirstByte = false;
+    const [first] = pieces;
+    if (!(first instanceof Uint8Array) || first[0] !== FIRST_BYTE[0]) return false;
+    pieces[0] = first.subarray(1);
+    return true;
   }
 
   /**

@@ -25,7 +25,7 @@ import { type FetchRequest, fetchApi } from "../protocol/messages/fetch.ts";
 import { findCoordinatorApi } from "../protocol/messages/find-coordinator.ts";
 import type { Output } from "../protocol/writer.ts";
 import type { Dispatcher, Rejection, RoutedRequest } from "./dispatcher.ts";
-import { hasLastingEffect, isGivenUp } from "./lasting-effects.ts";
+import { awaitsAcknowledgement, hasLastingEffect } from "./lasting-effects.ts";
 import type { MemoryLease } from "./memory-gate.ts";
 import { releasePiece } from "./output-queue.ts";
 
@@ -40,6 +40,11 @@ interface Entry {
 export interface RequestQueueEvents {
   /** Returns why the request is not allowed now, for example because the client must authenticate first. */
   findRefusal(request: RoutedRequest): Rejection | undefined;
+  /**
+   * Returns whether a Produce that gets a response may begin. If not, the queue asks again after the next response, or after `goOn`. The call
+   * closes the queue if the client has given the request up. `isNext` says that all earlier requests are answered.
+   */
+  mayProduce(request: RoutedRequest, isNext: boolean): boolean;
   /** Sends a response. The calls are in request order. */
   send(output: Output): void;
   /** Ends the connection because of a rejected request. All earlier responses have been sent. */
@@ -63,6 +68,7 @@ export class RequestQueue {
    */
   #unapplied: Entry | undefined;
   #isAdmissionPending = false;
+  #isHeldBack = false;
   #isClosed = false;
   #isFinishing = false;
   #isDecoding = false;
@@ -80,9 +86,9 @@ export class RequestQueue {
     return this.#entries.length;
   }
 
-  /** True if a Produce waits to be admitted, for example for room in the WAL, and a later request is queued behind it. */
+  /** True if a request is queued behind a Produce that waits, for example for room in the WAL. */
   get isHeldUp(): boolean {
-    return this.#isAdmissionPending && this.#entries.length > this.#nextToBegin;
+    return (this.#isAdmissionPending || this.#isHeldBack) && this.#entries.length > this.#nextToBegin;
   }
 
   /**
@@ -102,9 +108,14 @@ export class RequestQueue {
     });
   }
 
-  /** Returns whether a client that closes the connection now has given up waiting for a Produce. */
-  isGivenUp(nowMs: number): boolean {
-    return this.#entries.some(({ request, state }) => state === "running" && request.kind === "routed" && isGivenUp(request, nowMs));
+  hasRunning(test: (request: RoutedRequest) => boolean): boolean {
+    return this.#entries.some(({ request, state }) => state === "running" && request.kind === "routed" && test(request));
+  }
+
+  /** Goes on after `mayProduce` has returned false. */
+  goOn(): void {
+    this.#advance();
+    if (!this.#isClosed) this.#events.shortened();
   }
 
   /** Goes on without a client. No response is sent any more, and only requests with a lasting effect begin. */
@@ -186,6 +197,8 @@ export class RequestQueue {
       if (isAlone) this.#events.rejected(rejection);
       return false;
     }
+    this.#isHeldBack = !isSerial && awaitsAcknowledgement(request) && !this.#events.mayProduce(request, isAlone);
+    if (this.#isHeldBack) return false;
     this.#nextToBegin++;
     if (this.#isFinishing && !hasLastingEffect(request)) {
       entry.state = "answered";

@@ -82,8 +82,9 @@ export interface ServerShared<Connection> {
   readonly isServing: boolean;
   /** Called when bytes arrive, before they are parsed. */
   noteArrival(nowMs: number): void;
-  /** Called when a connection begins to wait for request memory. */
-  noteMemoryWait(): void;
+  /** Called when a connection begins to wait for request memory. `comesFirst` says that its client is connected and has authenticated. */
+  noteMemoryWait(comesFirst: boolean): void;
+  readonly left: { note(connection: Connection, isStuck: boolean): void };
   readonly clock: Clock;
   readonly dispatcher: Dispatcher;
   readonly applications: Applications;

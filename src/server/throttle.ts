@@ -21,6 +21,7 @@ export class Throttle {
   #waitsAt: RequestLimiter | undefined;
   /** True if the tenant's rate limiter has admitted the next request. */
   #hasTurn = false;
+  #isLast = false;
 
   /** `readOn` is called when the connection is no longer throttled, and may read its next request. */
   constructor(shared: Shared, readOn: () => void) {
@@ -68,9 +69,24 @@ export class Throttle {
     // The API key has two bytes, and the first is 0 for every supported API, so only the second is read. If that byte has not arrived yet,
     // the request counts as Produce.
     const quota = findQuota(chunk[at + 1] ?? produceApi.key);
-    if (limiter === undefined || quota === undefined || limiter.tryAdmit(quota, bytes, this.#takeTurn)) return true;
+    if (limiter === undefined || quota === undefined || limiter.tryAdmit(quota, bytes, this.#takeTurn, this.#isLast)) return true;
     this.#waitsAt = limiter;
     return false;
+  }
+
+  /** Lets the tenant's other connections go first from now on, because this one's client has left. */
+  goLast(): void {
+    if (this.#isLast) return;
+    this.#isLast = true;
+    if (this.#waitsAt === undefined) return;
+    this.#waitsAt.remove(this.#takeTurn);
+    this.#waitsAt = undefined;
+    if (!this.isWaiting) this.#readOn();
+  }
+
+  /** Gives the tenant the rate back that a Produce has taken, because it is dropped. */
+  refund(user: User, bytes: number): void {
+    this.#shared.tenants?.findLimiter(user)?.refund(bytes);
   }
 
   close(): void {

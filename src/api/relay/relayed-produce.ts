@@ -193,13 +193,15 @@ export class RelayedProduce extends ProduceWrapper {
       body,
       place: usesParcels && !channels.sendsDirectly(owner) ? writer.add(owner, body) : undefined,
       isStillWanted,
+      isRepeated: part.acks !== 0,
       onSentDirectly: () => {
         way = usesParcels ? "peer" : "lane";
       },
       onLaneEnded: noteFailure,
     });
     if (outcome !== "not-sent") this.#relay.count("Produce", way, body.length);
-    if (outcome === "unknown") logger.warn("relay.batches-failed", describeUnknown(owner), { peer: owner, reason: lane.endReason });
+    if (outcome === "unknown" && !connection.closed.aborted)
+      logger.warn("relay.batches-failed", describeUnknown(owner), { peer: owner, reason: lane.endReason });
     return outcome;
   }
 

@@ -1,6 +1,6 @@
 /** What the kernel has counted for one TCP socket (`TCP_INFO`, linux/tcp.h). The runtime does not offer it. */
 import { dlopen, FFIType, ptr } from "bun:ffi";
-import type { TcpCounts, TcpMovement } from "../transport.ts";
+import type { PeerState, TcpCounts, TcpMovement } from "../transport.ts";
 
 const IPPROTO_TCP = 6;
 const TCP_INFO = 11;
@@ -71,6 +71,12 @@ export function readAbandonedMs(descriptor: number): number | undefined {
   if (!readInfo(descriptor) || info.getUint8(STATE_AT) === TCP_ESTABLISHED) return undefined;
   // The kernel counts the peer's FIN as one received byte. So the peer has sent data only if the count is above 1.
   return info.getBigUint64(BYTES_RECEIVED_AT, true) > 1n ? info.getUint32(LAST_DATA_AT, true) : undefined;
+}
+
+export function readPeerState(descriptor: number): PeerState | undefined {
+  if (!readInfo(descriptor)) return undefined;
+  if (info.getUint8(STATE_AT) !== TCP_ESTABLISHED) return "closed";
+  return info.getUint32(UNACKED_AT, true) > 0 ? "awaited" : "open";
 }
 
 function readInfo(descriptor: number): boolean {

@@ -5,6 +5,8 @@
  * A client quota works differently. It pauses a connection only after its request was served, and allows a burst of ten seconds' worth of
  * its rate. For a tenant that would not do, because each new connection would get one request for free, and the burst would slow down other
  * tenants. Here the largest burst is `BURST_S` seconds' worth of the rate, plus one request.
+ *
+ * The requests of clients that have left have queues of their own. They get only the rate that connected clients do not need.
  */
 
 import type { Clock, TimerHandle } from "../../base/clock.ts";
@@ -33,12 +35,24 @@ interface Waiting {
   readonly order: number;
 }
 
+interface Due extends Waiting {
+  readonly quota: RequestQuota;
+  readonly begin: () => void;
+}
+
+const makeQueues = (): Readonly<Record<RequestQuota, Map<() => void, Waiting>>> => ({
+  produce: new Map(),
+  fetch: new Map(),
+  request: new Map(),
+});
+
 export class TenantLimiter implements RequestLimiter {
   readonly #clock: Clock;
   readonly #getLimits: () => TenantLimits;
   readonly #meters: Readonly<Record<RequestQuota, RateMeter>>;
   /** The queue of each quota, keyed by the function that starts the request. */
-  readonly #queues: Readonly<Record<RequestQuota, Map<() => void, Waiting>>> = { produce: new Map(), fetch: new Map(), request: new Map() };
+  readonly #queues = makeQueues();
+  readonly #lastQueues = makeQueues();
   #waitingProduceBytes = 0;
   #arrivals = 0;
   #timer: TimerHandle | undefined;
@@ -62,20 +76,26 @@ export class TenantLimiter implements RequestLimiter {
    * Returns true if the request may begin now. Otherwise it is queued, and `begin` is called later. The bytes of a Produce request count
    * from when it begins.
    */
-  tryAdmit(quota: RequestQuota, bytes: number, begin: () => void): boolean {
-    if (this.#queues[quota].size === 0 && this.#getWaitMs(quota) === 0 && this.#findNext() === undefined) {
+  tryAdmit(quota: RequestQuota, bytes: number, begin: () => void, isLast = false): boolean {
+    const isFirst = this.#queues[quota].size + (isLast ? this.#lastQueues[quota].size : 0) === 0;
+    if (isFirst && this.#getWaitMs(quota) === 0 && this.#findNextOf(this.#queues) === undefined) {
       if (quota === "produce") this.count(quota, bytes);
       return true;
     }
-    this.#queues[quota].set(begin, { bytes, order: this.#arrivals++ });
-    if (quota === "produce") this.#waitingProduceBytes += bytes;
+    (isLast ? this.#lastQueues : this.#queues)[quota].set(begin, { bytes, order: this.#arrivals++ });
+    if (quota === "produce" && !isLast) this.#waitingProduceBytes += bytes;
     this.#schedule();
     return false;
   }
 
   remove(begin: () => void): void {
     this.#waitingProduceBytes -= this.#queues.produce.get(begin)?.bytes ?? 0;
-    for (const quota of TENANT_QUOTAS) this.#queues[quota].delete(begin);
+    for (const quota of TENANT_QUOTAS) if (!this.#queues[quota].delete(begin)) this.#lastQueues[quota].delete(begin);
+  }
+
+  refund(bytes: number): void {
+    this.count("produce", -bytes);
+    this.#schedule();
   }
 
   count(quota: RequestQuota, amount: number): void {
@@ -112,11 +132,15 @@ export class TenantLimiter implements RequestLimiter {
    * Returns the oldest queued request whose limits allow it to begin now. It may overtake older requests in other queues, so that an
    * exhausted byte limit does not delay heartbeats.
    */
-  #findNext(): (Waiting & { readonly quota: RequestQuota; readonly begin: () => void }) | undefined {
-    let next: (Waiting & { quota: RequestQuota; begin: () => void }) | undefined;
+  #findNext(): Due | undefined {
+    return this.#findNextOf(this.#queues) ?? this.#findNextOf(this.#lastQueues);
+  }
+
+  #findNextOf(queues: ReturnType<typeof makeQueues>): Due | undefined {
+    let next: Due | undefined;
     for (const quota of TENANT_QUOTAS) {
-      if (this.#queues[quota].size === 0 || this.#getWaitMs(quota) > 0) continue;
-      const [begin, waiting] = this.#queues[quota].entries().next().value!;
+      if (queues[quota].size === 0 || this.#getWaitMs(quota) > 0) continue;
+      const [begin, waiting] = queues[quota].entries().next().value!;
       if (next === undefined || waiting.order < next.order) next = { ...waiting, quota, begin };
     }
     return next;
@@ -124,7 +148,9 @@ export class TenantLimiter implements RequestLimiter {
 
   #schedule(): void {
     if (this.#isReleasing) return;
-    const waits = TENANT_QUOTAS.flatMap((quota) => (this.#queues[quota].size === 0 ? [] : this.#getWaitMs(quota)));
+    const waits = TENANT_QUOTAS.flatMap((quota) =>
+      this.#queues[quota].size + this.#lastQueues[quota].size === 0 ? [] : this.#getWaitMs(quota),
+    );
     const delayMs = Math.min(RECHECK_MS, ...waits);
     const dueMs = this.#clock.monotonicMs() + delayMs;
     if (waits.length === 0 || dueMs >= this.#dueMs) return;

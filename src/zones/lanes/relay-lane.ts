@@ -13,6 +13,8 @@ export interface Ask extends Omit<LaneRequest, "groups"> {
    * the connection to the leader.
    */
   readonly place?: Promise<ParcelPlace | undefined> | undefined;
+  /** True if the client sends the request again when it gets no response. */
+  readonly isRepeated?: boolean;
   /** Called just before the request is sent, to check whether it should still be sent. */
   readonly isStillWanted?: () => boolean;
   /**
@@ -106,10 +108,11 @@ export class RelayLane {
 
   /**
    * Records that the client has disconnected. Its pending requests are still forwarded to the leader, because a producer with acks=0
-   * disconnects without waiting for them.
+   * disconnects without waiting for them. But if the client repeats one of them, they all end, so that none is stored behind newer records.
    */
   noteClientGone(): void {
     this.#isClientGone = true;
+    if (this.#open.values().some(({ isRepeated }) => isRepeated)) this.end("client", "the client's connection was closed");
     this.endWait();
     this.#endIfUnused();
   }

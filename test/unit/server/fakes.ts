@@ -4,7 +4,7 @@ import { Applications } from "../../../src/api/applications/applications.ts";
 import type { ApiHandler, PipelinedHandler, SerialHandler } from "../../../src/api/handler.ts";
 import { BufferPool, POISON_BYTE } from "../../../src/base/buffer-pool.ts";
 import type { ByteSource } from "../../../src/base/byte-source.ts";
-import type { TransportConnection } from "../../../src/base/transport.ts";
+import type { PeerState, TransportConnection } from "../../../src/base/transport.ts";
 import type { ApiDefinition } from "../../../src/protocol/api-definition.ts";
 import type { Records } from "../../../src/protocol/field-types.ts";
 import type { Mechanisms } from "../../../src/security/sasl/exchange.ts";
@@ -12,6 +12,7 @@ import { ChunkPool } from "../../../src/server/chunk-pool.ts";
 import { Connection } from "../../../src/server/connection.ts";
 import { Dispatcher } from "../../../src/server/dispatcher.ts";
 import { IterationFlusher } from "../../../src/server/iteration-flusher.ts";
+import { LeftConnections } from "../../../src/server/left-connections.ts";
 import type { ListenerLogin, LoginRules } from "../../../src/server/login.ts";
 import { LoginFailures } from "../../../src/server/login-failures.ts";
 import { MemoryGate } from "../../../src/server/memory-gate.ts";
@@ -42,6 +43,10 @@ export class FakeSocket implements TransportConnection {
     this.room -= taken;
     if (taken > 0) this.writes.push(Buffer.from(bytes.subarray(0, taken)));
     return taken;
+  }
+  peer: PeerState = "open";
+  readPeer(): PeerState {
+    return this.peer;
   }
   pause(): void {
     this.isPaused = true;
@@ -216,6 +221,7 @@ export function makeServer(
     isServing: true,
     noteArrival: () => {},
     noteMemoryWait: () => {},
+    left: new LeftConnections<Connection>(),
     limits: { ...TEST_LIMITS, ...limits },
     logins,
     frameBuffers,

@@ -1,7 +1,6 @@
 /** What becomes of the requests of a connection that its client has closed. */
 import { expect, test } from "bun:test";
 import { REQUEST_EFFECTS } from "../../../src/api/request-effects.ts";
-import { FINISH_MS } from "../../../src/server/connection.ts";
 import { GIVEN_UP_MS, hasLastingEffect } from "../../../src/server/lasting-effects.ts";
 import { ApiHarness } from "../support/api-harness.ts";
 import { frameOf, makeServer, PIPELINED_KEY, pipelinedHandler, SERIAL_KEY, serialHandler, testApi } from "./fakes.ts";
@@ -53,7 +52,7 @@ const RELEASED = { isClosed: true, usedBytes: 0, sent: 0 };
 test("whole requests with an effect are finished in order, and then everything is released", async () => {
   const { server, connection, admit } = await sendAndWait();
   connection.ended();
-  connection.checkDeadlines(server.clock.monotonicMs() + FINISH_MS);
+  for (let hour = 0; hour < 3; hour++) connection.checkDeadlines(server.clock.monotonicMs() + hour * 3_600_000);
   expect([connection.isClosed, server.gate.budget.usedBytes > 0]).toEqual([false, true]);
   expect(await admit()).toEqual({ done: ["first", "second", "commit"], ...RELEASED });
   expect(server.closes).toEqual([]);
@@ -78,10 +77,12 @@ test.each([
   expect((await admit()).done).toHaveLength(count);
 });
 
-test("they are dropped after the deadline, with a log line", async () => {
+test("they are dropped if they are stuck while the broker is short of connections, with a log line", async () => {
   const { server, connection, admit } = await sendAndWait();
   connection.ended();
-  connection.checkDeadlines(server.clock.monotonicMs() + FINISH_MS + 1);
+  connection.checkDeadlines(server.clock.monotonicMs(), true);
+  expect(connection.isClosed).toBe(false);
+  connection.checkDeadlines(server.clock.monotonicMs(), true);
   expect(await admit()).toEqual({ done: [], ...RELEASED });
   expect(server.closes).toMatchObject([{ reason: "slow", message: expect.stringContaining("dropped") }]);
 });

@@ -221,3 +221,16 @@ test("one slow request stops its tenant for a second at most", async () => {
   await run(1_000);
   expect(served[1]!.atMs - served[0]!.atMs - 500).toBeWithin(900, 1_000);
 });
+
+test("the requests of a client that has left get only the rate that connected clients do not need", async () => {
+  const { served, connect, run, clock } = await startBroker({ produceBytesPerSecond: RATE });
+  const [left, live] = [connect("shop.job"), connect("shop.app")];
+  left.send(PRODUCE, 200);
+  live.send(PRODUCE, 100);
+  left.socket.peer = "closed";
+  left.connection.checkDeadlines(clock.monotonicMs());
+  const beganMs = clock.monotonicMs();
+  await run(4_000);
+  expect(new Set(within(served, beganMs + 1, 900).map(({ user }) => user))).toEqual(new Set(["shop.app"]));
+  expect(countByUser(served)).toEqual([200, 100]);
+});
