@@ -8,7 +8,7 @@ import { testIf } from "../../support/tools.ts";
 /** librdkafka's requests have up to 1 MB. */
 const REQUEST_RECORDS = 500;
 
-const whyNot = whyNoPythonClient("confluent_kafka") ?? whyNoKafkaPeer();
+const whyNot = whyNoPythonClient("confluent-kafka") ?? whyNoKafkaPeer();
 
 testIf(whyNot === undefined, whyNot ?? "")(
   "producers that time out lose nothing, and have at most two requests stored twice, as on Kafka",
