@@ -11,7 +11,7 @@ import type { ImageView, TopicView } from "../metadata/cluster-metadata.ts";
 import { findQueuesFormatError } from "../metadata/features.ts";
 import { ErrorCodes, errorInfo } from "../protocol/error-codes.ts";
 import type { Assignment as DescribedAssignment } from "../protocol/messages/consumer-group-describe.ts";
-import { attachExplanation } from "./applications/error-notes.ts";
+import { attachExplanation, markAsBudgetRejection } from "./applications/error-notes.ts";
 import type { RequestContext } from "./handler.ts";
 import type { ApiServices } from "./services.ts";
 
@@ -27,10 +27,11 @@ const GROUP_ERROR_CODES: Readonly<Record<GroupError, number>> = {
   "rebalance-in-progress": ErrorCodes.REBALANCE_IN_PROGRESS,
   "inconsistent-protocol": ErrorCodes.INCONSISTENT_GROUP_PROTOCOL,
   "group-full": ErrorCodes.GROUP_MAX_SIZE_REACHED,
-  "groups-full": ErrorCodes.GROUP_MAX_SIZE_REACHED,
-  "members-full": ErrorCodes.GROUP_MAX_SIZE_REACHED,
-  "share_state-full": ErrorCodes.GROUP_MAX_SIZE_REACHED,
-  "offsets-full": ErrorCodes.GROUP_MAX_SIZE_REACHED,
+  // A shortage of memory passes, so it gets a code that clients retry. After GROUP_MAX_SIZE_REACHED, some would never ask again.
+  "groups-full": ErrorCodes.COORDINATOR_LOAD_IN_PROGRESS,
+  "members-full": ErrorCodes.COORDINATOR_LOAD_IN_PROGRESS,
+  "share_state-full": ErrorCodes.COORDINATOR_LOAD_IN_PROGRESS,
+  "offsets-full": ErrorCodes.COORDINATOR_LOAD_IN_PROGRESS,
   "member-id-required": ErrorCodes.MEMBER_ID_REQUIRED,
   "group-not-found": ErrorCodes.GROUP_ID_NOT_FOUND,
   "non-empty-group": ErrorCodes.NON_EMPTY_GROUP,
@@ -53,13 +54,9 @@ export function groupErrorCode(error: GroupError | undefined): number {
   return error === undefined ? ErrorCodes.NONE : GROUP_ERROR_CODES[error];
 }
 
-/**
- * Returns the error code for OffsetCommit, TxnOffsetCommit and OffsetFetch. Kafka has a separate code for an offset commit that is too
- * large for its log.
- */
+/** Returns the error code for OffsetCommit and TxnOffsetCommit. Kafka has a separate code for an offset commit that is too large for its log. */
 export function commitErrorCode(error: GroupError | undefined): number {
-  if (error === "record-too-large") return ErrorCodes.INVALID_COMMIT_OFFSET_SIZE;
-  return error === "groups-full" || error === "offsets-full" ? ErrorCodes.POLICY_VIOLATION : groupErrorCode(error);
+  return error === "record-too-large" ? ErrorCodes.INVALID_COMMIT_OFFSET_SIZE : groupErrorCode(error);
 }
 
 const FULL_KINDS: Readonly<Partial<Record<GroupError, BudgetedKind>>> = {
@@ -97,6 +94,7 @@ export function explainGroupError<Part extends object>(
   const explanation = error === "record-too-large" ? TOO_LARGE : full;
   if (explanation === undefined) return part;
   attachExplanation(part, explanation);
+  if (full !== undefined) markAsBudgetRejection(part);
   return "errorMessage" in part ? Object.assign(part, { errorMessage: explanation.reason }) : part;
 }
 

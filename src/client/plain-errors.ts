@@ -70,7 +70,7 @@ export const PLAIN_ERRORS: Partial<Record<ErrorCodeName, PlainError>> = {
   COORDINATOR_NOT_AVAILABLE: NOT_SERVED,
   NOT_COORDINATOR: NOT_SERVED,
   COORDINATOR_LOAD_IN_PROGRESS: {
-    text: "a broker is still loading it, or waits for the object store",
+    text: "a broker is still loading it, or waits for the object store or for memory",
     remedy: "try again in a moment; if it lasts, the cluster's health has the cause",
   },
   NOT_CONTROLLER: { ...NOT_SERVED, text: "the cluster has no active controller now" },

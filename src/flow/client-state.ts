@@ -48,7 +48,7 @@ type CountedKind = keyof typeof COUNTED_KINDS;
 export type BudgetedKind = keyof typeof BUDGETED_KINDS;
 export type ClientStateLimits = Readonly<Record<BudgetedKind | "total", number>>;
 
-/** For this long after a rejection for lack of memory, reports name the rejected application. */
+/** For this long after a logged rejection, reports name the rejected application. */
 const REJECTED_MS = 300_000;
 const LOG_INTERVAL_MS = 60_000;
 /**
@@ -106,7 +106,7 @@ interface Holding {
 
 interface Rejections {
   count: number;
-  loggedMs: number;
+  /** By application, when its rejection was last logged. */
   readonly lastMs: Map<StateOwner, number>;
 }
 
@@ -233,11 +233,11 @@ export class ClientState {
 
   #noteRejected(kind: BudgetedKind | CountedKind, owner: StateOwner): void {
     const nowMs = this.#options.clock.monotonicMs();
-    const rejections = this.#rejections.getOrInsertComputed(kind, () => ({ count: 0, loggedMs: -LOG_INTERVAL_MS, lastMs: new Map() }));
+    const rejections = this.#rejections.getOrInsertComputed(kind, () => ({ count: 0, lastMs: new Map() }));
     rejections.count++;
+    // Each application gets its own line. Otherwise the careless one would hide all others that wait.
+    if (nowMs - (rejections.lastMs.get(owner) ?? Number.NEGATIVE_INFINITY) < LOG_INTERVAL_MS) return;
     rejections.lastMs.set(owner, nowMs);
-    if (rejections.count > 1 && nowMs - rejections.loggedMs < LOG_INTERVAL_MS) return;
-    rejections.loggedMs = nowMs;
     const { principal, clientId, host } = this.#owners.tryGetName(owner) ?? {};
     const fields = { kind, principal, client: clientId, host, rejections: rejections.count };
     this.#options.logger.warn("client-state.rejected", this.#explain(kind, owner), fields);

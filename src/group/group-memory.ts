@@ -130,7 +130,7 @@ export class GroupMemory {
 
   /**
    * Returns an error if a group does not exist, and could not be created now. A consumer that assigns its partitions itself never joins. Its
-   * first request is an OffsetFetch, whose error it shows.
+   * first request is an OffsetFetch, so it waits there.
    */
   findGroupError(groupId: string, owner: StateOwner): FullError | undefined {
     return this.#sources.groups.has(groupId) ? undefined : this.#findFull(owner, NEW_GROUP);

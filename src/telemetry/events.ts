@@ -481,7 +481,7 @@ export const EVENTS = {
   "broker.marked": "This broker is cordoned, which keeps partitions away from it. The line names the mark and explains it.",
   "broker.unmarked": "A cordon (mark) of this broker has ended.",
   "client-state.rejected":
-    "The memory for a kind of client state is full, and the application in the line may not add more. The line appears at most once a minute for each kind.",
+    "The memory for a kind of client state is full, and the application in the line must wait for room. The line appears at most once a minute for each kind and application.",
   "overload.started":
     "The `resource` of this broker, its network or its volume, carries no more. Producers wait in turn, and background work yields. A bucket that only responds late does not count.",
   "overload.ended": "The `resource` has room again, and nothing waits for it. It was full for about `seconds`.",

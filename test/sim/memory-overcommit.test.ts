@@ -43,7 +43,7 @@ const LOADS: readonly Load[] = [
       cluster.run(2_000);
     },
     step: async (connection, index) => toName(await commitOffsets(connection, `group-${index}`, WIDE.partitions)),
-    rejection: "POLICY_VIOLATION",
+    rejection: "COORDINATOR_LOAD_IN_PROGRESS",
     event: "client-state.rejected",
   },
   {

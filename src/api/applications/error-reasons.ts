@@ -95,13 +95,6 @@ const EXPLAINERS: Partial<Record<keyof typeof ErrorCodes, Explain>> = {
     "the client is above a quota, such as `controller_mutation_rate`",
     "Send such requests more slowly, or raise the quota.",
   ),
-  POLICY_VIOLATION: (each) =>
-    each.apiName === "OffsetFetch"
-      ? {
-          reason: "the broker's memory for groups is full, so this new group could not commit",
-          remedy: "Delete the groups that are no longer used, or give the broker more memory.",
-        }
-      : { reason: describeByMessage(each) },
   REQUEST_TIMED_OUT: (each) => ({ reason: describeByMessage(each), remedy: LOOK_AT_CLUSTER }),
   KAFKA_STORAGE_ERROR: fixed("the broker could not read or write its WAL or its bucket", LOOK_AT_CLUSTER),
   NOT_LEADER_OR_FOLLOWER: fixed("the partition has moved, or its leader could not serve it at that moment"),

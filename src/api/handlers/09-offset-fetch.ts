@@ -5,8 +5,8 @@
  * change gets UNSTABLE_OFFSET_COMMIT. The offset is -1, and never 0, if none was committed, or if it was committed for a deleted topic of
  * the same name.
  *
- * If the broker has no memory for a new group, a request that names partitions of an unknown group gets POLICY_VIOLATION. So a consumer
- * that never joins learns at its start that it cannot commit.
+ * If the broker has no memory for a new group, a request that names partitions of an unknown group gets COORDINATOR_LOAD_IN_PROGRESS.
+ * So a consumer that never joins waits at its start, and does not read what it could not commit.
  *
  * A request can have several groups from v8, and topic ids from v10. From v9, a member of a consumer group receives offsets only with a
  * valid member epoch (KIP-848).
@@ -29,7 +29,7 @@ import {
   offsetFetchApi,
 } from "../../protocol/messages/offset-fetch.ts";
 import { ZERO_UUID } from "../../protocol/reader.ts";
-import { commitErrorCode, identifyOwner } from "../group-answers.ts";
+import { explainGroupError, groupErrorCode, identifyOwner } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { visitAll } from "../listings/split-work.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
@@ -46,6 +46,10 @@ const FIRST_WITH_TOPIC_IDS = 10;
 type AskedTopic = OffsetFetchRequestTopic & { readonly topicId?: string };
 type AskedGroup = Omit<OffsetFetchRequestGroup, "topics"> & { readonly topics: readonly AskedTopic[] | null };
 type TopicAnswer = Lazy<OffsetFetchResponseTopics>;
+/** The coordinator's error for a whole group, or an error code of this handler. */
+type Failure = GroupError | number;
+/** Attaches the reason for an error to the part of the response that has its code. */
+type Explain = <Part extends object>(part: Part) => Part;
 
 export class OffsetFetchHandler extends BaseHandler<Services, OffsetFetchRequest, Lazy<OffsetFetchResponse>> {
   readonly api = offsetFetchApi;
@@ -55,15 +59,19 @@ export class OffsetFetchHandler extends BaseHandler<Services, OffsetFetchRequest
   async handle(request: OffsetFetchRequest, context: RequestContext): Promise<Lazy<OffsetFetchResponse>> {
     const { image } = this.services.metadata;
     const { groupId, topics, requireStable } = request;
+    const explain = <Part extends object>(error: Failure, part: Part): Part =>
+      typeof error === "number" ? part : explainGroupError(this.services, context, error, part);
     if (context.apiVersion < FIRST_WITH_GROUPS) {
       const found = await this.#fetch({ groupId, topics, memberId: null, memberEpoch: -1 }, requireStable, image, context);
-      return typeof found === "number"
-        ? refuseOffsetFetch(request, context.apiVersion, found)
-        : { ...newOffsetFetchResponse(), topics: found };
+      if (typeof found === "object") return { ...newOffsetFetchResponse(), topics: found };
+      return explain(
+        found,
+        refuseOffsetFetch(request, context.apiVersion, fetchErrorCode(found), (part) => explain(found, part)),
+      );
     }
     const describe = async (group: AskedGroup): Promise<Lazy<OffsetFetchResponseGroup>> => {
       const found = await this.#fetch(group, requireStable, image, context);
-      if (typeof found === "number") return { groupId: group.groupId, topics: [], errorCode: found };
+      if (typeof found !== "object") return explain(found, { groupId: group.groupId, topics: [], errorCode: fetchErrorCode(found) });
       return { groupId: group.groupId, topics: found, errorCode: ErrorCodes.NONE };
     };
     // A consumer asks for exactly one group. In that case the group is looked up now, which costs less than awaiting it later while the
@@ -73,7 +81,7 @@ export class OffsetFetchHandler extends BaseHandler<Services, OffsetFetchRequest
   }
 
   /**
-   * Returns the committed offsets of one group by topic, or the group's error code. Topics that are unauthorized or have an unknown id come
+   * Returns the committed offsets of one group by topic, or the group's error. Topics that are unauthorized or have an unknown id come
    * last.
    */
   async #fetch(
@@ -81,7 +89,7 @@ export class OffsetFetchHandler extends BaseHandler<Services, OffsetFetchRequest
     requireStable: boolean,
     image: ImageView,
     context: RequestContext,
-  ): Promise<LazyList<TopicAnswer> | number> {
+  ): Promise<LazyList<TopicAnswer> | Failure> {
     const { services } = this;
     const rights = PERMISSIONS[9];
     const byId = context.apiVersion >= FIRST_WITH_TOPIC_IDS;
@@ -102,7 +110,7 @@ export class OffsetFetchHandler extends BaseHandler<Services, OffsetFetchRequest
       fetcherOf(memberId, memberEpoch),
       topics === null ? undefined : identifyOwner(services, context),
     );
-    if (typeof found === "string") return fetchErrorCode(found);
+    if (typeof found === "string") return found;
     return lazyList([...found, ...refused], (each): TopicAnswer | undefined => {
       if ("name" in each) return each;
       const { topic, partitions } = each;
@@ -119,11 +127,12 @@ export function refuseOffsetFetch(
   { groups, topics }: OffsetFetchRequest,
   apiVersion: number,
   errorCode: number,
+  explain?: Explain,
 ): Lazy<OffsetFetchResponse> {
-  const refuseTopics = () => lazyList(topics ?? [], (topic) => refuseTopic(topic, errorCode));
+  const refuseTopics = () => lazyList(topics ?? [], (topic) => refuseTopic(topic, errorCode, explain));
   if (apiVersion < FIRST_WITH_TOP_LEVEL_ERROR) return { ...newOffsetFetchResponse(), topics: refuseTopics() };
   // aiokafka ignores the top-level error. Without one in each partition, it would begin to read.
-  if (apiVersion < FIRST_WITH_GROUPS && errorCode === ErrorCodes.POLICY_VIOLATION)
+  if (apiVersion < FIRST_WITH_GROUPS && errorCode === ErrorCodes.COORDINATOR_LOAD_IN_PROGRESS)
     return { ...newOffsetFetchResponse({ errorCode }), topics: refuseTopics() };
   if (apiVersion < FIRST_WITH_GROUPS) return newOffsetFetchResponse({ errorCode });
   return { ...newOffsetFetchResponse(), groups: lazyList(groups, ({ groupId }) => newOffsetFetchResponseGroup({ groupId, errorCode })) };
@@ -148,22 +157,22 @@ function describePartition({ partition, committed, isUnstable }: FetchedOffset) 
   };
 }
 
-function refusePartitions(partitions: readonly number[], errorCode: number) {
-  return indexedList(partitions.length, (at) => ({
-    ...describePartition({ partition: partitions[at]!, committed: undefined, isUnstable: false }),
-    errorCode,
-  }));
+function refusePartitions(partitions: readonly number[], errorCode: number, explain: Explain = (part) => part) {
+  return indexedList(partitions.length, (at) =>
+    explain({ ...describePartition({ partition: partitions[at]!, committed: undefined, isUnstable: false }), errorCode }),
+  );
 }
 
 /** Builds an error response for all requested partitions of a topic. It repeats the name or id that the client has sent. */
-function refuseTopic({ name, topicId = ZERO_UUID, partitionIndexes }: AskedTopic, errorCode: number): TopicAnswer {
-  return { name, topicId, partitions: refusePartitions(partitionIndexes, errorCode) };
+function refuseTopic({ name, topicId = ZERO_UUID, partitionIndexes }: AskedTopic, errorCode: number, explain?: Explain): TopicAnswer {
+  return { name, topicId, partitions: refusePartitions(partitionIndexes, errorCode, explain) };
 }
 
 /**
  * Returns the error code of a group in an OffsetFetch response. As in Kafka, NOT_COORDINATOR replaces COORDINATOR_NOT_AVAILABLE, because
  * consumers before 3.9 treat that code as fatal in this API.
  */
-function fetchErrorCode(error: GroupError): number {
-  return error === "not-available" ? ErrorCodes.NOT_COORDINATOR : commitErrorCode(error);
+function fetchErrorCode(error: Failure): number {
+  if (typeof error === "number") return error;
+  return error === "not-available" ? ErrorCodes.NOT_COORDINATOR : groupErrorCode(error);
 }

@@ -40,8 +40,10 @@ export class SyncGroupHandler extends BaseHandler<Services, SyncGroupRequest, Sy
       protocolName: protocolName ?? undefined,
       assignments: new Map(request.assignments.map((each) => [each.memberId, each.assignment])),
     });
+    const errorCode = groupErrorCode(answer.error);
     const response = newSyncGroupResponse({
-      errorCode: groupErrorCode(answer.error),
+      // Java's consumer treats COORDINATOR_LOAD_IN_PROGRESS as fatal in this API. After NOT_COORDINATOR, it pauses and joins again.
+      errorCode: errorCode === ErrorCodes.COORDINATOR_LOAD_IN_PROGRESS ? ErrorCodes.NOT_COORDINATOR : errorCode,
       protocolType: answer.protocolType ?? null,
       protocolName: answer.protocolName ?? null,
       assignment: this.services.tenantGuard.hideForeignTopics(context, answer.protocolType)("assignment", answer.assignment),

@@ -67,7 +67,8 @@ export class TxnOffsetCommitHandler extends BaseHandler<Services, TxnOffsetCommi
       const result = await this.#commit(request, context, offsets);
       answers.forEach((answer, index) => {
         answer.errorCode = codeOf(result, index, apiVersion);
-        if (typeof result === "string" && result !== "record-too-large") explainGroupError(this.services, context, result, answer);
+        const error = typeof result === "string" ? result : "gateCode" in result ? undefined : result[index];
+        if (error !== "record-too-large") explainGroupError(this.services, context, error, answer);
       });
     }
     return newTxnOffsetCommitResponse({ topics });

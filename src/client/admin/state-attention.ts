@@ -27,7 +27,7 @@ const OUTLOOKS: Readonly<Record<string, string>> = {
   lag_series: "Above the limit, groups without members have no lag metrics. Delete the groups that are no longer used.",
 };
 const MEMORY_OUTLOOK =
-  "At the limit, an application that keeps adding state is rejected, and the others go on. Make it reuse its producers and ids, delete unused groups, or give the broker more memory. Raising memory.overcommit.factor also helps, at the risk that the broker runs out of memory.";
+  "At the limit, the new producers and consumers of an application that keeps adding state wait, and the others go on. `weir cluster clients` lists all that wait. Make the application reuse its producers and ids, delete unused groups, or give the broker more memory. Raising memory.overcommit.factor also helps, at the risk that the broker runs out of memory.";
 
 export interface StateAttention {
   readonly severity: "warning" | "info";

@@ -33,11 +33,7 @@ const SHARDS = 50;
 /** A lower value makes a quick run. */
 const TIMES_THE_LIMIT = Number(process.env.WEIR_FLOOD_TIMES ?? 10);
 /** A step that gets one of these has reached no limit, and does not count. */
-const ELSEWHERE = new Set<number>([
-  ErrorCodes.NOT_COORDINATOR,
-  ErrorCodes.COORDINATOR_LOAD_IN_PROGRESS,
-  ErrorCodes.COORDINATOR_NOT_AVAILABLE,
-]);
+const ELSEWHERE = new Set<number>([ErrorCodes.NOT_COORDINATOR, ErrorCodes.COORDINATOR_NOT_AVAILABLE]);
 
 export interface FloodResult {
   /** The brokers that the kernel has killed for lack of memory. */

@@ -36,6 +36,16 @@ describe("client state", () => {
     expect(logger.events.filter(({ event }) => event === "client-state.rejected")).toHaveLength(1);
   });
 
+  test("logs each application that waits, once a minute", async () => {
+    const { create, clock, logger } = setUp();
+    const listLogged = () => logger.events.filter(({ event }) => event === "client-state.rejected").map(({ fields }) => fields?.client);
+    for (const name of ["careless", "second", "careless"]) create(50_000, () => name);
+    expect(listLogged()).toEqual(["careless", "second"]);
+    await clock.advance(60_000);
+    create(2, () => "second");
+    expect(listLogged()).toEqual(["careless", "second", "second"]);
+  });
+
   test.each([
     ["random client ids", toLetters, () => "10.0.0.1"],
     ["a new host each time", () => "function", (at: number) => `10.1.${at >> 8}.${at & 255}`],

@@ -1,11 +1,12 @@
 import { expect, test } from "bun:test";
-import { findExplanation } from "../../../src/api/applications/error-notes.ts";
+import { findExplanation, isBudgetRejection } from "../../../src/api/applications/error-notes.ts";
 import { GROUPS_TOPIC } from "../../../src/config/topics/topic-names.ts";
 import type { ClientStateLimits } from "../../../src/flow/client-state.ts";
 import type { Growth } from "../../../src/flow/state/state-limit.ts";
 import type { TopicOffsets } from "../../../src/group/group-coordinator.ts";
 import type { ApiDefinition } from "../../../src/protocol/api-definition.ts";
 import { ErrorCodes } from "../../../src/protocol/error-codes.ts";
+import { LazyList } from "../../../src/protocol/lists/lazy-list.ts";
 import { consumerGroupHeartbeatApi, newConsumerGroupHeartbeatRequest } from "../../../src/protocol/messages/consumer-group-heartbeat.ts";
 import { joinGroupApi, newJoinGroupRequest } from "../../../src/protocol/messages/join-group.ts";
 import { offsetCommitApi } from "../../../src/protocol/messages/offset-commit.ts";
@@ -62,15 +63,15 @@ const beatConsumer = (h: ApiHarness, clientId: string, groupId: string, memberId
 const beatShare: Create = (h, clientId, groupId) =>
   ask(h, clientId, shareGroupHeartbeatApi, 1, newShareGroupHeartbeatRequest({ groupId, memberId: "m", subscribedTopicNames: ["t"] }));
 
-const { POLICY_VIOLATION, GROUP_MAX_SIZE_REACHED } = ErrorCodes;
+const { COORDINATOR_LOAD_IN_PROGRESS: WAIT, NOT_COORDINATOR } = ErrorCodes;
 
 test.each([
-  ["offsets", "a commit", commit, POLICY_VIOLATION],
-  ["groups", "a commit", commit, POLICY_VIOLATION],
-  ["groups", "a heartbeat", beatConsumer, GROUP_MAX_SIZE_REACHED],
-  ["members", "a join", join, GROUP_MAX_SIZE_REACHED],
-  ["members", "a heartbeat", beatConsumer, GROUP_MAX_SIZE_REACHED],
-  ["share_state", "a heartbeat", beatShare, GROUP_MAX_SIZE_REACHED],
+  ["offsets", "a commit", commit, WAIT],
+  ["groups", "a commit", commit, WAIT],
+  ["groups", "a heartbeat", beatConsumer, WAIT],
+  ["members", "a join", join, WAIT],
+  ["members", "a heartbeat", beatConsumer, WAIT],
+  ["share_state", "a heartbeat", beatShare, WAIT],
 ] as const)(
   "at the limit of %s, %s that adds state is rejected only for the application that keeps growing",
   async (kind, _, create, code) => {
@@ -78,7 +79,7 @@ test.each([
     const budget = h.services.clientState.budgets[kind];
     let response = { errorCode: 0 };
     for (let count = 0; count < 1_000 && response.errorCode === 0; count++) response = await create(h, `careless-${count}`, `job-${count}`);
-    expect(response.errorCode).toBe(code);
+    expect([response.errorCode, isBudgetRejection(response)]).toEqual([code, true]);
     expect(findExplanation(response)?.reason).toContain("is full, and this application has added");
     if ("errorMessage" in response) expect(response.errorMessage).toBe(findExplanation(response)?.reason);
     expect([budget.bytes > LIMIT, budget.bytes < 1.1 * LIMIT]).toEqual([true, true]);
@@ -125,10 +126,10 @@ const GROWTHS = {
 };
 
 test.each([
-  ["metadata", "offsets", POLICY_VIOLATION],
-  ["classic subscription", "members", GROUP_MAX_SIZE_REACHED],
-  ["classic assignment", "members", GROUP_MAX_SIZE_REACHED],
-  ["consumer subscription", "members", GROUP_MAX_SIZE_REACHED],
+  ["metadata", "offsets", WAIT],
+  ["classic subscription", "members", WAIT],
+  ["classic assignment", "members", NOT_COORDINATOR],
+  ["consumer subscription", "members", WAIT],
 ] as const)("a growing %s stops above the reserve of %s, but may still vary a little", async (name, kind, code) => {
   const h = await setUp({ [kind]: LIMIT });
   const resizes = [];
@@ -181,7 +182,7 @@ test("members' offsets stop where the memory would run out, and those that a gro
   const [{ offsets }, owner] = [clientState.budgets, clientState.identify(h.connection, "app")];
   while (offsets.hasRoom(owner, 100, "vital")) offsets.add(owner, 1, 100);
   expect(offsets.bytes).toBeWithin(1.43 * LIMIT, 1.44 * LIMIT);
-  expect(await commitTo(h, "billing", ["", ""], member)).toEqual([0, POLICY_VIOLATION]);
+  expect(await commitTo(h, "billing", ["", ""], member)).toEqual([0, WAIT]);
 });
 
 test("after a flood, a large group can double for a deployment, but cannot grow for ever", async () => {
@@ -198,11 +199,28 @@ test("a group that could not commit is rejected at its join, or at its first Off
   const h = await setUp({ offsets: LIMIT });
   await commit(h, "app", "old");
   await flood(h, commit);
-  for (const create of [join, beatConsumer]) expect((await create(h, "app", "new")).errorCode).toBe(GROUP_MAX_SIZE_REACHED);
+  for (const create of [join, beatConsumer]) expect((await create(h, "app", "new")).errorCode).toBe(WAIT);
   const fetch = async (groupId: string, topics: object[] | null) =>
     (await ask(h, "app", offsetFetchApi, 7, newOffsetFetchRequest({ groupId, topics } as never))).errorCode;
   const named = [{ name: "t", partitionIndexes: [0] }];
-  expect([await fetch("new", named), await fetch("new", null), await fetch("old", named)]).toEqual([POLICY_VIOLATION, 0, 0]);
+  expect([await fetch("new", named), await fetch("new", null), await fetch("old", named)]).toEqual([WAIT, 0, 0]);
+});
+
+/** Unlike encoding, this keeps the objects to which explanations are attached. */
+const toArray = <Entry>(list: Entry[]): Entry[] =>
+  list instanceof LazyList ? Array.from(list.source, (element) => list.make(element as never) as Entry) : list;
+
+test.each([1, 3, 7, 9])("OffsetFetch v%d makes a new group wait in every place where a client looks, and says why", async (version) => {
+  const h = await setUp({ offsets: LIMIT });
+  await flood(h, commit);
+  const wanted = { groupId: "new", topics: [{ name: "t", partitionIndexes: [0] }] };
+  const request = newOffsetFetchRequest({ ...wanted, groups: [{ ...wanted, memberId: null, memberEpoch: -1 }] } as never);
+  const response = await ask(h, "app", offsetFetchApi, version, request);
+  const partitions = toArray(response.topics).flatMap((topic) => topic.partitions);
+  const parts = version >= 8 ? toArray(response.groups) : version >= 2 ? [response, ...partitions] : partitions;
+  expect(parts.map((part) => [part.errorCode, isBudgetRejection(part), findExplanation(part)?.reason])).toEqual(
+    Array(version === 3 || version === 7 ? 2 : 1).fill([WAIT, true, expect.stringContaining("is full")]),
+  );
 });
 
 test("when long metadata has no room, only its own partition fails, and a member's offsets go on longest", async () => {
@@ -215,16 +233,16 @@ test("when long metadata has no room, only its own partition fails, and a member
     while (clientState.budgets.offsets.hasRoom(owner, 100, growth)) clientState.budgets.offsets.add(owner, 1, 100);
   };
   fill("unusual");
-  expect(await commitTo(h, "assigned", ["", "x".repeat(1_000), ""])).toEqual([0, POLICY_VIOLATION, 0]);
+  expect(await commitTo(h, "assigned", ["", "x".repeat(1_000), ""])).toEqual([0, WAIT, 0]);
   const [stored] = (await h.services.groups.fetch("assigned", undefined, false)) as readonly TopicOffsets[];
   expect(stored!.partitions.map(({ partition, committed }) => [partition, committed?.offset])).toEqual([
     [1, 1n],
     [0, 7n],
     [2, 7n],
   ]);
-  await beatConsumer(h, "app", "late").then(({ errorCode }) => expect(errorCode).toBe(GROUP_MAX_SIZE_REACHED));
+  await beatConsumer(h, "app", "late").then(({ errorCode }) => expect(errorCode).toBe(WAIT));
   fill("usual");
-  expect(await commitTo(h, "assigned", ["", "", "", ""])).toEqual([0, 0, 0, POLICY_VIOLATION]);
+  expect(await commitTo(h, "assigned", ["", "", "", ""])).toEqual([0, 0, 0, WAIT]);
   expect(await commitTo(h, "billing", ["", "", "", ""], { memberId: "m", generationIdOrMemberEpoch: 2 })).toEqual([0, 0, 0, 0]);
 });
 
