@@ -119,13 +119,15 @@ export class ClientState {
   readonly #counted = new Map<string, StateBudget>();
   readonly #rejections = new Map<string, Rejections>();
   readonly #observed = new Map<string, ObservedKind>();
+  readonly #getHost = (owner: StateOwner): string => this.#owners.getHost(owner);
 
   constructor(options: ClientStateOptions) {
     this.#options = options;
-    this.#total = new StateLimit(options.limits.total);
+    this.#total = new StateLimit(options.limits.total, this.#getHost);
     const open = (kind: BudgetedKind): StateBudget =>
       new StateBudget(options.limits[kind], {
         total: this.#total,
+        getHost: this.#getHost,
         onRejected: (owner) => this.#noteRejected(kind, owner),
         explain: (owner) => this.#explain(kind, owner),
       });
@@ -154,6 +156,7 @@ export class ClientState {
     const budget = new StateBudget(limitItems, {
       // Sessions take a small part of the memory, so they can have a larger reserve.
       reserveShare: kind === "connections" ? undefined : 1 / 4,
+      getHost: this.#getHost,
       onRejected: (owner) => this.#noteRejected(kind, owner),
       explain: (owner) => this.#explain(kind, owner),
     });

@@ -2,7 +2,7 @@
  * Charges the memory of the groups in one partition of __consumer_offsets to the broker's memory budgets for client state
  * (`flow/client-state.ts`). It also decides whether a request may make a group larger.
  *
- * A new group must find room in every budget that it will need. After that, its application's part of the reserve no longer matters. The
+ * A new group must find room in every budget that it will need. After that, it may grow beyond its application's share of the reserve. The
  * offsets of its members are rejected last of all, because clients hide the errors of automatic commits. Any growth stops only when the
  * room for it is gone too (`flow/state/state-limit.ts`).
  *
@@ -51,19 +51,11 @@ type Size = readonly number[];
 const NEW_GROUP = { groups: GROUP_BYTES.classic, offsets: OFFSET_BYTES };
 const NOTHING: Size = KINDS.flatMap(() => [0, 0]);
 
-/**
- * A group may have this many members, or twice as many as it had before the memory was full. So its application can restart, and old and
- * new instances can overlap. Further members count as new state, because an application that leaks consumers adds them without end.
- */
-const USUAL_MEMBERS = 8;
-
 interface Account {
   owner: StateOwner;
   size: Size;
   /** The size that the group had before an application became its owner. That application is not charged for this part. */
   unowned: Size;
-  /** The most members that the group had when it was loaded, or while there was room. */
-  mostMembers: number;
 }
 
 export interface GroupMemorySources {
@@ -107,8 +99,7 @@ export class GroupMemory {
     }
     const [members, share_state] = [isNew ? MEMBER_BYTES : 0, states * estimateShareStateBytes(groupId)];
     if (group === undefined) return this.#admit(groupId, owner, { ...NEW_GROUP, members, share_state });
-    const usualCount = Math.max(USUAL_MEMBERS, 2 * (this.#accounts.get(groupId)?.mostMembers ?? 0));
-    return this.#admit(groupId, owner, { members, share_state }, isNew && group.size >= usualCount ? undefined : "usual");
+    return this.#admit(groupId, owner, { members, share_state }, "usual");
   }
 
   /**
@@ -175,7 +166,7 @@ export class GroupMemory {
     const owner = this.#accounts.get(groupId)?.owner || asking;
     const error = this.#findFull(owner, wanted, growth);
     if (error !== undefined) return error;
-    this.#accounts.getOrInsert(groupId, { owner, size: NOTHING, unowned: NOTHING, mostMembers: 0 });
+    this.#accounts.getOrInsert(groupId, { owner, size: NOTHING, unowned: NOTHING });
     this.claim(groupId, owner);
     return undefined;
   }
@@ -188,10 +179,8 @@ export class GroupMemory {
     if (this.#isClosed) return;
     const group = this.#sources.groups.get(groupId);
     if (group !== undefined) {
-      const account = this.#accounts.get(groupId) ?? { owner: UNKNOWN_OWNER, size: NOTHING, unowned: NOTHING, mostMembers: 0 };
+      const account = this.#accounts.get(groupId) ?? { owner: UNKNOWN_OWNER, size: NOTHING, unowned: NOTHING };
       if (account.size === NOTHING) this.#accounts.set(groupId, account);
-      if (account.owner === UNKNOWN_OWNER || !this.#sources.clientState.budgets.members.isFull)
-        account.mostMembers = Math.max(account.mostMembers, group.size);
       this.#charge(account, this.#measure(group));
       return;
     }

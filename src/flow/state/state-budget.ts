@@ -10,6 +10,7 @@ export interface BudgetHost {
   /** The limit of all kinds together, if this kind counts towards it. */
   readonly total?: StateLimit;
   readonly reserveShare?: number | undefined;
+  getHost(owner: StateOwner): string;
   onRejected(owner: StateOwner): void;
   explain(owner: StateOwner): string;
 }
@@ -22,7 +23,7 @@ export class StateBudget {
   readonly #host: BudgetHost;
 
   constructor(limitBytes: number, host: BudgetHost) {
-    this.#own = new StateLimit(limitBytes, host.reserveShare);
+    this.#own = new StateLimit(limitBytes, host.getHost, host.reserveShare);
     this.#host = host;
   }
 
@@ -52,9 +53,7 @@ export class StateBudget {
    * `admit`, it does not record a rejection.
    */
   hasRoom(owner: StateOwner, bytes: number, growth?: Growth): boolean {
-    const allows = (limit: StateLimit | undefined): boolean =>
-      limit === undefined || (growth === undefined ? limit.hasRoom(owner, bytes) : limit.mayGrow(growth, bytes));
-    return bytes <= 0 || (allows(this.#own) && allows(this.#host.total));
+    return bytes <= 0 || (this.#own.hasRoom(owner, bytes, growth) && this.#host.total?.hasRoom(owner, bytes, growth) !== false);
   }
 
   /**

@@ -108,6 +108,10 @@ export class StateOwners {
     return entry.owner;
   }
 
+  getHost(owner: StateOwner): string {
+    return this.#byOwner[owner]?.host ?? ANY;
+  }
+
   tryGetName(owner: StateOwner): OwnerName | undefined {
     const entry = this.#byOwner[owner];
     return entry && { principal: entry.principal, clientId: entry.clientId, host: entry.host };

@@ -17,6 +17,7 @@ import type { PartitionLog } from "../partition-log.ts";
 import type { PartitionMemory } from "../partition-log-options.ts";
 import { MAX_PRODUCERS_PER_PARTITION } from "../producer-state.ts";
 import type { StateTallies } from "../state-tallies.ts";
+import { PRODUCER_ENTRY_BYTES } from "./producer-table.ts";
 
 /**
  * The minutes for which a producer's state is kept after its last write, so that retries are recognized. It is twice the longest default
@@ -79,7 +80,7 @@ export class IdleProducers implements PartitionMemory {
     );
     tasks.every(MINUTE_MS, () => {
       this.minute += 1;
-      return this.budget.items > MAX_PRODUCERS_PER_PARTITION || this.#isCrowded() ? this.#makeRoom() : undefined;
+      return this.budget.items > MAX_PRODUCERS_PER_PARTITION || this.budget.isFull || this.#isCrowded() ? this.#makeRoom() : undefined;
     });
   }
 
@@ -113,12 +114,15 @@ export class IdleProducers implements PartitionMemory {
     const { bytesByOwner } = this.budget;
     const leastBytes = Math.max(...bytesByOwner) * SPARED_SHARE;
     const isLarge = bytesByOwner.map((bytes, owner) => Number(owner === UNKNOWN_OWNER || bytes >= leastBytes));
-    const isOfLargeOwner = (owner: StateOwner): boolean => isLarge[owner] === 1;
+    // An application whose new producers have to wait makes room for them itself, however small it is.
+    const isWaiting = bytesByOwner.map((bytes, owner) => Number(bytes > 0 && !this.budget.hasRoom(owner, PRODUCER_ENTRY_BYTES)));
+    const isAnyWaiting = isWaiting.includes(1);
     for (const minutes of IDLE_MINUTES) {
       const isCrowded = this.#isCrowded();
+      const isChosen = (owner: StateOwner): boolean => isWaiting[owner] === 1 || (isCrowded && isLarge[owner] === 1);
       await forEachInSlices(slices, listOpen(), (log) => {
         if (log.producerCount > MAX_PRODUCERS_PER_PARTITION) log.forgetIdleProducers(minutes, () => true);
-        else if (isCrowded) log.forgetIdleProducers(minutes, isOfLargeOwner);
+        else if (isCrowded || isAnyWaiting) log.forgetIdleProducers(minutes, isChosen);
       });
     }
   }

@@ -58,6 +58,8 @@ export class RunningNeighbour implements AsyncDisposable {
     await neighbour.#admin.createTopics({ topics: [{ topic, numPartitions: partitions }] });
     await neighbour.#consumer.subscribe({ topic, fromBeginning: true });
     await neighbour.#consumer.run({ eachMessage: async ({ message }) => void neighbour.#read.push(String(message.value)) });
+    // A broker knows that a producer is running only if it has written there. Consecutive partitions have different leaders.
+    await neighbour.useNewPartition();
     await neighbour.useNewPartition();
     return neighbour;
   }

@@ -75,7 +75,7 @@ describe("client state", () => {
     groups.add(UNKNOWN_OWNER, 80_000, 2 * LIMIT);
     expect(create(20, () => "neighbour")).toBe(20);
     expect(getNamed()).toBeUndefined();
-    expect(create(10_000, () => "careless")).toBe(121);
+    expect(create(10_000, () => "careless")).toBe(120);
     expect(getNamed()?.clientId).toBe("careless");
     expect(create(20, () => "neighbour")).toBe(20);
   });
@@ -104,6 +104,28 @@ describe("client state", () => {
     ] as const) {
       while (members.admit(owner, ITEM, growth)) members.add(owner, 1, ITEM);
       expect(sum()).toBe((sixteenths / 16) * LIMIT);
+    }
+  });
+
+  test("one address leaves room for others, whatever names it uses and however far its admitted state grows", () => {
+    const { create, groups, identify } = setUp();
+    groups.add(UNKNOWN_OWNER, 1, LIMIT);
+    for (let name = 0; name < 120; name++) create(600, () => toLetters(name));
+    const owner = identify(toLetters(0));
+    while (groups.admit(owner, ITEM, "vital")) groups.add(owner, 1, ITEM);
+    const other = identify("neighbour", "10.0.0.2");
+    expect([undefined, "unusual" as const].map((growth) => groups.hasRoom(other, 50 * ITEM, growth))).toEqual([true, true]);
+  });
+
+  test("memory that an application has freed is not given out twice", () => {
+    const { create, groups, identify } = setUp();
+    const [large, careless] = [identify("large"), identify("careless", "10.0.0.2")];
+    groups.add(large, 1, LIMIT);
+    for (let round = 0; round < 5; round++) {
+      while (groups.admit(careless, 100, "vital")) groups.add(careless, 1, 100);
+      create(20_000, () => "large");
+      expect(groups.bytes).toBeLessThan(1.5 * LIMIT);
+      groups.add(large, 0, -LIMIT / 4);
     }
   });
 

@@ -63,7 +63,7 @@ const beatConsumer = (h: ApiHarness, clientId: string, groupId: string, memberId
 const beatShare: Create = (h, clientId, groupId) =>
   ask(h, clientId, shareGroupHeartbeatApi, 1, newShareGroupHeartbeatRequest({ groupId, memberId: "m", subscribedTopicNames: ["t"] }));
 
-const { COORDINATOR_LOAD_IN_PROGRESS: WAIT, NOT_COORDINATOR } = ErrorCodes;
+const { COORDINATOR_LOAD_IN_PROGRESS: WAIT, COORDINATOR_NOT_AVAILABLE } = ErrorCodes;
 
 test.each([
   ["offsets", "a commit", commit, WAIT],
@@ -128,7 +128,7 @@ const GROWTHS = {
 test.each([
   ["metadata", "offsets", WAIT],
   ["classic subscription", "members", WAIT],
-  ["classic assignment", "members", NOT_COORDINATOR],
+  ["classic assignment", "members", COORDINATOR_NOT_AVAILABLE],
   ["consumer subscription", "members", WAIT],
 ] as const)("a growing %s stops above the reserve of %s, but may still vary a little", async (name, kind, code) => {
   const h = await setUp({ [kind]: LIMIT });
@@ -185,14 +185,14 @@ test("members' offsets stop where the memory would run out, and those that a gro
   expect(await commitTo(h, "billing", ["", ""], member)).toEqual([0, WAIT]);
 });
 
-test("after a flood, a large group can double for a deployment, but cannot grow for ever", async () => {
+test("after a flood, a group whose size the broker has never seen gets its members, but cannot grow for ever", async () => {
   const h = await setUp({ total: 4 * LIMIT });
-  let count = 0;
-  const add = async () => (await beatConsumer(h, "app", "billing", `pod-${count++}`)).errorCode;
-  while (count < 10) await add();
+  await commit(h, "app", "billing");
   await flood(h, commit);
-  while ((await add()) === 0);
-  expect(count).toBe(21);
+  let count = 0;
+  while ((await beatConsumer(h, "app", "billing", `pod-${count}`)).errorCode === 0) count++;
+  expect(count).toBeGreaterThan(32);
+  expect(h.services.clientState.report().find(({ kind }) => kind === "total")!.bytes).toBeLessThan(1.19 * 4 * LIMIT);
 });
 
 test("a group that could not commit is rejected at its join, or at its first OffsetFetch", async () => {

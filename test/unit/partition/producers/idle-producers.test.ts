@@ -1,6 +1,5 @@
 /** A broker whose memory for producer entries is small, through its Produce handler. */
 import { expect, test } from "bun:test";
-import { NEW_PRODUCER_WAIT_MS } from "../../../../src/api/produce/new-producers.ts";
 import { UNKNOWN_OWNER } from "../../../../src/flow/state/state-owners.ts";
 import { PartitionLog } from "../../../../src/partition/partition-log.ts";
 import { MAX_PRODUCERS_PER_PARTITION } from "../../../../src/partition/producer-state.ts";
@@ -35,16 +34,18 @@ class Broker {
   api: ApiHarness;
   readonly topicId: string;
   readonly #limit: number;
+  readonly #total: number;
   #nextId = 1_000;
 
-  constructor(limit = LIMIT) {
+  constructor(limit = LIMIT, total = 2 ** 30) {
+    this.#total = total;
     this.#limit = limit;
     this.api = this.#start();
     this.topicId = this.api.metadata.addTopic("t", 2).topicId;
   }
 
   #start(former?: ApiHarness): ApiHarness {
-    const parts = { stateLimits: { producers: this.#limit * PRODUCER_ENTRY_BYTES } };
+    const parts = { stateLimits: { producers: this.#limit * PRODUCER_ENTRY_BYTES, total: this.#total * PRODUCER_ENTRY_BYTES } };
     return new ApiHarness({ "transaction.partition.verification.enable": "false" }, former?.storage, former?.metadata, undefined, parts);
   }
 
@@ -114,7 +115,7 @@ test("at the limit the careless application's new producers are throttled, and e
   expect(broker.api.services.clientState.report()[0]).toMatchObject({ kind: "producers", application: { principal: "User:careless" } });
 });
 
-test("a running producer of the careless application itself writes to a new partition, and a new one after it has waited", async () => {
+test("a running producer of the careless application itself writes to a new partition, and a new one when there is room", async () => {
   const broker = new Broker();
   await broker.send({ user: "careless", producerId: 1 });
   await broker.flood(2 * LIMIT);
@@ -122,20 +123,23 @@ test("a running producer of the careless application itself writes to a new part
     (await broker.send({ user: "careless", producerId, partition: 1, sequence })).errorCode;
   // The partition has forgotten the second one.
   expect([await send(1), await send(2, 40), await send(3)]).toEqual([0, 0, THROTTLED]);
-  await broker.api.clock.advance(NEW_PRODUCER_WAIT_MS - 1);
-  expect([await send(3), await send(3, 1)]).toEqual([THROTTLED, THROTTLED]);
-  await broker.api.clock.advance(1);
+  // The batch behind the rejected one neither overtakes it nor lets it in.
+  for (let minute = 0; minute <= RETRY_MINUTES; minute++) {
+    expect([await send(3), await send(3, 1)]).toEqual([THROTTLED, ErrorCodes.NOT_LEADER_OR_FOLLOWER]);
+    await broker.api.clock.advance(MINUTE_MS);
+  }
   expect([await send(3), await send(3, 1)]).toEqual([0, 0]);
 });
 
-test("producers that all retry stay within the memory, and leave room for a running one", async () => {
+test("producers that all retry stay within their application's share, and leave room for others", async () => {
   const broker = new Broker();
   await broker.send({ user: "careless", producerId: 1 });
   for (let round = 0; round < 2; round++) {
     for (let producerId = 2; producerId < 3 * LIMIT; producerId++) await broker.send({ user: "careless", producerId });
-    await broker.api.clock.advance(NEW_PRODUCER_WAIT_MS);
+    await broker.api.clock.advance(MINUTE_MS);
   }
-  expect(broker.entryCount).toBe((18 / 16) * LIMIT);
+  expect(broker.entryCount).toBe(LIMIT + 2);
+  expect((await broker.send({ user: "neighbour", producerId: 3 * LIMIT })).errorCode).toBe(0);
   expect((await broker.send({ user: "careless", producerId: 1, partition: 1 })).errorCode).toBe(0);
 });
 
@@ -144,6 +148,17 @@ test("a few producers are not forgotten because other state has filled the total
   const { baseOffset } = await broker.send({ user: "shop", producerId: 1 });
   broker.api.services.clientState.budgets.offsets.add(UNKNOWN_OWNER, 1, 2 ** 40);
   await broker.api.clock.advance(6 * RETRY_MINUTES * MINUTE_MS);
+  expect(await broker.send({ user: "shop", producerId: 1 })).toMatchObject({ errorCode: 0, baseOffset });
+});
+
+test("a job that has used its share of the total makes room with its own idle producers", async () => {
+  const broker = new Broker(100 * LIMIT, 10 * LIMIT);
+  const { baseOffset } = await broker.send({ user: "shop", producerId: 1 });
+  broker.api.services.clientState.budgets.offsets.add(UNKNOWN_OWNER, 1, 10 * LIMIT * PRODUCER_ENTRY_BYTES);
+  const { length } = await broker.flood(LIMIT);
+  expect(length).toBeWithin(1, LIMIT / 4);
+  await broker.api.clock.advance((RETRY_MINUTES + 1) * MINUTE_MS);
+  expect(await broker.flood(LIMIT)).toHaveLength(length);
   expect(await broker.send({ user: "shop", producerId: 1 })).toMatchObject({ errorCode: 0, baseOffset });
 });
 
@@ -195,7 +210,6 @@ test("a producer that has given up its throttled batch goes on with the next one
   await broker.flood(2 * LIMIT);
   const send = async (sequence: number) => (await broker.send({ user: "careless", producerId: 1, sequence })).errorCode;
   expect(await send(0)).toBe(THROTTLED);
-  await broker.api.clock.advance(NEW_PRODUCER_WAIT_MS);
   expect([await send(1), await send(1), await send(1)]).toEqual([ErrorCodes.NOT_LEADER_OR_FOLLOWER, ErrorCodes.NOT_LEADER_OR_FOLLOWER, 0]);
 });
 
