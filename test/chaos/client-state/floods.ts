@@ -37,12 +37,19 @@ export interface Flood {
   readonly descriptors?: number;
 }
 
-export async function commitOffsets(connection: KafkaConnection, groupId: string, count: number, committedMetadata = ""): Promise<number> {
+/** Returns the error code of the partition at the position `checked`. */
+export async function commitOffsets(
+  connection: KafkaConnection,
+  groupId: string,
+  count: number,
+  committedMetadata = "",
+  checked = 0,
+): Promise<number> {
   const partitions = Array.from({ length: count }, (_, partitionIndex) => {
     return { partitionIndex, committedOffset: 0n, committedLeaderEpoch: -1, committedMetadata };
   });
   const request = newOffsetCommitRequest({ groupId, topics: [{ name: WIDE.name, topicId: ZERO_UUID, partitions }] });
-  return (await connection.request(offsetCommitApi, 8, request)).topics[0]!.partitions[0]!.errorCode;
+  return (await connection.request(offsetCommitApi, 8, request)).topics[0]!.partitions.at(checked)!.errorCode;
 }
 
 /** Becomes the only member of a classic group. */

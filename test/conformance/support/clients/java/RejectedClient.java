@@ -2,21 +2,36 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import org.apache.kafka.clients.consumer.ConsumerRecords;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.clients.consumer.KafkaShareConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
-/** A client that a full broker rejects (test/chaos/client-state/rejected-clients.ts): ACTION BOOTSTRAP TOPIC NAME. */
+/** A client that a full broker rejects (test/chaos/client-state/rejected-clients.ts): ACTION BOOTSTRAP TOPIC NAME PROTOCOL. */
 public class RejectedClient {
+  interface Step {
+    void run() throws Exception;
+  }
+
   public static void main(String[] args) throws Exception {
+    String action = args[0], topic = args[2], name = args[3], protocol = args[4];
+    Map<String, Object> settings = new HashMap<>(Map.of("bootstrap.servers", args[1], "client.id", "shared"));
+    System.out.println("trying");
+    if (action.equals("produce") || action.equals("transact")) produce(settings, topic, name, action.equals("transact"));
+    else if (protocol.equals("share")) share(settings, topic, name);
+    else consume(settings, topic, name, protocol, action.equals("assign"));
+    System.out.println("done");
+    System.exit(0);
+  }
+
+  static void repeat(Step step) throws InterruptedException {
     while (true) {
-      System.out.println("trying");
       try {
-        attempt(args[0], args[1], args[2], args[3]);
-        System.out.println("done");
+        step.run();
         return;
       } catch (Exception error) {
         System.out.println("error " + error);
@@ -25,28 +40,40 @@ public class RejectedClient {
     }
   }
 
-  static void attempt(String action, String bootstrap, String topic, String name) throws Exception {
-    Map<String, Object> settings = new HashMap<>(Map.of("bootstrap.servers", bootstrap, "client.id", "shared"));
-    if (action.equals("subscribe") || action.equals("assign")) {
-      settings.putAll(Map.of("group.id", name, "auto.offset.reset", "earliest"));
-      try (var consumer = new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer())) {
-        if (action.equals("assign")) consumer.assign(List.of(new TopicPartition(topic, 0)));
-        else consumer.subscribe(List.of(topic));
-        while (consumer.poll(Duration.ofMillis(200)).isEmpty()) {}
-        System.out.println("read");
-        consumer.commitSync();
-      }
-      return;
-    }
-    boolean isTransactional = action.equals("transact");
+  static boolean print(ConsumerRecords<String, String> records) {
+    records.forEach(record -> System.out.println("read " + record.value()));
+    return !records.isEmpty();
+  }
+
+  static void consume(Map<String, Object> settings, String topic, String name, String protocol, boolean assigns) throws Exception {
+    settings.putAll(Map.of("group.id", name, "group.protocol", protocol, "auto.offset.reset", "earliest"));
+    var consumer = new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer());
+    if (assigns) consumer.assign(List.of(new TopicPartition(topic, 0)));
+    else consumer.subscribe(List.of(topic));
+    repeat(() -> {
+      while (!print(consumer.poll(Duration.ofMillis(200)))) {}
+    });
+    repeat(consumer::commitSync);
+  }
+
+  static void share(Map<String, Object> settings, String topic, String name) throws Exception {
+    settings.put("group.id", name);
+    var consumer = new KafkaShareConsumer<>(settings, new StringDeserializer(), new StringDeserializer());
+    consumer.subscribe(List.of(topic));
+    repeat(() -> {
+      while (!print(consumer.poll(Duration.ofMillis(200)))) {}
+    });
+    repeat(consumer::commitSync);
+  }
+
+  static void produce(Map<String, Object> settings, String topic, String name, boolean isTransactional) throws Exception {
     if (isTransactional) settings.put("transactional.id", name);
-    try (var producer = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer())) {
-      if (isTransactional) {
-        producer.initTransactions();
-        producer.beginTransaction();
-      }
-      producer.send(new ProducerRecord<>(topic, name)).get();
-      if (isTransactional) producer.commitTransaction();
+    var producer = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer());
+    if (isTransactional) {
+      repeat(producer::initTransactions);
+      producer.beginTransaction();
     }
+    repeat(() -> producer.send(new ProducerRecord<>(topic, name)).get());
+    if (isTransactional) repeat(producer::commitTransaction);
   }
 }
