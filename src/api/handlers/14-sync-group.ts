@@ -42,8 +42,8 @@ export class SyncGroupHandler extends BaseHandler<Services, SyncGroupRequest, Sy
     });
     const errorCode = groupErrorCode(answer.error);
     const response = newSyncGroupResponse({
-      // Java's consumer treats COORDINATOR_LOAD_IN_PROGRESS as fatal in this API. After the other code, it pauses and joins again.
-      errorCode: errorCode === ErrorCodes.COORDINATOR_LOAD_IN_PROGRESS ? ErrorCodes.COORDINATOR_NOT_AVAILABLE : errorCode,
+      // Java's consumer treats COORDINATOR_LOAD_IN_PROGRESS as fatal in this API. After NOT_COORDINATOR, it pauses and joins again.
+      errorCode: errorCode === ErrorCodes.COORDINATOR_LOAD_IN_PROGRESS ? ErrorCodes.NOT_COORDINATOR : errorCode,
       protocolType: answer.protocolType ?? null,
       protocolName: answer.protocolName ?? null,
       assignment: this.services.tenantGuard.hideForeignTopics(context, answer.protocolType)("assignment", answer.assignment),

@@ -63,7 +63,7 @@ const beatConsumer = (h: ApiHarness, clientId: string, groupId: string, memberId
 const beatShare: Create = (h, clientId, groupId) =>
   ask(h, clientId, shareGroupHeartbeatApi, 1, newShareGroupHeartbeatRequest({ groupId, memberId: "m", subscribedTopicNames: ["t"] }));
 
-const { COORDINATOR_LOAD_IN_PROGRESS: WAIT, COORDINATOR_NOT_AVAILABLE } = ErrorCodes;
+const { COORDINATOR_LOAD_IN_PROGRESS: WAIT, NOT_COORDINATOR } = ErrorCodes;
 
 test.each([
   ["offsets", "a commit", commit, WAIT],
@@ -128,7 +128,7 @@ const GROWTHS = {
 test.each([
   ["metadata", "offsets", WAIT],
   ["classic subscription", "members", WAIT],
-  ["classic assignment", "members", COORDINATOR_NOT_AVAILABLE],
+  ["classic assignment", "members", NOT_COORDINATOR],
   ["consumer subscription", "members", WAIT],
 ] as const)("a growing %s stops above the reserve of %s, but may still vary a little", async (name, kind, code) => {
   const h = await setUp({ [kind]: LIMIT });
