@@ -288,7 +288,9 @@ export class CoordinatorShard implements GroupHost, LogShard {
     const { groupId, memberId, groupInstanceId: instanceId, owner } = request;
     const known = this.#groups.get(groupId);
     const grownBytes = known?.kind === "classic" ? known.roster.countJoinGrowth(request) : 0;
-    const full = this.memory.admitMember({ groupId, memberId, instanceId }, owner) ?? this.memory.admitGrowth(groupId, grownBytes);
+    // A JoinGroup with a member id never adds a member to a classic group, because that group rejects ids that it has not assigned.
+    const added = known?.kind === "classic" && memberId !== "" ? undefined : memberId;
+    const full = this.memory.admitMember({ groupId, memberId: added, instanceId }, owner) ?? this.memory.admitGrowth(groupId, grownBytes);
     const answer = full === undefined ? this.#join(request) : Promise.resolve(refuseJoin("", full));
     this.memory.update(groupId);
     return answer;

@@ -243,6 +243,5 @@ export class GroupMemory {
 
 function hasMember(group: AnyGroup, memberId: string, instanceId: string | undefined): boolean {
   if (group.kind !== "classic") return (group.getMember(memberId) ?? group.getStaticMember(instanceId)) !== undefined;
-  // In a classic group, a join that has a member id never adds a member, because the group rejects ids that it has not assigned.
-  return memberId !== "" || (instanceId !== undefined && group.roster.staticMemberId(instanceId) !== undefined);
+  return instanceId !== undefined && group.roster.staticMemberId(instanceId) !== undefined;
 }

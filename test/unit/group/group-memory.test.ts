@@ -195,6 +195,15 @@ test("after a flood, a group whose size the broker has never seen gets its membe
   expect(h.services.clientState.report().find(({ kind }) => kind === "total")!.bytes).toBeLessThan(1.19 * 4 * LIMIT);
 });
 
+test("a member that converts a classic group needs room like any other", async () => {
+  const h = await setUp({ members: LIMIT });
+  await commit(h, "app", "billing");
+  const { clientState } = h.services;
+  const [{ members }, owner] = [clientState.budgets, clientState.identify(h.connection, "app")];
+  while (members.hasRoom(owner, 100, "usual")) members.add(owner, 1, 100);
+  expect((await beatConsumer(h, "app", "billing")).errorCode).toBe(WAIT);
+});
+
 test("a group that could not commit is rejected at its join, or at its first OffsetFetch", async () => {
   const h = await setUp({ offsets: LIMIT });
   await commit(h, "app", "old");
