@@ -59,7 +59,8 @@ class Broker {
     await this.h.services.groups.findCoordinator("g");
     this.h.services.groups.loadOwned();
     for (let partition = 0; partition < PARTITIONS; partition++) await this.h.partitions.open(this.#topicId, partition);
-    await settle();
+    // A coordinator that is loading responds with the same code as a full one.
+    while ((await this.h.services.groups.fetch("g", undefined, false)) === "loading") await this.h.clock.advance(1);
   }
 
   async restart(): Promise<void> {
