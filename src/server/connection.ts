@@ -38,7 +38,7 @@ import { describeFrameSize } from "./foreign-protocol.ts";
 import { FrameCutter } from "./frame-cutter.ts";
 import { FrameProgress } from "./frame-progress.ts";
 import { isGivenUp } from "./lasting-effects.ts";
-import { type ListenerLogin, LOGIN_MS, Login } from "./login.ts";
+import { type ListenerIdentity, LOGIN_MS, Login } from "./login.ts";
 import { type MemoryGate, MemoryLease } from "./memory-gate.ts";
 import { OutputQueue } from "./output-queue.ts";
 import { RequestQueue } from "./request-queue.ts";
@@ -63,16 +63,6 @@ const PAUSE_PRESSURE = 2;
 const PAUSE_ENDING = 4;
 const PAUSE_STARTING = 8;
 const PAUSE_QUOTA = 16;
-
-/** How a listener identifies its clients: by SASL authentication, or else by their certificates. */
-export interface ListenerIdentity {
-  readonly login?: ListenerLogin;
-  readonly toName?: PrincipalMapping;
-  readonly isTls?: boolean;
-  /** The principal of a user who has already authenticated at the HTTP API. It is set only for such a user's in-process connection. */
-  readonly principal?: string;
-  readonly groups?: readonly string[] | undefined;
-}
 
 export class Connection implements ConnectionEvents, ConnectionView {
   readonly id: number;

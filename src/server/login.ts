@@ -5,8 +5,10 @@
  * The mechanisms are in `security/sasl`. `api/handlers/17-sasl-handshake.ts` and `api/handlers/36-sasl-authenticate.ts` build the
  * responses.
  */
+
 import type { LoginAnswer, LoginPort } from "../api/handler.ts";
 import type { Clock } from "../base/clock.ts";
+import type { PrincipalMapping } from "../security/principal-mapping.ts";
 import type { LoginAdvice, LoginPlace, LoginRefusal, Mechanisms, SaslExchange, SaslStep } from "../security/sasl/exchange.ts";
 import type { LoginFailures } from "./login-failures.ts";
 import type { MemoryGate } from "./memory-gate.ts";
@@ -44,6 +46,16 @@ export interface ListenerLogin {
   readonly mechanisms: readonly string[];
   /** connections.max.reauth.ms by mechanism. With 0, a session lasts as long as the connection or the client's token. */
   readonly maxSessionMs: Readonly<Record<string, number>>;
+}
+
+/** How a listener identifies its clients: by SASL authentication, or else by their certificates. */
+export interface ListenerIdentity {
+  readonly login?: ListenerLogin;
+  readonly toName?: PrincipalMapping;
+  readonly isTls?: boolean;
+  /** The principal of a user who has already authenticated at the HTTP API. It is set only for such a user's in-process connection. */
+  readonly principal?: string;
+  readonly groups?: readonly string[] | undefined;
 }
 
 interface FailedLogin extends LoginRefusal {
