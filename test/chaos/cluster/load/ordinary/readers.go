@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -60,11 +61,16 @@ func (l *load) waitRead(ctx context.Context, r *reader, ends map[*partition]int6
 }
 
 // follow gives each group a member in each zone, unless it has them. The second group has the protocol of KIP-848.
+//
+// It returns when every member has partitions. With that protocol, franz-go looks for a lost coordinator's successor only when a commit
+// fails, and a member without partitions never commits.
 func (l *load) follow(ctx context.Context) error {
 	if len(l.groups) > 0 {
 		return nil
 	}
 	ends, topics := l.ledger.listEnds(l.ledger.all()), slices.Collect(maps.Keys(l.ledger.topics))
+	var assigned sync.WaitGroup
+	defer assigned.Wait()
 	for index, name := range []string{"billing", "search", "audit"} {
 		if err := l.commit(ctx, name, ends); err != nil {
 			return err
@@ -76,7 +82,14 @@ func (l *load) follow(ctx context.Context) error {
 			options = append(options, kgo.ServerSideBalancer())
 		}
 		for nth := range 3 {
-			go l.read(group, l.network.connect(nth, name, options...))
+			assigned.Add(1)
+			done := sync.OnceFunc(assigned.Done)
+			note := kgo.OnPartitionsAssigned(func(_ context.Context, _ *kgo.Client, partitions map[string][]int32) {
+				if len(partitions) > 0 {
+					done()
+				}
+			})
+			go l.read(group, l.network.connect(nth, name, append(slices.Clip(options), note)...))
 		}
 	}
 	return nil
