@@ -59,6 +59,8 @@ export function commitErrorCode(error: GroupError | undefined): number {
   return error === "record-too-large" ? ErrorCodes.INVALID_COMMIT_OFFSET_SIZE : groupErrorCode(error);
 }
 
+export const isShortage = (error: GroupError | undefined): boolean => error !== undefined && error in FULL_KINDS;
+
 const FULL_KINDS: Readonly<Partial<Record<GroupError, BudgetedKind>>> = {
   "groups-full": "groups",
   "members-full": "members",

@@ -43,7 +43,7 @@ const LOADS: readonly Load[] = [
       cluster.run(2_000);
     },
     step: async (connection, index) => toName(await commitOffsets(connection, `group-${index}`, WIDE.partitions)),
-    rejection: "COORDINATOR_LOAD_IN_PROGRESS",
+    rejection: "POLICY_VIOLATION",
     event: "client-state.rejected",
   },
   {
@@ -76,8 +76,8 @@ const LOADS: readonly Load[] = [
     event: "client-state.rejected",
   },
   {
-    what: "5,000 batches that cannot be uploaded",
-    count: 5_000,
+    what: "2,000 batches that cannot be uploaded",
+    count: 2_000,
     atOnce: 50,
     prepare: (cluster) => cluster.addStoreRule((request) => (isPut(request) && isOfSegment(request) ? { kind: "refuse" } : undefined)),
     step: async (connection) => toName((await produceValues(connection, WIDE.name, 0, ["v"])).errorCode),

@@ -5,17 +5,21 @@
  * instance id. Topics are named by id from v10 (KIP-848). In v2-4, the client may choose its own retention time. Offsets are not validated,
  * so any int64 is stored as it is.
  *
+ * If the memory for groups is full, a member retries its commit. A client that has not joined gets POLICY_VIOLATION. Nothing ends for it,
+ * because its next commit is a new attempt, and a tool that sets offsets shows the error instead of a timeout.
+ *
  * Offset commits of one connection are appended in order and share durable writes, because a consumer may send one after each poll without
  * waiting.
  */
 
+import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
   newOffsetCommitResponse,
   type OffsetCommitRequest,
   type OffsetCommitResponse,
   offsetCommitApi,
 } from "../../protocol/messages/offset-commit.ts";
-import { commitErrorCode, explainGroupError, identifyOwner } from "../group-answers.ts";
+import { commitErrorCode, explainGroupError, identifyOwner, isShortage } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { planCommit, refuseTopic } from "../offset-commits.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
@@ -53,7 +57,7 @@ export class OffsetCommitHandler extends BaseHandler<Services, OffsetCommitReque
       );
       answers.forEach((answer, index) => {
         const error = typeof results === "string" ? results : results[index];
-        answer.errorCode = commitErrorCode(error);
+        answer.errorCode = memberId === "" && isShortage(error) ? ErrorCodes.POLICY_VIOLATION : commitErrorCode(error);
         if (error !== "record-too-large") explainGroupError(this.services, context, error, answer);
       });
     }

@@ -159,7 +159,7 @@ async function runSeed(seed: number, hostCount: number) {
     waiting = [];
     for (const request of retried) {
       const code = await request();
-      expect([0, ...RETRIED]).toContain(code);
+      expect([0, ErrorCodes.POLICY_VIOLATION, ...RETRIED]).toContain(code);
       if (code !== 0) waiting.push(request);
     }
     seen.rejections += waiting.length;

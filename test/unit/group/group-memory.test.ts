@@ -63,11 +63,11 @@ const beatConsumer = (h: ApiHarness, clientId: string, groupId: string, memberId
 const beatShare: Create = (h, clientId, groupId) =>
   ask(h, clientId, shareGroupHeartbeatApi, 1, newShareGroupHeartbeatRequest({ groupId, memberId: "m", subscribedTopicNames: ["t"] }));
 
-const { COORDINATOR_LOAD_IN_PROGRESS: WAIT, NOT_COORDINATOR } = ErrorCodes;
+const { COORDINATOR_LOAD_IN_PROGRESS: WAIT, NOT_COORDINATOR, POLICY_VIOLATION } = ErrorCodes;
 
 test.each([
-  ["offsets", "a commit", commit, WAIT],
-  ["groups", "a commit", commit, WAIT],
+  ["offsets", "a commit", commit, POLICY_VIOLATION],
+  ["groups", "a commit", commit, POLICY_VIOLATION],
   ["groups", "a heartbeat", beatConsumer, WAIT],
   ["members", "a join", join, WAIT],
   ["members", "a heartbeat", beatConsumer, WAIT],
@@ -126,7 +126,7 @@ const GROWTHS = {
 };
 
 test.each([
-  ["metadata", "offsets", WAIT],
+  ["metadata", "offsets", POLICY_VIOLATION],
   ["classic subscription", "members", WAIT],
   ["classic assignment", "members", NOT_COORDINATOR],
   ["consumer subscription", "members", WAIT],
@@ -242,7 +242,7 @@ test("when long metadata has no room, only its own partition fails, and a member
     while (clientState.budgets.offsets.hasRoom(owner, 100, growth)) clientState.budgets.offsets.add(owner, 1, 100);
   };
   fill("unusual");
-  expect(await commitTo(h, "assigned", ["", "x".repeat(1_000), ""])).toEqual([0, WAIT, 0]);
+  expect(await commitTo(h, "assigned", ["", "x".repeat(1_000), ""])).toEqual([0, POLICY_VIOLATION, 0]);
   const [stored] = (await h.services.groups.fetch("assigned", undefined, false)) as readonly TopicOffsets[];
   expect(stored!.partitions.map(({ partition, committed }) => [partition, committed?.offset])).toEqual([
     [1, 1n],
@@ -251,7 +251,7 @@ test("when long metadata has no room, only its own partition fails, and a member
   ]);
   await beatConsumer(h, "app", "late").then(({ errorCode }) => expect(errorCode).toBe(WAIT));
   fill("usual");
-  expect(await commitTo(h, "assigned", ["", "", "", ""])).toEqual([0, 0, 0, WAIT]);
+  expect(await commitTo(h, "assigned", ["", "", "", ""])).toEqual([0, 0, 0, POLICY_VIOLATION]);
   expect(await commitTo(h, "billing", ["", "", "", ""], { memberId: "m", generationIdOrMemberEpoch: 2 })).toEqual([0, 0, 0, 0]);
 });
 
