@@ -234,3 +234,18 @@ describe("Prometheus", () => {
     await expectAccepted("check", { groups: [{ name: "dashboard", rules }] });
   });
 });
+
+testWithPromtool("the manual's rule for the exporter's lag fires in time, although its series has a gap", async () => {
+  using folder = new TemporaryFolder("exporter-rule");
+  const page = readFileSync(join(repositoryRoot, "docs/operations.md"), "utf8");
+  const rules = Bun.YAML.parse(/^- alert: ConsumerLag[^`]+/m.exec(page)![0]);
+  const file = join(folder.path, "rules.yaml");
+  writeFileSync(file, JSON.stringify({ groups: [{ name: "lag", rules }] }));
+  const labels = { consumergroup: "billing", topic: "orders" };
+  const series = {
+    series: 'kafka_consumergroup_lag{consumergroup="billing",topic="orders",partition="0"}',
+    values: "20000+0x4 stale 20000+0x9",
+  };
+  const alerts = [{ eval_time: "11m", alertname: "ConsumerLag", exp_alerts: [{ exp_labels: labels }] }];
+  await expectAccepted("test", { rule_files: [file], tests: [{ interval: "1m", input_series: [series], alert_rule_test: alerts }] });
+});
