@@ -60,3 +60,23 @@ export const OLDER_VERSIONS: readonly OlderVersion[] = [
   { subject: "pings-value", version: 1, id: 13, schemaType: "PROTOBUF", schema: 'syntax = "proto3";\nmessage Ping { int32 n = 1; }\n' },
   { subject: "broken-value", version: 1, id: 14, schema: '{"type":"record"' },
 ];
+
+/**
+ * Karapace 6.2.0, as far as it differs. `GET /schemas` reads `deleted` the other way round, and each subject that exists reports the mode of
+ * the whole registry. It also serves schemas by their ids.
+ */
+export class KarapaceLike extends OlderRegistry {
+  readonly askAsKarapace = async (request: Omit<RegistryRequest, "body">): Promise<RegistryAnswer> => {
+    const { pathname, searchParams } = new URL(request.target, "http://registry");
+    const [root, name = "", id, below] = pathname.slice(1).split("/").map(decodeURIComponent);
+    const show = (each: OlderVersion) => ({ ...each, isDeleted: undefined });
+    if (pathname === "/schemas")
+      return answer(this.versions.filter(({ isDeleted }) => !isDeleted || !searchParams.has("deleted")).map(show));
+    if (root === "schemas" && name === "ids") {
+      const uses = this.versions.filter((each) => each.id === Number(id));
+      return below === "versions" ? answer(uses.map(show)) : uses[0] ? answer(show(uses[0])) : notFound(40403, "Schema not found");
+    }
+    const isUnknown = root === "mode" && name !== "" && !this.versions.some(({ subject }) => subject === name);
+    return isUnknown ? notFound(40401, "Subject not found.") : this.ask(request);
+  };
+}

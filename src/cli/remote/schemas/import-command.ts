@@ -63,10 +63,11 @@ export async function importRegistry(session: BrokerSession, request: ImportRequ
   if (source.name === target.name) throw usage("--from and --schema-registry name the same registry", "leave --schema-registry out");
   const show = makeProgress(clock, PROGRESS_EVERY_MS);
   const progress: Progress = (step, done, total) => show(`weir: ${step}: ${done} of ${total}`);
-  const options = { source, target, tenant: request.tenant, staysInImport: request.keepImportMode, progress };
+  const warn = (text: string): void => session.warn(escapeControls(text));
+  const options = { source, target, tenant: request.tenant, staysInImport: request.keepImportMode, progress, warn };
   const prepared = await prepareImport(options);
   const { conflicts, warnings } = prepared.plan;
-  for (const warning of warnings) session.warn(escapeControls(warning));
+  for (const warning of warnings) warn(warning);
   if (prepared.source.versions.length + conflicts.length === 0)
     session.warn(`${source.name} shows no subjects. Check the URL, and the permissions of its user`);
   const isRefused = conflicts.length > 0 && !request.skipConflicts;

@@ -168,7 +168,9 @@ export function planImport(source: ImportSource, target: RegistryCopy, staysInIm
     const copied = MODES.find((known) => known === mode);
     // The source's registry-wide mode is not copied. It is usually read-only for the migration, and the target must not become so.
     const last = scope === "" ? (kept ?? "READWRITE") : ((scope === GLOBAL_SCOPE ? undefined : copied) ?? kept);
-    const wanted = staysInImport && source.roots.has(scope) ? "IMPORT" : last;
+    // A subject with the mode READWRITE would override the mode IMPORT, and get ids that the source assigns too.
+    const held = last === "READWRITE" && scope !== GLOBAL_SCOPE ? undefined : last;
+    const wanted = staysInImport ? (source.roots.has(scope) ? "IMPORT" : held) : last;
     if (wanted !== present.mode) modes.set(scope, wanted);
     if (mode !== copied) warnings.add(`the mode ${mode} is not copied, because Weir does not know it`);
   }

@@ -1,4 +1,4 @@
-/** Reads all subjects, versions and settings of a schema registry, for an import. It uses the newer, faster routes where they exist. */
+/** Reads all subjects, versions and settings of a schema registry, for an import. The routes below `/subjects` decide. */
 import type { JsonObject } from "../../../base/text/json.ts";
 import { GLOBAL_SCOPE } from "../../../protocol/registry-request.ts";
 import { type SubjectVersion, unlessRefused } from "../answers.ts";
@@ -63,28 +63,30 @@ export async function readVersions(registry: RegistryClient, progress: Progress)
   progress(step, 0, subjects.length);
   const listSchemas = async (deleted: boolean) =>
     Map.groupBy((await unlessRefused(registry.listSchemas({ prefix, deleted }), 403, 404, 405)) ?? [], ({ subject }) => subject);
-  // List the versions twice, with and without the deleted ones, because not every registry flags deleted versions in its responses.
-  const [listedLive, listed] = [await listSchemas(false), await listSchemas(true)];
+  // These lists only save a request for each text. Registries read their parameter `deleted` differently, some even the other way round.
+  const lists = [await listSchemas(false), await listSchemas(true)];
   const readSubject = async (subject: string): Promise<StoredVersion[]> => {
-    const all = listed.get(subject) ?? (await readOneByOne(registry, subject));
-    let live = listedLive.get(subject)?.map(({ version }) => version) ?? [];
-    // A version can be missing from the list of live versions although it is not deleted, because a concurrent change can shift the list's
-    // pages. So ask the registry for this subject's live versions directly.
-    if (liveSubjects.has(subject) && live.length !== all.length) live = (await unlessRefused(registry.listVersions(subject), 404)) ?? [];
-    const isLive = new Set(live);
-    return all.map((each) => ({ ...each, isDeleted: !isLive.has(each.version) }));
+    const [shorter = [], longer = []] = lists.map((list) => list.get(subject) ?? []).sort((left, right) => left.length - right.length);
+    const all = new Map([...shorter, ...longer].map((each) => [each.version, each]));
+    for (const version of (await unlessRefused(registry.listVersions(subject, true), 404)) ?? []) {
+      const read = all.has(version) ? undefined : await registry.readVersion(subject, version, true);
+      // A subject that is an alias returns the versions of the subject that it points to. Those are skipped here.
+      if (read?.subject === subject) all.set(version, read);
+    }
+    const listed = shorter.map(({ version }) => version);
+    const live = new Set(liveSubjects.has(subject) ? await readLiveVersions(registry, subject, listed) : []);
+    const sorted = [...all.values()].sort((left, right) => left.version - right.version);
+    return sorted.map((each) => ({ ...each, isDeleted: !live.has(each.version) }));
   };
   return (await readEach(subjects, readSubject, (done, total) => progress(step, done, total))).flat();
 }
 
-async function readOneByOne(registry: RegistryClient, subject: string): Promise<SubjectVersion[]> {
-  const found: SubjectVersion[] = [];
-  for (const version of (await unlessRefused(registry.listVersions(subject, true), 404)) ?? []) {
-    const read = await registry.readVersion(subject, version, true);
-    // A subject that is an alias returns the versions of the subject that it points to. Those are skipped here.
-    if (read.subject === subject) found.push(read);
-  }
-  return found;
+/** `listed` has the versions that the list of all schemas shows as live. They count only for an alias, whose routes lead to another subject. */
+async function readLiveVersions(registry: RegistryClient, subject: string, listed: readonly number[]): Promise<readonly number[]> {
+  const live = await unlessRefused(registry.listVersions(subject), 404);
+  if (live === undefined || live.length === 0) return (await registry.readConfig(subject))?.alias ? listed : [];
+  if (listed.length === 0 || Bun.deepEquals(live, listed)) return live;
+  return (await registry.readVersion(subject, live[0]!, true)).subject === subject ? live : listed;
 }
 
 /**
@@ -120,4 +122,19 @@ export async function readSettings(
     ];
   };
   return new Map(await readEach(scopes, read, (done, total) => progress(`reading the settings of ${registry.name}`, done, total)));
+}
+
+/**
+ * Removes the modes that subjects only seem to have. Some registries report the inherited mode for each subject that exists. A registry
+ * shows that it does not by a subject without a mode, or with another one.
+ */
+export function dropEchoedModes({ versions, settings }: RegistryCopy): RegistryCopy {
+  const subjects = new Set(versions.map(({ subject }) => subject).filter((subject) => settings.has(subject)));
+  const getMode = (scope: string): string | undefined => settings.get(scope)?.mode;
+  const isEcho = (subject: string): boolean => getMode(subject) === (getMode(getContextScope(subject)) ?? getMode(""));
+  if (!subjects.values().every(isEcho)) return { versions, settings };
+  return {
+    versions,
+    settings: new Map([...settings].map(([scope, own]) => [scope, subjects.has(scope) ? { ...own, mode: undefined } : own])),
+  };
 }

@@ -6,9 +6,10 @@ import { escapeControls, mistake, nonRetryable, Trouble } from "../../../base/tr
 import { GLOBAL_SCOPE } from "../../../protocol/registry-request.ts";
 import { unlessRefused } from "../answers.ts";
 import { getContextScope, RegistryClient } from "../registry-client.ts";
+import { checkIds } from "./check-ids.ts";
 import { type ImportSource, keepBesideTenants, keepWhole, moveIntoTenant } from "./narrow-import.ts";
 import { type ImportPlan, isStorable, planImport } from "./plan-import.ts";
-import { listScopes, type Progress, type RegistryCopy, readSettings, readVersions } from "./read-registry.ts";
+import { dropEchoedModes, listScopes, type Progress, type RegistryCopy, readSettings, readVersions } from "./read-registry.ts";
 
 export interface ImportOptions {
   /** The source registry, or a copy of its content that was read before. */
@@ -22,12 +23,15 @@ export interface ImportOptions {
    */
   readonly staysInImport: boolean;
   readonly progress: Progress;
+  readonly warn?: (text: string) => void;
 }
 
 export interface PreparedImport {
   readonly source: ImportSource;
   readonly target: RegistryCopy;
   readonly plan: ImportPlan;
+  /** All versions that were read from the source, under their names there. */
+  readonly read?: RegistryCopy["versions"];
 }
 
 const AGAIN = "run the command again, which continues where this one ended";
@@ -43,12 +47,12 @@ export async function prepareImport(options: ImportOptions): Promise<PreparedImp
   const beside = (): ImportSource => (tenants.length === 0 ? keepWhole(whole) : keepBesideTenants(whole, tenants));
   const source = tenant === undefined ? beside() : moveIntoTenant(whole, versions, tenant);
   const target = { versions, settings: await readSettings(options.target, [...source.settings.keys()], progress) };
-  return { source, target, plan: planImport(source, target, options.staysInImport) };
+  return { source, target, plan: planImport(source, target, options.staysInImport), read: whole.versions };
 }
 
 async function readCopy(registry: RegistryClient, progress: Progress): Promise<RegistryCopy> {
   const versions = await readVersions(registry, progress);
-  return { versions, settings: await readSettings(registry, listScopes(versions.filter(isStorable)), progress) };
+  return dropEchoedModes({ versions, settings: await readSettings(registry, listScopes(versions.filter(isStorable)), progress) });
 }
 
 async function readTenants({ target, tenant }: ImportOptions): Promise<readonly string[]> {
@@ -126,15 +130,18 @@ async function writeChanges({ target, progress }: ImportOptions, plan: ImportPla
 
 /**
  * Verifies a finished import, by reading the target registry again and planning the same import once more. Throws if that plan has anything
- * left to do.
+ * left to do, or if the source serves a version by its id that was not read.
  */
 async function verify(options: ImportOptions, prepared: PreparedImport, changedScopes: readonly string[]): Promise<void> {
-  const { target, staysInImport } = options;
+  const { source, target, staysInImport } = options;
   const progress: Progress = (step, done, total) => options.progress(`verifying: ${step}`, done, total);
   const settings = new Map([...prepared.target.settings, ...(await readSettings(target, changedScopes, progress))]);
   const left = planImport(prepared.source, { versions: await readVersions(target, progress), settings }, staysInImport);
   const skipped = new Set(prepared.plan.conflicts.map(({ subject, version }) => `version ${version} of ${subject}`));
+  const ids = source instanceof RegistryClient && prepared.read !== undefined ? await checkIds(source, prepared.read, progress) : undefined;
+  for (const warning of ids?.warnings ?? []) options.warn?.(warning);
   const differences = [
+    ...(ids?.missing ?? []),
     ...[...left.additions, ...left.deletions, ...left.conflicts].map(({ subject, version }) => `version ${version} of ${subject}`),
     ...[...left.configs.keys(), ...left.modes.keys()].map((scope) => `the settings of ${scope || "the registry"}`),
   ].filter((what) => !skipped.has(what));

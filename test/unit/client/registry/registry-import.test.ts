@@ -2,13 +2,15 @@ import { expect, test } from "bun:test";
 import { Trouble } from "../../../../src/base/trouble.ts";
 import { prepareImport, runImport } from "../../../../src/client/registry/import/registry-import.ts";
 import { type AskRegistry, RegistryClient } from "../../../../src/client/registry/registry-client.ts";
-import { OLDER_VERSIONS, OlderRegistry } from "../../../support/older-registry.ts";
+import { KarapaceLike, OLDER_VERSIONS, OlderRegistry } from "../../../support/older-registry.ts";
 import { avro, TestRegistry } from "./test-registry.ts";
 
 async function prepare(source: AskRegistry, target: AskRegistry, staysInImport = false) {
-  const options = { source: new RegistryClient(source), target: new RegistryClient(target), staysInImport, progress: () => {} };
+  const warnings: string[] = [];
+  const warn = (text: string): void => void warnings.push(text);
+  const options = { source: new RegistryClient(source), target: new RegistryClient(target), staysInImport, progress: () => {}, warn };
   const prepared = await prepareImport(options);
-  return { plan: prepared.plan, run: (isStopped = () => false) => runImport(options, prepared, isStopped) };
+  return { plan: prepared.plan, warnings, run: (isStopped = () => false) => runImport(options, prepared, isStopped) };
 }
 
 const copy = async (source: AskRegistry, target: AskRegistry, staysInImport = false) =>
@@ -163,4 +165,39 @@ test("the settings of :.__GLOBAL: are copied without its mode, and that mode in 
   await copy(source.ask, target.ask);
   expect([await target.client.readConfig(":.__GLOBAL:"), await target.client.readMode(":.__GLOBAL:")]).toEqual([config, "READWRITE"]);
   expect(await target.client.listSchemas()).toEqual(await source.client.listSchemas());
+});
+
+test("soft-deleted versions arrive as such from a registry whose list of schemas reads `deleted` the other way round", async () => {
+  const [source, target] = [new KarapaceLike(OLDER_VERSIONS), new TestRegistry()];
+  await copy(source.askAsKarapace, target.ask);
+  const listIds = async (deleted: boolean) => (await target.client.listSchemas({ deleted })).map(({ id }) => id).sort((a, b) => a - b);
+  expect([await listIds(true), await listIds(false)]).toEqual([
+    [7, 7, 12, 13, 14, 41, 100_007],
+    [7, 7, 13, 14, 100_007],
+  ]);
+});
+
+test("no subject overrides the mode IMPORT, whether its mode is its own or only reported for it", async () => {
+  for (const ask of [new KarapaceLike(OLDER_VERSIONS).askAsKarapace, openOlder().ask]) {
+    const target = new TestRegistry();
+    await copy(ask, target.ask, true);
+    for (const subject of ["prices-value", "pings-value"]) expect(await target.client.readMode(subject, true)).toBe("IMPORT");
+    await copy(ask, target.ask);
+    expect(await target.client.readMode("prices-value")).toBeUndefined();
+  }
+});
+
+test("the verification asks the source by ids, and notices a version that its subjects hide", async () => {
+  const hidden = { subject: "hidden-value", version: 1, id: 100_008, schema: '"int"' };
+  const [whole, shown] = [new KarapaceLike([...OLDER_VERSIONS, hidden]), new KarapaceLike(OLDER_VERSIONS)];
+  const ask: AskRegistry = (request) => (request.target.startsWith("/schemas/ids/") ? whole : shown).askAsKarapace(request);
+  await expect(copy(ask, new TestRegistry().ask)).rejects.toThrow("in version 1 of hidden-value, which has the id 100008");
+});
+
+test("a version that the source gets during the import is a warning", async () => {
+  const source = new KarapaceLike(OLDER_VERSIONS);
+  const { run, warnings } = await prepare(source.askAsKarapace, new TestRegistry().ask, true);
+  source.versions.push({ subject: "new-value", version: 1, id: 100_008, schema: '"int"' });
+  await run();
+  expect(warnings).toEqual(["version 1 of new-value was registered during the import. Run the command again"]);
 });
