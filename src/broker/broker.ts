@@ -357,6 +357,9 @@ export class Broker {
       return `all records are in the object store, except those of ${count} recovered partitions that were never opened; they stay in the WAL`;
     if (!this.isStopRecorded) return "all records are in the object store, but the stop is not recorded there, so the WAL is still needed";
     if (walIds !== "") return keep;
+    const missing = this.missingWalIds.filter((walId) => metadata.image.hasPartitionsOf(walId));
+    if (missing.length > 0)
+      return `WAL ${missing.join(", ")} is not attached, and may have records that are not in the object store, so keep its volume: see wal.missing in the log`;
     const places = keptWals.filter((wal) => wal.isNeeded(metadata.image)).map(({ place }) => place);
     if (places.length === 0) return undefined;
     return `this broker's records are in the object store, but ${places.join(", ")} must be kept: see wal.surplus-needed in the log`;

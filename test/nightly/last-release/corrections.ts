@@ -25,6 +25,12 @@ export const CORRECTIONS: readonly Correction[] = [
     promise: "A partition lists its leader first, then other running brokers up to that factor",
   },
   {
+    version: "0.7.0",
+    row: "a script that stops a broker whose earlier WAL is missing",
+    page: "docs/operations.md",
+    promise: "| 0 | The broker has drained, and nothing depends on the WAL's device.",
+  },
+  {
     version: "0.6.0",
     row: "a script that reads the exit code of `weir start`",
     page: "docs/operations.md",

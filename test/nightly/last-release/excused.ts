@@ -28,4 +28,15 @@ interface ChangedOnPurpose {
 export type Reason = WrongResult | ChangedOnPurpose;
 export type Excuse = FailingTest & Reason;
 
-export const EXCUSED: { readonly release: string; readonly tests: readonly Excuse[] } = { release: "0.6.0", tests: [] };
+export const EXCUSED: { readonly release: string; readonly tests: readonly Excuse[] } = {
+  release: "0.6.0",
+  tests: [
+    {
+      file: "test/conformance/product/durability/wal-abandon.test.ts",
+      title: "a single broker goes on without the WAL that it has lost",
+      failure: /Expected: 0\s+Received: 1/,
+      wrongResult:
+        "It expects exit code 0 from a broker whose earlier WAL is missing. That code says that the machine's volumes may be deleted.",
+    },
+  ],
+};

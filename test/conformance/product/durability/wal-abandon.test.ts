@@ -82,7 +82,7 @@ testIf(hasWeir, weirMissing)(
     const other = WeirProcess.spawn(stage.options(1, "second"));
     await other.waitForLog("broker.started");
     expect(other.log()).toContain("wal.missing");
-    expect(await other.stop()).toBe(0);
+    expect(await other.stop()).toBe(1);
 
     const shown = await stage.abandon(walId);
     expect(shown.exitCode).toBe(2);

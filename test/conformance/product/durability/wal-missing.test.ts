@@ -33,7 +33,9 @@ testIf(hasWeir, weirMissing)("partitions whose WAL is missing", async () => {
     expect(await ready.text()).toContain("partitions are offline because WAL ");
     using connection = await KafkaConnection.open(weir.kafkaPort);
     expect((await produceValues(connection, "orders", 0, ["two"])).errorCode).toBe(ErrorCodes.NOT_LEADER_OR_FOLLOWER);
-    await weir.kill();
+    // Exit code 0 would allow the operator to delete the machine's volumes.
+    expect(await weir.stop()).toBe(1);
+    expect(weir.log()).toContain("is not attached, and may have records");
   }
   await using weir = await WeirProcess.start(withWal("first"));
   using connection = await KafkaConnection.open(weir.kafkaPort);
