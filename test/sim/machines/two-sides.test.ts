@@ -346,6 +346,20 @@ test("the evacuation of a holder's volume uploads the only copy of another WAL",
   expectAll(scene);
 });
 
+test.each([false, true])("the upload of a copy repeats only the part whose outcome is unknown, which was applied: %p", (isApplied) => {
+  const scene = start();
+  const { cluster, owner, holder } = scene;
+  const order = { nodeId: cluster.getNodeId(holder), devicePlace: `file:${WAL_PATH}`, doubtsDevice: true, mayLeaveUnassigned: true };
+  cluster.brokers.lose(owner);
+  cluster.kill(holder);
+  const written: string[] = [];
+  cluster.addStoreRule(({ key, bytes }) =>
+    key.includes("/copy.") && bytes !== undefined && written.push(key) === 1 ? { kind: "reset", isApplied } : undefined,
+  );
+  expect(finish(scene, holder, (config, world) => evacuate(config, world, order))).toBe("done");
+  expect(written.filter((key) => key === written[0])).toHaveLength(2);
+});
+
 test("a mirror whose device has damaged what it must upload gives the device up, and is taken over", () => {
   const scene = start(2, "mirror-s3");
   const { cluster, owner, partition } = scene;

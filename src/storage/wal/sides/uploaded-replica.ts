@@ -78,8 +78,7 @@ export async function uploadReplica(
   await forEachAtOnce(listParts(copy, shown), PARALLEL_PARTS, async ({ fromLsn, toLsn }) => {
     await tools.whenDue?.();
     const bytes = await region.read(deviceOffsetOf(fromLsn, header), (toLsn - fromLsn) * WAL_BLOCK_BYTES);
-    // Unlike `put`, this sends the bytes without a copy. The key is new, so an object that exists is from an attempt of this call.
-    await store.createOnce(partKey(copy, fromLsn), bytes);
+    await writePart(store, partKey(copy, fromLsn), bytes);
     // The garbage collector would let a whole replica pile up.
     freeNow(bytes);
   });
@@ -90,6 +89,17 @@ export async function uploadReplica(
     throw new Trouble({ code: "wal-damaged", message: `${copy.name} differs from ${region.description}`, retryable: true });
   await store.put(headerKey(copy), encodeHeader(shown, crc32c));
   return (endLsn - committed.lsn) * WAL_BLOCK_BYTES;
+}
+
+async function writePart(store: ObjectStore, key: string, bytes: Uint8Array): Promise<void> {
+  try {
+    // Unlike `put`, this sends the bytes without a copy. The key is new, so an object that exists is from an attempt of this call.
+    await store.createOnce(key, bytes);
+  } catch (error) {
+    // The store does not retry this error. One HTTP 500 among hundreds of parts would then make the whole upload begin again.
+    if (!(error instanceof Trouble) || error.code !== "store-outcome-unknown") throw error;
+    await store.put(key, bytes);
+  }
 }
 
 /**
