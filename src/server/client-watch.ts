@@ -27,6 +27,7 @@ export class ClientWatch {
   #owedProbes = 0;
   #hasProbed = false;
   #probe: TimerHandle | undefined;
+  #probeSentMs = 0;
 
   /** `onProbed` is called when a probe has shown whether the client is there. */
   constructor(transport: Pick<TransportConnection, "readPeer">, clock: Clock, onProbed: () => void) {
@@ -38,6 +39,11 @@ export class ClientWatch {
   /** True once the client is known to have closed the connection. Its last bytes may still be unread. */
   get hasLeft(): boolean {
     return this.#hasLeft;
+  }
+
+  /** True if a probe is overdue. The client's machine may be lost, which the kernel reports only after about 15 minutes. */
+  get isUnreachable(): boolean {
+    return this.#probe !== undefined && this.#clock.monotonicMs() - this.#probeSentMs >= GIVEN_UP_MS;
   }
 
   /** The monotonic time from which a request that is read now may have waited in the socket. It is infinite if none has. */
@@ -81,6 +87,7 @@ export class ClientWatch {
     if (this.#owedProbes === 0 || (this.#look() ?? "closed") === "closed") return "begin";
     if (!isNext) return "wait";
     this.#owedProbes -= 1;
+    this.#probeSentMs = this.#clock.monotonicMs();
     this.#poll(1);
     return "probe";
   }

@@ -346,7 +346,9 @@ export class Connection implements ConnectionEvents, ConnectionView {
     if (this.isClosed) return;
     const isMemoryShort = this.gate.budget.waitingCount > 0;
     this.watch.sweep(this.pauses !== 0);
-    if (this.watch.hasLeft) this.checkLeft(isCrowded || ((isMemoryShort || this.gate.isPressing) && this.holdsMemory));
+    const isNeeded = isCrowded || ((isMemoryShort || this.gate.isPressing) && this.holdsMemory);
+    if (this.watch.hasLeft) this.checkLeft(isNeeded);
+    else if (isNeeded && this.watch.isUnreachable) this.giveWay();
     if (this.isGone || this.isClosed) return;
     const isStranger = this.login === undefined ? this.isShakingHands : !this.login.isDone;
     if (isStranger && (isCrowded || isMemoryShort) && this.shared.isServing && nowMs - this.servedSinceMs > LOGIN_MS) {
@@ -375,6 +377,8 @@ export class Connection implements ConnectionEvents, ConnectionView {
   private checkLeft(isNeeded: boolean): void {
     const isStuck = !this.hasAdvanced;
     this.hasAdvanced = false;
+    // The transport reports the close only after the last byte. A late EndTxn before it would end the client's next transaction.
+    this.queue.finish();
     this.throttle.goLast();
     this.shared.left.note(this, isStuck);
     if (this.queue.hasRunning(this.isGivenUp)) this.drop();
@@ -409,7 +413,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
   }
 
   giveWay(): void {
-    const message = "the client has closed the connection, and its last requests were dropped because connected clients needed their room";
+    const message = "the client has left, and its last requests were dropped because connected clients needed their room";
     this.shared.logClosed(this, { reason: "slow", message, clientId: this.clientId });
     this.drop();
   }

@@ -22,6 +22,8 @@ export class Throttle {
   /** True if the tenant's rate limiter has admitted the next request. */
   #hasTurn = false;
   #isLast = false;
+  /** True if the request that the tenant's rate limiter was last asked about is a Produce. */
+  #isProduce = false;
 
   /** `readOn` is called when the connection is no longer throttled, and may read its next request. */
   constructor(shared: Shared, readOn: () => void) {
@@ -69,16 +71,21 @@ export class Throttle {
     // The API key has two bytes, and the first is 0 for every supported API, so only the second is read. If that byte has not arrived yet,
     // the request counts as Produce.
     const quota = findQuota(chunk[at + 1] ?? produceApi.key);
-    if (limiter === undefined || quota === undefined || limiter.tryAdmit(quota, bytes, this.#takeTurn, this.#isLast)) return true;
+    if (limiter === undefined || quota === undefined) return true;
+    this.#isProduce = quota === "produce";
+    if (limiter.tryAdmit(quota, bytes, this.#takeTurn, this.#isLast && this.#isProduce)) return true;
     this.#waitsAt = limiter;
     return false;
   }
 
-  /** Lets the tenant's other connections go first from now on, because this one's client has left. */
+  /**
+   * Lets the tenant's other connections produce first from now on, because this one's client has left. Other requests keep their place.
+   * Otherwise an old OffsetCommit would overwrite those that the client sends on its next connection.
+   */
   goLast(): void {
     if (this.#isLast) return;
     this.#isLast = true;
-    if (this.#waitsAt === undefined) return;
+    if (this.#waitsAt === undefined || !this.#isProduce) return;
     this.#waitsAt.remove(this.#takeTurn);
     this.#waitsAt = undefined;
     if (!this.isWaiting) this.#readOn();

@@ -6,7 +6,7 @@
  * its rate. For a tenant that would not do, because each new connection would get one request for free, and the burst would slow down other
  * tenants. Here the largest burst is `BURST_S` seconds' worth of the rate, plus one request.
  *
- * The requests of clients that have left have queues of their own. They get only the rate that connected clients do not need.
+ * The Produce requests of clients that have left wait apart. They get only the rate that connected clients do not need.
  */
 
 import type { Clock, TimerHandle } from "../../base/clock.ts";

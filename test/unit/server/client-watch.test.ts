@@ -129,3 +129,31 @@ test("stuck requests with acks=0 give their memory to a connected client", async
   expect([connection.isClosed, server.gate.budget.waitingCount]).toEqual([true, 0]);
   expect(server.closes).toMatchObject([{ reason: "slow", message: expect.stringContaining("needed their room") }]);
 });
+
+test("a client whose machine is lost during a probe gives its memory to a connected client", async () => {
+  const { server, socket, connection, stored, send, wait, makeRoom } = begin({ memoryBytes: 1_000 });
+  await makeRoom();
+  connection.noteStandstill(server.clock.monotonicMs() - GIVEN_UP_MS);
+  socket.peer = "awaited";
+  send();
+  await wait(2 * GIVEN_UP_MS);
+  expect(connection.isClosed).toBe(false);
+  server.connect().connection.data(frameOf(PIPELINED_KEY, 1, 1, Buffer.alloc(950, "z")));
+  expect(server.gate.budget.waitingCount).toBe(1);
+  await wait(2_000);
+  expect([stored, connection.isClosed]).toEqual([["z"], true]);
+  expect(server.closes).toMatchObject([{ reason: "slow", message: expect.stringContaining("needed their room") }]);
+});
+
+test("a probe that is answered late costs its client nothing, although memory is short", async () => {
+  const { server, socket, connection, stored, send, wait, makeRoom } = begin({ memoryBytes: 1_000 });
+  await makeRoom();
+  connection.noteStandstill(server.clock.monotonicMs() - GIVEN_UP_MS);
+  socket.peer = "awaited";
+  send();
+  server.connect().connection.data(frameOf(PIPELINED_KEY, 1, 1, Buffer.alloc(950, "z")));
+  await wait(GIVEN_UP_MS - 2_000);
+  socket.peer = "open";
+  await wait(3_000);
+  expect(stored.toSorted()).toEqual([...NAMES, "z"]);
+});

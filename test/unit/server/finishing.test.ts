@@ -44,7 +44,7 @@ async function sendAndWait({ acks = 0, failing = "" } = {}) {
       sent: socket.sent.length,
     };
   };
-  return { server, connection, admit };
+  return { server, socket, connection, admit };
 }
 
 const RELEASED = { isClosed: true, usedBytes: 0, sent: 0 };
@@ -56,6 +56,16 @@ test("whole requests with an effect are finished in order, and then everything i
   expect([connection.isClosed, server.gate.budget.usedBytes > 0]).toEqual([false, true]);
   expect(await admit()).toEqual({ done: ["first", "second", "commit"], ...RELEASED });
   expect(server.closes).toEqual([]);
+});
+
+test("the same requests are finished if the close is found while the socket is paused", async () => {
+  const { server, socket, connection, admit } = await sendAndWait();
+  socket.peer = "closed";
+  connection.checkDeadlines(server.clock.monotonicMs());
+  expect((await admit()).done).toEqual(["first", "second", "commit"]);
+  expect(socket.isPaused).toBe(false);
+  connection.ended();
+  expect(await admit()).toMatchObject(RELEASED);
 });
 
 test("neither a drain nor the failure of one of them drops the others", async () => {

@@ -234,3 +234,17 @@ test("the requests of a client that has left get only the rate that connected cl
   expect(new Set(within(served, beganMs + 1, 900).map(({ user }) => user))).toEqual(new Set(["shop.app"]));
   expect(countByUser(served)).toEqual([200, 100]);
 });
+
+test("a request other than Produce keeps its place when its client leaves, so an old commit does not overwrite a newer one", async () => {
+  const { served, connect, run, clock } = await startBroker({ requestPercentage: 10 }, { requestMs: 50 });
+  const [busy, left, again] = [connect("shop.busy"), connect("shop.old"), connect("shop.new")];
+  busy.send(HEARTBEAT, 10);
+  await run(1);
+  left.send(HEARTBEAT);
+  again.send(HEARTBEAT);
+  expect(left.socket.isPaused).toBe(true);
+  left.socket.peer = "closed";
+  left.connection.checkDeadlines(clock.monotonicMs());
+  await run(2_000);
+  expect(served.map(({ user }) => user).filter((user) => user !== "shop.busy")).toEqual(["shop.old", "shop.new"]);
+});
