@@ -2,7 +2,7 @@
  * Prints the table of docs/cost.md: what a month costs with each kind of WAL, and with Kafka. The arithmetic is in `lib/monthly-cost.ts`.
  *
  *   bun scripts/cost-model.ts [--rates 1,10,100,1000,10000] (MB/s) [--INPUT NUMBER]...
- *   bun scripts/cost-model.ts --short         only `auto:`, and Kafka with tiered storage
+ *   bun scripts/cost-model.ts --short         only `auto:` without parcels, and Kafka with tiered storage
  *   bun scripts/cost-model.ts --summary       the table of the README, with several kinds of clients
  *   bun scripts/cost-model.ts --chart > docs/images/cost.svg
  *   bun scripts/cost-model.ts --inputs        lists the inputs with their defaults
@@ -10,12 +10,14 @@
 import { parseArgs } from "node:util";
 import { type Comparison, drawChart, LOADS, listComparisons, listKafkaRanges } from "./lib/cost-chart.ts";
 import {
+  chooseKafka,
   chooseMachines,
   DEFAULT_INPUTS,
   EXPRESS_MIRROR,
   getAutoUsage,
   getExpressBreakEven,
   getKafkaUsage,
+  getRecommendedUsage,
   getWeirUsage,
   INPUTS,
   type Inputs,
@@ -45,15 +47,15 @@ const ABOVE_ZERO = new Set([
 ]);
 
 const LARGER_BATCHES = { "batch-kb": 16, "batch-ratio": 4 };
-/** The rows of the summary. Kafka compresses on the topic only where the title says so. */
-const SUMMARY_ROWS: readonly (readonly [title: string, inputs: Partial<Inputs>, compressesTopic?: boolean])[] = [
+const AVRO = { "batch-ratio": 1.45, "stream-ratio": 2.3, "stored-ratio": 2.3 };
+const SUMMARY_ROWS: readonly (readonly [title: string, inputs: Partial<Inputs>])[] = [
   ["1 kB, not compressed", { "fan-out": 1 }],
   ["1 kB, not compressed", { "fan-out": 3 }],
+  ["1 kB of Avro, not compressed", { ...AVRO, "fan-out": 3 }],
   ["1 kB, compressed by producers", { "fan-out": 1, "producers-compress": 1 }],
   ["1 kB, compressed by producers", { "fan-out": 3, "producers-compress": 1 }],
   ["16 kB, compressed by producers", { ...LARGER_BATCHES, "fan-out": 1, "producers-compress": 1 }],
   ["16 kB, compressed by producers", { ...LARGER_BATCHES, "fan-out": 3, "producers-compress": 1 }],
-  ["16 kB, compressed on Kafka's topic", { ...LARGER_BATCHES, "fan-out": 3 }, true],
 ];
 
 const formatRow = (cells: readonly string[]): string => `| ${cells.join(" | ")} |`;
@@ -67,6 +69,7 @@ function formatTable(header: readonly string[], rows: readonly (readonly string[
 type System = readonly [name: string, getUsage: (mbPerSecond: number, inputs: Inputs) => Usage];
 
 const SYSTEMS: readonly System[] = [
+  ["Weir, the recommended set-up", getRecommendedUsage],
   ["Weir, mirror with `auto:`, relayed", (rate, inputs) => getAutoUsage(rate, inputs, "relayed")],
   ["Weir, mirror with `auto:`", (rate, inputs) => getAutoUsage(rate, inputs)],
   ["Weir, mirror with `auto:`, rack-aware", (rate, inputs) => getAutoUsage(rate, inputs, "rack-aware")],
@@ -89,14 +92,19 @@ function listRows(systems: readonly System[], mbPerSecond: number, inputs: Input
   });
 }
 
-/** Each cell has the totals of Weir with `auto:` and relays, and of Kafka with tiered storage. Kafka's is bold if it is lower. */
+/**
+ * Each cell has the totals of Weir's recommended set-up and of Kafka. Kafka's is bold if it is lower. Weir's total with parcels follows in
+ * brackets, if they save a twentieth.
+ */
 function renderSummary(rates: readonly number[], inputs: Inputs, types: readonly MachineType[]): string {
-  const rows = SUMMARY_ROWS.map(([title, ofRow, compressesTopic = false]) => {
+  const rows = SUMMARY_ROWS.map(([title, ofRow]) => {
     const rowInputs = { ...inputs, "batch-kb": 1, "producers-compress": 0, ...ofRow };
     const cells = rates.map((rate) => {
-      const weir = chooseMachines((each) => getAutoUsage(rate, each, "relayed"), rowInputs, types).totalDollars;
-      const kafka = chooseMachines((each) => getKafkaUsage({ isTiered: true, compressesTopic }, rate, each), rowInputs, types).totalDollars;
-      return `${formatWhole(weir)} / ${kafka < weir ? `**${formatWhole(kafka)}**` : formatWhole(kafka)}`;
+      const weir = chooseMachines((each) => getRecommendedUsage(rate, each), rowInputs, types).totalDollars;
+      const withParcels = chooseMachines((each) => getAutoUsage(rate, each, "relayed"), rowInputs, types).totalDollars;
+      const kafka = chooseKafka(rate, rowInputs, types).totalDollars;
+      const parcels = withParcels < 0.95 * weir ? ` (${formatWhole(withParcels)})` : "";
+      return `${formatWhole(weir)}${parcels} / ${kafka < weir ? `**${formatWhole(kafka)}**` : formatWhole(kafka)}`;
     });
     return [title, `${rowInputs["fan-out"]}`, ...cells];
   });
@@ -142,11 +150,13 @@ export function renderCostModel(args: readonly string[]): string {
   if (values.summary === true) return renderSummary(rates, inputs, types);
   const dollars = ["Machines", "Volumes", "Bucket", "Requests", "Traffic", "Total"].map((part) => `${part}, $`);
   const header = ["Produced", "System", "Machines", ...dollars, "Machine type"];
-  const systems = SYSTEMS.filter(([name]) => values.short !== true || /`auto:`|tiered/.test(name));
+  const systems = SYSTEMS.filter(([name]) => values.short !== true || /recommended|`auto:`(?!, relayed)|tiered/.test(name));
   const rows = rates.flatMap((rate) => listRows(systems, rate, inputs, types));
   const breakEven = getExpressBreakEven(inputs);
-  const from = Number.isFinite(breakEven) ? `from ${breakEven.toFixed(1)} MB/s on a broker` : "at no rate";
-  const sentences = [...comparisons.map(describeKafkaRanges), `\`express:\` costs less than \`peer:\` ${from}.`];
+  const express = Number.isFinite(breakEven)
+    ? `\`express:\` costs less than \`peer:\` from ${breakEven.toFixed(1)} MB/s on a broker.`
+    : "`peer:` costs less than `express:` at every load.";
+  const sentences = [...comparisons.map(describeKafkaRanges), express];
   return `${formatTable(header, rows)}\n\n${sentences.join("\n")}`;
 }
 

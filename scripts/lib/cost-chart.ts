@@ -1,5 +1,5 @@
 /** Draws what Weir and Kafka cost at each load, as SVG. It is docs/images/cost.svg. */
-import { chooseMachines, getAutoUsage, getKafkaUsage, type Inputs, type MachineType } from "./monthly-cost.ts";
+import { chooseKafka, chooseMachines, getAutoUsage, type Inputs, type MachineType } from "./monthly-cost.ts";
 import type { Clients } from "./zone-traffic.ts";
 
 /** In MB/s. */
@@ -16,12 +16,12 @@ export interface Comparison {
   kafka(mbPerSecond: number): number;
 }
 
-/** Producers have keys, and Weir has `auto:`. Kafka has tiered storage, and its consumers fetch from the replica in their zone. */
+/** Producers have keys, and Weir has `auto:` without parcels. Kafka has tiered storage, and its consumers fetch from the replica in their zone. */
 export function listComparisons(inputs: Inputs, types?: readonly MachineType[]): readonly Comparison[] {
   const compare = (title: string, clients: Clients): Comparison => ({
     title,
-    weir: (rate) => chooseMachines((each) => getAutoUsage(rate, each, clients), inputs, types).totalDollars,
-    kafka: (rate) => chooseMachines((each) => getKafkaUsage({ isTiered: true }, rate, each), inputs, types).totalDollars,
+    weir: (rate) => chooseMachines((each) => getAutoUsage(rate, each, clients, false), inputs, types).totalDollars,
+    kafka: (rate) => chooseKafka(rate, inputs, types).totalDollars,
   });
   return [compare("With relays", "relayed"), compare("Without relays", "anywhere")];
 }

@@ -26,9 +26,9 @@ export const INPUTS = {
   "retention-hours": { value: 168, about: "how long records are kept" },
   "fan-out": { value: 1, about: "the groups that read each record" },
   "batch-kb": { value: 1, about: "the size of a batch before compression" },
-  "batch-ratio": { value: 1.25, about: "how many times one batch shrinks alone; take about 4 for JSON in batches of 16 kB" },
-  "stream-ratio": { value: 5, about: "how many times batches shrink as one stream" },
-  "stored-ratio": { value: 3, about: "how many times batches shrink in the blocks that Weir uploads" },
+  "batch-ratio": { value: 1.9, about: "how many times one batch shrinks alone; take about 4 for JSON in batches of 16 kB" },
+  "stream-ratio": { value: 5.3, about: "how many times batches shrink as one stream" },
+  "stored-ratio": { value: 4.3, about: "how many times batches shrink in the blocks that Weir uploads" },
   "producers-compress": { value: 0, about: "1 if producers compress their batches, which then shrink no further" },
   "machine-price": { value: 0.192, about: "of an ordinary machine, for an hour" },
   "machine-cores": { value: 4, about: "of a machine of either type" },
@@ -250,9 +250,9 @@ const NO_USAGE: Usage = {
 };
 
 /** Relays send their records over the lanes or in parcels, as a broker would choose. */
-function chooseWay(given: Omit<SetUp, "sendsParcels">, mbPerSecond: number, inputs: Inputs): Usage {
+function chooseWay(given: Omit<SetUp, "sendsParcels">, mbPerSecond: number, inputs: Inputs, allowsParcels: boolean): Usage {
   const overLanes = getSetUpUsage({ ...given, sendsParcels: false }, mbPerSecond, inputs);
-  if (given.clients !== "relayed") return overLanes;
+  if (given.clients !== "relayed" || !allowsParcels) return overLanes;
   const setUp = { ...given, sendsParcels: true };
   const inParcels = getSetUpUsage(setUp, mbPerSecond, inputs);
   const load = getLoad(mbPerSecond, inputs);
@@ -268,15 +268,21 @@ function chooseWay(given: Omit<SetUp, "sendsParcels">, mbPerSecond: number, inpu
 }
 
 /** A fixed kind of WAL. Only `express:` has zone buckets. */
-export function getWeirUsage(wal: WalKind, mbPerSecond: number, inputs: Inputs, clients: Clients = "anywhere"): Usage {
-  return chooseWay({ wal, clients, hasZoneBuckets: wal.remoteSide === "express" }, mbPerSecond, inputs);
+export function getWeirUsage(
+  wal: WalKind,
+  mbPerSecond: number,
+  inputs: Inputs,
+  clients: Clients = "anywhere",
+  allowsParcels = true,
+): Usage {
+  return chooseWay({ wal, clients, hasZoneBuckets: wal.remoteSide === "express" }, mbPerSecond, inputs, allowsParcels);
 }
 
 /** `auto:` with zone buckets. A broker leaves a place only if the other one saves 5 % of the replica's cost. */
-export function getAutoUsage(mbPerSecond: number, inputs: Inputs, clients: Clients = "anywhere"): Usage {
+export function getAutoUsage(mbPerSecond: number, inputs: Inputs, clients: Clients = "anywhere", allowsParcels = true): Usage {
   const load = getLoad(mbPerSecond, inputs);
-  const onPeers = chooseWay({ wal: WAL_KINDS["mirror with `peer:`"], clients, hasZoneBuckets: true }, mbPerSecond, inputs);
-  const inBuckets = getWeirUsage(EXPRESS_MIRROR, mbPerSecond, inputs, clients);
+  const onPeers = chooseWay({ wal: WAL_KINDS["mirror with `peer:`"], clients, hasZoneBuckets: true }, mbPerSecond, inputs, allowsParcels);
+  const inBuckets = getWeirUsage(EXPRESS_MIRROR, mbPerSecond, inputs, clients, allowsParcels);
   const priceSecond = ({ machines }: Usage) => {
     const brokers = machines * inputs["brokers-per-machine"];
     const puts = countObjects(brokers, load.mbPerSecond, getFastTiming(inputs["express-wal-ms"]));
@@ -288,6 +294,9 @@ export function getAutoUsage(mbPerSecond: number, inputs: Inputs, clients: Clien
   const staysInBuckets = fromBuckets.peer >= (1 - LEAST_SAVING) * fromBuckets.express;
   return settle([onPeers, staysOnPeers], [inBuckets, staysInBuckets], inputs);
 }
+
+/** The set-up of docs/production.md: `auto:`, and relays without parcels. */
+export const getRecommendedUsage = (mbPerSecond: number, inputs: Inputs): Usage => getAutoUsage(mbPerSecond, inputs, "relayed", false);
 
 export type Crossing = Readonly<Record<"producers" | "brokers" | "consumers" | "total", number>>;
 
@@ -378,6 +387,14 @@ export function chooseMachines(getUsage: (inputs: Inputs) => Usage, inputs: Inpu
     return { type, usage, dollars, totalDollars: sumDollars(dollars) };
   });
   return choices.reduce((best, choice) => (choice.totalDollars < best.totalDollars ? choice : best));
+}
+
+/** Kafka with tiered storage. It has `compression.type` on the topic where that is cheaper, because that needs no change of clients. */
+export function chooseKafka(mbPerSecond: number, inputs: Inputs, types?: readonly MachineType[]): Choice {
+  const [plain, compressed] = [false, true].map((compressesTopic) =>
+    chooseMachines((each) => getKafkaUsage({ isTiered: true, compressesTopic }, mbPerSecond, each), inputs, types),
+  );
+  return compressed!.totalDollars < plain!.totalDollars ? compressed! : plain!;
 }
 
 function getZoneBucketPrices(inputs: Inputs): ZoneBucketPriceFields {

@@ -3,6 +3,7 @@ import { renderCostModel } from "../../../scripts/cost-model.ts";
 import { RATES } from "../../../scripts/lib/cost-chart.ts";
 import {
   BATCH_MICROSECONDS,
+  chooseKafka,
   chooseMachines,
   DEFAULT_INPUTS,
   EXPRESS_MIRROR,
@@ -97,7 +98,9 @@ describe("usage", () => {
 });
 
 describe("small batches of JSON", () => {
-  const three = { ...DEFAULT_INPUTS, "fan-out": 3, "machine-network": 1500 };
+  /** Round ratios, so that the figures below can be followed by hand. */
+  const round = { ...DEFAULT_INPUTS, "batch-ratio": 1.25, "stream-ratio": 5, "stored-ratio": 3 };
+  const three = { ...round, "fan-out": 3, "machine-network": 1500 };
 
   test("100 MB/s with three groups and relays need 26 brokers, and send less than their own size between zones", () => {
     // Batches take 100,000 * (18 + 3 * 14) µs * 5/3 = 10 loops. Bytes take 0.1 * (1.7 + 3 * 1.4 + 8 + 11/3 * 8 + 8/3 * 1.4) = 4.70.
@@ -132,7 +135,7 @@ describe("small batches of JSON", () => {
     ["relayed", 3, { producers: 0.005, brokers: 0.31 + (8 / 3) * 0.24, consumers: 0.015, total: 0.97 }],
     ["relayed", 9, { producers: 0.005, brokers: 0.31 + (8 / 3) * 0.24, consumers: 0.045, total: 1 }],
   ] as const)("the bytes that cross with clients %s and %d groups", (clients, groups, crossing) => {
-    expect<object>(getCrossingPerByte(clients, groups, DEFAULT_INPUTS)).toEqual(about(crossing));
+    expect<object>(getCrossingPerByte(clients, groups, round)).toEqual(about(crossing));
   });
 
   test.each([
@@ -223,7 +226,9 @@ describe("express:", () => {
   });
 
   test("it never pays if a full object saves less than its PUT costs", () => {
-    expect(renderCostModel(["--traffic-price", "0.005", "--stream-ratio", "1"])).toEndWith("at no rate.");
+    expect(renderCostModel(["--traffic-price", "0.005", "--stream-ratio", "1"])).toEndWith(
+      "`peer:` costs less than `express:` at every load.",
+    );
   });
 });
 
@@ -274,7 +279,9 @@ describe("the program", () => {
   test("gives the figures in the text of docs/cost.md", () => {
     const page = readPage("cost.md");
     const total = (system: string, args: string): string => `$${findRow(system, `--rates ${args}`).split(" | ").at(-2)}`;
-    const three = ["Weir, mirror with `auto:`", "Kafka, tiered storage"].map((system) => total(system, "100 --fan-out 3"));
+    const three = ["Weir, mirror with `auto:`", "Kafka, tiered storage, `compression.type`"].map((system) =>
+      total(system, "100 --fan-out 3"),
+    );
     expect(page).toContain(`${three[0]} with Weir and ${three[1]} with Kafka`);
     expect(page).toContain(`tiered storage costs ${total("Kafka", "100")} at`);
     for (const [args, change] of [
@@ -287,6 +294,11 @@ describe("the program", () => {
     }
     const [free, billed] = [0, 0.01].map((fee) => getExpressBreakEven({ ...plain, "express-traffic-price": fee }).toFixed(1));
     expect(page).toMatch(new RegExp(`from ${free} MB/s on a broker.* is ${billed} MB/s`));
+  });
+
+  test("gives the share of Kafka's bill that the README names", () => {
+    const { dollars, totalDollars } = chooseKafka(100, DEFAULT_INPUTS);
+    expect(readPage("../README.md")).toContain(`${Math.round((100 * dollars.traffic) / totalDollars)} % of Kafka's bill at 100 MB/s`);
   });
 
   test("says so if Kafka is cheaper at every load", () => {
