@@ -71,8 +71,8 @@ pub fn favour_this_thread() {
 }
 
 #[napi(js_name = "lz4FrameCompress")]
-pub fn lz4_frame_compress(bytes: Uint8ArraySlice) -> Result<Uint8Array> {
-    to_bytes(codecs::lz4_frame_compress(&bytes))
+pub fn lz4_frame_compress(bytes: Uint8ArraySlice, has_large_blocks: Option<bool>) -> Result<Uint8Array> {
+    to_bytes(codecs::lz4_frame_compress(&bytes, has_large_blocks == Some(true)))
 }
 
 #[napi(js_name = "lz4FrameDecompress")]

@@ -6,9 +6,12 @@ pub mod block_unpack;
 mod checksum;
 mod codecs;
 mod device;
+#[cfg(test)]
+mod frame_tests;
 pub mod gssapi;
 mod key_table;
 mod lz4_block;
+mod lz4_frame;
 mod lz4_high;
 pub mod record_bindings;
 mod records;

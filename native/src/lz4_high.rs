@@ -4,11 +4,11 @@ use std::ffi::c_int;
 
 use lz4_sys::{LZ4_compress_HC, LZ4_compressBound};
 
+use crate::lz4_frame::STORED;
+
 /// Magic, flags (version 1, independent blocks, no checksums), blocks of 64 KiB, checksum of the two.
 pub const FRAME_HEADER: [u8; 7] = [0x04, 0x22, 0x4d, 0x18, 0x60, 0x40, 0x82];
 pub const BLOCK_BYTES: usize = 64 * 1024;
-/// The block's length says that it lies there as it is.
-const STORED: u32 = 0x8000_0000;
 
 /// `level` is 1 to 12; lz4 takes greater ones for 12.
 pub fn compress(bytes: &[u8], level: i32) -> Vec<u8> {
@@ -53,7 +53,7 @@ mod tests {
 
     #[test]
     fn the_header_is_that_of_the_fast_codec() {
-        let fast = crate::codecs::lz4_frame_compress(b"hello").expect("lz4");
+        let fast = crate::codecs::lz4_frame_compress(b"hello", false).expect("lz4");
         assert_eq!(fast[..7], FRAME_HEADER);
     }
 }

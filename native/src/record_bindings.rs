@@ -17,6 +17,11 @@ pub fn scan_records(codec: u32, bytes: Uint8ArraySlice, count: u32, base_timesta
     Some(vec![max_timestamp as f64, least, f64::from(keyless), f64::from(longest), content_bytes as f64])
 }
 
+#[napi(js_name = "isPortable")]
+pub fn is_portable(codec: u32, bytes: Uint8ArraySlice, max_content: f64) -> bool {
+    records::is_portable(codec, &bytes, max_content as u64)
+}
+
 #[napi(js_name = "lz4HighCompress")]
 pub fn lz4_high_compress(bytes: Uint8ArraySlice, level: i32) -> Uint8Array {
     Uint8Array::new(lz4_high::compress(&bytes, level))

@@ -3,30 +3,42 @@
 //! passing, through a window of a few KiB; it never lies in memory as a whole, snappy's own blocks apart.
 //!
 //! Whatever is odd is answered "not clean": the caller looks at such a batch record by record and finds the words for its refusal.
+//!
+//! Only a portable payload is clean. That is one in a form that Java and librdkafka both decode:
+//!
+//! | Codec | Portable form |
+//! |---|---|
+//! | gzip | One member without optional header fields, and nothing after it. |
+//! | snappy | One raw block, or snappy-java's framing with a version of at least 1. No block is empty. |
+//! | lz4 | One frame of independent blocks, and nothing after it. `lz4_frame.rs` has the rules for its blocks. |
+//! | zstd | One frame with a window of at most 128 MiB, and nothing before or after it. |
 
 use std::cell::RefCell;
 use std::io::{self, BufRead, BufReader, Read};
 
 use flate2::bufread::GzDecoder;
-use lz4_flex::frame::FrameDecoder;
 use zstd_safe::{DCtx, DParameter, InBuffer, OutBuffer, ResetDirective};
 
-use crate::codecs::{lz4_frame_length, snappy_decompress};
-use crate::lz4_block;
-use crate::lz4_high::{BLOCK_BYTES, FRAME_HEADER};
+use crate::codecs::snappy_decompress;
+use crate::lz4_frame::Frame;
 
-const GZIP: u32 = 1;
-const SNAPPY: u32 = 2;
-const LZ4: u32 = 3;
-const ZSTD: u32 = 4;
+pub const GZIP: u32 = 1;
+pub const SNAPPY: u32 = 2;
+pub const LZ4: u32 = 3;
+pub const ZSTD: u32 = 4;
 
+/// The magic number, and the method deflate.
+const GZIP_MAGIC: &[u8] = &[0x1f, 0x8b, 0x08];
+/// The only flag of a gzip header that announces no optional field.
+const GZIP_TEXT_FLAG: u8 = 0x01;
+const ZSTD_MAGIC: &[u8] = &[0x28, 0xb5, 0x2f, 0xfd];
+const ZSTD_SINGLE_SEGMENT: u8 = 0x20;
 const WINDOW_BYTES: usize = 64 * 1024;
 /// As zstd's own command line: frames that ask for more are refused.
 const ZSTD_WINDOW_LOG_MAX: u32 = 27;
 /// A decompression context that grew beyond this for one batch is not kept.
 const ZSTD_CONTEXT_KEPT_BYTES: usize = 4 * 1024 * 1024;
-const XERIAL_MAGIC: &[u8] = &[0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0x00];
-const XERIAL_HEADER_BYTES: usize = 16;
+pub const XERIAL_MAGIC: &[u8] = &[0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0x00];
 /// Timestamps beyond it are no exact numbers in JavaScript.
 const SAFE_INTEGER_MAX: i64 = (1 << 53) - 1;
 const NO_TIMESTAMP: i64 = -1;
@@ -217,6 +229,12 @@ fn walk(source: &mut impl BufRead, count: u32, base_timestamp: i64, max_content:
     if source.fill_buf()?.is_empty() { Ok(summary) } else { Err(Unclean) }
 }
 
+fn decode_snappy_block(block: &[u8], max_content: usize) -> Option<Vec<u8>> {
+    // The C library reads at most five bytes for the length of the content.
+    block.iter().take(5).find(|&&byte| byte < 0x80)?;
+    snappy_decompress(block, max_content).ok().filter(|content| !content.is_empty())
+}
+
 /// snappy-java's blocks, one in memory at a time.
 struct SnappyBlocks<'a> {
     input: &'a [u8],
@@ -228,10 +246,14 @@ struct SnappyBlocks<'a> {
 impl<'a> SnappyBlocks<'a> {
     fn new(bytes: &'a [u8], max_content: usize) -> Result<Self, Unclean> {
         if bytes.starts_with(XERIAL_MAGIC) {
-            let input = bytes.get(XERIAL_HEADER_BYTES..).ok_or(Unclean)?;
+            let (&[a, b, c, d, ..], input) = bytes[XERIAL_MAGIC.len()..].split_first_chunk::<8>().ok_or(Unclean)?;
+            // snappy-java fails on a version below 1. It ignores the other four bytes.
+            if i32::from_be_bytes([a, b, c, d]) < 1 {
+                return Err(Unclean);
+            }
             return Ok(Self { input, block: Vec::new(), at: 0, max_content });
         }
-        let block = snappy_decompress(bytes, max_content).map_err(|_| Unclean)?;
+        let block = decode_snappy_block(bytes, max_content).ok_or(Unclean)?;
         Ok(Self { input: &[], block, at: 0, max_content })
     }
 }
@@ -252,7 +274,7 @@ impl BufRead for SnappyBlocks<'_> {
             let (length, rest) = self.input.split_first_chunk::<4>().ok_or_else(cut)?;
             let length = usize::try_from(i32::from_be_bytes(*length)).map_err(|_| cut())?;
             let (block, rest) = rest.split_at_checked(length).ok_or_else(cut)?;
-            self.block = snappy_decompress(block, self.max_content).map_err(|_| cut())?;
+            self.block = decode_snappy_block(block, self.max_content).ok_or_else(cut)?;
             self.at = 0;
             self.input = rest;
         }
@@ -264,92 +286,21 @@ impl BufRead for SnappyBlocks<'_> {
     }
 }
 
-/// The blocks of an lz4 frame as Kafka's producers write it (each stands for itself, no checksums), decoded one at a time without the frame
-/// decoder's buffers, which cost more than a small batch.
-struct Lz4Blocks<'a> {
-    input: &'a [u8],
-    block: Vec<u8>,
-    at: usize,
-    end: usize,
-}
-
-impl<'a> Lz4Blocks<'a> {
-    /// Undefined for every other kind of frame. `frame` is whole.
-    fn new(frame: &'a [u8]) -> Option<Self> {
-        let input = frame.strip_prefix(&FRAME_HEADER)?;
-        let mut block = LZ4_BLOCK.take();
-        block.resize(size_of::<lz4_block::Content>(), 0);
-        Some(Self { input, block, at: 0, end: 0 })
-    }
-}
-
-impl Drop for Lz4Blocks<'_> {
-    fn drop(&mut self) {
-        LZ4_BLOCK.set(std::mem::take(&mut self.block));
-    }
-}
-
-impl Read for Lz4Blocks<'_> {
-    fn read(&mut self, target: &mut [u8]) -> io::Result<usize> {
-        let mut window = self.fill_buf()?;
-        let count = window.read(target)?;
-        self.consume(count);
-        Ok(count)
-    }
-}
-
-impl BufRead for Lz4Blocks<'_> {
-    fn fill_buf(&mut self) -> io::Result<&[u8]> {
-        const STORED: u32 = 0x8000_0000;
-        let cut = || io::Error::from(io::ErrorKind::UnexpectedEof);
-        while self.at == self.end && !self.input.is_empty() {
-            let (field, rest) = self.input.split_first_chunk::<4>().ok_or_else(cut)?;
-            let field = u32::from_le_bytes(*field);
-            let (packed, rest) = rest.split_at_checked((field & !STORED) as usize).ok_or_else(cut)?;
-            if packed.is_empty() {
-                // The end mark; nothing may follow it.
-                self.input = &[];
-                if !rest.is_empty() {
-                    return Err(cut());
-                }
-                break;
-            }
-            self.end = if field & STORED != 0 {
-                self.block[..BLOCK_BYTES].get_mut(..packed.len()).ok_or_else(cut)?.copy_from_slice(packed);
-                packed.len()
-            } else {
-                lz4_block::decode(packed, self.block.first_chunk_mut().ok_or_else(cut)?).ok_or_else(cut)?
-            };
-            self.at = 0;
-            self.input = rest;
-        }
-        Ok(&self.block[self.at..self.end])
-    }
-
-    fn consume(&mut self, count: usize) {
-        self.at += count;
-    }
-}
-
-struct ZstdFrames<'a> {
+struct ZstdFrame<'a> {
     context: DCtx<'static>,
     input: InBuffer<'a>,
-    is_frame_open: bool,
+    has_ended: bool,
 }
 
-impl Read for ZstdFrames<'_> {
+impl Read for ZstdFrame<'_> {
     fn read(&mut self, target: &mut [u8]) -> io::Result<usize> {
         let mut output = OutBuffer::around(target);
-        while output.pos() == 0 {
-            let is_input_over = self.input.pos == self.input.src.len();
-            if is_input_over && !self.is_frame_open {
-                return Ok(0);
-            }
+        while output.pos() == 0 && !self.has_ended {
             let before = self.input.pos;
             let hint = self.context.decompress_stream(&mut output, &mut self.input);
             let hint = hint.map_err(|code| io::Error::other(zstd_safe::get_error_name(code)))?;
-            self.is_frame_open = hint != 0;
-            if output.pos() == 0 && self.input.pos == before && self.is_frame_open {
+            self.has_ended = hint == 0;
+            if output.pos() == 0 && self.input.pos == before && !self.has_ended {
                 return Err(io::ErrorKind::UnexpectedEof.into());
             }
         }
@@ -358,53 +309,102 @@ impl Read for ZstdFrames<'_> {
 }
 
 thread_local! {
-    static LZ4_BLOCK: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
     /// Making one costs more than a small batch takes to decompress.
     static ZSTD_CONTEXT: RefCell<Option<DCtx<'static>>> = const { RefCell::new(None) };
 }
 
-fn walk_zstd(bytes: &[u8], count: u32, base_timestamp: i64, max_content: u64) -> Result<Summary, Unclean> {
+/// A use of a payload's content. It reads the content to its end.
+trait Visit {
+    type Found;
+    fn visit(self, source: &mut impl BufRead, max_content: u64) -> Result<Self::Found, Unclean>;
+}
+
+struct Walk {
+    count: u32,
+    base_timestamp: i64,
+}
+
+impl Visit for Walk {
+    type Found = Summary;
+
+    fn visit(self, source: &mut impl BufRead, max_content: u64) -> Result<Summary, Unclean> {
+        walk(source, self.count, self.base_timestamp, max_content)
+    }
+}
+
+struct Skip;
+
+impl Visit for Skip {
+    type Found = ();
+
+    fn visit(self, source: &mut impl BufRead, max_content: u64) -> Result<(), Unclean> {
+        let mut left = max_content;
+        loop {
+            let length = source.fill_buf()?.len();
+            if length == 0 {
+                return Ok(());
+            }
+            left = left.checked_sub(length as u64).ok_or(Unclean)?;
+            source.consume(length);
+        }
+    }
+}
+
+fn require(condition: bool) -> Result<(), Unclean> {
+    if condition { Ok(()) } else { Err(Unclean) }
+}
+
+fn visit_zstd<V: Visit>(bytes: &[u8], max_content: u64, visitor: V) -> Result<V::Found, Unclean> {
+    // The library checks the window only if the content does not fit the reader's buffer, and Java's buffer is smaller than the one here.
+    let &[descriptor, window] = bytes.strip_prefix(ZSTD_MAGIC).and_then(|rest| rest.first_chunk()).ok_or(Unclean)?;
+    require(descriptor & ZSTD_SINGLE_SEGMENT != 0 || u32::from(window) <= (ZSTD_WINDOW_LOG_MAX - 10) << 3)?;
     let mut context = match ZSTD_CONTEXT.with_borrow_mut(Option::take) {
         Some(kept) => kept,
         None => DCtx::create(),
     };
     context.reset(ResetDirective::SessionAndParameters).map_err(|_| Unclean)?;
     context.set_parameter(DParameter::WindowLogMax(ZSTD_WINDOW_LOG_MAX)).map_err(|_| Unclean)?;
-    let frames = ZstdFrames { context, input: InBuffer::around(bytes), is_frame_open: false };
-    let mut source = BufReader::with_capacity(WINDOW_BYTES, frames);
-    let result = walk(&mut source, count, base_timestamp, max_content);
-    let context = source.into_inner().context;
+    let frame = ZstdFrame { context, input: InBuffer::around(bytes), has_ended: false };
+    let mut source = BufReader::with_capacity(WINDOW_BYTES, frame);
+    let result = visitor.visit(&mut source, max_content);
+    let ZstdFrame { context, input, .. } = source.into_inner();
     if context.sizeof() <= ZSTD_CONTEXT_KEPT_BYTES {
         ZSTD_CONTEXT.set(Some(context));
     }
-    result
+    require(input.pos == bytes.len()).and(result)
+}
+
+/// Shows the content of a portable payload to `visitor`.
+fn visit_content<V: Visit>(codec: u32, bytes: &[u8], max_content: u64, visitor: V) -> Result<V::Found, Unclean> {
+    match codec {
+        0 => visitor.visit(&mut &bytes[..], max_content),
+        GZIP => {
+            require(matches!(bytes.strip_prefix(GZIP_MAGIC), Some([0 | GZIP_TEXT_FLAG, ..])))?;
+            let mut source = BufReader::with_capacity(WINDOW_BYTES, GzDecoder::new(bytes));
+            let found = visitor.visit(&mut source, max_content)?;
+            // librdkafka ignores a second member, and so loses its records.
+            require(source.into_inner().into_inner().is_empty()).map(|()| found)
+        }
+        SNAPPY => visitor.visit(&mut SnappyBlocks::new(bytes, max_content as usize)?, max_content),
+        LZ4 => {
+            let mut frame = Frame::open(bytes)?;
+            require(frame.is_portable())?;
+            let found = visitor.visit(&mut frame, max_content)?;
+            require(frame.is_portable()).map(|()| found)
+        }
+        ZSTD => visit_zstd(bytes, max_content, visitor),
+        _ => Err(Unclean),
+    }
 }
 
 /// `bytes` are a batch's records as they were sent; `codec` is Kafka's number for it.
 pub fn scan(codec: u32, bytes: &[u8], count: u32, base_timestamp: i64, max_content: u64) -> Result<Summary, Unclean> {
-    match codec {
-        0 => walk(&mut &bytes[..], count, base_timestamp, max_content),
-        GZIP => {
-            let mut source = BufReader::with_capacity(WINDOW_BYTES, GzDecoder::new(bytes));
-            let summary = walk(&mut source, count, base_timestamp, max_content)?;
-            // A second member: whoever asks may know what to do with it.
-            if source.into_inner().into_inner().is_empty() { Ok(summary) } else { Err(Unclean) }
-        }
-        SNAPPY => walk(&mut SnappyBlocks::new(bytes, max_content as usize)?, count, base_timestamp, max_content),
-        LZ4 => {
-            let length = lz4_frame_length(bytes).map_err(|_| Unclean)?;
-            let mut frame = &bytes[..length];
-            if let Some(mut blocks) = Lz4Blocks::new(frame) {
-                return walk(&mut blocks, count, base_timestamp, max_content);
-            }
-            let mut source = BufReader::with_capacity(WINDOW_BYTES, FrameDecoder::new(&mut frame));
-            let summary = walk(&mut source, count, base_timestamp, max_content)?;
-            drop(source);
-            if frame.is_empty() { Ok(summary) } else { Err(Unclean) }
-        }
-        ZSTD => walk_zstd(bytes, count, base_timestamp, max_content),
-        _ => Err(Unclean),
-    }
+    visit_content(codec, bytes, max_content, Walk { count, base_timestamp })
+}
+
+/// Whether `scan` has no objection to the form of the payload, whatever its content is.
+pub fn is_portable(codec: u32, bytes: &[u8], max_content: u64) -> bool {
+    visit_content(codec, bytes, max_content, Skip).is_ok()
 }
 
 #[cfg(test)]
@@ -465,7 +465,7 @@ mod tests {
                 }
                 framed
             }
-            LZ4 => lz4_frame_compress(bytes).expect("lz4"),
+            LZ4 => lz4_frame_compress(bytes, false).expect("lz4"),
             ZSTD => {
                 let mut target = Vec::with_capacity(zstd_safe::compress_bound(bytes.len()));
                 zstd_safe::compress(&mut target, bytes, 3).expect("zstd");

@@ -43,7 +43,7 @@ export interface Addon extends BlockJobs, StreamCodec {
    * These four methods compress and decompress lz4 and snappy. lz4 (Kafka's codec 3) uses the frame format, with independent blocks and no
    * content checksum. For snappy they handle only raw blocks, and TypeScript code adds Kafka's framing.
    */
-  lz4FrameCompress(bytes: Uint8Array): Uint8Array;
+  lz4FrameCompress(bytes: Uint8Array, hasLargeBlocks?: boolean): Uint8Array;
   lz4FrameDecompress(bytes: Uint8Array, maxBytes: number): Uint8Array;
   snappyCompress(bytes: Uint8Array): Uint8Array;
   snappyDecompress(bytes: Uint8Array, maxBytes: number): Uint8Array;
@@ -66,6 +66,8 @@ export interface Addon extends BlockJobs, StreamCodec {
    * key, the length of the longest record, and the length of the content.
    */
   scanRecords(codec: number, bytes: Uint8Array, count: number, baseTimestampMs: number, maxContentBytes: number): number[] | null;
+  /** Whether a payload has a form that all clients decode. `scanRecords` returns null for any other. `records.rs` lists the forms. */
+  isPortable(codec: number, bytes: Uint8Array, maxContentBytes: number): boolean;
 
   /**
    * This method and the next two serve log compaction. `table` is a hash table of record keys, with 24 bytes for each entry, and is zeroed
