@@ -150,6 +150,7 @@ export class TopicRulesCache {
         segmentBytes: parseSegmentBytes(get),
       },
       maxMessageBytes,
+      maxPortableBytes: Math.min(2 * maxMessageBytes, sizeLimits.largestBatchBytes),
       brokerLimit: maxMessageBytes === sizeLimits.largestBatchBytes ? describeLargestBatch(sizeLimits) : undefined,
       isLogAppendTime: get("message.timestamp.type") === "LogAppendTime",
       timestampBeforeMaxMs: get("message.timestamp.before.max.ms"),

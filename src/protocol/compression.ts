@@ -14,7 +14,8 @@ export const Codec = { none: 0, gzip: 1, snappy: 2, lz4: 3, zstd: 4 } as const;
 
 /** The part of the addon that compression needs. Decompression throws when the input is damaged or larger than `maxBytes`. */
 export interface BlockCodecs {
-  lz4FrameCompress(bytes: Uint8Array): Uint8Array;
+  /** Writes independent blocks of 64 KiB, or of 4 MiB with `hasLargeBlocks`. */
+  lz4FrameCompress(bytes: Uint8Array, hasLargeBlocks?: boolean): Uint8Array;
   lz4FrameDecompress(bytes: Uint8Array, maxBytes: number): Uint8Array;
   snappyCompress(bytes: Uint8Array): Uint8Array;
   snappyDecompress(bytes: Uint8Array, maxBytes: number): Uint8Array;
@@ -32,6 +33,8 @@ export interface BlockCodecs {
     baseTimestampMs: number,
     maxContentBytes: number,
   ): readonly number[] | null | undefined;
+  /** Whether a payload has a form that all clients decode. `scanRecords` finds any other form unusual. */
+  isPortable?(codec: number, bytes: Uint8Array, maxContentBytes: number): boolean;
 }
 
 const XERIAL_MAGIC = [0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0x00];
@@ -98,6 +101,23 @@ export function decompress(codec: number, bytes: Uint8Array, maxBytes: number, b
     throw new DecodeError(`payload of codec ${codec}: ${messageOf(error)}`);
   }
   throw new DecodeError(`unknown compression codec ${codec}`);
+}
+
+/** If blocks of 64 KiB make an lz4 payload so many times larger than the producer's, it gets large blocks. */
+const LZ4_GROWTH_MAX = 1.25;
+
+/**
+ * Compresses the content of a payload again, in the same codec and in a form that all clients decode. It throws like `decompress`.
+ *
+ * Linked lz4 blocks can be much smaller than independent ones. A hundred copies of 40 kB of noise take about 60 kB in linked blocks, and
+ * 2.5 MB in independent blocks of 64 KiB. Large blocks avoid that, but each consumer needs a buffer of 4 MiB for them.
+ */
+export function toPortable(codec: number, bytes: Uint8Array, maxBytes: number, blocks: BlockCodecs): Uint8Array {
+  const content = decompress(codec, bytes, maxBytes, blocks);
+  const usual = compress(codec, content, blocks);
+  if (codec !== Codec.lz4 || usual.length <= bytes.length * LZ4_GROWTH_MAX) return usual;
+  const large = blocks.lz4FrameCompress(content, true);
+  return large.length < usual.length ? large : usual;
 }
 
 function snappyXerialCompress(bytes: Uint8Array, blocks: BlockCodecs): Uint8Array {

@@ -108,7 +108,7 @@ export class ProduceHandler implements ProduceServer {
   readonly order: BatchOrder;
   readonly counts: RecordCounts;
   readonly #services: Services;
-  readonly #content: Pick<ValidationContext, "scanRecords" | "compress">;
+  readonly #content: Pick<ValidationContext, "scanRecords" | "compress" | "makePortable">;
   readonly #newProducers: NewProducers;
   readonly #schemas: SchemaChecks;
   readonly #waits: ProduceWaits;
@@ -198,7 +198,7 @@ export class ProduceHandler implements ProduceServer {
 
   #preparePartition(produce: Produce, topic: TopicView, answer: PartitionProduceResponse, records: Records | null, image: ImageView): void {
     const { partitions, topicRules, crc32c, decompress } = this.#services;
-    const { scanRecords, compress } = this.#content;
+    const { scanRecords, compress, makePortable } = this.#content;
     const refusal = findTopicRefusal(topic, "write");
     if (refusal !== undefined) {
       answer.errorCode = ErrorCodes.POLICY_VIOLATION;
@@ -218,6 +218,7 @@ export class ProduceHandler implements ProduceServer {
       decompress,
       scanRecords,
       compress,
+      makePortable,
       nowMs: produce.arrivedMs,
     };
     const framing = findFramingRefusal(records as Uint8Array | null, context);

@@ -10,6 +10,9 @@
  * 1, 2, ... (Kafka rewrites such batches if they are compressed, and stores uncompressed ones unchanged). It rejects batches that
  * decompress to more than MAX_DECOMPRESSED_BATCH_BYTES.
  *
+ * Weir accepts some compressed forms that Java or librdkafka cannot decode, such as linked lz4 blocks. It stores such a batch compressed
+ * again, in a form that they decode.
+ *
  * `record-walk.ts` reads one record at a time, and the native addon scans whole batches. `recompression.ts` applies a topic's
  * `compression.type`.
  */
@@ -38,8 +41,8 @@ import {
   TRANSACTIONAL_BIT,
 } from "../../protocol/record-batch.ts";
 import { addToSequence, CODEC_NONE, CODEC_ZSTD, patchTimestamp } from "./batch-layout.ts";
-import { recompressBatch } from "./recompression.ts";
-import { type Compress, type Decompress, MAX_DECOMPRESSED_BATCH_BYTES, type ScanRecords } from "./record-content.ts";
+import { recompressBatch, replacePayload } from "./recompression.ts";
+import { type Compress, type Decompress, MAX_DECOMPRESSED_BATCH_BYTES, type MakePortable, type ScanRecords } from "./record-content.ts";
 import { getWalkPosition, nextRecord, startWalk, type WalkedRecord } from "./record-walk.ts";
 
 export type { Decompress };
@@ -52,6 +55,10 @@ export interface BatchRules {
    * `max.message.bytes` would not help.
    */
   readonly brokerLimit?: string | undefined;
+  /**
+   * The limit for a batch that has grown because it was made portable. Its producer has obeyed `maxMessageBytes`, which is the default.
+   */
+  readonly maxPortableBytes?: number;
   readonly isLogAppendTime: boolean;
   /**
    * `message.timestamp.before.max.ms` and `message.timestamp.after.max.ms`. They are Java longs, so a value beyond 2^53 is inexact here.
@@ -76,6 +83,8 @@ export interface ValidationContext {
   readonly scanRecords?: ScanRecords | undefined;
   /** Compresses records with the topic's `compression.type`. Without this function, batches stay in the producer's codec. */
   readonly compress?: Compress | undefined;
+  /** Without this function, a batch that `scanRecords` has declined keeps its compressed form. */
+  readonly makePortable?: MakePortable | undefined;
   readonly nowMs: number;
   /** The topic and partition, for error messages. */
   readonly topicName: string;
@@ -315,12 +324,14 @@ function checkProducer(bytes: Uint8Array, context: ValidationContext): BatchRefu
 }
 
 function checkRecords(bytes: Uint8Array, rules: BatchRules, context: ValidationContext): CheckedBatch | BatchRefusal {
-  const maxTimestampMs = scanRecords(bytes, rules, context) ?? walkContent(bytes, rules, context);
+  const scanned = scanRecords(bytes, rules, context);
+  const maxTimestampMs = scanned ?? walkContent(bytes, rules, context);
   if (typeof maxTimestampMs !== "number") return maxTimestampMs;
   const { targetCodec } = rules;
   const { compress } = context;
   if (targetCodec === undefined || compress === undefined || !isWrittenAnew(bytes, rules)) {
-    return finish(bytes, maxTimestampMs, rules, context);
+    // The scan accepts only portable batches.
+    return scanned === undefined ? finishPortable(bytes, maxTimestampMs, rules, context) : finish(bytes, maxTimestampMs, rules, context);
   }
   if (getInt64Number(bytes, PRODUCER_ID_AT) >= 0 && getInt16(bytes, PRODUCER_EPOCH_AT) < 0) {
     return refuse("invalid-record", `A batch of a producer without an epoch cannot be rewritten (${nameOf(context)})`);
@@ -331,6 +342,22 @@ function checkRecords(bytes: Uint8Array, rules: BatchRules, context: ValidationC
     return refuseSize(stored.length, message, rules, context);
   }
   return finish(stored, maxTimestampMs, rules, context, true);
+}
+
+/** Finishes a valid batch in the producer's codec. If some client cannot decode its form, it is compressed again. */
+function finishPortable(
+  bytes: Uint8Array,
+  maxTimestampMs: number,
+  rules: BatchRules,
+  context: ValidationContext,
+): CheckedBatch | BatchRefusal {
+  const codec = getInt16(bytes, ATTRIBUTES_AT) & COMPRESSION_MASK;
+  const packed = codec === CODEC_NONE ? undefined : context.makePortable?.(codec, bytes.subarray(BATCH_HEADER_BYTES));
+  if (packed === undefined) return finish(bytes, maxTimestampMs, rules, context);
+  const stored = replacePayload(bytes, packed);
+  if (stored.length <= (rules.maxPortableBytes ?? rules.maxMessageBytes)) return finish(stored, maxTimestampMs, rules, context, true);
+  const message = `Some consumers cannot decode the compression of the batch for ${nameOf(context)}. Compressed again, it has ${stored.length} bytes, which is too large. Send smaller batches, or raise ${rules.brokerLimit ?? "max.message.bytes"}.`;
+  return { ...refuse("too-large", message, "request"), isExplained: true };
 }
 
 /** Returns whether the batch must be recompressed, because the topic's codec differs from the producer's. */

@@ -34,11 +34,16 @@ export function recompressBatch(
     source === CODEC_NONE
       ? bytes.subarray(BATCH_HEADER_BYTES)
       : decompress(source, bytes, BATCH_HEADER_BYTES, bytes.length, MAX_DECOMPRESSED_BATCH_BYTES);
-  const packed = codec === CODEC_NONE ? content : compress(codec, content, level);
+  const stored = replacePayload(bytes, codec === CODEC_NONE ? content : compress(codec, content, level));
+  setInt16(stored, ATTRIBUTES_AT, (attributes & TRANSACTIONAL_BIT) | codec);
+  return stored;
+}
+
+/** Returns a copy of the batch with `packed` after its header. The caller must recompute the CRC. */
+export function replacePayload(bytes: Uint8Array, packed: Uint8Array): Uint8Array {
   const stored = new Uint8Array(BATCH_HEADER_BYTES + packed.length);
   stored.set(bytes.subarray(0, BATCH_HEADER_BYTES));
   stored.set(packed, BATCH_HEADER_BYTES);
   setInt32(stored, LENGTH_AT, stored.length - BATCH_LOG_OVERHEAD);
-  setInt16(stored, ATTRIBUTES_AT, (attributes & TRANSACTIONAL_BIT) | codec);
   return stored;
 }

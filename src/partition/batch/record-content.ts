@@ -30,6 +30,12 @@ export type ScanRecords = (
  */
 export type Compress = (codec: number, content: Uint8Array, level: number | undefined) => Uint8Array;
 
+/**
+ * Returns the compressed records in the same codec, and in a form that all clients decode. Returns undefined if they have such a form
+ * already. `codec` is 1..4, and `Decompress` must have accepted the payload.
+ */
+export type MakePortable = (codec: number, payload: Uint8Array) => Uint8Array | undefined;
+
 /** Decompresses a batch's records. Throws if they are corrupt or larger than `maxBytes`. `codec` is 1..4. */
 export type Decompress = (codec: number, bytes: Uint8Array, start: number, end: number, maxBytes: number) => Uint8Array;
 

@@ -22,6 +22,7 @@ const RULES: BatchRules = {
   maxDecompressedRecordBytes: 2 ** 31 - 1,
 };
 const ONE_BY_ONE: ValidationContext = {
+  makePortable: makeContentCodecs(blockCodecs).makePortable,
   crc32c: tableCrc32c,
   decompress: (codec, bytes, start, end, maxBytes) => decompress(codec, bytes.subarray(start, end), maxBytes, blockCodecs),
   nowMs: BASE_TIME,
