@@ -3,6 +3,8 @@
  * offset order, without control batches and without records below the requested offset.
  */
 
+import { Trouble } from "../base/trouble.ts";
+import { DecodeError } from "../protocol/codec-error.ts";
 import type { BlockCodecs } from "../protocol/compression.ts";
 import { decompress } from "../protocol/compression.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
@@ -239,7 +241,9 @@ export class Consumer {
     const { partitionIndex: partition, records: bytes, lastStableOffset, highWatermark } = data;
     const position = this.#positions.get(partition) ?? 0n;
     const aborted = this.#isCommitted ? data.abortedTransactions : null;
-    const { records, next } = decodeRecords(bytes instanceof Uint8Array ? bytes : new Uint8Array(), this.#blocks, aborted);
+    const { records, next, damage } = decodeRecords(bytes instanceof Uint8Array ? bytes : new Uint8Array(), this.#blocks, aborted);
+    // The records before a damaged batch are delivered first. The next poll then begins with that batch.
+    if (damage !== undefined && next <= position) throw describeDamage(damage, `partition ${partition} of ${this.#topic.name}`);
     const reached = next > position ? next : position;
     this.#positions.set(partition, reached);
     const isHeld = this.#isCommitted && lastStableOffset >= 0n && reached >= lastStableOffset && lastStableOffset < highWatermark;
@@ -249,17 +253,43 @@ export class Consumer {
   }
 }
 
+/** A batch that cannot be decoded. */
+export interface BatchDamage {
+  readonly batch: FetchedBatch;
+  readonly cause: DecodeError;
+}
+
+/** `place` names the partition. */
+export function describeDamage({ batch, cause }: BatchDamage, place: string): Trouble {
+  return new Trouble({
+    code: "batch-damaged",
+    message: `the batch at offset ${batch.baseOffset} in ${place} cannot be decoded: ${cause.message}`,
+    remedy: `Read that partition from offset ${batch.nextOffset} to skip the batch.`,
+    retryable: false,
+    cause,
+  });
+}
+
 /**
- * Decodes the records, except those of control batches. A fetch may end within a batch, which the next fetch then returns whole. `next` is
- * the offset after the last whole batch, or 0.
+ * Decodes the records, except those of control batches. A fetch may end within a batch, which the next fetch then returns whole. Decoding
+ * also ends before a batch that cannot be decoded, which `damage` then names. `next` is the offset after the last decoded batch, or 0.
  */
 export function decodeRecords(
   bytes: Uint8Array,
   blocks: BlockCodecs,
   abortedTransactions: PartitionData["abortedTransactions"] = null,
-): { readonly records: DecodedRecord[]; readonly next: bigint } {
-  const batches = listBatches({ records: bytes, abortedTransactions });
+): { readonly records: DecodedRecord[]; readonly next: bigint; readonly damage: BatchDamage | undefined } {
   const expand = (codec: number, payload: Uint8Array) => decompress(codec, payload, MAX_BATCH_CONTENT_BYTES, blocks);
-  const records = batches.flatMap((batch) => (batch.isHidden ? [] : [...iterateRecords(batch.bytes, 0, expand)]));
-  return { records, next: batches.at(-1)?.nextOffset ?? 0n };
+  const decoded: DecodedRecord[][] = [];
+  let next = 0n;
+  for (const batch of listBatches({ records: bytes, abortedTransactions })) {
+    try {
+      if (!batch.isHidden) decoded.push([...iterateRecords(batch.bytes, 0, expand)]);
+    } catch (cause) {
+      if (!(cause instanceof DecodeError)) throw cause;
+      return { records: decoded.flat(), next, damage: { batch, cause } };
+    }
+    next = batch.nextOffset;
+  }
+  return { records: decoded.flat(), next, damage: undefined };
 }

@@ -7,7 +7,7 @@ import { type AcquiredRecords, newShareFetchRequest, type PartitionData, shareFe
 import { CLOSING_EPOCH, nextSessionEpoch, OPENING_EPOCH } from "../protocol/session-epoch.ts";
 import type { ClientConnection } from "./client-connection.ts";
 import { expectNone, kafkaTrouble } from "./client-troubles.ts";
-import { type ConsumedRecord, decodeRecords, MAX_FETCH_BYTES } from "./consumer.ts";
+import { type ConsumedRecord, decodeRecords, describeDamage, MAX_FETCH_BYTES } from "./consumer.ts";
 import type { TopicInfo } from "./kafka-client.ts";
 
 /** The acknowledge types, with Kafka's numeric ids. */
@@ -34,7 +34,10 @@ export interface Acquired {
 /** Returns the records that this member has acquired. The response has whole batches, which can also hold records of other members. */
 export function findAcquired({ partitionIndex: partition, records, acquiredRecords }: PartitionData, blocks: BlockCodecs): Acquired {
   const ranges = acquiredRecords.toSorted((left, right) => Number(left.firstOffset - right.firstOffset));
-  const delivered = (records instanceof Uint8Array ? decodeRecords(records, blocks).records : []).flatMap((record) => {
+  const decoded = decodeRecords(records instanceof Uint8Array ? records : new Uint8Array(), blocks);
+  // An acquired offset without a record is acknowledged as a gap, so nothing of a response with a damaged batch may be delivered.
+  if (decoded.damage !== undefined) throw describeDamage(decoded.damage, `partition ${partition}`);
+  const delivered = decoded.records.flatMap((record) => {
     const range = ranges.find(({ firstOffset, lastOffset }) => firstOffset <= record.offset && record.offset <= lastOffset);
     return range === undefined ? [] : [{ ...record, partition, deliveryCount: range.deliveryCount }];
   });

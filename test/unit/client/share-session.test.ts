@@ -39,3 +39,12 @@ test("acquired offsets without a record are acknowledged as gaps, and offsets of
     "10-10:0",
   ]);
 });
+
+test("a batch that cannot be decoded is an error, so that its records are not acknowledged as gaps", () => {
+  const LZ4 = 3;
+  const error = expect.objectContaining({
+    code: "batch-damaged",
+    message: expect.stringContaining("the batch at offset 1 in partition 0"),
+  });
+  expect(() => acquire([batchAt(0, ["a"]), batchAt(1, ["not compressed"], LZ4)], [range(0, 1)])).toThrow(error);
+});
