@@ -153,9 +153,6 @@ export function findTopicConfigError(config: Config, configs: Configs): string |
   const minLag = BigInt(getEffectiveTopicSetting(config, configs, "min.compaction.lag.ms"));
   const maxLag = BigInt(getEffectiveTopicSetting(config, configs, "max.compaction.lag.ms"));
   if (minLag > maxLag) return `conflict topic config setting min.compaction.lag.ms (${minLag}) > max.compaction.lag.ms (${maxLag})`;
-  if (getTopicValue(configs, "remote.storage.enable")) {
-    return "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage.";
-  }
   const validation = RECORD_PARTS.map((part) => `confluent.${part}.schema.validation` as const).find((name) =>
     getTopicValue(configs, name),
   );

@@ -9,7 +9,7 @@
  * created, or when an operator raises it. Until then, a cluster with one broker can go back to an earlier release.
  */
 
-import { TOPIC_SETTINGS } from "../config/topic-settings.ts";
+import { getTopicValue, TOPIC_SETTINGS } from "../config/topic-settings.ts";
 import { isPlainS3 } from "../objectstore/kinds/plain-s3.ts";
 import { UnknownRecord } from "./records.ts";
 
@@ -121,6 +121,8 @@ export const FORMAT_LEVELS = {
   cheapStreams: 18,
   /** Cluster format 19 allows `weir.zone.parcels`. An older release would ignore it, and refuse further changes of the topic's settings. */
   topicParcels: 19,
+  /** Cluster format 19 allows `remote.storage.enable=true`. An older release would refuse further changes of the topic's settings. */
+  tieredTopics: 19,
 } as const;
 export type FormatFeature = keyof typeof FORMAT_LEVELS;
 export const NEWEST_FORMAT = Math.max(...Object.values(FORMAT_LEVELS));
@@ -175,6 +177,9 @@ export function findTopicFormatError(source: FormatSource, configs: ReadonlyMap<
   for (const { name, format } of TOPIC_SETTINGS) {
     // The compiler fails here if the `format` of a topic setting is not a key of FORMAT_LEVELS.
     if (format !== "any" && configs.has(name) && !allows(source, format)) return describeFormatNeed(format, name);
+  }
+  if (getTopicValue(configs, "remote.storage.enable") && !allows(source, "tieredTopics")) {
+    return describeFormatNeed("tieredTopics", "remote.storage.enable=true");
   }
   return undefined;
 }

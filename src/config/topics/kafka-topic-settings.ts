@@ -355,7 +355,7 @@ export const KAFKA_TOPIC_SETTINGS = [
     synonyms: [],
     format: "any",
     isForInternalTopics: true,
-    meaning: noEffect("An error if true, as in Kafka without tiered storage."),
+    meaning: noEffect("Segment objects are the only tier. `true` needs cluster format 19."),
     doc: "To enable tiered storage for a topic, set this configuration to true. To disable tiered storage for a topic that has it enabled, set this configuration to false. When disabling, you must also set <code>remote.log.delete.on.disable</code> to true.",
   },
   {

@@ -53,6 +53,33 @@ describe("CreateTopics", () => {
     expect(topic?.configs?.find((one) => one.name === "retention.ms")).toMatchObject({ value: "7200000" });
   });
 
+  test("a topic of a Kafka with tiered storage is created with all its settings, from cluster format 19 on", async () => {
+    const api = new ApiHarness();
+    const settings = {
+      "remote.storage.enable": "true",
+      "retention.ms": "15552000000",
+      "local.retention.ms": "86400000",
+      "local.retention.bytes": "1000000",
+      "remote.copy.lag.ms": "1000",
+      "remote.log.copy.disable": "false",
+      "remote.log.delete.on.disable": "true",
+    };
+    const configs = Object.entries(settings).map(([name, value]) => ({ name, value }));
+    api.metadata.formatLevel = 18;
+    expect(
+      await create(api, [
+        { name: "tiered", configs },
+        { name: "local", ...config("remote.storage.enable", "false") },
+      ]),
+    ).toMatchObject([
+      { errorCode: 40, errorMessage: expect.stringContaining("remote.storage.enable=true needs cluster format 19") },
+      { errorCode: 0 },
+    ]);
+    api.metadata.formatLevel = 19;
+    expect(await create(api, [{ name: "tiered", configs }])).toMatchObject([{ errorCode: 0 }]);
+    expect(Object.fromEntries(api.metadata.topics.get("tiered")!.configs)).toEqual(settings);
+  });
+
   // Codes and messages were compared with Apache Kafka 4.4.0 over the wire.
   const cases: readonly [string, Partial<CreatableTopic>, number, string][] = [
     ["empty name", { name: "" }, 17, "Topic name is invalid: the empty string is not allowed"],
@@ -119,12 +146,6 @@ describe("CreateTopics", () => {
       config("compression.gzip.level", "0"),
       40,
       "Invalid value 0 for configuration compression.gzip.level: Value must be between 1 and 9 or equal to -1",
-    ],
-    [
-      "tiered",
-      config("remote.storage.enable", "true"),
-      40,
-      "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage.",
     ],
     ["metadata topic", { name: "__cluster_metadata" }, 42, "Creation of internal topic __cluster_metadata is prohibited."],
   ];

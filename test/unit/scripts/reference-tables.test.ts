@@ -35,6 +35,7 @@ const FEATURE_WORDS: Record<FormatFeature, string> = {
   tenantLinks: "links into a tenant",
   cheapStreams: "Compressed streams",
   topicParcels: "weir.zone.parcels",
+  tieredTopics: "remote.storage.enable=true",
 };
 
 test("the page of format levels names each feature in the row of its level", () => {

@@ -33,6 +33,10 @@ const differences: readonly { readonly reason: string; readonly has: (step: stri
     reason: "Kafka never answers a resource named twice in AlterConfigs",
     has: (step) => step.startsWith('["alt"') && step.split('"name":"t"').length > 2,
   },
+  {
+    reason: "Weir accepts tiered topics, and the recorded Kafka had no tiered storage",
+    has: (step) => step.includes('"remote.storage.enable",0,"true"'),
+  },
   { reason: "listeners are bound at start", has: (step) => step.includes("listener.name.plaintext.ssl.key.password") },
   { reason: "the only logger is root, and the error for another one says so", has: (step) => step.includes('"type":8') },
 ];

@@ -51,7 +51,7 @@ const badConfigs: readonly Readonly<Record<string, string | null>>[] = [
   { "retention.ms": "-2" },
   { "segment.bytes": "13" },
   { "segment.ms": "0" },
-  { "remote.storage.enable": "true" },
+  { "remote.storage.enable": "perhaps" },
   { "min.compaction.lag.ms": "100", "max.compaction.lag.ms": "10" },
   { "leader.replication.throttled.replicas": "zero" },
   { "unclean.leader.election.enable": "1" },
