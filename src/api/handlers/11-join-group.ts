@@ -68,13 +68,12 @@ export class JoinGroupHandler extends BaseHandler<Services, JoinGroupRequest, Jo
     return explainGroupError(this.services, context, answer.error, response);
   }
 
-  #findRefusal({ groupId, sessionTimeoutMs, memberId, groupInstanceId }: JoinGroupRequest): number {
+  #findRefusal({ groupId, sessionTimeoutMs }: JoinGroupRequest): number {
     const { config } = this.services;
     if (groupId === "") return ErrorCodes.INVALID_GROUP_ID;
     const isInRange =
       sessionTimeoutMs >= config.getNumber("group.min.session.timeout.ms") &&
       sessionTimeoutMs <= config.getNumber("group.max.session.timeout.ms");
-    if (!isInRange) return ErrorCodes.INVALID_SESSION_TIMEOUT;
-    return memberId === "" && groupInstanceId === "" ? ErrorCodes.INVALID_REQUEST : ErrorCodes.NONE;
+    return isInRange ? ErrorCodes.NONE : ErrorCodes.INVALID_SESSION_TIMEOUT;
   }
 }

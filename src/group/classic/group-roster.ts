@@ -189,7 +189,8 @@ export class GroupRoster {
    * FREE_MEMBER_BYTES does not count. Returns 0 for a new member.
    */
   countJoinGrowth({ memberId, groupInstanceId, protocols }: JoinRequest): number {
-    const member = this.#members.get(memberId || (this.#staticIds.get(groupInstanceId ?? "") ?? ""));
+    const staticId = groupInstanceId === undefined ? undefined : this.#staticIds.get(groupInstanceId);
+    const member = this.#members.get(memberId || (staticId ?? ""));
     return member === undefined ? 0 : countGrowth(sumProtocolBytes(member.protocols), sumProtocolBytes(protocols), FREE_MEMBER_BYTES);
   }
 

@@ -19,7 +19,7 @@ import type { ServedVersions } from "./model.ts";
  * nobody to wait for; no look for empty groups, which each server forgets at another time. Consumer groups have their targets made by the heartbeat that
  * needs one, not some time after it, and nobody's session ends.
  */
-const settings: Readonly<Record<string, string>> = {
+const SETTINGS: Readonly<Record<string, string>> = {
   "log.retention.ms": "-1",
   "log.roll.ms": "9223372036854775807",
   "group.initial.rebalance.delay.ms": "0",
@@ -66,7 +66,8 @@ export class Peers implements RunningPeers {
     this.#weir = weir;
   }
 
-  static async start(): Promise<Peers> {
+  static async start(moreSettings: Readonly<Record<string, string>> = {}): Promise<Peers> {
+    const settings = { ...SETTINGS, ...moreSettings };
     const kafkaFolder = new TemporaryFolder("differential-kafka");
     const weirFolder = new TemporaryFolder("differential");
     const [port = 0, controllerPort = 0] = getFreePorts(2);

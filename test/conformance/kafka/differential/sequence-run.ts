@@ -118,7 +118,7 @@ export class SequenceRun {
 
   async #send(step: Step, request: unknown): Promise<Outcome> {
     const correlationId = ++this.#correlationId;
-    const body = encodeRequest(step.api, step.version, request, correlationId, clientId);
+    const body = encodeRequest(step.api, step.version, request, correlationId, step.clientId === undefined ? clientId : step.clientId);
     if (step.rawHeader !== undefined) {
       body.writeInt16BE(step.rawHeader.key, 0);
       body.writeInt16BE(step.rawHeader.version, 2);

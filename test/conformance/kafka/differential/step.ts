@@ -98,6 +98,8 @@ export interface Step {
   readonly collect?: string;
   /** On the way to what a later step compares: how far a member has come is not compared here. */
   readonly isUnderWay?: boolean;
+  /** The client id in the header, if it is not the usual one. */
+  readonly clientId?: string | null;
   /** Sent as it is in place of a coded request: versions and keys that nobody serves. */
   readonly rawHeader?: { readonly key: number; readonly version: number };
 }

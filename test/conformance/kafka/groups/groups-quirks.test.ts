@@ -341,3 +341,13 @@ describe("groups", () => {
     connection.close();
   });
 });
+
+run("a member with an empty instance id, as longlang/phpkafka sends it, joins as a static member", async () => {
+  using connection = await server.connect();
+  const groupId = uniqueName("empty-instance");
+  await findGroup(connection, groupId);
+  const joined = await join(connection, groupId, { groupInstanceId: "", version: 5 });
+  expect(joined).toMatchObject({ errorCode: 0, members: [{ groupInstanceId: "" }] });
+  expect((await sync(connection, groupId, joined, "mine", "")).errorCode).toBe(0);
+  expect(await beat(connection, groupId, joined.memberId, joined.generationId, "")).toBe(0);
+});
