@@ -20,6 +20,7 @@ import {
 import { listTransactionsApi, newListTransactionsRequest } from "../../../../src/protocol/messages/list-transactions.ts";
 import { newOffsetFetchRequest, newOffsetFetchRequestGroup, offsetFetchApi } from "../../../../src/protocol/messages/offset-fetch.ts";
 import { AclResource, Operation } from "../../../../src/security/authorizer.ts";
+import { compileJava } from "../../../support/compile-java.ts";
 import { KafkaConnection } from "../../../support/kafka-connection.ts";
 import { startKafkaPeer } from "../../../support/kafka-peer.ts";
 import { LineProgram } from "../../../support/line-program.ts";
@@ -41,6 +42,13 @@ export type Kind = (typeof KINDS)[number];
 
 /** ACLs are copied only where there is an authorizer. */
 const SETTINGS = { "authorizer.class.name": STANDARD_AUTHORIZER, "super.users": "User:ANONYMOUS" };
+/** The page demands it of the target. */
+const TARGET_SETTINGS = { "auto.create.topics.enable": "false" };
+/** A target that rejects one of these must still get the topic with its other settings. */
+const SOURCE_TOPIC: Record<Kind, Readonly<Record<string, string>>> = {
+  kafka: { "remote.storage.enable": "true", "local.retention.ms": "86400000" },
+  weir: { "remote.storage.enable": "true", "weir.zone.parcels": "false" },
+};
 const PARTITIONS = 3;
 const RECORDS = 100;
 /** Partition 0 begins with deleted records, then an aborted record and its marker. */
@@ -82,16 +90,33 @@ export function startConnect(
 }
 
 interface Broker {
+  readonly kind: Kind;
   readonly port: number;
   stop(): Promise<unknown>;
 }
 
-async function startBroker(kind: Kind, folder: string): Promise<Broker> {
+async function describeTieredStorage(): Promise<Readonly<Record<string, string>>> {
+  const classes = join(repositoryRoot, "build", "conformance", "EmptyTier");
+  await compileJava(classes, join(kafkaPeerHome, "broker-lib", "*"), join(import.meta.dir, "tier", "EmptyTier.java"));
+  return {
+    "remote.log.storage.system.enable": "true",
+    "remote.log.storage.manager.class.name": "EmptyTier",
+    "remote.log.storage.manager.class.path": classes,
+    "remote.log.metadata.manager.listener.name": "PLAINTEXT",
+    "rlmm.config.remote.log.metadata.topic.replication.factor": "1",
+    "rlmm.config.remote.log.metadata.topic.min.isr": "1",
+    "rlmm.config.remote.log.metadata.topic.num.partitions": "1",
+  };
+}
+
+/** Kafka has tiered storage as the source, and none as the target. */
+async function startBroker(kind: Kind, folder: string, role: "source" | "target"): Promise<Broker> {
+  const settings = role === "target" ? { ...SETTINGS, ...TARGET_SETTINGS } : SETTINGS;
   if (kind === "weir") {
-    const weir = await WeirProcess.start({ folder, settings: SETTINGS });
-    return { port: weir.kafkaPort, stop: () => weir.kill() };
+    const weir = await WeirProcess.start({ folder, settings });
+    return { kind, port: weir.kafkaPort, stop: () => weir.kill() };
   }
-  return await startKafkaPeer(folder, SETTINGS, 384);
+  return { kind, ...(await startKafkaPeer(folder, { ...settings, ...(role === "source" && (await describeTieredStorage())) }, 384)) };
 }
 
 const kafkaTool = join(repositoryRoot, "test", "support", "kafka-peer", "kafka-tool.sh");
@@ -111,7 +136,9 @@ async function produce(source: KafkaConnection, topic: string, partition: number
 async function prepareSource(broker: Broker): Promise<void> {
   using source = await KafkaConnection.open(broker.port);
   // The records of `produceValues` are years old.
-  const configs = { "retention.ms": "-1", "message.timestamp.type": "CreateTime" };
+  const configs = { "retention.ms": "-1", "message.timestamp.type": "CreateTime", ...SOURCE_TOPIC[broker.kind] };
+  const compacted = { "cleanup.policy": "compact", ...(broker.kind === "weir" && { "weir.zone.parcels": "false" }) };
+  await createTopicRaw(source, "prices", { configs: compacted });
   await createTopicRaw(source, "orders", { partitions: PARTITIONS, configs });
   await produce(source, "orders", 0, valuesOf(0, -DELETED, DELETED));
   await deleteRecordsRaw(source, "orders", DELETED);
@@ -135,8 +162,8 @@ async function write({ port }: Broker, from: number): Promise<void> {
   for (let partition = 0; partition < PARTITIONS; partition++) await produce(source, "orders", partition, valuesOf(partition, from));
 }
 
-async function readTopicSetting(target: KafkaConnection, key: string) {
-  const resources = [newDescribeConfigsResource({ resourceType: 2, resourceName: "orders", configurationKeys: [key] })];
+async function readTopicSetting(target: KafkaConnection, key: string, resourceName = "orders") {
+  const resources = [newDescribeConfigsResource({ resourceType: 2, resourceName, configurationKeys: [key] })];
   return (await target.request(describeConfigsApi, 4, newDescribeConfigsRequest({ resources }))).results[0]?.configs[0];
 }
 
@@ -171,6 +198,7 @@ async function lookAtTarget({ port }: Broker): Promise<Readonly<Record<string, u
   return {
     records,
     retention: (await readTopicSetting(target, "retention.ms"))?.value,
+    policy: (await readTopicSetting(target, "cleanup.policy", "prices"))?.value,
     // Source 1 is a topic's own setting.
     hasTimestampType: (await readTopicSetting(target, "message.timestamp.type"))?.configSource === 1,
     acls: await readAcls(target),
@@ -184,6 +212,7 @@ async function lookAtTarget({ port }: Broker): Promise<Readonly<Record<string, u
 const wantedWith = (records: number, group: string) => ({
   records: Array<number>(PARTITIONS).fill(records),
   retention: "-1",
+  policy: "compact",
   hasTimestampType: false,
   acls: [`User:bob orders ${Operation.READ}`, `User:carol orders ${Operation.READ}`],
   transactions: 0,
@@ -201,11 +230,15 @@ class MigrationPage {
   readonly #checks: readonly TourBlock[];
 
   constructor(folder: string, source: Broker, target: Broker, extraSettings: readonly string[]) {
-    const page = readSection("migration.md", "## MirrorMaker")
-      .replaceAll("kafka-host:9092", `127.0.0.1:${source.port}`)
-      .replaceAll("weir-host:9092", `127.0.0.1:${target.port}`);
-    if (page.includes(":9092")) throw new Error("docs/migration.md#mirrormaker has an address that this program does not replace");
-    const settings = [...page.matchAll(/^```properties\n(.*?)^```$/gms)].map(([, text]) => text);
+    const toAddresses = (text: string, kafka: Broker, weir: Broker) =>
+      text.replaceAll("kafka-host:9092", `127.0.0.1:${kafka.port}`).replaceAll("weir-host:9092", `127.0.0.1:${weir.port}`);
+    const [steps = "", wayBack = ""] = readSection("migration.md", "## MirrorMaker").split("\n### From Weir to Kafka\n");
+    const page = toAddresses(steps, source, target);
+    const back = toAddresses(wayBack, target, source);
+    if (`${page}${back}`.includes(":9092"))
+      throw new Error("docs/migration.md#mirrormaker has an address that this program does not replace");
+    const readFiles = (text: string) => [...text.matchAll(/^```properties\n(.*?)^```$/gms)].map(([, file]) => file);
+    const settings = target.kind === "kafka" ? [readFiles(page)[0], ...readFiles(back)] : readFiles(page);
     writeFileSync(join(folder, "mm2.properties"), [...settings, ...extraSettings].join("\n"));
     const [start, ...checks] = readBlocks(page);
     if (start?.lines.length !== 1 || checks.length === 0)
@@ -269,7 +302,7 @@ export interface MirrorResult {
   readonly log: string;
 }
 
-/** The page's target is Weir. A target of one Kafka broker needs these too. */
+/** The page's way back leads to three Kafka brokers. A target of one needs these too. */
 const ONE_REPLICA = ["", "checkpoints.topic.", "heartbeats.topic.", "offset.storage.", "status.storage.", "config.storage."].map(
   (prefix) => `${prefix}replication.factor = 1`,
 );
@@ -306,9 +339,9 @@ export async function mirror(from: Kind, to: Kind): Promise<MirrorResult> {
   using pageFolder = new TemporaryFolder("mirror-page");
   const brokers: Broker[] = [];
   try {
-    const source = await startBroker(from, sourceFolder.path);
+    const source = await startBroker(from, sourceFolder.path, "source");
     brokers.push(source);
-    const target = await startBroker(to, targetFolder.path);
+    const target = await startBroker(to, targetFolder.path, "target");
     brokers.push(target);
     const page = new MigrationPage(pageFolder.path, source, target, to === "kafka" ? ONE_REPLICA : []);
     const result = await migrate(page, source, target);
