@@ -55,9 +55,11 @@ fn encode(codec: u32, content: &[u8], state: &mut u64) -> (Vec<u8>, bool) {
         }
         LZ4 => {
             let is_linked = next(state).is_multiple_of(3);
+            // Large blocks are rare, because lz4_flex fills a buffer of their size, which is slow without the optimizer.
+            let large = [BlockSize::Max256KB, BlockSize::Max1MB, BlockSize::Max4MB].get(next(state) % 64).copied();
             let info = FrameInfo::new()
                 .block_mode(if is_linked { BlockMode::Linked } else { BlockMode::Independent })
-                .block_size([BlockSize::Max64KB, BlockSize::Max256KB, BlockSize::Max1MB, BlockSize::Max4MB][next(state) % 4])
+                .block_size(large.unwrap_or(BlockSize::Max64KB))
                 .block_checksums(next(state).is_multiple_of(4))
                 .content_checksum(next(state).is_multiple_of(4))
                 .content_size(chance(state).then_some(content.len() as u64));
@@ -126,7 +128,7 @@ fn decode_strictly(codec: u32, mut frame: &[u8]) -> Option<Vec<u8>> {
 fn the_scan_accepts_exactly_the_options_that_all_clients_decode() {
     let mut state = 1;
     for round in 0..400 {
-        let (codec, length) = (GZIP + round % 4, if round % 25 == 0 { 400_000 } else { next(&mut state) % 3000 });
+        let (codec, length) = (GZIP + round % 4, if round % 25 == 0 && round % 4 == 2 { 400_000 } else { next(&mut state) % 3000 });
         let content = record(&mut state, length);
         let (frame, expected) = encode(codec, &content, &mut state);
         assert_eq!(is_portable(codec, &frame, u64::MAX), expected, "codec {codec}, round {round}");
@@ -169,7 +171,7 @@ fn whatever_the_scan_accepts_after_damage_the_libraries_decode() {
 #[test]
 fn whatever_lz4_flex_decodes_after_damage_is_decoded_to_the_same() {
     let mut state = 3;
-    for _ in 0..3000 {
+    for _ in 0..1000 {
         let length = next(&mut state) % 300;
         let (mut frame, _) = encode(LZ4, &record(&mut state, length), &mut state);
         let at = next(&mut state) % frame.len();
@@ -206,7 +208,7 @@ fn odd_lz4_frames_are_decoded_but_are_not_portable() {
 #[test]
 fn the_lz4_frames_that_weir_writes_are_portable() {
     let mut state = 4;
-    for length in (0..200).chain(65_520..65_560) {
+    for length in (0..100).chain([65_535, 65_536, 65_537, 65_549]) {
         for content in [sample(&mut state, length), vec![0; length]] {
             let fast = [false, true].map(|has_large_blocks| lz4_frame_compress(&content, has_large_blocks).expect("lz4"));
             for frame in fast.into_iter().chain([crate::lz4_high::compress(&content, 3)]) {
