@@ -1,24 +1,32 @@
-// Watches: native/src src/partition/batch src/protocol/compression.ts src/api/produce/content-codecs.ts
+// Watches: native/src src/partition/batch src/protocol/compression.ts src/api/produce/content-codecs.ts src/client/consumer.ts
 /** Whatever Produce accepts, Java, librdkafka and Weir's commands read. The payloads come from the options of each codec's own library. */
 import { expect } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { constants, gzipSync } from "node:zlib";
+import { listBatches } from "../../../src/client/consumer.ts";
+import { setInt16 } from "../../../src/protocol/big-endian.ts";
 import { Codec } from "../../../src/protocol/compression.ts";
 import { fetchApi } from "../../../src/protocol/messages/fetch.ts";
+import { ATTRIBUTES_AT } from "../../../src/protocol/record-batch.ts";
+import { waitUntil } from "../../chaos/cluster/stage.ts";
+import { setConfigs } from "../../conformance/kafka/admin/config-requests.ts";
 import { findKafkaJars, runJava } from "../../conformance/kafka/protocol-oracle/kafka-jars.ts";
 import { hasKafkaTools, kafkaToolScript } from "../../conformance/support/clients.ts";
 import { KafkaConnection } from "../../support/kafka-connection.ts";
-import { createTopicRaw, fetchRequest, fetchVersion, produceBatch } from "../../support/raw-client.ts";
+import { KafkaProxy } from "../../support/kafka-proxy.ts";
+import { createTopicRaw, fetchRequest, fetchVersion, produceBatch, produceValues } from "../../support/raw-client.ts";
 import { encodeBatch } from "../../support/record-batch.ts";
 import { TemporaryFolder } from "../../support/temporary.ts";
 import { hasTool, runTool, testIf } from "../../support/tools.ts";
 import { hasWeir, WeirProcess, weirExecutable } from "../../support/weir-process.ts";
 
 const HEADER_BYTES = 61;
+const TOPIC_RESOURCE = 2;
 /** About 330 kB, so that a payload has several blocks, and later ones can refer to earlier ones. */
 const VALUES = Array.from({ length: 600 }, (_, index) => `${index} ${`${Bun.hash(`${index % 97}`)} is a number, `.repeat(16)}`);
-const CONTENT = encodeBatch({ values: VALUES }).subarray(HEADER_BYTES);
+const KEYS = VALUES.map((_, index) => `key-${index}`);
+const CONTENT = encodeBatch({ values: VALUES, keys: KEYS }).subarray(HEADER_BYTES);
 const HALVES = [CONTENT.subarray(0, 100_000), CONTENT.subarray(100_000)];
 const SKIPPABLE = Buffer.from([0x50, 0x2a, 0x4d, 0x18, 2, 0, 0, 0, 1, 2]);
 
@@ -132,16 +140,30 @@ async function store(connection: KafkaConnection, { codec, payload }: Form): Pro
   return Buffer.compare(stored.subarray(HEADER_BYTES), payload) === 0 ? "kept" : "rewritten";
 }
 
+const consumeArguments = (server: string) => `consume forms --bootstrap-server ${server} --from beginning --until-end --format value`;
+const consume = (server: string) => runTool([weirExecutable, ...consumeArguments(server).split(" ")]);
+
+/** All batches have the same keys, so only the records of the last one remain. */
+async function compact(connection: KafkaConnection, server: string): Promise<void> {
+  const settings = { "cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0", "segment.ms": "100", "max.compaction.lag.ms": "100" };
+  expect(await setConfigs(connection, TOPIC_RESOURCE, "forms", settings)).toBe(0);
+  const isCompacted = async () => (await consume(server)).stdout === `${VALUES.join("\n")}\n`;
+  await waitUntil("log compaction has read all batches", isCompacted, { everyMs: 500 });
+}
+
 const hasPrograms = hasWeir && hasKafkaTools && ["kcat", "lz4", "zstd", "gzip"].every((name) => hasTool(name));
 
 testIf(hasPrograms, "needs dist/weir, Kafka's tools, kcat, lz4, zstd and gzip")(
-  "Java, librdkafka and weir consume read every compressed form that Produce accepts, and the usual forms are stored unchanged",
+  "Java, librdkafka, weir consume and log compaction read every compressed form that Produce accepts, and the usual forms are stored unchanged",
   async () => {
     using folder = new TemporaryFolder("compressed-forms");
     const file = join(folder.path, "content");
     writeFileSync(file, CONTENT);
     const forms = [listLz4, listZstd, listGzip, listSnappy].flatMap((list) => list(file));
-    const weir = await WeirProcess.start({ folder: folder.path, settings: { "log.retention.ms": "-1" } });
+    const weir = await WeirProcess.start({
+      folder: folder.path,
+      settings: { "log.retention.ms": "-1", "log.cleaner.backoff.ms": "200", "upload.interval.ms": "200" },
+    });
     try {
       using connection = await KafkaConnection.open(weir.kafkaPort);
       await createTopicRaw(connection, "forms");
@@ -154,7 +176,7 @@ testIf(hasPrograms, "needs dist/weir, Kafka's tools, kcat, lz4, zstd and gzip")(
       const readers = {
         java: [kafkaToolScript, `console-consumer --bootstrap-server ${server} --topic forms --from-beginning --max-messages ${count}`],
         librdkafka: ["kcat", `-C -b ${server} -t forms -e -q -X check.crcs=true`],
-        weir: [weirExecutable, `consume forms --bootstrap-server ${server} --from beginning --until-end --format value`],
+        weir: [weirExecutable, consumeArguments(server)],
       } as const;
       const expected = `${VALUES.join("\n")}\n`.repeat(batchCount);
       for (const [reader, [program, args]] of Object.entries(readers)) {
@@ -162,10 +184,40 @@ testIf(hasPrograms, "needs dist/weir, Kafka's tools, kcat, lz4, zstd and gzip")(
         const found = { reader, count: stdout.split("\n").length - 1, failure: stdout === expected ? undefined : stderr.slice(0, 2000) };
         expect(found).toEqual({ reader, count, failure: undefined });
       }
+      await compact(connection, server);
       console.log(`${forms.length} forms, of which ${batchCount} were stored`);
     } finally {
       await weir.kill();
     }
   },
   600_000,
+);
+
+testIf(hasWeir, "needs dist/weir")(
+  "weir consume prints the records before a batch that cannot be decoded, and names that batch",
+  async () => {
+    using folder = new TemporaryFolder("damaged-batch");
+    const weir = await WeirProcess.start({ folder: folder.path, settings: { "log.retention.ms": "-1" } });
+    try {
+      using connection = await KafkaConnection.open(weir.kafkaPort);
+      await createTopicRaw(connection, "forms");
+      for (const value of ["first", "other"]) await produceValues(connection, "forms", 0, [value]);
+      using proxy = new KafkaProxy(weir.kafkaPort);
+      proxy.on(fetchApi, async ({ forward }) => {
+        const response = await forward();
+        const records = response.responses[0]!.partitions[0]!.records as Uint8Array;
+        // The last batch claims a codec that its records do not have.
+        const last = listBatches({ records, abortedTransactions: null }).at(-1)!;
+        setInt16(last.bytes, ATTRIBUTES_AT, Codec.lz4);
+        return response;
+      });
+      expect(await consume(proxy.bootstrap)).toMatchObject({
+        exitCode: 1,
+        stdout: "first\n",
+        stderr: expect.stringMatching(/the batch at offset 1 in partition 0 of forms cannot be decoded: .*from offset 2/s),
+      });
+    } finally {
+      await weir.kill();
+    }
+  },
 );
