@@ -334,7 +334,7 @@ groups:
       - alert: WeirTooFewBrokers
         expr: >-
           max by (job) (weir_cluster_brokers_wanted)
-          > count by (job) (weir_broker_use unless on (job, instance) weir_broker_mark{mark=~"leaving|operator|unwritable|unreadable|unreachable"} == 1)
+          > count by (job) (weir_broker_use unless on (job, instance) weir_broker_mark{mark=~"leaving|operator|unwritable|unreadable|unreachable|keyless"} == 1)
         for: 45m
         labels: { severity: warning }
         annotations:

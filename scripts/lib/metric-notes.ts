@@ -74,7 +74,7 @@ export const LABELS: Readonly<Record<string, string>> = {
   bucket: "cluster, zone.",
   resource: "network, volume.",
   priority: "wal, parcels, uploads, reads, background.",
-  mark: "leaving, operator, slow, notice, unwritable, unreadable, unproven, unreachable.",
+  mark: "leaving, operator, slow, notice, unwritable, unreadable, unproven, unreachable, keyless.",
   step: "write, read.",
   way: "parcel, segment, peer.",
   id: "The node ids of the brokers.",

@@ -14,6 +14,7 @@ import type { GuardedStore } from "../objectstore/guarded-store.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
 import type { Decompress } from "../partition/batch/batch-validation.ts";
 import type { PeerNetwork } from "../peer/peer-network.ts";
+import type { IssuerKeys } from "../security/sasl/exchange.ts";
 import type { TenantLookup } from "../security/tenant-lookup.ts";
 import type { KafkaServer } from "../server/kafka-server.ts";
 import type { HangWatch } from "../storage/wal/hang-watch.ts";
@@ -67,6 +68,7 @@ export interface ServingParts extends RegisteredParts {
   readonly owned: OwnedPartitions;
   readonly fencing: Fencing | undefined;
   readonly decompress: Decompress;
+  readonly issuerKeys: readonly IssuerKeys[];
 }
 
 /**

@@ -16,7 +16,7 @@ import { CREDENTIALS, CredentialStore } from "../security/credential-store.ts";
 import { createMissingUsers, type FirstUser, warnIfOtherPassword } from "../security/first-users.ts";
 import { PasswordFiles, READ_EVERY_MS } from "../security/password-files.ts";
 import { Quotas } from "../security/quotas.ts";
-import type { MechanismFactory } from "../security/sasl/exchange.ts";
+import type { IssuerKeys, MechanismFactory } from "../security/sasl/exchange.ts";
 import { makeMechanisms } from "../security/sasl/mechanisms.ts";
 import type { TenantLookup } from "../security/tenant-lookup.ts";
 import { listClientMembers } from "../security/tenants/assigned-names.ts";
@@ -39,6 +39,7 @@ export function wireTenantLookup(metadata: RegisteredParts["metadata"]): TenantL
 export interface Logins {
   readonly credentials: CredentialStore;
   readonly tokens: TokenStore;
+  readonly issuerKeys: readonly IssuerKeys[];
   /** Sets up the SCRAM users that the option `--add-scram` lists. Rejects with a `Trouble` error if that fails. */
   setUpUsers(firstUsers: readonly FirstUser[]): Promise<void>;
   /** Stops the expiry of delegation tokens. */
@@ -53,7 +54,8 @@ export function wireLogins({ config, world, metadata, server }: RegisteredParts,
   const listWithClients = TENANTS.derive((image) => listTenants(image).filter(({ clients }) => clients !== undefined));
   const listMembers = (clientId: string): readonly string[] => listClientMembers(listWithClients(metadata.image), clientId);
   const accounts = { store: credentials, tokens, kerberos, listMembers };
-  server.mechanisms = makeMechanisms(accounts, config, { ...world, closed: server.closed });
+  const { mechanisms, issuerKeys } = makeMechanisms(accounts, config, { ...world, closed: server.closed });
+  server.mechanisms = mechanisms;
   const expiry = new TokenExpiry({
     ...world,
     tokens,
@@ -78,7 +80,7 @@ export function wireLogins({ config, world, metadata, server }: RegisteredParts,
     tasks.close();
     expiry.close();
   };
-  return { credentials, tokens, setUpUsers, close };
+  return { credentials, tokens, issuerKeys, setUpUsers, close };
 }
 
 function followTenants({ metadata, server }: RegisteredParts, { isEnabled }: Authorizer): void {

@@ -369,7 +369,7 @@ function wireServices(early: EarlyParts, status: Status): BrokerParts {
   const { world, metadata, owned, server } = early;
   const decompress: Decompress = (codec, bytes, start, end, maxBytes) =>
     compression.decompress(codec, bytes.subarray(start, end), maxBytes, world.blockCodecs);
-  const parts = { ...early, decompress };
+  const parts = { ...early, decompress, issuerKeys: early.logins.issuerKeys };
   const services = new Services();
   const coordinators = services.add("handed-over", wireCoordinators(parts, LINK_EFFECTS));
   const recovered = new RecoveredOpening({

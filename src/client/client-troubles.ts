@@ -18,6 +18,7 @@ import {
 } from "./plain-errors.ts";
 
 const FEWER_CONNECTIONS = "stop clients of the tenant, or ask an operator for more connections. The console still works";
+const CHECK_ISSUER = "try again later, or ask an operator to check that the brokers reach the identity provider";
 
 type TroubleFacts = Pick<Trouble, "code" | "message" | "retryable">;
 
@@ -68,6 +69,7 @@ export function kafkaTrouble(code: number, subject: string | Task, said?: string
   // be wrong.
   if (cause?.kind === "tenant-closed") return new KafkaTrouble({ ...facts, message }, undefined);
   if (cause?.kind === "tenant-connections") return new KafkaTrouble({ ...facts, message }, FEWER_CONNECTIONS);
+  if (cause?.kind === "keys-unavailable") return new KafkaTrouble({ ...facts, message, retryable: true }, CHECK_ISSUER);
   return Object.assign(new KafkaTrouble({ ...facts, message }, remedy, commandRemedy), { setting: detail?.setting });
 }
 

@@ -34,7 +34,7 @@ export interface HttpCaller {
   readonly isNamed: boolean;
 }
 
-export type Refused = { readonly kind: "refused"; readonly status: number; readonly message: string };
+export type Refused = { readonly kind: "refused"; readonly status: number; readonly message: string; readonly code?: "keys-unavailable" };
 export type Access = { readonly kind: "allowed" } | { readonly kind: "tenant"; readonly view: TenantView } | Refused;
 
 export interface Identity {
@@ -198,11 +198,18 @@ export class HttpAuthenticator {
     if (this.#options.failures.isBanned(remote)) return BANNED;
     const message = Buffer.from(`n,,\x01auth=${authorization}\x01\x01`);
     let refusal: { readonly reason: string; readonly user?: string | undefined } = { reason: "no listener accepts tokens (OAUTHBEARER)" };
+    let doubt: string | undefined;
     for (const login of rules.startTokenLogins()) {
       const step = await login.step(message);
       if (step.kind === "done")
         return { kind: "known", by: "token", principal: step.principal, groups: step.groups, expiresAtMs: step.expiresAtMs };
-      if (step.kind !== "continue") refusal = step;
+      if (step.kind === "undecided") doubt = step.reason;
+      else if (step.kind !== "continue") refusal = step;
+    }
+    // One listener may reject a token that is meant for another one, which lacks its keys.
+    if (doubt !== undefined) {
+      this.#options.failures.note({ remote, listener: LISTENER, reason: doubt });
+      return { ...refuse(503, `the token cannot be checked now: ${doubt}; try again`), code: "keys-unavailable" };
     }
     this.#options.failures.note({ remote, listener: LISTENER, reason: refusal.reason, user: refusal.user });
     return refuse(401, `the token was rejected: ${refusal.reason}`);

@@ -48,6 +48,7 @@ export const PEER_CALL_KINDS = [
   "dial",
   "lag-fetchers",
   "readiness",
+  "missing-keys",
 ] as const;
 export type PeerCallKind = (typeof PEER_CALL_KINDS)[number];
 

@@ -33,12 +33,13 @@ import { resolveUser } from "../security/authorizer.ts";
 import type { PrincipalMapping } from "../security/principal-mapping.ts";
 import { POOLED_CHUNK_BYTES } from "./chunk-pool.ts";
 import { ClientWatch } from "./client-watch.ts";
+import { makeLogin } from "./connection-login.ts";
 import type { Rejection, RoutedRequest } from "./dispatcher.ts";
 import { describeFrameSize } from "./foreign-protocol.ts";
 import { FrameCutter } from "./frame-cutter.ts";
 import { FrameProgress } from "./frame-progress.ts";
 import { isGivenUp } from "./lasting-effects.ts";
-import { type ListenerIdentity, LOGIN_MS, Login } from "./login.ts";
+import { type ListenerIdentity, LOGIN_MS, type Login } from "./login.ts";
 import { type MemoryGate, MemoryLease } from "./memory-gate.ts";
 import { OutputQueue } from "./output-queue.ts";
 import { RequestQueue } from "./request-queue.ts";
@@ -173,24 +174,8 @@ export class Connection implements ConnectionEvents, ConnectionView {
     else this.setPrincipal(identity.principal);
     this.groups = identity.groups;
     const { logins, limits, clock } = shared;
-    const place = { listener: listenerName, host: this.host, isTls: asked?.isTls === true };
     this.login =
-      asked === undefined
-        ? undefined
-        : new Login(asked, place, logins, {
-            done: (principal) => {
-              this.loggedIn(principal);
-              shared.admit?.(this);
-            },
-            // If the user's tenant has too many connections, Weir's CLI gets an authentication error that says so. Other clients are only
-            // disconnected, because they would not retry after a failed authentication.
-            findObjection: (principal) => (this.usesStoredNames ? shared.findCrowding?.(principal, listenerName) : undefined),
-            setGroups: (groups) => (this.groups = groups),
-            failed: ({ reason, fault, user, advice }) => {
-              this.activity.noteFailedLogin({ reason, fault, remedy: advice?.remedy }, user);
-              logins.failures.note({ remote: this.remoteAddress, listener: listenerName, reason, user, ...advice });
-            },
-          });
+      asked && makeLogin<Connection>(asked, this, shared, { loggedIn: (who) => this.loggedIn(who), end: (why) => this.endBecause(why) });
     this.isShakingHands = identity.isTls === true;
     this.gate = asked === undefined ? shared.gate : logins.gate;
     this.gate.connections.add(this);

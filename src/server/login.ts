@@ -76,6 +76,11 @@ export interface LoginEvents {
    */
   setGroups(groups: readonly string[] | undefined): void;
   failed(failure: FailedLogin): void;
+  /**
+   * Called if the broker cannot check the credentials now, just before it would respond with a failure. Kafka's clients never retry that
+   * failure, so the connection must be closed without the response.
+   */
+  undecided(reason: string): void;
 }
 
 interface Session {
@@ -193,6 +198,7 @@ export class Login implements LoginPort {
     }
     this.#exchange = undefined;
     if (step.kind === "failed") return this.#fail(step);
+    if (step.kind === "undecided") return this.#postpone(step.reason);
     if (former !== undefined && former.principal !== step.principal) {
       const [from, to] = [former, step].map(({ principal }) => principal.replace(":", "."));
       const answer = `Cannot change principals during re-authentication from ${from}: ${to}`;
@@ -234,8 +240,15 @@ export class Login implements LoginPort {
     this.#end(failure);
     await this.#rules.clock.sleep(this.#rules.failureDelayMs);
     const { fault } = failure;
-    const cause = fault === "tenant-closed" || fault === "tenant-connections" ? { cause: { kind: fault } } : {};
+    const cause =
+      fault === "tenant-closed" || fault === "tenant-connections" || fault === "keys-unavailable" ? { cause: { kind: fault } } : {};
     return { kind: "failed", answer, ...cause, ...(message === undefined ? {} : { message }) };
+  }
+
+  async #postpone(reason: string): Promise<LoginAnswer> {
+    const answer = await this.#fail({ kind: "failed", reason, fault: "keys-unavailable", answer: `Authentication failed: ${reason}` });
+    this.#events.undecided(reason);
+    return answer;
   }
 
   #endIllegally(): "illegal" {

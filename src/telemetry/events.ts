@@ -202,7 +202,7 @@ export const EVENTS = {
   "console.sso-failed":
     "A login by single sign-on has failed: the provider is unavailable, its response is not valid, or the account is rejected. One line a minute for each address, account and reason. Belongs to the audit log.",
   "oauth.keys-failed":
-    "The signing keys for OAUTHBEARER cannot be read. The broker retries, and keeps the keys that it has. Without any keys, it rejects all tokens.",
+    "The signing keys for OAUTHBEARER cannot be read. The broker retries, and keeps the keys that it has. Without any keys, it fails `/readyz?strict`, and clients with tokens must retry.",
   "oauth.keys-loaded": "The keys for OAUTHBEARER were read, after attempts that had failed.",
   "login.ended":
     "Users were deleted, delegation tokens have expired or were removed, or a tenant was closed or created. Their connections were closed.",

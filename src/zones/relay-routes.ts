@@ -184,7 +184,8 @@ export class RelayRoutes {
     return image.brokers().flatMap((broker) => {
       const { nodeId, rack: zone } = broker;
       if (zone === undefined || !isRunning(broker)) return [];
-      const mayRelay = isServing(broker) && !isLeaving(image, broker) && !hasMark(image, broker, "unreachable") && !isDown(nodeId);
+      const failsClients = hasMark(image, broker, "unreachable") || hasMark(image, broker, "keyless");
+      const mayRelay = isServing(broker) && !isLeaving(image, broker) && !failsClients && !isDown(nodeId);
       return [{ nodeId, zone, mayRelay, unreached: readUnreached(image, broker) }];
     });
   }

@@ -27,6 +27,7 @@ export class SecuredBroker {
     users: readonly string[] = [],
     more: Readonly<Record<string, string>> = {},
     environment: Readonly<Record<string, string>> = {},
+    { isImpaired = false } = {},
   ): Promise<SecuredBroker> {
     const folder = new TemporaryFolder("secured");
     const kafkaPort = Number(/:(\d+)/.exec(more.listeners ?? "")?.[1] ?? getFreePortRun(1));
@@ -43,7 +44,7 @@ export class SecuredBroker {
       writeFileSync(file, passwordOf(user), { mode: 0o600 });
       return ["--add-scram", `SCRAM-SHA-512=[name=${user},password-file=${file}]`];
     });
-    return new SecuredBroker(folder, await WeirProcess.start({ folder: folder.path, kafkaPort, settings, args, environment }));
+    return new SecuredBroker(folder, await WeirProcess.start({ folder: folder.path, kafkaPort, settings, args, environment, isImpaired }));
   }
 
   /** `path` is below /api/v1. `login`: the header Authorization, or null for none. */

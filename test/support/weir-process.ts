@@ -35,6 +35,8 @@ export interface WeirOptions {
   /** Where it listens; 127.0.0.1 unless a test has a network of its own. */
   readonly host?: string;
   readonly readyTimeoutMs?: number;
+  /** A part of its work is meant to fail, so its start waits only until it serves clients. */
+  readonly isImpaired?: boolean;
 }
 
 const pollMs = 10;
@@ -89,10 +91,8 @@ export class WeirProcess {
   static async start(options: WeirOptions): Promise<WeirProcess> {
     const weir = WeirProcess.spawn(options);
     // With `machine.brokers`, the other brokers of the machine may start later, or never.
-    await weir.waitReady(
-      options.readyTimeoutMs ?? 30_000,
-      options.settings?.["machine.brokers"] === undefined ? "strict&machine" : "strict",
-    );
+    const strict = options.settings?.["machine.brokers"] === undefined ? "strict&machine" : "strict";
+    await weir.waitReady(options.readyTimeoutMs ?? 30_000, options.isImpaired ? "" : strict);
     return weir;
   }
 

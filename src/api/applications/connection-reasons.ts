@@ -47,6 +47,7 @@ const REMEDIES: Readonly<Record<ConnectionFault, string | undefined>> = {
   "login-too-large": "Give the client SASL credentials. If its token or ticket is that large, raise `sasl.server.max.receive.size`.",
   "address-connections": "Share clients within the application, or raise `max.connections.per.ip`.",
   "tenant-connections": "Share clients within the application, or ask an operator for more connections.",
+  "keys-unavailable": "Check that the broker reaches `sasl.oauthbearer.jwks.endpoint.url`. Clients retry by themselves.",
   "connection-rate": "Keep connections open, or raise the quota.",
   // This fault needs no separate advice, because its reason text already says what to do.
   "tenant-closed": undefined,

@@ -1,10 +1,11 @@
 /**
- * Constructs two health checks: that this broker can use the object store, and that clients can reach this broker. With
- * `cluster.brokers=one` there is no other broker to compare with, so only stalled object store requests are reported.
+ * Constructs three health checks: that this broker can use the object store, that clients can reach it, and that it can check their tokens.
+ * With `cluster.brokers=one` there is no other broker to compare with, so only stalled requests and missing keys are reported.
  */
 
 import { PeriodicTasks } from "../../base/periodic.ts";
 import { Trouble } from "../../base/trouble.ts";
+import { MissingKeys } from "../../cluster/fitness/missing-keys.ts";
 import { Reachability } from "../../cluster/fitness/reachability.ts";
 import { Shedding } from "../../cluster/fitness/shedding.ts";
 import { CHECK_INTERVAL_MS, StallWatch } from "../../cluster/fitness/stall-watch.ts";
@@ -54,32 +55,40 @@ const WARN_AFTER_MS = 15_000;
  * `cluster.brokers=one`.
  */
 export function wireFitness(parts: ServingParts, shared: { readonly meter: WorkMeter } | undefined): Fitness {
-  const { world, owned, work } = parts;
+  const { config, world, metadata, peers, owned, work, issuerKeys } = parts;
   const stalls = new StallWatch({ ...world, work, sides: owned.wal.sides });
   declareNetworkMetrics(world.metrics, world.bandwidth);
   const tasks = new PeriodicTasks(world);
-  const among = shared && wireAmongOthers(parts, stalls, shared.meter);
+  const listeners = config.listeners.map(({ name, security }) => ({ name, mechanisms: security?.sasl?.mechanisms ?? [] }));
+  const keys = new MissingKeys({ ...world, metadata, peers, nodeId: config.nodeId, issuerKeys, listeners });
+  const among = shared && wireAmongOthers(parts, stalls, shared.meter, keys);
   return {
     store: among?.store,
-    getDoubt: () => among?.getDoubt(),
+    getDoubt: () => among?.getDoubt() ?? keys.doubt,
     describe() {
       const ofStore = among?.store.describe();
       const isExplained = ofStore !== undefined && ofStore.problems.length > 0;
       const ofStalls = isExplained ? undefined : describeStalls(stalls, owned);
-      const found = [ofStore, among?.describeReach(), ofStalls];
+      const ofKeys = describeKeys(keys);
+      const found = [ofStore, among?.describeReach(), ofStalls, ofKeys];
       return {
         problems: found.flatMap((part) => part?.problems ?? []),
-        impairments: ofStalls?.impairments ?? [],
+        impairments: [...(ofStalls?.impairments ?? []), ...ofKeys.impairments],
         warnings: found.flatMap((part) => part?.warnings ?? []),
       };
     },
     start() {
       tasks.every(CHECK_INTERVAL_MS, () => stalls.check());
+      keys.start();
       among?.start();
     },
-    beginDrain: () => among?.beginDrain(),
+    beginDrain() {
+      keys.close();
+      return among?.beginDrain();
+    },
     close() {
       tasks.close();
+      keys.close();
       among?.close();
     },
   };
@@ -100,7 +109,13 @@ function describeStalls(stalls: StallWatch, { storage }: OwnedPartitions): Findi
   };
 }
 
-function wireAmongOthers(parts: ServingParts, stalls: StallWatch, meter: WorkMeter) {
+function describeKeys(keys: MissingKeys): Findings {
+  const status = keys.describe();
+  const found = status === undefined ? [] : [toCondition(status.text)];
+  return status?.isReady === true ? { problems: [], impairments: found, warnings: [] } : { problems: found, impairments: [], warnings: [] };
+}
+
+function wireAmongOthers(parts: ServingParts, stalls: StallWatch, meter: WorkMeter, keys: MissingKeys) {
   const { config, world, metadata, peers, owned, server } = parts;
   const { wal, storage, ownership, handOver } = owned;
   const { nodeId } = config;
@@ -131,6 +146,7 @@ function wireAmongOthers(parts: ServingParts, stalls: StallWatch, meter: WorkMet
       const isUnreadable = hasMark(metadata.image, { nodeId, brokerEpoch: metadata.brokerEpoch }, "unreadable");
       if (isUnreadable) await shedding.shed(ownership.list(), "their broker cannot read segment objects");
       if (arrival.shouldShed) await shedding.shed(ownership.list(), "the advertised address of their broker does not work");
+      if (keys.shouldShed) await shedding.shed(ownership.list(), "their broker has no keys for OAUTHBEARER");
       await address.step();
       await reachability.step();
     } catch (error) {

@@ -12,6 +12,7 @@ const MARK_NOTES: Readonly<Record<string, string>> = {
   unreadable: "unreadable: it could not read segment objects",
   unproven: "unproven: clients may not reach its address yet",
   unreachable: "unreachable: clients cannot reach it",
+  keyless: "keyless: it has no keys for OAUTHBEARER",
 };
 
 /** Returns the cells for `WAL_COLUMNS`. The report's fields are optional, because earlier releases report none of them. */

@@ -40,6 +40,7 @@ const FAULTS = [
   ["unreadable", "warning", "it could not read segment objects while others could", DOCTOR],
   ["unproven", "info", "clients may not reach it at its advertised address yet", undefined],
   ["unreachable", "warning", "clients cannot reach it", "Check its advertised addresses, firewall and certificate."],
+  ["keyless", "warning", "it has no keys for OAUTHBEARER", "Check the identity provider, or run weir doctor on the broker's machine."],
 ] as const;
 
 export interface ClusterFacts {

@@ -35,7 +35,7 @@ interface Receiver {
   readonly marks: readonly string[];
 }
 
-const REFUSING_MARKS = ["leaving", "unwritable", "unreadable", "unproven", "unreachable"];
+const REFUSING_MARKS = ["leaving", "unwritable", "unreadable", "unproven", "unreachable", "keyless"];
 
 type Homes = ReadonlyMap<string, readonly number[]>;
 

@@ -29,6 +29,7 @@ const MEANINGS: Readonly<Record<Mark, string>> = {
   unreadable: "this broker has failed to read segment objects; it gives its partitions away until its reads have worked for a while",
   unproven: "clients may not reach this broker at its advertised address yet; it receives only partitions that no other broker can take",
   unreachable: "clients cannot reach this broker; it receives no partitions until it is tried again",
+  keyless: "this broker has no keys for OAUTHBEARER, while another has; it gives its partitions away until it has read them",
 };
 
 export class OwnMarks {

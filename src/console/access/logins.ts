@@ -219,8 +219,8 @@ export class Logins {
     return serialize(this.cookieName, value, { httpOnly: true, sameSite: "Strict", secure, path, maxAge: Math.ceil(lastsMs / 1000) });
   }
 
-  #toProblem(request: Request, { status, message }: Refused): ApiProblem {
-    if (status !== 401) return new ApiProblem(status, "too-many-logins", message, { headers: { "retry-after": "1" } });
+  #toProblem(request: Request, { status, message, code }: Refused): ApiProblem {
+    if (status !== 401) return new ApiProblem(status, code ?? "too-many-logins", message, { headers: { "retry-after": "1" } });
     return new ApiProblem(401, "login-failed", message, { headers: challenge(request), ...(this.hasUsers ? {} : { remedy: this.remedy }) });
   }
 }

@@ -8,7 +8,7 @@
  * | `slow`     | the balancer                                  | as with `operator`, and its capacity counts as half |
  * | `notice`   | the broker or a neighbour, on a cloud warning | as with `operator`                                  |
  *
- * The four marks below report faults (`cluster/fitness/`). A broker with one of them is chosen only after the `operator`, `slow` and
+ * The five marks below report faults (`cluster/fitness/`). A broker with one of them is chosen only after the `operator`, `slow` and
  * `notice` brokers. A release ignores a mark that it does not know.
  *
  * | mark          | set by                    | reason                                                           |
@@ -17,6 +17,7 @@
  * | `unreadable`  | a broker that can read    | The marked broker's reads of segment objects fail.               |
  * | `unproven`    | the broker, when it joins | The broker's advertised address does not work yet.               |
  * | `unreachable` | the broker                | Producers were stuck until the broker gave its partitions back.  |
+ * | `keyless`     | the broker                | It has no keys for OAUTHBEARER, while another broker has them.   |
  *
  * A mark is stored as `BROKER_EPOCH` or `BROKER_EPOCH;UNTIL_MS`. The marked broker removes the mark when its own wall clock has passed
  * UNTIL_MS, so readers need no clock.
@@ -26,7 +27,7 @@ import { type ConfigSource, MetadataMap, type ResourceSource } from "../maps/met
 import { OwnResourceType } from "../own-resources.ts";
 import type { MetadataRecord } from "../records.ts";
 
-export const FAULT_MARKS = ["unwritable", "unreadable", "unproven", "unreachable"] as const;
+export const FAULT_MARKS = ["unwritable", "unreadable", "unproven", "unreachable", "keyless"] as const;
 export const MARKS = ["leaving", "operator", "slow", "notice", ...FAULT_MARKS] as const;
 export type Mark = (typeof MARKS)[number];
 
@@ -84,9 +85,9 @@ export function isProvenFaulty(source: ConfigSource, broker: Registration): bool
   return FAULT_MARKS.some((mark) => mark !== "unproven" && hasMark(source, broker, mark));
 }
 
-/** Returns whether the broker's advertised address does not seem to work, so that clients should not be sent there. */
+/** Returns whether clients should not be sent to the broker, because its advertised address or their logins do not seem to work. */
 export function isOutOfReach(source: ConfigSource, broker: Registration): boolean {
-  return hasMark(source, broker, "unproven") || hasMark(source, broker, "unreachable");
+  return hasMark(source, broker, "unproven") || hasMark(source, broker, "unreachable") || hasMark(source, broker, "keyless");
 }
 
 export function isAvoided(source: ConfigSource, broker: Registration): boolean {

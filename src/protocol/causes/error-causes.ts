@@ -7,6 +7,8 @@ export type ErrorCause =
   | { readonly kind: "tenant-closed" }
   /** The login was correct, but its tenant has reached its limit of connections. */
   | { readonly kind: "tenant-connections" }
+  /** The broker lacks the issuer's key to check the token of a login. A retry may succeed. */
+  | { readonly kind: "keys-unavailable" }
   /** A tenant's administrator has named a user or a resource outside the tenant. The error's message states the rule that was broken. */
   | { readonly kind: "tenant-rule" }
   /**

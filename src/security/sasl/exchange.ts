@@ -14,7 +14,8 @@ export type LoginFault =
   | "mechanism-disabled"
   | "not-authenticated"
   | "tenant-closed"
-  | "tenant-connections";
+  | "tenant-connections"
+  | "keys-unavailable";
 
 /** The reason for rejecting a SASL login, or a request that a client sent before it logged in. */
 export interface LoginRefusal {
@@ -39,6 +40,8 @@ export type SaslStep =
    * message ends the exchange, as in OAUTHBEARER.
    */
   | { readonly kind: "refused"; readonly message: Uint8Array; readonly reason: string; readonly user?: string | undefined }
+  /** The broker cannot tell now whether the credentials are valid. The client must get a failure that it retries. */
+  | { readonly kind: "undecided"; readonly reason: string; readonly message?: never }
   | {
       readonly kind: "done";
       readonly message: Uint8Array;
@@ -71,6 +74,17 @@ export interface SaslExchange {
   step(clientMessage: Uint8Array): Promise<SaslStep>;
   /** Releases the exchange's resources if the connection ends before the authentication does. It may be called during a step. */
   close?(): void;
+}
+
+/** The signing keys of the token issuer that one listener trusts. They are loaded in the background. */
+export interface IssuerKeys {
+  readonly listener: string;
+  /** True while there are no keys, so that no token can be checked. */
+  readonly isMissing: boolean;
+  /** True if the last attempt to read the keys has failed. */
+  readonly hasFailed: boolean;
+  /** Reads the keys now, or waits for the attempt in progress. Resolves even if it fails. */
+  load(): Promise<void>;
 }
 
 export interface LoginPlace {

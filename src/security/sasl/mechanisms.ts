@@ -14,7 +14,7 @@ import type { CredentialStore } from "../credential-store.ts";
 import { parseJaas } from "../jaas.ts";
 import { SCRAM_MECHANISMS } from "../scram.ts";
 import type { TokenStore } from "../token-store.ts";
-import type { MechanismFactory, Mechanisms } from "./exchange.ts";
+import type { IssuerKeys, MechanismFactory, Mechanisms } from "./exchange.ts";
 import { type ListMembers, OAuthExchange } from "./oauth-exchange.ts";
 import { PasswordHasher } from "./password-hasher.ts";
 import { PlainExchange } from "./plain-exchange.ts";
@@ -60,24 +60,28 @@ export function tryOpenKerberos({ listeners }: Pick<Config, "listeners">, getGss
 }
 
 /** Creates the SASL mechanisms, and begins to load the signing keys of OAuth issuers in the background. */
-export function makeMechanisms({ store, tokens, kerberos, listMembers }: Accounts, config: Config, world: MechanismWorld): Mechanisms {
+export function makeMechanisms(
+  { store, tokens, kerberos, listMembers }: Accounts,
+  config: Config,
+  world: MechanismWorld,
+): { readonly mechanisms: Mechanisms; readonly issuerKeys: readonly IssuerKeys[] } {
   const hasher = new PasswordHasher();
   const listed = new Map(config.listeners.map(({ name, security }) => [name, readListedUsers(security?.sasl?.plainJaas ?? "")]));
   const mechanisms = new Map<string, MechanismFactory>();
   for (const mechanism of SCRAM_MECHANISMS) mechanisms.set(mechanism, () => new ScramExchange(mechanism, { store, tokens, hasher }));
   mechanisms.set("PLAIN", ({ listener }) => new PlainExchange({ store, hasher, listed: listed.get(listener) ?? new Map() }));
-  const checkers = makeTokenCheckers(config, world);
+  const { checkers, issuerKeys } = makeTokenCheckers(config, world);
   mechanisms.set("OAUTHBEARER", ({ listener }) => {
     const checker = checkers.get(listener);
     assert(checker !== undefined, "a listener offers OAUTHBEARER without settings for it");
     return new OAuthExchange(checker, listMembers);
   });
   if (kerberos !== undefined) mechanisms.set("GSSAPI", kerberos);
-  return mechanisms;
+  return { mechanisms, issuerKeys };
 }
 
-/** Returns a token checker for each listener with OAUTHBEARER. */
-function makeTokenCheckers(config: Config, world: MechanismWorld): ReadonlyMap<string, TokenChecker> {
+/** Returns a token checker and the issuer's keys for each listener with OAUTHBEARER. */
+function makeTokenCheckers(config: Config, world: MechanismWorld) {
   const checkers = new Map<string, TokenChecker>();
   const all: SigningKeys[] = [];
   for (const { name, security } of config.listeners) {
@@ -99,7 +103,7 @@ function makeTokenCheckers(config: Config, world: MechanismWorld): ReadonlyMap<s
     ["listener"],
     () => all.map(({ listener, hasFailed }) => ({ labels: { listener }, value: Number(hasFailed) })),
   );
-  return checkers;
+  return { checkers, issuerKeys: all };
 }
 
 /**

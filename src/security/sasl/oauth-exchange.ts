@@ -36,6 +36,7 @@ export class OAuthExchange implements SaslExchange {
     const token = BEARER.exec(scheme?.slice("auth=".length) ?? "")?.[1];
     if (token === undefined) return fail("the OAUTHBEARER message is malformed");
     const verdict = await this.#checker.check(token);
+    if (verdict.kind === "undecided") return verdict;
     if (verdict.kind === "refused") {
       const { reason, user, isOurFault } = verdict;
       this.#refusal = reason;

@@ -6,6 +6,7 @@
  * - If a reload fails, the previous keys stay in use.
  * - At most one request to the issuer is in flight.
  * - Tokens with an unknown key cause at most one reload every `ASKED_FOR_MS`.
+ * - An issuer that publishes an empty set has withdrawn its keys. The broker then has none, as before its first load.
  */
 
 import { createLocalJWKSet, errors, type JSONWebKeySet, type JWTVerifyGetKey, type LocalJWKSet } from "jose";
@@ -17,6 +18,7 @@ import type { AskWeb } from "../../base/web.ts";
 import type { OAuthConfig } from "../../config/security/oauth-settings.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import { loadTrustedOf, parseJaas } from "../jaas.ts";
+import type { IssuerKeys } from "./exchange.ts";
 
 /**
  * A token that is signed with an unknown key makes the broker reload the issuer's keys. This is the minimum interval between such reloads,
@@ -39,7 +41,7 @@ export interface SigningKeysOptions {
   readonly onBug: (error: unknown) => void;
 }
 
-export class SigningKeys {
+export class SigningKeys implements IssuerKeys {
   readonly #options: SigningKeysOptions;
   readonly #tasks: PeriodicTasks;
   readonly #refresh: PeriodicTask;
@@ -49,6 +51,8 @@ export class SigningKeys {
   #pauseMs: number | undefined;
   #askedMs = Number.NEGATIVE_INFINITY;
   #failures = 0;
+  /** When the last successful load began, by the wall clock. */
+  #loadedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: SigningKeysOptions) {
     this.#options = options;
@@ -63,9 +67,17 @@ export class SigningKeys {
     return this.#options.listener;
   }
 
-  /** True if the last attempt to read the issuer's keys has failed. */
+  get isMissing(): boolean {
+    return this.#keys === undefined;
+  }
+
   get hasFailed(): boolean {
     return this.#failures > 0;
+  }
+
+  /** Returns whether the issuer may have published a key until `wallMs` that this broker has not read. */
+  mayLackKeyOf(wallMs: number): boolean {
+    return this.hasFailed || wallMs > this.#loadedAtMs;
   }
 
   /** Reads the issuer's signing keys now, and schedules the next reload. Resolves when this attempt has ended, even if it has failed. */
@@ -112,15 +124,19 @@ export class SigningKeys {
   }
 
   async #load(): Promise<void> {
-    const { listener, config, logger, askWeb } = this.#options;
+    const { listener, config, clock, logger, askWeb } = this.#options;
     const { refreshMs, retryMs, maxRetryMs } = config;
     try {
-      this.#keys = await readKeySet(config, askWeb);
+      const beganAtMs = clock.wallMs();
+      const keys = await readKeySet(config, askWeb);
+      this.#keys = keys.jwks().keys.length === 0 ? undefined : keys;
+      if (this.#keys === undefined) throw new Error("the issuer publishes no keys");
+      this.#loadedAtMs = beganAtMs;
       if (this.#failures > 0) logger.info("oauth.keys-loaded", "the JWKS signing keys for OAUTHBEARER were loaded", { listener });
       this.#failures = 0;
     } catch (error) {
       this.#failures++;
-      const consequence = this.#keys === undefined ? "OAUTHBEARER authentication fails until then" : "the keys read before stay in use";
+      const consequence = this.#keys === undefined ? "clients with tokens must wait until then" : "the keys read before stay in use";
       const message = `the keys for OAUTHBEARER cannot be read (sasl.oauthbearer.jwks.endpoint.url), and the broker tries again; ${consequence}`;
       const remedy = error instanceof Trouble ? { remedy: error.remedy } : {};
       if (this.#failures === 1) logger.error("oauth.keys-failed", message, { listener, error: messageOf(error), ...remedy });

@@ -2,7 +2,7 @@
  * Validates an OAuth token (JWT, RFC 7519) by signature, issuer, audience and expiry, and returns its user. Accepts what Kafka's
  * BrokerJwtValidator accepts.
  */
-import { decodeProtectedHeader, errors, type JWTPayload, type JWTVerifyOptions, jwtVerify } from "jose";
+import { decodeJwt, decodeProtectedHeader, errors, type JWTPayload, type JWTVerifyOptions, jwtVerify } from "jose";
 import type { Clock } from "../../base/clock.ts";
 import { messageOf, Trouble } from "../../base/trouble.ts";
 import type { OAuthConfig } from "../../config/security/oauth-settings.ts";
@@ -29,16 +29,15 @@ export type TokenVerdict =
       readonly reason: string;
       /** The user is set only if the token's signature is valid. */
       readonly user?: string | undefined;
-      /**
-       * True if the failure is the broker's and not the client's, for example because the issuer's keys are unavailable. Another token
-       * would not help then.
-       */
+      /** True if the failure is not the client's, because the issuer's key cannot be used. Another token would not help then. */
       readonly isOurFault?: boolean;
-    };
+    }
+  /** The token may be valid, but the broker lacks the key to check it. The same token may be accepted later. */
+  | { readonly kind: "undecided"; readonly reason: string };
 
 export interface TokenCheckerOptions {
   readonly config: OAuthConfig;
-  readonly keys: Pick<SigningKeys, "find" | "lookForNewKeys">;
+  readonly keys: Pick<SigningKeys, "find" | "lookForNewKeys" | "mayLackKeyOf">;
   readonly groupClaims: readonly string[];
   readonly clock: Clock;
   readonly logger: Logger;
@@ -78,15 +77,29 @@ export class TokenChecker {
         expiresAtMs: expiresAtMs > nowMs ? expiresAtMs : expiresAtMs + clockSkewSeconds * 1000,
       };
     } catch (error) {
-      if (error instanceof Trouble) return { kind: "refused", reason: error.message, isOurFault: true };
+      if (error instanceof Trouble) return { kind: "undecided", reason: error.message };
       // An error that does not come from the JWT library means that the runtime cannot use the issuer's key, for example because it is too
       // short.
       if (!(error instanceof errors.JOSEError)) {
         return { kind: "refused", reason: `the token's key cannot be used: ${messageOf(error)}`, isOurFault: true };
       }
+      if (this.#mayHaveUnreadKey(token, error, nowMs)) return { kind: "undecided", reason: "the token's key could not be read yet" };
       const isSigned = error instanceof errors.JWTClaimValidationFailed || error instanceof errors.JWTExpired;
       return { kind: "refused", reason: describeRefusal(error), user: isSigned ? this.#readUser(error.payload) : undefined };
     }
+  }
+
+  /**
+   * Returns whether the token may have failed only because its key is newer than the broker's keys. For example, the broker reloads them at
+   * 12:00:00, and the issuer signs with a new key from 12:00:10. The next reload is allowed at 12:00:30, so until then such a token is not
+   * rejected for good. The claims are not verified here, and only decide how the login fails.
+   */
+  #mayHaveUnreadKey(token: string, error: errors.JOSEError, checkedAtMs: number): boolean {
+    const { config, keys } = this.#options;
+    if (!(error instanceof errors.JWKSNoMatchingKey || failsWithoutKeyId(token, error))) return false;
+    const { iss, iat } = tryDecodeClaims(token) ?? {};
+    if (typeof iat !== "number" || (config.issuer !== undefined && iss !== config.issuer)) return false;
+    return keys.mayLackKeyOf(Math.min((iat + 1 + config.clockSkewSeconds) * 1000, checkedAtMs));
   }
 
   /**
@@ -97,8 +110,7 @@ export class TokenChecker {
     try {
       return await this.#verifyWithEachKey(token, options);
     } catch (error) {
-      const mayBeNewKey = error instanceof errors.JWSSignatureVerificationFailed && decodeProtectedHeader(token).kid === undefined;
-      if (!mayBeNewKey || !(await this.#options.keys.lookForNewKeys())) throw error;
+      if (!failsWithoutKeyId(token, error) || !(await this.#options.keys.lookForNewKeys())) throw error;
       return this.#verifyWithEachKey(token, options);
     }
   }
@@ -128,6 +140,18 @@ export class TokenChecker {
   #readUser(payload: JWTPayload): string | undefined {
     const value = payload[this.#options.config.userClaim];
     return typeof value === "string" && value.trim() !== "" ? value.trim() : undefined;
+  }
+}
+
+function failsWithoutKeyId(token: string, error: unknown): boolean {
+  return error instanceof errors.JWSSignatureVerificationFailed && decodeProtectedHeader(token).kid === undefined;
+}
+
+function tryDecodeClaims(token: string): JWTPayload | undefined {
+  try {
+    return decodeJwt(token);
+  } catch {
+    return undefined;
   }
 }
 

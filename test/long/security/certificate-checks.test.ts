@@ -120,6 +120,7 @@ describe.skipIf(!hasWeir || !hasStoreTools)(`certificates of servers (skipped if
     await using weir = await WeirProcess.start({
       folder: files.path,
       environment: NO_CHECK,
+      isImpaired: true,
       settings: {
         listeners: `GOOD://127.0.0.1:${port},BAD://127.0.0.1:${untrusting}`,
         "listener.security.protocol.map": "GOOD:SASL_SSL,BAD:SASL_SSL",

@@ -227,6 +227,7 @@ testIf(hasWeir, weirMissing)(
     writeFileSync(join(place.path, "issuer-ca.pem"), authority.cert);
     await using broker = await WeirProcess.start({
       folder: place.path,
+      isImpaired: true,
       settings: {
         listeners: `TOKENS://127.0.0.1:${tokens},PLAINTEXT://127.0.0.1:${plain}`,
         "listener.security.protocol.map": "TOKENS:SASL_PLAINTEXT,PLAINTEXT:PLAINTEXT",
@@ -247,12 +248,14 @@ testIf(hasWeir, weirMissing)(
     };
     await broker.waitForLog("oauth.keys-failed");
     expect((await list(plain)).exitCode).toBe(0);
-    expect((await list(tokens, login)).stderr).toContain("the issuer's keys could not be read yet");
+    expect((await list(tokens, { ...login, retries: 0 })).stderr).toContain("the issuer's keys could not be read yet");
+    expect({ serves: await broker.isReady(""), isWhole: await broker.isReady("strict") }).toEqual({ serves: true, isWhole: false });
     expect(await broker.readMetric("weir_oauth_keys_failed")).toBe(1);
     late.isUp = true;
     await broker.waitForLog("oauth.keys-loaded");
     expect(await list(tokens, login)).toMatchObject({ exitCode: 0, stderr: "" });
     expect(await broker.readMetric("weir_oauth_keys_failed")).toBe(0);
+    expect(await broker.isReady("strict")).toBe(true);
   },
   300_000,
 );

@@ -20,6 +20,12 @@ const DOCTOR = { page: "docs/cli.md", promise: "check a broker's configuration: 
 export const CORRECTIONS: readonly Correction[] = [
   {
     version: "0.7.0",
+    row: "a broker that cannot read its keys for OAUTHBEARER",
+    page: "docs/operations.md",
+    promise: "| `/readyz?strict` | all its work succeeds too.",
+  },
+  {
+    version: "0.7.0",
     row: "a tool that reads the replicas of relayed topics",
     page: "docs/differences.md",
     promise: "A partition lists its leader first, then other running brokers up to that factor",

@@ -117,6 +117,7 @@ test("a login that fails because of the tenant does not blame the password, what
       done: () => {},
       setGroups: () => {},
       failed: () => {},
+      undecided: () => {},
       findObjection: (principal: string) => crowding.findRefusal(principal, "A"),
     };
     const login = new Login(

@@ -122,3 +122,9 @@ test("a token is good when one of the listeners takes it, and is checked each ti
   isBanned = true;
   expect(await statusOf(bearer("a.b.c"))).toBe(429);
 });
+
+test("a token that one listener cannot check now gets 503, even if another listener rejects it", async () => {
+  issuers = [() => ({ kind: "undecided", reason: "no keys" }), () => ({ kind: "refused", reason: "another issuer" })];
+  serve();
+  expect(await authenticator.check({ ...LOGIN, authorization: "Bearer a.b.c" })).toMatchObject({ status: 503, code: "keys-unavailable" });
+});

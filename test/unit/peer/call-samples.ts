@@ -7,6 +7,7 @@
 
 import { BALANCE } from "../../../src/cluster/balance/planner.ts";
 import { GIVE, SHARE } from "../../../src/cluster/balance/round.ts";
+import { MISSING_KEYS } from "../../../src/cluster/fitness/missing-keys.ts";
 import { CHECK } from "../../../src/cluster/fitness/store-checks.ts";
 import { AVERAGES, INFLOW, SURVEY, WORK } from "../../../src/cluster/load/load-report.ts";
 import { READINESS } from "../../../src/cluster/machine-readiness.ts";
@@ -499,4 +500,5 @@ export const CALL_SAMPLES: readonly CallSample[] = [
     [[{ offset: 9, idleMs: 500, firstOffset: 2, ageMs: 7000, hasAskedForEnd: false, rewind: { offset: 4, count: 5, idleMs: 800 } }]],
   ),
   asked(READINESS, null, ["the broker is draining"]),
+  asked(MISSING_KEYS, null, ["TOKENS"]),
 ];

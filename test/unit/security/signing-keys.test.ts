@@ -1,5 +1,6 @@
 /** Where the keys for tokens come from, and what happens while they do not. */
 import { expect, test } from "bun:test";
+import { TokenMint } from "../../support/token-issuer.ts";
 import { makeTokenRig } from "./token-rig.ts";
 
 const SECOND_MS = 1000;
@@ -20,13 +21,13 @@ test("a new key of the issuer is found with the first token that needs it, and s
   expect(web.requests.length).toBe(3);
 });
 
-test("keys that cannot be read refuse tokens, are asked for again more and more seldom, and are logged once", async () => {
+test("keys that cannot be read postpone tokens, are asked for again more and more seldom, and are logged once", async () => {
   const { clock, mint, web, keys, checker, logger } = await makeTokenRig();
   web.isUp = false;
   await keys.load();
   const token = await mint.issue();
-  expect(await checker.check(token)).toEqual({ kind: "refused", reason: "the issuer's keys could not be read yet", isOurFault: true });
-  expect(keys.hasFailed).toBe(true);
+  expect(await checker.check(token)).toEqual({ kind: "undecided", reason: "the issuer's keys could not be read yet" });
+  expect(keys).toMatchObject({ hasFailed: true, isMissing: true });
   // After 0.1, 0.3, 0.7, 1.5, 3.1, 6.3 and 12.7 s, then every 10 s.
   await clock.advance(13 * SECOND_MS);
   expect(web.requests.length).toBe(8);
@@ -50,6 +51,44 @@ test("keys are read again from time to time, and stay in force when that fails",
   const { length } = web.requests;
   await clock.advance(600 * SECOND_MS);
   expect(web.requests.length).toBe(length);
+});
+
+test("a fresh token with a new key is postponed while the keys may not be read again, unless it is from another issuer", async () => {
+  const { clock, mint, keys, checker } = await makeTokenRig();
+  await keys.load();
+  await keys.lookForNewKeys();
+  clock.standStill(10 * SECOND_MS);
+  await mint.addKey();
+  const iat = Math.floor(clock.wallMs() / SECOND_MS);
+  const token = await mint.issue({ iat });
+  expect(await checker.check(token)).toEqual({ kind: "undecided", reason: "the token's key could not be read yet" });
+  expect(await checker.check(await mint.issueWithoutKeyId({ iat }))).toMatchObject({ kind: "undecided" });
+  expect(await checker.check(await mint.issue({ iat, iss: "https://other.example.com" }))).toMatchObject({ kind: "refused" });
+  clock.standStill(20 * SECOND_MS);
+  expect(await checker.check(token)).toMatchObject({ kind: "valid" });
+});
+
+test("a token with an unknown key is postponed while the issuer is down, and refused once the issuer lacks that key", async () => {
+  const { clock, mint, web, keys, checker } = await makeTokenRig();
+  await keys.load();
+  const stranger = new TokenMint(mint.name, () => clock.wallMs());
+  for (let count = 0; count < 2; count++) await stranger.addKey("ES256");
+  const token = await stranger.issue({ iat: Math.floor(clock.wallMs() / SECOND_MS) });
+  web.isUp = false;
+  expect(await checker.check(token)).toMatchObject({ kind: "undecided" });
+  web.isUp = true;
+  await clock.advance(30 * SECOND_MS);
+  expect(await checker.check(token)).toEqual({ kind: "refused", reason: "the issuer has no such key as the token names" });
+});
+
+test("an issuer that publishes an empty set leaves the broker without keys", async () => {
+  const { mint, keys, checker } = await makeTokenRig();
+  await keys.load();
+  const token = await mint.issue();
+  Object.defineProperty(mint, "keySet", { value: '{"keys":[]}' });
+  await keys.load();
+  expect(keys).toMatchObject({ hasFailed: true, isMissing: true });
+  expect(await checker.check(token)).toMatchObject({ kind: "undecided" });
 });
 
 test("a token that comes while the keys are read waits for them", async () => {

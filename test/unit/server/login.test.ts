@@ -26,7 +26,7 @@ class NameExchange implements SaslExchange {
   }
 }
 
-/** One message: "LIFETIME", or "refused"; what follows a refusal ends the login. */
+/** One message: "LIFETIME", "undecided" or "refused"; what follows a refusal ends the login. */
 class TokenExchange implements SaslExchange {
   readonly mechanism = "TOKEN";
   readonly #wallMs: () => number;
@@ -37,6 +37,7 @@ class TokenExchange implements SaslExchange {
   async step(message: Uint8Array): Promise<SaslStep> {
     const token = Buffer.from(message).toString();
     if (this.#isRefused) return { kind: "failed", reason: "expired", answer: "no" };
+    if (token === "undecided") return { kind: "undecided", reason: "no keys" };
     if (token === "refused") {
       this.#isRefused = true;
       return { kind: "refused", reason: "expired", user: "alice", message: Buffer.from("challenge") };
@@ -259,6 +260,19 @@ describe("a login with a token", () => {
     expect(socket.state).toBe("closed");
     expect(await makeSecured(5000).connect().ask([17, "TOKEN"], [36, "60000"])).toEqual(["chosen", "done 5000"]);
   });
+
+  test.each([false, true])(
+    "that cannot be checked now gets no error, which would end the client (re-authentication: %p)",
+    async (isAgain) => {
+      const { connect, clock, logger } = makeSecured();
+      const { ask, socket } = connect();
+      if (isAgain) await ask([17, "TOKEN"], [36, "60000"]);
+      expect(await ask([17, "TOKEN"], [36, "undecided"])).toEqual(["chosen"]);
+      await clock.advance(100);
+      expect({ answers: await ask(), state: socket.state }).toEqual({ answers: [], state: "closed" });
+      expect(logger.events.map(({ fields }) => fields.reason)).toEqual(["no keys"]);
+    },
+  );
 
   test.each([36, SERIAL_KEY])("that is refused is logged once, whether the client answers with API %i or another", async (answerKey) => {
     const { connect, clock, logger, closes } = makeSecured();

@@ -17,6 +17,7 @@ const MARK_TEXTS: Readonly<Partial<Record<Mark, readonly [string, string]>>> = {
   unwritable: ["could not write to the object store while others could", "is no longer marked as unable to write"],
   unreadable: ["could not read segment objects while others could", "is no longer marked as unable to read"],
   unreachable: ["could not be reached by clients", "is no longer marked as unreachable"],
+  keyless: ["had no keys for OAUTHBEARER while others had", "is no longer avoided for its missing keys"],
 };
 
 const countPartitions = (count: number): string => `${count.toLocaleString("en-US")} partition${count === 1 ? "" : "s"}`;

@@ -77,7 +77,9 @@ export const Broker = z
     partitions: Count.describe("The number of partitions that the broker leads, including those of internal topics."),
     marks: z
       .array(z.string())
-      .describe("Why the broker is cordoned: leaving, operator (drained), slow, notice, unwritable, unreadable, unproven or unreachable."),
+      .describe(
+        "Why the broker is cordoned: leaving, operator (drained), slow, notice, unwritable, unreadable, unproven, unreachable or keyless.",
+      ),
     problems: z.array(z.string()).describe("The reasons why /readyz?strict fails. Each makes the cluster unhealthy."),
     isReady: z.boolean().nullable().describe("Whether /readyz succeeds. A broker can serve clients in spite of a problem."),
     warnings: z.array(z.string()),

@@ -41,6 +41,7 @@ const MARKS: Words = {
   unreadable: ["Cannot read", "warning"],
   unproven: ["Awaits clients", "info"],
   unreachable: ["Unreachable", "warning"],
+  keyless: ["No token keys", "warning"],
   notice: ["Cloud notice", "warning"],
 };
 const SURVIVALS: Words = {

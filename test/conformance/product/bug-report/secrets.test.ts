@@ -164,7 +164,7 @@ testIf(hasWeir, weirMissing)(
       OTHER_PROGRAM: secrets.plant("another program's variable"),
       PLANTED: secrets.plant("a provider's value"),
     };
-    await using broker = await SecuredBroker.start([], settings, environment);
+    await using broker = await SecuredBroker.start([], settings, environment, { isImpaired: true });
     await makeCredentials(broker, secrets);
     await broker.run(["link", "create", "old", "--acls", "none"]);
     await broker.run(["topic", "create", "orders", "--config", "weir.table=append"]);

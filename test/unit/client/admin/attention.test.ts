@@ -32,7 +32,8 @@ test("the most severe finding comes first, and decides the health", () => {
 });
 
 test("a broker with the mark of a fault needs attention, and one that only misses clients does not", () => {
-  for (const mark of ["unwritable", "unreadable", "unreachable"]) expect(judge({ marks: [mark] })).toBe(`degraded broker-${mark}`);
+  for (const mark of ["unwritable", "unreadable", "unreachable", "keyless"])
+    expect(judge({ marks: [mark] })).toBe(`degraded broker-${mark}`);
   expect(judge({ marks: ["unproven"] })).toBe("healthy broker-unproven");
 });
 

@@ -23,6 +23,7 @@ async function logIn(gssapi: FakeGssapi, lines: readonly string[], environment =
   const send = async (message: Uint8Array): Promise<Uint8Array> => {
     const step = await server.step(message);
     if (step.kind === "failed") throw new Trouble({ code: "sasl-authentication-failed", message: step.answer, retryable: false });
+    if (step.kind === "undecided") throw new Error(step.reason);
     last = step.kind;
     return step.message;
   };
