@@ -174,6 +174,14 @@ export const WEIR_SETTINGS = [
     "",
     "The names that may log in by single sign-on, and groups as Group:NAME. * stands for all, except the names of super users and of users with a password. Empty: as *, if ACLs deny by default. Otherwise it must be set.",
   ),
+  ours(
+    "console.oidc.logout.enable",
+    "boolean",
+    "true",
+    "Whether logging out of the console also ends the session at the provider, if that has an end_session_endpoint. If false, one click logs the user in again.",
+    {},
+    "low",
+  ),
   ours("console.oidc.scopes", "list", "openid,profile,email", "The scopes that a login requests from the provider.", {}, "low"),
   ours(
     "console.oidc.truststore.location",

@@ -200,7 +200,7 @@ export const EVENTS = {
     "A user has logged in to the console or the Iceberg catalog, with a password or by single sign-on. The line says who and from where. Belongs to the audit log.",
   "console.logout": "A user has logged out of the console. Belongs to the audit log.",
   "console.sso-failed":
-    "A login by single sign-on has failed: the provider is unavailable, its response is not valid, or the account is rejected. One line a minute for each address, account and reason. Belongs to the audit log.",
+    "A login or logout by single sign-on has failed: the provider is unavailable, its response is not valid, or the account is rejected. One line a minute for each address, account and reason. Belongs to the audit log.",
   "oauth.keys-failed":
     "The signing keys for OAUTHBEARER cannot be read. The broker retries, and keeps the keys that it has. Without any keys, it fails `/readyz?strict`, and clients with tokens must retry.",
   "oauth.keys-loaded": "The keys for OAUTHBEARER were read, after attempts that had failed.",

@@ -15,9 +15,9 @@ interface Provider {
 
 export const CLIENT = { id: "weir-console", secret: "the secret of the console: 100%" };
 
-/** The package's own page would load a font from the internet. */
-const LOGIN_PAGE =
-  '<!doctype html><link rel="icon" href="data:,"><form><label>Account <input name="account"></label><button>Continue</button>';
+/** The package's own pages would load a font from the internet. */
+const PAGE = '<!doctype html><link rel="icon" href="data:,">';
+const LOGIN_PAGE = `${PAGE}<form><label>Account <input name="account"></label><button>Continue</button>`;
 
 /** Its name is localhost, so browsers take it for another site than 127.0.0.1. The account NAME has the address NAME@example.com. */
 export async function startOpenIdProvider(redirectUrl: string) {
@@ -30,7 +30,17 @@ export async function startOpenIdProvider(redirectUrl: string) {
     cookies: { keys: ["the key of the provider's cookies"] },
     claims: { email: ["email", "email_verified"] },
     pkce: { required: () => true },
-    features: { devInteractions: { enabled: false } },
+    features: {
+      devInteractions: { enabled: false },
+      rpInitiatedLogout: {
+        logoutSource: (context: { body: string }, form: string) => {
+          context.body = `${PAGE}${form}<button form="op.logoutForm" name="logout" value="yes">End the session</button>`;
+        },
+        postLogoutSuccessSource: (context: { body: string }) => {
+          context.body = `${PAGE}<h1>The session has ended</h1>`;
+        },
+      },
+    },
     ttl: { AccessToken: 600, Grant: 600, IdToken: 600, Interaction: 600, Session: 600 },
     findAccount: (_: unknown, sub: string) => ({
       accountId: sub,

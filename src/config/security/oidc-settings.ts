@@ -31,6 +31,8 @@ export interface OidcSettings {
   /** The path of the file with the certificate authorities that are trusted for the OpenID provider. Undefined selects the public ones. */
   readonly truststore: string | undefined;
   readonly clockSkewSeconds: number;
+  /** Whether a logout also ends the user's session at the OpenID provider. */
+  readonly logsOutAtProvider: boolean;
 }
 
 /** The minimum length of `console.oidc.client.secret`. The key that protects the console's login cookies is derived from that secret. */
@@ -90,5 +92,6 @@ export function readOidcSettings(config: Settings, source = "configuration"): Oi
     takesOthers: users.length === 0 || users.includes("*"),
     truststore: config.get("console.oidc.truststore.location") || undefined,
     clockSkewSeconds: config.getNumber("sasl.oauthbearer.clock.skew.seconds"),
+    logsOutAtProvider: config.getBoolean("console.oidc.logout.enable"),
   };
 }

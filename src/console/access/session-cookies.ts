@@ -32,6 +32,11 @@ export interface Session {
   isValid(): boolean;
   /** Logs the session out on all brokers that are currently running. */
   end(): Promise<void>;
+  /**
+   * Returns the page at which the browser ends its session at the identity provider, if there is one. Only sessions from single sign-on have
+   * this. `host` is the user's address. Throws an ApiProblem if the provider is unavailable.
+   */
+  findProviderLogout?(host: string): Promise<string | undefined>;
 }
 
 export interface SessionCookiesOptions {

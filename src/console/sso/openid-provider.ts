@@ -1,6 +1,7 @@
 /**
- * Begins and finishes a login at an OpenID provider: the authorization code flow with PKCE, state and nonce. Only this file loads
- * `openid-client`. Nothing is cached between calls, so any broker can finish a login, and a new signing key takes effect at once.
+ * Begins and finishes a login at an OpenID provider: the authorization code flow with PKCE, state and nonce. It also finds the provider's
+ * logout page. Only this file loads `openid-client`. Nothing is cached between calls, so any broker can finish a login, and a new signing
+ * key takes effect at once.
  */
 import { decodeJwt } from "jose";
 import * as openid from "openid-client";
@@ -25,6 +26,7 @@ export interface Account {
   readonly claims: Claims;
   /** The sets of claims that may contain groups. */
   readonly sources: readonly Claims[];
+  readonly idToken: string;
 }
 
 /**
@@ -61,11 +63,27 @@ export class OpenIdProvider {
       const checks = { expectedState: state, expectedNonce: nonce, pkceCodeVerifier: verifier, idTokenExpected: true };
       const tokens = await openid.authorizationCodeGrant(client, url, checks);
       const claims = tokens.claims()!;
+      const idToken = tokens.id_token!;
       const sources = [claims, readAccessToken(tokens.access_token, claims)];
       const isComplete = claims[userClaim] !== undefined && (userClaim !== "email" || isEmailVerified(claims) !== undefined);
-      if (isComplete || client.serverMetadata().userinfo_endpoint === undefined) return { claims, sources };
+      if (isComplete || client.serverMetadata().userinfo_endpoint === undefined) return { claims, sources, idToken };
       const info = await openid.fetchUserInfo(client, tokens.access_token, claims.sub);
-      return { claims: info, sources: [...sources, info] };
+      return { claims: info, sources: [...sources, info], idToken };
+    });
+  }
+
+  /**
+   * Returns the URL at which a browser ends its session at the provider (OpenID Connect RP-Initiated Logout), or undefined if the provider
+   * offers none. Without `idToken`, the provider asks the user to confirm. No address to return to is sent, because a provider rejects the
+   * whole logout unless that address is registered for it.
+   */
+  findLogoutPage(idToken: string | undefined): Promise<string | undefined> {
+    return this.#withClient(async (client) => {
+      const endpoint = client.serverMetadata().end_session_endpoint;
+      if (endpoint === undefined) return undefined;
+      const page = URL.parse(endpoint);
+      if (page === null || !isSafeUrl(page)) throw this.#unavailable("its logout page is not an https: URL");
+      return openid.buildEndSessionUrl(client, idToken === undefined ? {} : { id_token_hint: idToken }).href;
     });
   }
 

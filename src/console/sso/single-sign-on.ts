@@ -14,7 +14,7 @@ import { ApiProblem } from "../api/problems.ts";
 import type { ConsoleServices } from "../console-services.ts";
 import { type Claims, isEmailVerified } from "./claims.ts";
 import type { OpenIdProvider } from "./openid-provider.ts";
-import { fitGroups } from "./session-groups.ts";
+import { fitGroups, hasRoomForToken } from "./session-groups.ts";
 import { SsoCookies } from "./sso-cookies.ts";
 
 /** The time that a user has to sign in at the identity provider. */
@@ -67,14 +67,16 @@ export class SingleSignOn {
         const remedy = "try again. If it happens again, allow cookies, and check that all brokers have the same settings console.oidc.*";
         throw new ApiProblem(401, "sso-not-begun", "this login took too long, or was begun in another tab or browser", { remedy });
       }
-      const { claims, sources } = await (await this.#loadProvider()).finish(attempt, query);
+      const { claims, sources, idToken } = await (await this.#loadProvider()).finish(attempt, query);
       const user = this.#readUser(claims);
-      const { groupClaims, listedGroups } = this.settings;
+      const { groupClaims, listedGroups, logsOutAtProvider } = this.settings;
       const { metadata, logger } = this.#parts;
       const fitted = fitGroups(user, readGroups(sources, groupClaims), metadata.image, [...listedGroups, ...this.#superUsers]);
       const objection = this.#findObjection(user, admitGroups(`User:${user}`, fitted, logger));
       const groups = fitted.known.map((group) => group.slice(GROUP_PREFIX.length));
-      if (objection === undefined) return this.#cookies.seal({ user, endsAtMs, groups, hasUnknownGroups: fitted.gap !== undefined });
+      const forLogout = logsOutAtProvider && hasRoomForToken(user, groups, idToken) ? { idToken } : {};
+      if (objection === undefined)
+        return this.#cookies.seal({ user, endsAtMs, groups, hasUnknownGroups: fitted.gap !== undefined, ...forLogout });
       // The error tells an administrator to add the user to `console.oidc.users`. If the console currently admits unlisted users, the error
       // also says to add `*`, because a list with only this one name would lock all others out.
       const entries = this.settings.takesOthers ? "this name and *" : "this name";
@@ -87,11 +89,17 @@ export class SingleSignOn {
     const content = this.#cookies.tryOpen(cookie);
     if (content?.user === undefined) return undefined;
     // A cookie of an earlier release has no groups, so they count as unknown.
-    const { user, endsAtMs, id, groups: names = [], hasUnknownGroups = true } = content;
+    const { user, endsAtMs, id, groups: names = [], hasUnknownGroups = true, idToken } = content;
     const all = [...names.map((name) => GROUP_PREFIX + name), ...(hasUnknownGroups ? [UNKNOWN_GROUPS] : [])];
     const groups = all.length === 0 ? undefined : all;
     const isValid = (): boolean => clock.wallMs() < endsAtMs && !ended.has(id) && this.#findObjection(user, groups) === undefined;
-    return isValid() ? { user, groups, endsAtMs, isValid, end: () => ended.end(id) } : undefined;
+    const findProviderLogout = (host: string) => this.#findLogoutPage(host, idToken);
+    return isValid() ? { user, groups, endsAtMs, isValid, end: () => ended.end(id), findProviderLogout } : undefined;
+  }
+
+  async #findLogoutPage(host: string, idToken: string | undefined): Promise<string | undefined> {
+    if (!this.settings.logsOutAtProvider) return undefined;
+    return this.#logRefusal(host, async () => (await this.#loadProvider()).findLogoutPage(idToken), "the logout at the provider");
   }
 
   #readUser(claims: Claims): string {
@@ -136,14 +144,14 @@ export class SingleSignOn {
     return this.#provider;
   }
 
-  async #logRefusal<Result>(host: string, work: () => Promise<Result>): Promise<Result> {
+  async #logRefusal<Result>(host: string, work: () => Promise<Result>, what = "single sign-on to the console"): Promise<Result> {
     try {
       return await work();
     } catch (error) {
       if (!(error instanceof Trouble || error instanceof ApiProblem)) throw error;
       const { code, message, remedy = "try again" } = error;
       const who = error instanceof RefusedAccount ? { principal: `User:${error.user}` } : {};
-      this.#parts.logger.warn("console.sso-failed", `single sign-on to the console failed: ${message}`, { ...who, host, reason: code });
+      this.#parts.logger.warn("console.sso-failed", `${what} failed: ${message}`, { ...who, host, reason: code });
       throw error instanceof ApiProblem ? error : new ApiProblem(error.retryable ? 503 : 401, code, message, { remedy });
     }
   }

@@ -19,6 +19,8 @@ export interface SsoCookie {
   /** The group names without "Group:". Absent in the cookies of releases before 0.2.0. */
   readonly groups?: readonly string[];
   readonly hasUnknownGroups?: boolean;
+  /** The provider's ID token, for the logout there. It is absent if it does not fit beside the groups. */
+  readonly idToken?: string;
 }
 
 export class SsoCookies {

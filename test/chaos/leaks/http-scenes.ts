@@ -24,6 +24,10 @@ const API_SCENES: Scenes = {
     const query = `code=${searchParams.get("nonce")}&state=${searchParams.get("state")}`;
     await caller.api("finishSingleSignOn", { query }, { headers: { cookie: readCookie(headers) } });
   },
+  async "a user logs out where there is single sign-on"(caller) {
+    const { headers } = await caller.exchange("POST /api/v1/session", { user: ROOT, password: passwordOf(ROOT) });
+    await caller.api("endSingleSignOn", {}, { headers: { cookie: readCookie(headers) } });
+  },
   async "a topic is created, changed and emptied over HTTP"(caller, topic) {
     await caller.api("createTopic", { name: topic, partitions: 1 });
     await caller.api("addPartitions", { topic, total: 2 });

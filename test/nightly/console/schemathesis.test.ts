@@ -25,6 +25,10 @@ headers = { Cookie = "${cookie}" }
 [[operations]]
 include-operation-id = "logOut"
 headers = { Cookie = "${spareCookie}" }
+
+[[operations]]
+include-operation-id = "endSingleSignOn"
+headers = { Cookie = "${spareCookie}" }
 `;
 
 async function prepare(broker: SecuredBroker): Promise<void> {

@@ -1,13 +1,14 @@
 /** The HTTP routes that log a browser in and out. Programs need none: they send HTTP Basic, a token or a certificate each time. */
 
 import { createRoute } from "@hono/zod-openapi";
+import { hostOf } from "../../../base/ip-address.ts";
 import { AclResource, Operation } from "../../../security/authorizer.ts";
 import { isGroup } from "../../../security/sasl/token-groups.ts";
 import type { Login, Logins } from "../../access/logins.ts";
 import { toWho } from "../../users/http-user.ts";
 import { type ApiEnv, type ApiRouter, answers, body, PROBLEMS } from "../api-router.ts";
 import { mayOnAny, mayOnCluster } from "../scope.ts";
-import { Credentials, ProviderAnswer, ProviderPage, Session } from "./session-schemas.ts";
+import { Credentials, ProviderAnswer, ProviderLogout, ProviderPage, Session } from "./session-schemas.ts";
 
 const COMMON = { path: "/session" as const, security: [] };
 
@@ -122,6 +123,23 @@ function addSingleSignOnRoutes(api: ApiRouter, logins: Logins): void {
       const { login, cookie } = await logins.finishSingleSignOn(context.req.raw, context.env.caller, context.req.valid("json").query);
       context.header("set-cookie", cookie);
       return context.json(describe(logins, context.var, login), 200);
+    },
+  );
+
+  api.openapi(
+    createRoute({
+      ...COMMON,
+      path: "/session/sso",
+      method: "delete",
+      operationId: "endSingleSignOn",
+      summary: "Log out, and begin the logout at the OpenID provider",
+      description: "Ends the session as `DELETE /session` does, even if the provider is unavailable and the status is 503.",
+      responses: { 200: answers(ProviderLogout, "The provider's logout page."), ...PROBLEMS },
+    }),
+    async (context) => {
+      const login = context.var.user as Login;
+      context.header("set-cookie", await logins.logOut(context.req.raw, login));
+      return context.json({ url: (await login.session?.findProviderLogout?.(hostOf(login.remoteAddress))) ?? null }, 200);
     },
   );
 }

@@ -39,6 +39,10 @@ export const Credentials = z
 
 export const ProviderPage = z.object({ url: z.string().describe("The URL to which the browser must go.") }).openapi("ProviderPage");
 
+export const ProviderLogout = z
+  .object({ url: z.string().nullable().describe("The URL to which the browser must go. Null: there is no session to end at a provider.") })
+  .openapi("ProviderLogout");
+
 export const ProviderAnswer = z
   .strictObject({ query: z.string().max(12_000).openapi({ example: "code=a1b2&state=c3d4" }) })
   .openapi("ProviderAnswer");

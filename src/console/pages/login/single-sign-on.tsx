@@ -1,7 +1,7 @@
 /** The button that leads to the OpenID provider. The provider sends the browser back to the login page, which then finishes the login. */
 import { useEffect } from "preact/hooks";
 import type { SingleSignOnInfo } from "../../api/session/session-schemas.ts";
-import { api, Button, ErrorNotice, toBrowserUrl, useAction, withQuery } from "../kit/kit.ts";
+import { api, Button, ErrorNotice, Notice, toBrowserUrl, useAction, withQuery } from "../kit/kit.ts";
 import { findReturnUrl } from "./return-url.ts";
 
 /** The sessionStorage key for the page that the user wanted to open. It survives the visit to the identity provider's pages. */
@@ -33,6 +33,9 @@ export function SingleSignOn({ info }: { info: SingleSignOnInfo }) {
   return (
     <div class="stack login-form">
       <ErrorNotice error={error} />
+      {query.get("provider") === "kept" && !error && (
+        <Notice tone="warning">You have left the console, but may still be logged in at your login provider. Log out there too.</Notice>
+      )}
       <Button kind="primary" busy={isBusy} onClick={() => run(() => begin(info))}>
         Log in with single sign-on
       </Button>

@@ -3,10 +3,20 @@ import type { Session } from "../../api/session/session-schemas.ts";
 import { api, goToLogin, Icon, toast, toBrowserUrl, toSentence, UserText } from "../kit/kit.ts";
 import "./login.css";
 
-async function logOut(): Promise<void> {
+/** Ends the session, and returns the page that follows. */
+async function endSession({ singleSignOn }: Session): Promise<string> {
+  if (singleSignOn !== null) {
+    // This fails if the provider is unavailable, and at a broker of an earlier release. The console's own session must end anyway.
+    const ended = await api<{ url: string | null }>("/session/sso", { method: "DELETE" }).catch(() => undefined);
+    if (ended !== undefined) return ended.url ?? toBrowserUrl("/login");
+  }
+  await api("/session", { method: "DELETE" });
+  return toBrowserUrl(singleSignOn === null ? "/login" : "/login?provider=kept");
+}
+
+async function logOut(session: Session): Promise<void> {
   try {
-    await api("/session", { method: "DELETE" });
-    location.assign(toBrowserUrl("/login"));
+    location.assign(await endSession(session));
   } catch (error) {
     toast(`You are still logged in. ${toSentence((error as Error).message)}`, "danger");
   }
@@ -30,7 +40,7 @@ export function UserMenu({ session }: { session: Session | undefined }) {
         <UserText truncate text={session.principal.replace(/^User:/, "")} />
       </div>
       {session.by === "cookie" && (
-        <button type="button" class="nav-item" onClick={logOut}>
+        <button type="button" class="nav-item" onClick={() => logOut(session)}>
           <Icon name="logout" />
           <span class="nav-wide">Log out</span>
         </button>

@@ -24,7 +24,7 @@ const ABSENT = {
   connector: "absent-sink",
 };
 /** They begin and end a login, and are about no resource. */
-const OF_LOGINS = ["getSession", "logIn", "logOut", "beginSingleSignOn", "finishSingleSignOn"];
+const OF_LOGINS = ["getSession", "logIn", "logOut", "beginSingleSignOn", "finishSingleSignOn", "endSingleSignOn"];
 /** Where the schema alone gives no request that would change something. */
 const FIELDS: Readonly<Record<string, object>> = {
   returnDeadLetters: { until: [{ partition: 0, offset: "1" }] },

@@ -10,7 +10,7 @@ import { hasWeir, weirMissing } from "../../../support/weir-process.ts";
 
 const RULES = {
   /** It begins or ends a login, and is about no resource. */
-  login: "logIn logOut beginSingleSignOn finishSingleSignOn",
+  login: "logIn logOut beginSingleSignOn finishSingleSignOn endSingleSignOn",
   /** It answers every member, with what is inside the tenant. */
   filtered: `getSession listTopics listTopicSettingKinds listDeletedTopics listTables listSubjects listGroups describeCluster followFigures
     listOpenTransactions listClients listFindings describeAccess listTenants createProducer`,

@@ -70,7 +70,7 @@ async function logIn({ page }: Tab, account: string): Promise<void> {
   await page.getByRole("button", { name: "Continue" }).click();
 }
 
-check("a user logs in at the provider, sees the topics that the ACLs allow, and logs out at all brokers", async () => {
+check("a user logs in at the provider, sees the topics that the ACLs allow, and logs out at all brokers and the provider", async () => {
   await using tab = await openTab(401);
   const { page } = tab;
   await page.goto("/weir/topics?sort=name", { waitUntil: "commit" });
@@ -88,7 +88,11 @@ check("a user logs in at the provider, sees the topics that the ACLs allow, and 
   expect(await askAll("/registry/subjects")).toEqual([200, 200, 200]);
   expect(await askAll("/api/v1/topics/salaries")).toEqual([403, 403, 403]);
   await page.getByRole("button", { name: "Log out" }).click();
-  await page.getByRole("button", { name: "Log in with single sign-on" }).waitFor();
+  await page.getByRole("button", { name: "End the session" }).click();
+  await page.getByText("The session has ended").waitFor();
+  await page.goto("/weir/login");
+  await page.getByRole("button", { name: "Log in with single sign-on" }).click();
+  await page.getByLabel("Account").waitFor();
   await askUntil(
     () => askAll("/api/v1/topics/orders"),
     (statuses) => statuses.every((status) => status === 401),
@@ -129,8 +133,16 @@ check("weir doctor accepts the provider only with its certificate authority", as
   expect(await examine({ "console.oidc.truststore.location": "" })).toContain("its certificate is not trusted");
 });
 
-check("while the provider is down, the login page says so, and passwords still work", async () => {
+check("while the provider is down, the login page says so, and logouts and passwords still work", async () => {
+  await using leaving = await openTab(503);
+  await leaving.page.goto("/weir/login");
+  await logIn(leaving, "vera");
+  await leaving.page.getByText("vera@example.com").waitFor();
   provider.stop();
+  await leaving.page.getByRole("button", { name: "Log out" }).click();
+  await leaving.page.getByText("may still be logged in at your login provider").waitFor();
+  expect(await leaving.page.context().cookies(`${origin}/weir/`)).toEqual([]);
+
   await using tab = await Tab.open(browser, cluster.originOf(3), { expectedStatuses: [403, 503], otherOrigins: [origin] });
   const { page } = tab;
   await page.goto(`${origin}/weir/login`);
