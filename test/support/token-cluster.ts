@@ -64,7 +64,11 @@ export class TokenCluster {
   }
 
   /** Runs a verb of `weir` against one broker, with the token or else with the password. */
-  run(id: number, words: readonly string[], { token = "", stdin = "" } = {}): Promise<string> {
+  run(
+    id: number,
+    words: readonly string[],
+    { token = "", stdin = "" }: { token?: string | undefined; stdin?: string } = {},
+  ): Promise<string> {
     const module = "org.apache.kafka.common.security.scram.ScramLoginModule";
     const login =
       token === ""
