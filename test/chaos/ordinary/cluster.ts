@@ -205,9 +205,9 @@ export class OrdinaryCluster {
     return { all, unmerged: this.hosts.all.flatMap(listMerges).reduce((left, count) => left - count, all) };
   }
 
-  /** Of the broker with its children. */
+  /** Of the broker with its children. A host that is still being added has none. */
   readMemoryBytes(host: Host): number {
-    return this.#memories.get(host)!.readUsedBytes();
+    return this.#memories.get(host)?.readUsedBytes() ?? 0;
   }
 
   /** Findings about processes that have crashed, or that the kernel has killed for lack of memory. */
