@@ -18,6 +18,12 @@ interface Piece {
   memory?: Uint8Array;
 }
 
+/** One GET. If it has several pieces, they are copied out of the response, so the gaps between them are not kept. */
+interface Download {
+  readonly key: string;
+  readonly pieces: Piece[];
+}
+
 /**
  * If two needed byte ranges of an object are at most this far apart, one GET fetches both with the gap between them. That is cheaper than
  * another request.
@@ -28,6 +34,13 @@ const GAP_BYTES = 64 * 1024;
  * memory too, so their total size is limited to this share of the needed bytes.
  */
 const WASTE_SHARE = 1 / 4;
+/**
+ * After a move or a takeover, a broker's tiny blocks alternate with those of other brokers, and the gaps exceed `WASTE_SHARE`. If an
+ * object has more pieces than this, the tiny ones still share a GET of at most `SHARED_DOWNLOAD_BYTES`.
+ */
+const FEW_PIECES = 16;
+const TINY_PIECE_BYTES = 16 * 1024;
+const SHARED_DOWNLOAD_BYTES = 512 * 1024;
 /**
  * A merge gets one parallel GET request for each 16 MiB/s of its rate limit, so 10 at 160 MiB/s. It needs parallel requests because it
  * reads small pieces of hundreds of objects, so the store's latency limits its speed. More parallel reads take no more memory.
@@ -40,6 +53,20 @@ const MAX_PARALLEL_READS = 96;
 /** Returns how many GET requests a merge may have in flight. `bytesPerSecond` is the rate limit of merging. */
 export function countParallelReads(bytesPerSecond: number): number {
   return Math.min(Math.max(Math.floor(bytesPerSecond / BYTES_PER_SECOND_PER_READ), MIN_PARALLEL_READS), MAX_PARALLEL_READS);
+}
+
+function planDownloads(key: string, pieces: readonly Piece[]): Download[] {
+  if (pieces.length <= FEW_PIECES) return pieces.map((piece) => ({ key, pieces: [piece] }));
+  const downloads: Download[] = [];
+  const isTiny = ({ start, end }: Piece): boolean => end - start < TINY_PIECE_BYTES;
+  for (const piece of pieces) {
+    const shared = downloads.at(-1)?.pieces ?? [];
+    const last = shared.at(-1);
+    const isNear = last !== undefined && piece.start >= last.end && piece.start - last.end <= GAP_BYTES;
+    if (isNear && isTiny(last) && isTiny(piece) && piece.end - shared[0]!.start <= SHARED_DOWNLOAD_BYTES) shared.push(piece);
+    else downloads.push({ key, pieces: [piece] });
+  }
+  return downloads;
 }
 
 export class InputBytes {
@@ -74,14 +101,17 @@ export class InputBytes {
         last.end = Math.max(last.end, end);
       } else ofObject.push({ start: entry.position, end, bytes: undefined });
     }
-    const waiting = [...pieces].flatMap(([key, ofObject]) => ofObject.map((piece) => ({ key, piece })));
+    const waiting = [...pieces].flatMap(([key, ofObject]) => planDownloads(key, ofObject));
     const missing = new Set<string>();
-    await forEachAtOnce(waiting.reverse(), countParallelReads(bytesPerSecond), async ({ key, piece }) => {
-      const { start, end } = piece;
-      if (end - start >= POOLED_FROM_BYTES) piece.memory = buffers.take(end - start);
-      const into = piece.memory?.subarray(0, end - start);
-      piece.bytes = await store.get(key, { start, end }, { signal, priority: "background", ...(into === undefined ? {} : { into }) });
-      if (piece.bytes === undefined) missing.add(key);
+    await forEachAtOnce(waiting.reverse(), countParallelReads(bytesPerSecond), async ({ key, pieces: wanted }) => {
+      const first = wanted[0]!;
+      const [start, end] = [first.start, wanted.at(-1)!.end];
+      if (wanted.length === 1 && end - start >= POOLED_FROM_BYTES) first.memory = buffers.take(end - start);
+      const into = first.memory?.subarray(0, end - start);
+      const bytes = await store.get(key, { start, end }, { signal, priority: "background", ...(into === undefined ? {} : { into }) });
+      if (bytes === undefined) missing.add(key);
+      else if (wanted.length === 1) first.bytes = bytes;
+      else for (const piece of wanted) piece.bytes = new Uint8Array(bytes.subarray(piece.start - start, piece.end - start));
     });
     return new InputBytes(pieces, missing);
   }

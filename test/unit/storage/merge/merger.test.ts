@@ -1,6 +1,6 @@
 /** Merging: whatever lies in many small objects lies in few afterwards, byte for byte, and what is damaged stays where it is. */
 
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { RateLimiter } from "../../../../src/base/rates/rate-limiter.ts";
 import type { MergeLimits } from "../../../../src/storage/merge/merge-plan.ts";
 import type { Stream, StreamId } from "../../../../src/storage/types.ts";
@@ -55,8 +55,8 @@ async function writeObjects(uploads: number, streamCount = 7, sizeOf = (random: 
     await drive(world.clock, world.storage.flushToObjects());
   }
   const merger = world.storage.createMerger(world.metadata, new RateLimiter(world.clock, RATE));
-  const merge = (limits = UNLIMITED) => {
-    const streams = written.map(({ id: stream }) => ({ stream, ...limits }));
+  const merge = (limits = UNLIMITED, owned = written) => {
+    const streams = owned.map(({ id: stream }) => ({ stream, ...limits }));
     const work = async () => merger.merge(streams, await merger.findInputs(streams), new AbortController().signal);
     return drive(world.clock, work());
   };
@@ -104,6 +104,16 @@ test("many small objects become few, with the same batches and the newest checkp
   expect(world.storage.heldBytes).toBe(0);
   // Nothing is merged twice.
   expect(await merge()).toMatchObject({ inputCount: 0, outputCount: 0 });
+});
+
+test("tiny blocks that alternate with those of other brokers share their GETs", async () => {
+  const { world, written, merge } = await writeObjects(10, 150, () => 300);
+  const get = spyOn(world.store, "get");
+  const owned = written.filter(({ id }) => id.partition % 3 === 0);
+  const { inputCount, outputCount } = await merge(UNLIMITED, owned);
+  expect(get.mock.calls.length).toBeLessThanOrEqual(2 * inputCount * outputCount);
+  expect(outputCount).toBeGreaterThan(0);
+  await expectReadable(world, written);
 });
 
 test("a merged range spans no more time and no more bytes than retention allows", async () => {
