@@ -85,7 +85,9 @@ func (l *ledger) note(record *kgo.Record) *partition {
 	if known := p.numbers[record.Offset]; known != 0 && known != number {
 		l.find("offset %d of %s had record %d, and now has %d", record.Offset, p, known, number)
 	}
-	if place := int64(l.places[number]); place != 0 && place != record.Offset+1 {
+	// Only a probe's records have no body. It is not idempotent, so it stores them again after a timeout.
+	isProbe := len(record.Value) == numberDigits
+	if place := int64(l.places[number]); place != 0 && place != record.Offset+1 && !isProbe {
 		l.find("record %d is at offsets %d and %d of %s", number, place-1, record.Offset, p)
 	}
 	p.numbers[record.Offset], l.places[number] = number, uint32(record.Offset+1)
