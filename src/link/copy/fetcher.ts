@@ -250,8 +250,10 @@ export class Fetcher {
     else if (!this.kind.isBackfill) this.#session.noteAnswer(response.sessionId);
     const loads = new Map<FetchState, Load>();
     this.#topicNames ??= new Map(this.copies.map(({ entry, topic }) => [entry.sourceTopicId, topic]));
+    // A row with an error removes its partition, which clears the field.
+    const topicNames = this.#topicNames;
     for (const { topic, topicId, partitions } of response.responses) {
-      const name = version > VERSIONS.withoutTopicIds ? this.#topicNames.get(topicId) : topic;
+      const name = version > VERSIONS.withoutTopicIds ? topicNames.get(topicId) : topic;
       if (name === undefined) continue;
       for (const row of partitions) {
         const fetchState = this.#fetchStates.get(`${name}-${row.partitionIndex}`);

@@ -45,7 +45,8 @@ test("the source's first ends of a failed-over topic are dropped when the link n
   client.close();
 });
 
-test("a fetcher forgets the id of a topic that has left it", async () => {
+/** A fetcher whose source responds only when `reject` is called. */
+function openFetcher() {
   const clock = new ManualClock();
   let response = Promise.withResolvers<FetchResponse>();
   const request = () => {
@@ -58,14 +59,28 @@ test("a fetcher forgets the id of a topic that has left it", async () => {
   const budget = { fetchers: 0, limiter: { bytesPerSecond: Number.POSITIVE_INFINITY } };
   const kind = { nodeId: 1, isBackfill: false, hasTopicIds: true };
   const fetcher = new Fetcher(kind, client as never, owner as never, budget as never, { clock, onBug } as never);
-  const toCopy = (topic: string, sourceTopicId: string) =>
-    ({ name: `${topic}-0`, topic, partition: 0, entry: { sourceTopicId }, leader: { epoch: 0 }, log: { logEndOffset: 0 } }) as never;
-  const reject = async (topicId: string) => {
+  const reject = async (...topicIds: string[]) => {
     const partitions = [newPartitionData({ errorCode: ErrorCodes.UNKNOWN_TOPIC_ID })];
-    response.resolve(newFetchResponse({ responses: [{ topic: "", topicId, partitions }] }));
+    response.resolve(newFetchResponse({ responses: topicIds.map((topicId) => ({ topic: "", topicId, partitions })) }));
     await clock.advance(1_000);
     await clock.settle();
   };
+  return { clock, fetcher, retried, reject };
+}
+
+const toCopy = (topic: string, sourceTopicId: string) =>
+  ({ name: `${topic}-0`, topic, partition: 0, entry: { sourceTopicId }, leader: { epoch: 0 }, log: { logEndOffset: 0 } }) as never;
+
+test("a fetcher reads the rest of a response after a topic has left it", async () => {
+  const { clock, fetcher, retried, reject } = openFetcher();
+  for (const topic of ["other", "orders", "payments"]) fetcher.add(toCopy(topic, `${topic}-id`));
+  await clock.settle();
+  await reject("orders-id", "payments-id");
+  expect(retried).toEqual(["orders-0", "payments-0"]);
+});
+
+test("a fetcher forgets the id of a topic that has left it", async () => {
+  const { clock, fetcher, retried, reject } = openFetcher();
   for (const copy of [toCopy("other", "other-id"), toCopy("orders", "old-id")]) fetcher.add(copy);
   await clock.settle();
   await reject("old-id");
