@@ -4,6 +4,7 @@
  */
 import type { Clock, TimerHandle } from "../base/clock.ts";
 import { tryReadFile } from "../base/system/try-read-file.ts";
+import { getStatusBytes } from "./confined-process.ts";
 
 export interface SharedMemory {
   /** What this process and its children may use together. */
@@ -19,7 +20,7 @@ const CROWDED_SHARE = 3 / 4;
 const GROWTH_SHARE = 1 / 32;
 
 function readPrivateBytes(processId: number | "self"): number {
-  return 1024 * Number(/^RssAnon:\s*(\d+)/m.exec(tryReadFile(`/proc/${processId}/status`) ?? "")?.[1] ?? 0);
+  return getStatusBytes(tryReadFile(`/proc/${processId}/status`) ?? "", "RssAnon");
 }
 
 /** Collects this process's garbage whenever it is close to the limit together with the child `processId`, until `cancel` is called. */
