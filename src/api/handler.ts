@@ -69,6 +69,8 @@ export interface ConnectionView extends Who, Reader {
   readonly isClosed?: boolean;
   /** True once the socket has closed. `closed` aborts later if requests that had arrived are still being finished. */
   readonly isGone?: boolean;
+  /** True while a request has not begun, or the socket is not read. The next requests may then have been sent long ago. */
+  readonly hasBacklog?: boolean;
   /** Stops reading from the connection for `delayMs`. Requests that still arrive are served. */
   pauseReading(delayMs: number): void;
   /**

@@ -279,6 +279,10 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.setPause(PAUSE_PRESSURE, isPressing);
   }
 
+  get hasBacklog(): boolean {
+    return this.pauses !== 0 || this.queue.hasWaiting;
+  }
+
   pauseReading(delayMs: number): void {
     if (this.isClosed) return;
     this.throttle.pause(delayMs);

@@ -86,9 +86,14 @@ export class RequestQueue {
     return this.#entries.length;
   }
 
+  /** True if a request has not begun. */
+  get hasWaiting(): boolean {
+    return this.#entries.length > this.#nextToBegin;
+  }
+
   /** True if a request is queued behind a Produce that waits, for example for room in the WAL. */
   get isHeldUp(): boolean {
-    return (this.#isAdmissionPending || this.#isHeldBack) && this.#entries.length > this.#nextToBegin;
+    return (this.#isAdmissionPending || this.#isHeldBack) && this.hasWaiting;
   }
 
   /**

@@ -100,7 +100,7 @@ export class RelayedProduce extends ProduceWrapper {
       if (topic !== undefined && !routes.allowsParcels(topic.topicId)) this.#urgentTopicIds.set(context.connection, topic.topicId);
       const destination = this.#findOwner(topic, batch.index, context);
       if (topic === undefined || request.acks === 0 || tryReadIdempotentProducer(batch.records) !== undefined) return destination;
-      order ??= this.#orders.getOrInsertComputed(context.connection, () => new UnsequencedOrder(this.#services.clock));
+      order ??= this.#orders.getOrInsertComputed(context.connection, () => new UnsequencedOrder(this.#services.clock, context.connection));
       return order.admit(topic.topicId, batch, destination);
     });
     // All parts are encoded before any of them begins, because encoding can throw. Otherwise some parts could be under way, and nobody

@@ -9,64 +9,82 @@
  *
  * Such a rejection counts as a failure too. So the partition opens again once the client has paused, as Java and librdkafka do before a
  * retry. For a client that never pauses, it opens after about a second.
+ *
+ * A pause counts only while the connection has no backlog. Example: a leader is silent for 3 s, and librdkafka sends 3,000 requests
+ * meanwhile. The relay takes 100 at a time, and waits 200 ms for the WAL in between. All of them were sent before the failure.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { PartitionProduceData, ProduceRequest, ProduceResponse } from "../../protocol/messages/produce.ts";
+import type { ConnectionView } from "../handler.ts";
 import { isTemporaryRejection } from "../produce/produce-answers.ts";
 
 /** The destination of the batches that must be rejected. */
 export const REJECTED = -2;
 /** A client has seen a response within this time. Its retry comes later, after 100 ms less a fifth with Java's and librdkafka's defaults. */
-const SEEN_WITHIN_MS = 75;
-/** Rejections stop counting as failures this long after the response to their cause. */
+const SEEN_WITHIN_MS = 60;
+const CHECK_MS = 10;
+/** Rejections stop counting as failures this long after the response to their cause, or after the last backlog. */
 const PROLONGED_MS = 1_000;
+/** A backlog is ignored this long after the response to the cause. A client may keep its connection full for ever. */
+const BACKLOG_MS = 5_000;
 
 type Answer = Promise<ProduceResponse | undefined>;
 
+/** The state of a partition whose client may not have seen a failure. */
+interface Closure {
+  /** The failures whose responses cannot be sent yet. */
+  unansweredCount: number;
+  /** The monotonic time of the last such response. */
+  answeredMs: number;
+  /** The time of the response to the cause. It is infinite until then. */
+  causeMs: number;
+  /** The time of the last check that has found a backlog. */
+  backlogMs: number;
+}
+
 interface Pipeline {
   readonly key: string;
-  destination: number;
+  readonly destination: number;
   /** The batches that wait for their result at `destination`. */
   openCount: number;
-  /** The failures that the client may not have seen. */
-  unseenCount: number;
-  /** A rejection counts as a failure until this monotonic time. */
-  prolongsUntilMs: number;
 }
 
 interface Failure {
-  readonly pipeline: Pipeline;
+  readonly closure: Closure;
   /** False for a rejection that follows from an earlier failure. */
   readonly isCause: boolean;
 }
 
 export class UnsequencedOrder {
   readonly #clock: Pick<Clock, "monotonicMs" | "schedule">;
-  /** The partitions that have an open batch or an unseen failure. */
+  readonly #connection: Pick<ConnectionView, "hasBacklog">;
+  /** The partitions that have an open batch. */
   readonly #pipelines = new Map<string, Pipeline>();
+  /** The partitions that reject all batches. A check is scheduled while there is one. */
+  readonly #closures = new Map<string, Closure>();
   /** The batches of the request that begins now. */
   readonly #admitted = new Map<PartitionProduceData, Pipeline>();
   #rejected: Failure[] = [];
   /** Resolves when the responses to all requests so far can be sent. */
   #answered: Promise<unknown> = Promise.resolve();
 
-  constructor(clock: Pick<Clock, "monotonicMs" | "schedule">) {
+  constructor(clock: Pick<Clock, "monotonicMs" | "schedule">, connection: Pick<ConnectionView, "hasBacklog">) {
     this.#clock = clock;
+    this.#connection = connection;
   }
 
   /** Returns `destination` if the batch may go there, and otherwise REJECTED. `follow` must be called after a request's last batch. */
   admit(topicId: string, batch: PartitionProduceData, destination: number): number {
     const key = `${topicId}/${batch.index}`;
-    const pipeline = this.#pipelines.getOrInsertComputed(key, () => ({
-      key,
-      destination,
-      openCount: 0,
-      unseenCount: 0,
-      prolongsUntilMs: 0,
-    }));
-    if (pipeline.unseenCount > 0 || pipeline.destination !== destination) {
-      const isCause = pipeline.unseenCount === 0;
-      if (isCause || this.#clock.monotonicMs() < pipeline.prolongsUntilMs) this.#rejected.push(fail(pipeline, isCause));
+    const closure = this.#closures.get(key);
+    if (closure !== undefined) {
+      const isProlonged = this.#clock.monotonicMs() < Math.max(closure.causeMs, closure.backlogMs) + PROLONGED_MS;
+      if (isProlonged) this.#rejected.push(this.#fail(key, false));
+      return REJECTED;
+    }
+    const pipeline = this.#pipelines.getOrInsertComputed(key, () => ({ key, destination, openCount: 0 }));
+    if (pipeline.destination !== destination) {
+      this.#rejected.push(this.#fail(key, true));
       return REJECTED;
     }
     pipeline.openCount += 1;
@@ -86,8 +104,11 @@ export class UnsequencedOrder {
     }
     this.#admitted.clear();
     this.#answered = Promise.allSettled([this.#answered, joined]).then(() => {
-      for (const { pipeline, isCause } of failed) if (isCause) pipeline.prolongsUntilMs = this.#clock.monotonicMs() + PROLONGED_MS;
-      if (failed.length > 0) this.#clock.schedule(SEEN_WITHIN_MS, () => this.#noteSeen(failed));
+      for (const { closure, isCause } of failed) {
+        closure.unansweredCount -= 1;
+        closure.answeredMs = this.#clock.monotonicMs();
+        if (isCause) closure.causeMs = closure.answeredMs;
+      }
     });
   }
 
@@ -97,26 +118,31 @@ export class UnsequencedOrder {
       for (const [at, pipeline] of ofTopic.entries()) {
         if (pipeline === undefined) continue;
         pipeline.openCount -= 1;
-        if (isTemporaryRejection(responses[topicAt]!.partitionResponses[at]!.errorCode)) failed.push(fail(pipeline, true));
-        this.#forgetIfQuiet(pipeline);
+        if (pipeline.openCount === 0) this.#pipelines.delete(pipeline.key);
+        if (isTemporaryRejection(responses[topicAt]!.partitionResponses[at]!.errorCode)) failed.push(this.#fail(pipeline.key, true));
       }
     }
   }
 
-  #noteSeen(failed: readonly Failure[]): void {
-    for (const { pipeline } of failed) {
-      pipeline.unseenCount -= 1;
-      this.#forgetIfQuiet(pipeline);
-    }
+  #fail(key: string, isCause: boolean): Failure {
+    if (this.#closures.size === 0) this.#checkLater();
+    const closure = this.#closures.getOrInsertComputed(key, () => ({ unansweredCount: 0, answeredMs: 0, causeMs: 0, backlogMs: 0 }));
+    closure.unansweredCount += 1;
+    if (isCause) closure.causeMs = Number.POSITIVE_INFINITY;
+    return { closure, isCause };
   }
 
-  #forgetIfQuiet({ key, openCount, unseenCount }: Pipeline): void {
-    if (openCount === 0 && unseenCount === 0) this.#pipelines.delete(key);
+  /** A check judges the moment of the previous one. After a stall of the event loop, a timer fires before the socket is read. */
+  #checkLater(): void {
+    const previousMs = this.#clock.monotonicMs();
+    this.#clock.schedule(CHECK_MS, () => {
+      for (const [key, closure] of this.#closures) {
+        if (this.#connection.hasBacklog === true && previousMs < closure.causeMs + BACKLOG_MS)
+          closure.backlogMs = this.#clock.monotonicMs();
+        const isSeen = closure.unansweredCount === 0 && previousMs >= Math.max(closure.answeredMs, closure.backlogMs) + SEEN_WITHIN_MS;
+        if (isSeen) this.#closures.delete(key);
+      }
+      if (this.#closures.size > 0) this.#checkLater();
+    });
   }
-}
-
-function fail(pipeline: Pipeline, isCause: boolean): Failure {
-  pipeline.unseenCount += 1;
-  if (isCause) pipeline.prolongsUntilMs = Number.POSITIVE_INFINITY;
-  return { pipeline, isCause };
 }

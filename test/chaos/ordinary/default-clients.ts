@@ -122,7 +122,11 @@ export async function meetOwnerFaults(cluster: OrdinaryCluster): Promise<void> {
         `${count(doubled, isVictims)} doubled and ${count(overtaken, isVictims)} out of order`;
       const wait = `the producer waited at most ${(progress.get("producer")!.longest.waitMs / 1000).toFixed(1)} s`;
       options.say(`an owner is ${name}: with ${title}, its partitions have ${describe(true)}, and the others ${describe(false)}; ${wait}`);
-      if (count(doubled, false) > 0) findings.push(`${title} has doubled records of other brokers when an owner was ${name}`);
+      if (count([...doubled, ...overtaken], false) > 0)
+        findings.push(`${title} has harmed other brokers' partitions when an owner was ${name}`);
+      // Java reverses its own retries. Without relays, librdkafka keeps its order whenever its connection closes.
+      if (title === librdkafka.name && name !== "drained" && overtaken.length > 0)
+        findings.push(`${title} has records out of order when an owner was ${name}`);
     }
   }
 }

@@ -51,8 +51,16 @@ export const RELAY_RULES: readonly Mutant[] = [
     name: "unsequenced-batch-overtakes-failed",
     harm: "a producer without idempotence has a batch stored ahead of the retry of an earlier one",
     file: "src/api/relay/unsequenced-order.ts",
-    find: "pipeline.unseenCount > 0 || pipeline.destination",
-    replace: "pipeline.destination",
+    find: "const closure = this.#closures.get(key);",
+    replace: 'const closure = this.#closures.get("");',
+    tests: WRITES,
+  },
+  {
+    name: "unsequenced-backlog-counts-as-pause",
+    harm: "a batch that has waited in the socket is stored ahead of the retry of an earlier one",
+    file: "src/api/relay/unsequenced-order.ts",
+    find: "this.#connection.hasBacklog === true",
+    replace: "this.#connection.hasBacklog === undefined",
     tests: WRITES,
   },
   {

@@ -113,6 +113,23 @@ test("a batch without a sequence does not overtake one whose failure the client 
   cluster.finish();
 });
 
+test("a batch without a sequence that has waited in the socket does not overtake one that has failed meanwhile", () => {
+  const cluster = new ScriptedZones({ prices: [], settings: ["max.pending.requests.per.connection=2"] });
+  const client = cluster.connect(2);
+  expect([client.produce(0, "before")(), client.produce(2, "before")()]).toEqual([0, 0]);
+  const relay = cluster.getHost(2).address;
+  cluster.network.cutOneWay(cluster.getHost(3).address, relay, cluster.scheduler.nowMs + 2_000);
+  cluster.network.cutOneWay(relay, cluster.getHost(1).address, cluster.scheduler.nowMs + 100);
+  // The two slow requests fill the connection for 2 s.
+  const answers = [client.produce(0, "first"), client.produce(2, "slow"), client.produce(2, "slow"), client.produce(0, "second")];
+  cluster.run(50);
+  cluster.network.resetBetween(relay, cluster.getHost(1).address);
+  expect(answers.map((answer) => answer())).toEqual([UNKNOWN, 1, 2, REFUSED]);
+  cluster.run(80);
+  expect([client.produce(0, "first")(), client.produce(0, "second")()]).toEqual([1, 2]);
+  cluster.finish();
+});
+
 test("a producer without sequences that never pauses is rejected for about a second after a failure", () => {
   const cluster = new ScriptedZones({ prices: [] });
   const client = cluster.connect(2);
