@@ -15,6 +15,7 @@
  */
 import type { Clock } from "../../base/clock.ts";
 import type { PartitionProduceData, ProduceRequest, ProduceResponse } from "../../protocol/messages/produce.ts";
+import { BATCH_HEADER_BYTES, batchBaseTimestamp } from "../../protocol/record-batch.ts";
 import type { ConnectionView } from "../handler.ts";
 import { isTemporaryRejection } from "../produce/produce-answers.ts";
 
@@ -25,7 +26,9 @@ const SEEN_WITHIN_MS = 60;
 const CHECK_MS = 10;
 /** Rejections stop counting as failures this long after the response to their cause, or after the last backlog. */
 const PROLONGED_MS = 1_000;
-/** A backlog is ignored this long after the response to the cause. A client may keep its connection full for ever. */
+/** A backlog is ignored from this time after the response to the cause, because a client may keep its connection full for ever. */
+const RETRIED_BACKLOG_MS = 30_000;
+/** The same for a client that has not been seen to retry. It may lose each rejected batch. */
 const BACKLOG_MS = 5_000;
 
 type Answer = Promise<ProduceResponse | undefined>;
@@ -40,6 +43,9 @@ interface Closure {
   causeMs: number;
   /** The time of the last check that has found a backlog. */
   backlogMs: number;
+  /** The base timestamp of the last rejected batch. A batch with an earlier one is taken for a retry. */
+  lastTimestamp: bigint;
+  hasRetried: boolean;
 }
 
 interface Pipeline {
@@ -78,6 +84,7 @@ export class UnsequencedOrder {
     const key = `${topicId}/${batch.index}`;
     const closure = this.#closures.get(key);
     if (closure !== undefined) {
+      noteRejected(closure, batch);
       const isProlonged = this.#clock.monotonicMs() < Math.max(closure.causeMs, closure.backlogMs) + PROLONGED_MS;
       if (isProlonged) this.#rejected.push(this.#fail(key, false));
       return REJECTED;
@@ -126,7 +133,14 @@ export class UnsequencedOrder {
 
   #fail(key: string, isCause: boolean): Failure {
     if (this.#closures.size === 0) this.#checkLater();
-    const closure = this.#closures.getOrInsertComputed(key, () => ({ unansweredCount: 0, answeredMs: 0, causeMs: 0, backlogMs: 0 }));
+    const closure = this.#closures.getOrInsertComputed(key, () => ({
+      unansweredCount: 0,
+      answeredMs: 0,
+      causeMs: 0,
+      backlogMs: 0,
+      lastTimestamp: -1n,
+      hasRetried: false,
+    }));
     closure.unansweredCount += 1;
     if (isCause) closure.causeMs = Number.POSITIVE_INFINITY;
     return { closure, isCause };
@@ -137,12 +151,19 @@ export class UnsequencedOrder {
     const previousMs = this.#clock.monotonicMs();
     this.#clock.schedule(CHECK_MS, () => {
       for (const [key, closure] of this.#closures) {
-        if (this.#connection.hasBacklog === true && previousMs < closure.causeMs + BACKLOG_MS)
-          closure.backlogMs = this.#clock.monotonicMs();
+        const endMs = closure.causeMs + (closure.hasRetried ? RETRIED_BACKLOG_MS : BACKLOG_MS);
+        if (this.#connection.hasBacklog === true && previousMs < endMs) closure.backlogMs = this.#clock.monotonicMs();
         const isSeen = closure.unansweredCount === 0 && previousMs >= Math.max(closure.answeredMs, closure.backlogMs) + SEEN_WITHIN_MS;
         if (isSeen) this.#closures.delete(key);
       }
       if (this.#closures.size > 0) this.#checkLater();
     });
   }
+}
+
+function noteRejected(closure: Closure, { records }: PartitionProduceData): void {
+  if (!(records instanceof Uint8Array) || records.length < BATCH_HEADER_BYTES) return;
+  const timestamp = batchBaseTimestamp(records, 0);
+  closure.hasRetried ||= timestamp < closure.lastTimestamp;
+  closure.lastTimestamp = timestamp;
 }
