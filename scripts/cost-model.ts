@@ -93,8 +93,8 @@ function listRows(systems: readonly System[], mbPerSecond: number, inputs: Input
 }
 
 /**
- * Each cell has the totals of Weir's recommended set-up and of Kafka. Kafka's is bold if it is lower. Weir's total with parcels follows in
- * brackets, if they save a twentieth.
+ * Each cell has the totals of Weir's recommended set-up and of Kafka. Kafka's is bold if it is lower. Weir's total with zone buckets and
+ * parcels follows in brackets, if they save a twentieth.
  */
 function renderSummary(rates: readonly number[], inputs: Inputs, types: readonly MachineType[]): string {
   const rows = SUMMARY_ROWS.map(([title, ofRow]) => {

@@ -295,8 +295,9 @@ export function getAutoUsage(mbPerSecond: number, inputs: Inputs, clients: Clien
   return settle([onPeers, staysOnPeers], [inBuckets, staysInBuckets], inputs);
 }
 
-/** The set-up of docs/production.md: `auto:`, and relays without parcels. */
-export const getRecommendedUsage = (mbPerSecond: number, inputs: Inputs): Usage => getAutoUsage(mbPerSecond, inputs, "relayed", false);
+/** The set-up of docs/production.md: relays without parcels, and no zone buckets, so `auto:` keeps its replicas on peers. */
+export const getRecommendedUsage = (mbPerSecond: number, inputs: Inputs): Usage =>
+  getWeirUsage(WAL_KINDS["mirror with `peer:`"], mbPerSecond, inputs, "relayed", false);
 
 export type Crossing = Readonly<Record<"producers" | "brokers" | "consumers" | "total", number>>;
 
