@@ -13,10 +13,10 @@ const DEAR_NETWORK = { "zone.price": "0.2" };
 const TOPICS = { bulk: "weir.zone.parcels=true", relayed: "weir.zone.relay=all", direct: "weir.zone.relay=none" };
 const ROUNDS = 5;
 
-/** The fast topic pauses, so that the cores have room. */
+/** The fast topic pauses, and the slow ones get a third of their records, so that the cores have room. */
 export async function meetBulkJob(cluster: OrdinaryCluster): Promise<void> {
   const { hosts, clients, options, findings } = cluster;
-  await clients.tell("pace", 1, 0);
+  await clients.tell("pace", 1 / 3, 0);
   await cluster.restartAll({ ...cluster.timers, ...DEAR_NETWORK });
   await cluster.waitWhole();
   const [relay, owner] = ZONES.map((zone) => hosts.present.find((host) => host.zone === zone)!);
@@ -31,7 +31,7 @@ export async function meetBulkJob(cluster: OrdinaryCluster): Promise<void> {
   const bulk = new LineProgram([...machine.wrapper, ...command("bulk", "bulk", "1")], () => {});
   try {
     await cluster.waitUntil("the bulk job takes parcels", async () => (await readParcelBytes()) > 5e6);
-    const [waits, describeCores, before] = [{ relayed: [] as number[], direct: [] as number[] }, watchCores(), await readParcelBytes()];
+    const [waits, readBusyPercent, before] = [{ relayed: [] as number[], direct: [] as number[] }, watchCores(), await readParcelBytes()];
     for (let round = 0; round < ROUNDS; round++) {
       for (const topic of ["relayed", "direct"] as const) {
         const { exitCode, stdout, stderr } = await machine.run(command("quiet", topic, "5"));
@@ -41,7 +41,8 @@ export async function meetBulkJob(cluster: OrdinaryCluster): Promise<void> {
     }
     const show = (all: number[]): string => `${all.toSorted((left, right) => left - right)[ROUNDS >> 1]!.toFixed(2)} ms`;
     const beside = `beside ${Math.round(((await readParcelBytes()) - before) / 1e6)} MB in parcels`;
-    options.say(`bulk: ${beside}, the p50 is ${show(waits.relayed)} with relays and ${show(waits.direct)} without; ${describeCores()}`);
+    const busy = `the cores were ${readBusyPercent()} % busy`;
+    options.say(`bulk: ${beside}, the p50 is ${show(waits.relayed)} with relays and ${show(waits.direct)} without; ${busy}`);
   } finally {
     bulk.end();
   }

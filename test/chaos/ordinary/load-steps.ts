@@ -2,7 +2,7 @@
 import { cpus } from "node:os";
 import { DEFAULT_INPUTS, getCrossingPerByte } from "../../../scripts/lib/monthly-cost.ts";
 import type { Latencies } from "./clients.ts";
-import { type ClusterOptions, MEMORY_BYTES, type OrdinaryCluster } from "./cluster.ts";
+import { MEMORY_BYTES, type OrdinaryCluster } from "./cluster.ts";
 import { loseHost } from "./recoveries.ts";
 
 const SETTLING_SECONDS = 10;
@@ -11,39 +11,50 @@ const LATENCY_SECONDS = 60;
 const FILLING_SPEED = 25;
 const MEBIBYTE = 1024 ** 2;
 
-/** Returns a function that says how busy the machine has been since this call. */
-export function watchCores(): () => string {
+/** Returns a function that says how many percent of the machine have been busy since this call. */
+export function watchCores(): () => number {
   const readIdleMs = (): number => cpus().reduce((sum, { times }) => sum + times.idle, 0);
   const [idleBeforeMs, beganMs] = [readIdleMs(), performance.now()];
   const getIdleShare = (): number => (readIdleMs() - idleBeforeMs) / ((performance.now() - beganMs) * cpus().length);
-  return () => `the cores were ${Math.round(100 * (1 - getIdleShare()))} % busy`;
+  return () => Math.round(100 * (1 - getIdleShare()));
 }
 
 /** A small machine cannot carry all brokers and clients with room to spare. So the fast topic gets its full rate, and then a tenth. */
-export async function measureLatency(cluster: Pick<OrdinaryCluster, "clients" | "hosts" | "options">): Promise<void> {
-  const { clients, hosts, options } = cluster;
-  const readCrossed = (): number => hosts.readCrossings().reduce((sum, { bytes }) => sum + bytes, 0);
+export async function measureLatency(cluster: OrdinaryCluster): Promise<void> {
+  const { clients, options } = cluster;
   for (const share of [1, 0.1]) {
     await clients.tell("pace", 1, share);
     await Bun.sleep(1000 * SETTLING_SECONDS);
     await clients.tell("begin");
-    const [describeCores, crossedBefore] = [watchCores(), readCrossed()];
+    const [readBusyPercent, before] = [watchCores(), await readTraffic(cluster)];
     await Bun.sleep(1000 * LATENCY_SECONDS);
     const { acknowledged, read } = await clients.tell("figures");
     const show = ({ p50Ms, p99Ms }: Latencies): string => `${p50Ms.toFixed(1)} / ${p99Ms.toFixed(1)} ms`;
-    const fastBytesPerSecond = share * options.fastBytesPerSecond;
     const latencies = `p50 / p99: acknowledgement ${show(acknowledged)}, delivery ${show(read)}`;
-    options.say(`latency at ${fastBytesPerSecond / 1e6} MB/s, ${latencies}; ${describeCores()}`);
-    const [measured, modelled] = [(readCrossed() - crossedBefore) / 1e6 / LATENCY_SECONDS, modelCrossing(options, fastBytesPerSecond)];
-    options.say(`  between zones: ${measured.toFixed(2)} MB/s, and ${modelled.toFixed(2)} in the model of Weir's cost`);
+    options.say(`latency at ${(share * options.fastBytesPerSecond) / 1e6} MB/s, ${latencies}; the cores were ${readBusyPercent()} % busy`);
+    options.say(`  ${compareCrossing(before, await readTraffic(cluster))}`);
   }
 }
 
-/** In MB/s. */
-function modelCrossing({ slowTopics }: ClusterOptions, fastBytesPerSecond: number): number {
-  const slowPerSecond = (100 * slowTopics) / 10;
-  const [bytes, batches] = [fastBytesPerSecond + 300 * slowPerSecond, fastBytesPerSecond / 1000 + slowPerSecond];
-  return (bytes / 1e6) * getCrossingPerByte("relayed", 3, { ...DEFAULT_INPUTS, "batch-kb": bytes / batches / 1000 }, bytes / 1e6).total;
+type Traffic = Readonly<Record<"crossed" | "bytes" | "batches" | "streamed" | "sent", number>>;
+
+async function readTraffic(cluster: OrdinaryCluster): Promise<Traffic> {
+  return {
+    crossed: cluster.hosts.readCrossings().reduce((sum, { bytes }) => sum + bytes, 0),
+    bytes: await cluster.readMetric("weir_produced_bytes_total"),
+    batches: await cluster.readMetric("weir_produced_batches_total"),
+    streamed: await cluster.readMetric("weir_zone_stream_bytes_total"),
+    sent: await cluster.readMetric("weir_zone_stream_sent_bytes_total"),
+  };
+}
+
+/** The model gets the size of this load's batches and its stream ratio, as a user would take them from the brokers' metrics. */
+function compareCrossing(before: Traffic, after: Traffic): string {
+  const getRate = (key: keyof Traffic): number => (after[key] - before[key]) / 1e6 / LATENCY_SECONDS;
+  const [batchKb, ratio] = [getRate("bytes") / getRate("batches") / 1000, getRate("streamed") / getRate("sent")];
+  const { total } = getCrossingPerByte("relayed", 3, { ...DEFAULT_INPUTS, "batch-kb": batchKb, "stream-ratio": ratio }, getRate("bytes"));
+  const inputs = `--batch-kb ${batchKb.toFixed(2)} --stream-ratio ${ratio.toFixed(1)}`;
+  return `between zones: ${getRate("crossed").toFixed(2)} MB/s, and ${(total * getRate("bytes")).toFixed(2)} in the cost model with ${inputs}`;
 }
 
 /** The bucket is unavailable until the WALs are half full. It returns at the moment at which a host is lost. */
