@@ -6,16 +6,14 @@
  *
  * Kafka's perf test (Java) and confluent-kafka (librdkafka) each send 200 records of 1 kB a second to 24 partitions. A lost host is silent.
  */
-import { writeFileSync } from "node:fs";
-import { join } from "node:path";
 import { waitUntil } from "../chaos/cluster/stage.ts";
 import { Hosts } from "../chaos/hosts/hosts.ts";
+import { KAFKA_TOOL, KafkaBrokers } from "../chaos/hosts/kafka-brokers.ts";
 import type { Machine } from "../chaos/hosts/machine.ts";
-import { kafkaPeerHome, python } from "../support/installed-tools.ts";
-import { repositoryRoot, type ToolResult } from "../support/tools.ts";
+import { python } from "../support/installed-tools.ts";
+import type { ToolResult } from "../support/tools.ts";
 import { formatFigure, renderTable } from "./performance/page.ts";
 
-const KAFKA_TOOL = join(repositoryRoot, "test", "support", "kafka-peer", "kafka-tool.sh");
 const TOPIC = "orders";
 const RATE = 200;
 /** The host is lost after the first time. The producers then wait for their last records. */
@@ -46,27 +44,7 @@ async function startWeir(hosts: Hosts): Promise<void> {
   await waitUntil("each WAL has its replica", () => hosts.hasHolders());
 }
 
-/** Each broker is a controller too, and has Kafka's default timeouts. They end with their hosts. */
-async function startKafka(hosts: Hosts): Promise<void> {
-  const machines = [await hosts.add(), await hosts.add(), await hosts.add()];
-  const voters = machines.map(({ address }, id) => `${id}@${address}:9093`).join();
-  const starts = machines.map(async (machine, id) => {
-    const settings = [
-      ...["process.roles=broker,controller", `node.id=${id}`, `controller.quorum.voters=${voters}`, "controller.listener.names=CONTROLLER"],
-      ...[`listeners=PLAINTEXT://${machine.address}:9092,CONTROLLER://${machine.address}:9093`, "log.dirs=data", "min.insync.replicas=2"],
-    ];
-    writeFileSync(join(machine.diskPath, "server.properties"), settings.join("\n"));
-    readOutput(await machine.run([KAFKA_TOOL, "storage", "format", "-t", "WeirBenchDefaultProduQ", "-c", "server.properties"], LIMIT));
-    const log = `-Dlog4j2.configurationFile=${kafkaPeerHome}/log4j2.yaml`;
-    const java = ["java", "-Xmx512m", log, "-cp", `${kafkaPeerHome}/broker-lib/*`, "kafka.Kafka", "server.properties"];
-    Bun.spawn([...machine.wrapper, ...java], { stdout: "pipe", stderr: "ignore" })
-      .stdout.text()
-      .catch(() => {});
-  });
-  await Promise.all(starts);
-}
-
-async function measure(start: (hosts: Hosts) => Promise<void>): Promise<string[]> {
+async function measure(start: (hosts: Hosts) => Promise<unknown>): Promise<string[]> {
   await using hosts = await Hosts.create({ wal: "peer" });
   await start(hosts);
   const { clients, present } = hosts;
@@ -87,7 +65,7 @@ async function measure(start: (hosts: Hosts) => Promise<void>): Promise<string[]
   return [formatFigure(Number(longestMs) / 1000), formatFigure(longest), `${RATE * SECONDS.all - Number(sent) + failed!}`];
 }
 
-const SERVERS = { weir: ["Weir, mirror with `peer:`", startWeir], kafka: ["Kafka, three replicas", startKafka] } as const;
+const SERVERS = { weir: ["Weir, mirror with `peer:`", startWeir], kafka: ["Kafka, three replicas", KafkaBrokers.start] } as const;
 const rows: string[][] = [];
 for (const name of process.argv.length > 2 ? process.argv.slice(2) : Object.keys(SERVERS)) {
   const [title, start] = SERVERS[name as keyof typeof SERVERS];

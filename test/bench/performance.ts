@@ -1,5 +1,5 @@
 /**
- * Measures every figure of docs/performance.md with `dist/weir`, and writes the page's tables. It takes about half an hour, and needs the
+ * Measures the single loads of docs/performance.md with `dist/weir`, and writes their tables. It takes about half an hour, and needs the
  * machine for itself. Needs root and the programs of `.ci/install`.
  *
  *   bun test/bench/performance.ts [--only NAME,...] [--quick]
@@ -9,13 +9,11 @@
  * --quick shortens each window to check the programs, so its figures mean nothing.
  */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import { availableParallelism, cpus, totalmem } from "node:os";
+import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { mustRunTool, repositoryRoot } from "../support/tools.ts";
-import { weirExecutable } from "../support/weir-process.ts";
-import { fillHeadlines } from "./performance/headlines.ts";
-import { fillPage, type Rows, renderTable, type Table } from "./performance/page.ts";
+import { repositoryRoot } from "../support/tools.ts";
+import { describeRun, fillPage, type Rows, readBuiltCommit, renderTable, type Table } from "./performance/page.ts";
 import { TABLES } from "./performance/tables.ts";
 import { readStolenSeconds } from "./process-usage.ts";
 
@@ -26,15 +24,12 @@ interface Measured {
 }
 
 const PAGE = join(repositoryRoot, "docs", "performance.md");
-const README = join(repositoryRoot, "README.md");
 
 const { values } = parseArgs({ options: { only: { type: "string" }, quick: { type: "boolean", default: false } } });
 const names = values.only?.split(",") ?? Object.keys(TABLES);
 if (!names.every((name) => Object.hasOwn(TABLES, name))) throw new Error(`--only is a list of ${Object.keys(TABLES).join(", ")}`);
 const writesPage = values.only === undefined && !values.quick;
-const [, commit = ""] = /commit ([\w-]+)/.exec(await mustRunTool([weirExecutable, "version"])) ?? [];
-if (writesPage && !/^[0-9a-f]+$/.test(commit))
-  throw new Error(`the executable is built from "${commit}". The page names a commit, so commit your changes and build again`);
+const commit = writesPage ? await readBuiltCommit() : "";
 
 async function measure(table: Table): Promise<Measured> {
   const [beganMs, stolenBefore] = [performance.now(), readStolenSeconds()];
@@ -48,12 +43,6 @@ async function measureOnce(name: string, table: Table): Promise<Measured> {
   mkdirSync(folder, { recursive: true });
   if (!existsSync(file)) writeFileSync(file, JSON.stringify(await measure(table)));
   return JSON.parse(readFileSync(file, "utf8"));
-}
-
-function describeRun(): string {
-  const machine = `${availableParallelism()} cores (${cpus()[0]!.model}) and ${Math.round(totalmem() / 2 ** 30)} GiB`;
-  const day = new Date().toISOString().slice(0, 10);
-  return `commit ${commit} on ${day}, on a machine with ${machine}.`;
 }
 
 const results = new Map<string, Measured>();
@@ -70,7 +59,6 @@ const failed = names.filter((name) => !results.has(name));
 if (failed.length > 0) throw new Error(`these tables have failed, so no page is written: ${failed.join(", ")}`);
 if (writesPage) {
   const tables = [...results].map(([name, { rows }]) => ({ header: TABLES[name]!.header, rows }));
-  writeFileSync(PAGE, fillPage(readFileSync(PAGE, "utf8"), describeRun(), tables));
-  writeFileSync(README, fillHeadlines(readFileSync(README, "utf8"), readFileSync(PAGE, "utf8")));
-  console.log("docs/performance.md and the README's headline figures are written. Check that the sentences around them still hold.");
+  writeFileSync(PAGE, fillPage(readFileSync(PAGE, "utf8"), describeRun(commit), tables));
+  console.log("docs/performance.md is written. Check that the sentences around its tables still hold.");
 }

@@ -1,4 +1,7 @@
 /** The tables of docs/performance.md, and those that the other programs print. The first cell of a table's header identifies it on the page. */
+import { availableParallelism, cpus, totalmem } from "node:os";
+import { mustRunTool } from "../../support/tools.ts";
+import { weirExecutable } from "../../support/weir-process.ts";
 
 export type Rows = readonly (readonly string[])[];
 /** Takes the usual length of a window, and returns the length for this run. */
@@ -13,6 +16,18 @@ export const RUN_SENTENCE = "The figures come from `bun test/bench/performance.t
 /** This heading begins the last section of the page. Its tables come from other programs, and it says so. */
 const SEPARATE_HEADING = "\n## Separate measurements\n";
 const TABLE = /(?:^\|.*\|$\n?)+/gm;
+
+export async function readBuiltCommit(): Promise<string> {
+  const [, commit = ""] = /commit ([\w-]+)/.exec(await mustRunTool([weirExecutable, "version"])) ?? [];
+  if (/^[0-9a-f]+$/.test(commit)) return commit;
+  throw new Error(`the executable is built from "${commit}". The page names a commit, so commit your changes and build again`);
+}
+
+export function describeRun(commit: string): string {
+  const machine = `${availableParallelism()} cores (${cpus()[0]!.model}) and ${Math.round(totalmem() / 2 ** 30)} GiB`;
+  const day = new Date().toISOString().slice(0, 10);
+  return `commit ${commit} on ${day}, on a machine with ${machine}.`;
+}
 
 const splitRow = (line: string): string[] =>
   line
@@ -43,11 +58,18 @@ export function readLastTable(text: string): Record<string, string | undefined>[
   return rows.map((cells) => Object.fromEntries(header.map((name, at) => [name, cells[at]])));
 }
 
-const getMeasuredPart = (page: string): string => page.split(SEPARATE_HEADING)[0]!;
+const getHeader = (table: string): string[] => splitRow(table.split("\n")[0]!);
 
-export const listHeaders = (page: string): string[][] => listTables(getMeasuredPart(page)).map((table) => splitRow(table.split("\n")[0]!));
+/** From the sentence about the run to the separate measurements. */
+function getMeasuredPart(page: string): string {
+  const at = page.indexOf(RUN_SENTENCE);
+  if (at < 0) throw new Error(`no line of the page begins with "${RUN_SENTENCE}"`);
+  return page.slice(at).split(SEPARATE_HEADING)[0]!;
+}
 
-/** Throws if a table before the separate measurements was not measured, so none of them can be older than the run that the page names. */
+export const listHeaders = (page: string): string[][] => listTables(getMeasuredPart(page)).map(getHeader);
+
+/** Throws if a table of that part was not measured, so none of them can be older than the run that the page names. */
 export function fillPage(
   page: string,
   run: string,
@@ -55,20 +77,18 @@ export function fillPage(
 ): string {
   const left = new Map(tables.map((table) => [table.header[0], table]));
   const measured = getMeasuredPart(page);
-  const lines = measured.split("\n");
-  const at = lines.findIndex((line) => line.startsWith(RUN_SENTENCE));
-  if (at < 0) throw new Error(`no line of the page begins with "${RUN_SENTENCE}"`);
   const replaceTable = (old: string): string => {
-    const [title] = listHeaders(old)[0]!;
+    const [title] = getHeader(old);
     const table = left.get(title);
     if (table === undefined) throw new Error(`the page's table "${title}" was not measured`);
     left.delete(title);
     return `${renderTable(table.header, table.rows)}\n`;
   };
-  const filled = lines
-    .with(at, RUN_SENTENCE + run)
+  const filled = measured
+    .split("\n")
+    .with(0, RUN_SENTENCE + run)
     .join("\n")
     .replace(TABLE, replaceTable);
   if (left.size > 0) throw new Error(`the page has no table "${[...left.keys()].join('" and none "')}"`);
-  return filled + page.slice(measured.length);
+  return page.replace(measured, () => filled);
 }

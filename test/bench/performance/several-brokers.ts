@@ -14,6 +14,8 @@ import { formatFigure, type Shorten, type Table } from "./page.ts";
 
 const COUNTS = [1, 2, 4];
 const LOAD = ["--rate", "max", "--keys", "100000", "--partitions", "100", "--producers", "4"];
+/** Each broker compiles its hot code before the limit applies. */
+const WARM_UP_SECONDS_EACH = 15;
 const QUOTA = { "cpu.cfs_period_us": "10000", "cpu.cfs_quota_us": "1000" };
 
 async function measureCount(count: number, shorten: Shorten): Promise<string[]> {
@@ -31,8 +33,7 @@ async function measureCount(count: number, shorten: Shorten): Promise<string[]> 
   const weir = await WeirProcess.start({ folder, settings, kafkaPort: ports, httpPort: ports + count });
   parts.defer(async () => void (await weir.stop()));
   await waitUntil("all brokers are ready", async () => (await fetch(`http://127.0.0.1:${weir.httpPort}/readyz?machine`)).ok);
-  // The hottest code is compiled before the limit applies. With several brokers, compiling the rest takes about 40 s.
-  await mustPassBench(weir.bootstrap, [...LOAD, "--duration", `${shorten(8)}s`]);
+  await mustPassBench(weir.bootstrap, [...LOAD, "--duration", `${shorten(WARM_UP_SECONDS_EACH * count)}s`]);
   const pids = count === 1 ? [weir.pid] : readChildren(weir.pid);
   for (const pid of pids) {
     const group = `/sys/fs/cgroup/cpu/weir-loop-${pid}`;

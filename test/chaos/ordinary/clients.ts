@@ -3,6 +3,7 @@ import { mkdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { LineProgram } from "../../support/line-program.ts";
 import { mustRunTool, repositoryRoot } from "../../support/tools.ts";
+import type { Hosts } from "../hosts/hosts.ts";
 
 const EXECUTABLE = join(repositoryRoot, "build", "chaos", "ordinary-clients");
 
@@ -18,6 +19,7 @@ export interface Leader {
   readonly partition: number;
   readonly nodeId: number;
   readonly epoch: number;
+  readonly inSync: number;
 }
 
 interface Answers {
@@ -28,10 +30,12 @@ interface Answers {
   gone: null;
   compact: null;
   count: number;
+  brokers: number;
   figures: { readonly acknowledged: Latencies; readonly read: Latencies; readonly errors: readonly string[] };
   probe: { readonly takenMs: number; readonly readMs: number };
   leaders: readonly Leader[];
   replay: { readonly records: number; readonly bytes: number; readonly isWhole: boolean };
+  settle: Answers["verify"];
   verify: { readonly records: number; readonly findings: readonly string[] };
 }
 
@@ -41,12 +45,31 @@ export async function buildOrdinaryClients(): Promise<void> {
   await mustRunTool(["go", "build", "-p", "2", "-o", EXECUTABLE, "./ordinary"], { cwd, timeoutMs: 600_000 });
 }
 
+export interface Load {
+  /** Each has 100 partitions. */
+  readonly slowTopics: number;
+  readonly fastPartitions: number;
+  readonly fastBytesPerSecond: number;
+  /** The longest wait for anything. */
+  readonly patienceSeconds: number;
+}
+
 export class OrdinaryClients {
   readonly #program: LineProgram;
   #answer = Promise.withResolvers<string>();
 
-  constructor(wrapper: readonly string[], args: readonly string[]) {
-    this.#program = new LineProgram([...wrapper, EXECUTABLE, ...args], (line) => this.#answer.resolve(line));
+  /** `access` has the flags `bootstrap`, and perhaps `authority` and `login`. */
+  constructor({ zonedLoad }: Hosts, load: Load, access: Readonly<Record<string, string>>) {
+    const flags = {
+      ...access,
+      "slow-topics": load.slowTopics,
+      "fast-partitions": load.fastPartitions,
+      "fast-rate": load.fastBytesPerSecond,
+      patience: `${load.patienceSeconds}s`,
+    };
+    const args = Object.entries(flags).map(([name, value]) => `-${name}=${value}`);
+    const zones = Object.values(zonedLoad.zones).map((file) => `-zone=${file}`);
+    this.#program = new LineProgram([...zonedLoad.wrapper, EXECUTABLE, ...args, ...zones], (line) => this.#answer.resolve(line));
   }
 
   /** The program ends with its input. */

@@ -8,7 +8,7 @@ import { waitUntil } from "../cluster/stage.ts";
 import { type Host, KAFKA_PORT, type Settings } from "../hosts/host.ts";
 import { Hosts, WAL_FILE, whyNoHosts, ZONES } from "../hosts/hosts.ts";
 import { DISK, type Machine } from "../hosts/machine.ts";
-import { buildOrdinaryClients, type Leader, OrdinaryClients } from "./clients.ts";
+import { buildOrdinaryClients, type Leader, type Load, OrdinaryClients } from "./clients.ts";
 
 export const MEMORY_BYTES = 2 * 1024 ** 3;
 export const LOGIN = { user: "admin", password: "ordinary-password" };
@@ -36,15 +36,11 @@ export const PRODUCTION: Settings = {
   "super.users": "User:admin",
 };
 
-export interface ClusterOptions {
-  /** Each has 100 partitions. */
-  readonly slowTopics: number;
-  readonly fastPartitions: number;
-  readonly fastBytesPerSecond: number;
+export interface ClusterOptions extends Load {
   /** The size of each WAL file, which also holds the replicas. production.md has 16GiB. */
   readonly walSize: string;
-  /** The longest wait for anything. */
-  readonly patienceSeconds: number;
+  /** Each zone has a fast bucket. Brokers use them only if a setting names them. */
+  readonly hasZoneBuckets?: boolean;
   readonly executable?: string | undefined;
   readonly settings?: Settings;
   say(line: string): void;
@@ -72,25 +68,20 @@ export class OrdinaryCluster {
     [this.hosts, this.#authority, this.options] = [hosts, authority, options];
     this.bootstrap = [1, 2, 3].map((member) => `${hosts.addressOf(member)}:${KAFKA_PORT}`).join();
     for (const machine of [hosts.clients, ...ZONES.map((zone) => hosts.clientsIn(zone))]) this.#install(machine);
-    const { wrapper, zones } = hosts.zonedLoad;
-    const flags = {
-      bootstrap: this.bootstrap,
-      authority: join(hosts.clients.diskPath, "ca.pem"),
-      login: `${LOGIN.user}:${LOGIN.password}`,
-      "slow-topics": options.slowTopics,
-      "fast-partitions": options.fastPartitions,
-      "fast-rate": options.fastBytesPerSecond,
-      patience: `${options.patienceSeconds}s`,
-    };
-    const args = Object.entries(flags).map(([name, value]) => `-${name}=${value}`);
-    this.clients = new OrdinaryClients(wrapper, [...args, ...Object.values(zones).map((file) => `-zone=${file}`)]);
+    const access = { authority: join(hosts.clients.diskPath, "ca.pem"), login: `${LOGIN.user}:${LOGIN.password}` };
+    this.clients = new OrdinaryClients(hosts, options, { bootstrap: this.bootstrap, ...access });
   }
 
   /** No host runs yet. */
   static async create(options: ClusterOptions): Promise<OrdinaryCluster> {
     await buildOrdinaryClients();
     const authority = new TestAuthority();
-    const place = { zones: true, fastBuckets: false, bucketSpeed: "standard", bucketAuthority: authority } as const;
+    const place = {
+      zones: true,
+      fastBuckets: options.hasZoneBuckets === true,
+      bucketSpeed: "standard",
+      bucketAuthority: authority,
+    } as const;
     return new OrdinaryCluster(await Hosts.create({ wal: "auto", ...place }), authority, options);
   }
 
@@ -122,6 +113,7 @@ export class OrdinaryCluster {
     const { executable, walSize } = this.options;
     const settings = {
       ...PRODUCTION,
+      "zone.buckets": undefined,
       "zone.subnets": ZONES.map((zone) => `${zone}=${this.hosts.clientsIn(zone).address}/32`).join(),
       wal: `mirror:file:${WAL_FILE}?size=${walSize},auto:`,
       "ssl.keystore.location": `${DISK}/broker.pem`,
@@ -170,17 +162,17 @@ export class OrdinaryCluster {
   }
 
   /**
-   * Waits until each WAL has its replica on a peer, and gives each broker a third of each topic. The balancer evens out the work, and
+   * Waits until each WAL has its replica on that side, and gives each broker a third of each topic. The balancer evens out the work, and
    * would leave the brokers with very different numbers of slow partitions.
    */
-  async waitWhole(): Promise<void> {
+  async waitWhole(side: "peer" | "other-bucket" = "peer"): Promise<void> {
     const nodeIds = this.hosts.present.map(findNodeId);
     await this.waitUntil("the cluster is whole", async () => {
       const isEven = await this.tryPlace((leaders) =>
         [...Map.groupBy(leaders, ({ topic }) => topic).values()].flatMap((ofTopic) => planEvenShares(ofTopic, nodeIds)),
       );
       const metrics = await Promise.all(this.hosts.present.map((host) => host.get("/metrics")));
-      return isEven && metrics.every(({ text }) => text.includes('\nweir_wal_side{kind="peer"} 1'));
+      return isEven && metrics.every(({ text }) => text.includes(`\nweir_wal_side{kind="${side}"} 1`));
     });
   }
 

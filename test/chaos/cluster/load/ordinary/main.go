@@ -9,7 +9,9 @@
 //	figures       the latencies and errors of that period
 //	gone ADDRESS  all clients notice at once that this host is lost
 //	probe         a new client writes to every partition, and the groups read that
-//	leaders       the leader and the leader epoch of every partition
+//	settle        waits until the groups have read what was acknowledged, and lists what was wrong
+//	leaders       the leader, the leader epoch and the number of in-sync replicas of every partition
+//	brokers       the number of brokers that serve
 //	count         the number of records in the slow topics
 //	replay        a new group reads the slow topics from their start
 //	compact MS    sets segment.ms of the compacted topics
@@ -104,8 +106,18 @@ func (l *load) run(ctx context.Context, words []string) (any, error) {
 		return nil, nil
 	case "probe":
 		return l.probe(ctx)
+	case "settle":
+		return l.settle(ctx, l.groups)
 	case "leaders":
 		return l.listLeaders(ctx)
+	case "brokers":
+		client := l.network.connect(noZone, "operator")
+		defer client.Close()
+		response, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, client)
+		if err != nil {
+			return nil, err
+		}
+		return len(response.Brokers), nil
 	case "count":
 		var count int64
 		for _, end := range l.ledger.listEnds(l.ledger.slow) {
@@ -175,6 +187,7 @@ type leader struct {
 	Partition int32  `json:"partition"`
 	NodeID    int32  `json:"nodeId"`
 	Epoch     int32  `json:"epoch"`
+	InSync    int    `json:"inSync"`
 }
 
 // listLeaders asks from outside the zones, where no relay hides the owners. It includes the internal topics.
@@ -187,7 +200,7 @@ func (l *load) listLeaders(ctx context.Context) (leaders []leader, err error) {
 	}
 	for _, topic := range response.Topics {
 		for _, each := range topic.Partitions {
-			leaders = append(leaders, leader{*topic.Topic, each.Partition, each.Leader, each.LeaderEpoch})
+			leaders = append(leaders, leader{*topic.Topic, each.Partition, each.Leader, each.LeaderEpoch, len(each.ISR)})
 		}
 	}
 	return leaders, nil

@@ -173,14 +173,20 @@ func (l *load) verify(ctx context.Context) (any, error) {
 	client := l.network.connect(noZone, "verify", kgo.ConsumeTopics(slices.Collect(maps.Keys(l.ledger.topics))...),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	defer client.Close()
-	r, ends := &reader{name: "the last reader", positions: map[*partition]int64{}}, l.ledger.listEnds(l.ledger.all())
+	r := &reader{name: "the last reader", positions: map[*partition]int64{}}
 	go l.read(r, client)
-	for _, each := range append([]*reader{r}, l.groups...) {
+	return l.settle(ctx, append([]*reader{r}, l.groups...))
+}
+
+// settle counts the records of the first reader.
+func (l *load) settle(ctx context.Context, readers []*reader) (any, error) {
+	ends := l.ledger.listEnds(l.ledger.all())
+	for _, each := range readers {
 		if err := l.waitRead(ctx, each, ends); err != nil {
 			return nil, err
 		}
 	}
 	l.ledger.Lock()
 	defer l.ledger.Unlock()
-	return map[string]any{"records": r.count, "findings": append([]string{}, l.ledger.findings...)}, nil
+	return map[string]any{"records": readers[0].count, "findings": append([]string{}, l.ledger.findings...)}, nil
 }
