@@ -1,9 +1,7 @@
 /**
  * Applications move from Apache Kafka to Weir under load. Prints their pauses, and whether a record was lost, repeated or reordered.
  *
- *   bun test/chaos/migrate.ts rolling mirror-maker [--partitions 60] [--burst 4] [--members 3] [--seed 1]
- *   bun test/chaos/migrate.ts forwarding [--partitions 60] [--burst 4]
- *   bun test/chaos/migrate.ts early-ids --brokers 1
+ *   bun test/chaos/migrate.ts rolling [--partitions 60] [--burst 4] [--members 3] [--seed 1]
  *   bun test/chaos/migrate.ts streams [--protocol classic|streams]
  *   bun test/chaos/migrate.ts tenant      one broker on each side and a light load; it takes no options
  *
@@ -11,10 +9,7 @@
  * [--logs]. See migrate/README.md.
  */
 import { parseArgs } from "node:util";
-import { runEarlyIds } from "./migrate/early-ids.ts";
-import { measureForwarding } from "./migrate/forwarding.ts";
 import { moveIntoTenant } from "./migrate/into-tenant.ts";
-import { moveByMirrorMaker } from "./migrate/mirror-maker.ts";
 import { moveByLink } from "./migrate/rolling.ts";
 import { runOnSides, type Sides } from "./migrate/sides.ts";
 import { moveStreams } from "./migrate/streams.ts";
@@ -44,9 +39,6 @@ const options = {
 };
 const scenarios: Readonly<Record<string, (sides: Sides) => Promise<void>>> = {
   rolling: (sides) => moveByLink(sides, options),
-  "mirror-maker": (sides) => moveByMirrorMaker(sides, options),
-  forwarding: (sides) => measureForwarding(sides, options),
-  "early-ids": runEarlyIds,
   streams: (sides) => moveStreams(sides, { ...options, protocol: values.protocol }),
 };
 if (positionals.length === 0 || !positionals.every((name) => name in scenarios || name === "tenant"))

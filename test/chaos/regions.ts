@@ -3,16 +3,10 @@
  *
  *   bun test/chaos/regions.ts lost [--rounds 20] [--rate 2000]
  *     East is killed under load, and the commands of docs/restore.md#a-second-region fail over and back. In every second round east sends no resets.
- *   bun test/chaos/regions.ts delay [--rounds 3] [--seconds 15] [--rate 20000]
- *     Records of 1 kB are written in east and read in west.
- *   bun test/chaos/regions.ts idle [--rounds 3] [--seconds 15] [--partitions 1000]
- *     The CPU time of each region's three brokers together, before a link is created and after.
  */
 import { parseArgs } from "node:util";
 import { SeededRandom } from "../unit/support/seeded-random.ts";
-import { DELAY_SETTINGS, measureDelay } from "./regions/delay.ts";
 import { Figures } from "./regions/figures.ts";
-import { measureIdle } from "./regions/idle.ts";
 import { LostRegion } from "./regions/lost.ts";
 import { buildPrograms } from "./regions/programs.ts";
 import { type Region, withRegions } from "./regions/region.ts";
@@ -20,11 +14,10 @@ import { type Region, withRegions } from "./regions/region.ts";
 const text = { type: "string" } as const;
 const { values, positionals } = parseArgs({
   allowPositionals: true,
-  options: { rounds: text, seconds: text, rate: text, partitions: text },
+  options: { rounds: text, rate: text },
 });
 const random = new SeededRandom(1);
 const figures = new Figures();
-const lengths = { rounds: Number(values.rounds ?? 3), seconds: Number(values.seconds ?? 15) };
 
 /** Each answers its findings. */
 const SCENARIOS: Readonly<Record<string, (east: Region, west: Region) => Promise<readonly string[]>>> = {
@@ -42,16 +35,11 @@ const SCENARIOS: Readonly<Record<string, (east: Region, west: Region) => Promise
     }
     return [...run.findings, ...run.page.untyped.map((command) => `the page's "weir ${command}" was not run`)];
   },
-  delay: (east, west) => measureDelay(east, west, { ...lengths, rate: Number(values.rate ?? 20_000) }, figures),
-  async idle(east, west) {
-    await measureIdle(east, west, { ...lengths, partitions: Number(values.partitions ?? 1000) }, figures);
-    return [];
-  },
 };
 
 const scenario = SCENARIOS[positionals[0] ?? ""];
 if (scenario === undefined) throw new Error(`name a scenario: ${Object.keys(SCENARIOS).join(", ")}`);
 await buildPrograms();
-const findings = await withRegions(scenario, positionals[0] === "delay" ? DELAY_SETTINGS : {});
+const findings = await withRegions(scenario);
 console.log([figures.render(), ...findings, `${findings.length} findings`].join("\n"));
 process.exit(findings.length === 0 ? 0 : 1);

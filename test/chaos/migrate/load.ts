@@ -121,11 +121,11 @@ export class Load {
     return list();
   }
 
-  /** Prints the latencies, and the CPU time of the brokers and of `others`, which are process ids by name. */
-  async measure(title: string, others: Readonly<Record<string, readonly number[]>> = {}): Promise<void> {
+  /** Prints the latencies, and the CPU time of the brokers. */
+  async measure(title: string): Promise<void> {
     const { clusters, say } = this.#sides;
     const pidsOf = (side: ServerKind) => clusters[side].brokers.map(({ pid }) => pid);
-    const processes = Object.entries({ Kafka: pidsOf("kafka"), Weir: pidsOf("weir"), ...others });
+    const processes = Object.entries({ Kafka: pidsOf("kafka"), Weir: pidsOf("weir") });
     const readUsage = () => [
       ...processes.map(([, pids]) => pids.reduce((sum, pid) => sum + readCpuSeconds(pid), 0)),
       readMachineBusySeconds(),
@@ -160,8 +160,7 @@ export class Load {
     await Promise.all(groups.flatMap((group) => group.kinds.map((kind) => group.stop(kind))));
   }
 
-  /** `mayChange`: offsets may differ and records may be repeated, so both are only printed. */
-  async judge(mayChange: boolean): Promise<void> {
+  async judge(): Promise<void> {
     const { findings, say } = this.#sides;
     const read = (side: ServerKind) => this.#sides.readLog(side, TOPIC, this.#options.partitions);
     const logs = { kafka: await read("kafka"), weir: await read("weir") };
@@ -169,7 +168,7 @@ export class Load {
     const sent = new Map(this.producers.map((producer) => [producer.name, producer.countSent(TOPIC)]));
     const note = (reader: string, comparison: Comparison): void => {
       say(`${reader}: ${comparison.lost} lost, ${comparison.repeated} repeated, ${comparison.reordered} reordered`);
-      findings.push(...listDifferences(reader, mayChange ? { ...comparison, repeated: 0 } : comparison));
+      findings.push(...listDifferences(reader, comparison));
     };
     note(
       `Weir's log of ${listPlaced(logs.weir).length} records`,
@@ -189,7 +188,7 @@ export class Load {
     const atKafka = listPlaced(logs.kafka);
     const changed = findMisplaced(logs.weir, atKafka).length;
     say(`of ${atKafka.length} records at Kafka, ${changed} have another offset at Weir`);
-    if (changed > 0 && !mayChange) findings.push(`${changed} records have another offset at Weir`);
+    if (changed > 0) findings.push(`${changed} records have another offset at Weir`);
     for (const { name, acknowledgements } of this.producers) {
       const wrong = [...Map.groupBy(acknowledgements, ({ side }) => side)].flatMap(([side, ofSide]) => findMisplaced(logs[side], ofSide));
       if (wrong.length > 0) findings.push(`${wrong.length} acknowledgements of ${name} name a wrong offset: ${JSON.stringify(wrong[0])}`);

@@ -34,7 +34,7 @@ export async function moveByLink(sides: Sides, options: LoadOptions): Promise<vo
   await printPause("the deletion of the link", () => sides.deleteLink());
   await load.measure("producers at Weir, promoted");
   await load.stop("weir");
-  await load.judge(false);
+  await load.judge();
 }
 
 function listMoves(sides: Sides, load: Load): (() => Promise<void>)[] {

@@ -1,7 +1,6 @@
 /** Three brokers on one bucket. Clients of their region reach them directly, and the other region reaches them through `programs/network.go`. */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { readCpuSeconds } from "../../bench/process-usage.ts";
 import type { LineProgram } from "../../support/line-program.ts";
 import { askUntil, LocalBrokers } from "../../support/local-brokers.ts";
 import { readSamples } from "../../support/metric-samples.ts";
@@ -14,8 +13,6 @@ import { type Stored, startNetwork } from "./programs.ts";
 export const ROUND_TRIP_MS = 70;
 const NODE_IDS = [1, 2, 3];
 
-type Settings = Readonly<Record<string, string>>;
-
 /** Nothing that was acknowledged more than `lagMs` before `atMs` may be lost. */
 export interface ShownLag {
   readonly atMs: number;
@@ -24,7 +21,6 @@ export interface ShownLag {
 
 export class Region implements AsyncDisposable {
   readonly name: string;
-  readonly #settings: Settings;
   readonly #brokers = new LocalBrokers();
   readonly #wals = new TemporaryFolder("region-wals");
   readonly #ports = NODE_IDS.map(() => getFreePorts(3)).map(([near = 0, far = 0, proxy = 0]) => ({ near, far, proxy }));
@@ -33,9 +29,8 @@ export class Region implements AsyncDisposable {
   #running: WeirProcess[] = [];
   #network: LineProgram | undefined;
 
-  constructor(name: string, settings: Settings) {
+  constructor(name: string) {
     this.name = name;
-    this.#settings = settings;
   }
 
   get bootstrap(): string {
@@ -58,7 +53,6 @@ export class Region implements AsyncDisposable {
         "group.initial.rebalance.delay.ms": "0",
         "broker.rack": this.name,
         wal: `file:${join(this.#wals.path, `wal-${index}`)}?size=512MiB`,
-        ...this.#settings,
       });
       this.#running.push(this.#brokers.get(NODE_IDS[index]!));
       this.#started.push(this.#brokers.get(NODE_IDS[index]!));
@@ -115,11 +109,6 @@ export class Region implements AsyncDisposable {
     return { atMs, lagMs: 1000 * Math.max(...seconds) };
   }
 
-  readCpuSeconds(): number {
-    return this.#running.reduce((sum, { pid }) => sum + readCpuSeconds(pid), 0);
-  }
-
-  /** Answers the folder. */
   keepLogs(): string {
     const folder = join(repositoryRoot, "build", "chaos", "regions");
     mkdirSync(folder, { recursive: true });
@@ -134,9 +123,9 @@ export class Region implements AsyncDisposable {
 }
 
 /** The brokers' logs are kept in build/chaos/regions. */
-export async function withRegions<Result>(work: (east: Region, west: Region) => Promise<Result>, settings: Settings): Promise<Result> {
-  await using east = new Region("east", settings);
-  await using west = new Region("west", settings);
+export async function withRegions<Result>(work: (east: Region, west: Region) => Promise<Result>): Promise<Result> {
+  await using east = new Region("east");
+  await using west = new Region("west");
   try {
     await east.start();
     await west.start();

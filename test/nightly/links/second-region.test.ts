@@ -17,7 +17,7 @@ testIf(hasLoadClients, noLoadClients)(
       for (const isSilent of [false, true]) await run.runRound({ rate: 500, loadMs: 1000, isSilent });
       expect(run.findings).toEqual([]);
       expect(run.page.untyped).toEqual([]);
-    }, {});
+    });
   },
   600_000,
 );

@@ -27,7 +27,6 @@ const numberDigits = 12
 var (
 	bootstrap = flag.String("bootstrap", "", "HOST:PORT,...")
 	topic     = flag.String("topic", "", "")
-	every     = flag.Int64("every", 1, "only records whose offset is a multiple of it are printed")
 
 	output     = bufio.NewWriterSize(os.Stdout, 1<<16)
 	outputLock sync.Mutex
@@ -41,9 +40,6 @@ func check(err error) {
 }
 
 func printRecord(record *kgo.Record) {
-	if record.Offset%*every != 0 {
-		return
-	}
 	nowMs := float64(time.Now().UnixMicro()) / 1000
 	outputLock.Lock()
 	defer outputLock.Unlock()
