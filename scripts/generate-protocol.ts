@@ -1,7 +1,7 @@
 #!/usr/bin/env bun
 /**
  * Generates src/protocol/messages/, error-codes.ts and api-ranges.ts from the jars of Apache Kafka, and the schemas and codecs that only
- * tests need. The results are committed; run it again only for another Kafka version (docs/development.md).
+ * tests need. The results are committed; run it again only for another Kafka version (README.md).
  *
  *     bun scripts/generate-protocol.ts [--jars DIR] [--check]
  *

@@ -15,6 +15,7 @@ export function fillOrdinaryTable(page: string, run: string, table: string): str
   return page.replace(sentence, () => ORDINARY_RUN_SENTENCE + run).replace(findTable(page), () => `${table}\n`);
 }
 
+/** A row of a machine that was at least 90 % busy is left out, because it describes only that machine. */
 export function fillHeadlines(readme: string, page: string): string {
-  return readme.replace(findTable(readme), () => findTable(page));
+  return readme.replace(findTable(readme), () => findTable(page).replace(/^.*\| (9\d|100) % \|\n/gm, ""));
 }
