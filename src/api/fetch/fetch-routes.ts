@@ -16,6 +16,6 @@ export interface FetchRoutes {
   tryRead(wanted: readonly FetchTarget[] | SessionRead, options: FetchWaitOptions): Promise<FetchRead> | undefined;
   /** Takes a finished read, and may replace a partition's NOT_LEADER_OR_FOLLOWER by a preferred read replica. */
   followReplicas(read: FetchRead, context: RequestContext, rackId: string): void;
-  /** Returns the broker that this client is told as the leader of a partition that `owner` leads. */
-  findLeader(context: RequestContext, topic: TopicView, owner: number): number;
+  /** Returns the broker that this client is told as the leader of a partition that `owner` leads, or undefined if that broker is lost. */
+  findLeader(context: RequestContext, topic: TopicView, owner: number): number | undefined;
 }

@@ -208,7 +208,8 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
       if (one.isUnverified || (errorCode !== ErrorCodes.NOT_LEADER_OR_FOLLOWER && errorCode !== ErrorCodes.FENCED_LEADER_EPOCH)) return;
       const view = topic === undefined ? undefined : image.getPartition(topic.topicId, target.partition);
       if (topic === undefined || view === undefined) return;
-      const leaderId = this.#routes?.findLeader(context, topic, view.ownerNodeId) ?? view.ownerNodeId;
+      const leaderId = this.#routes === undefined ? view.ownerNodeId : this.#routes.findLeader(context, topic, view.ownerNodeId);
+      if (leaderId === undefined) return;
       (partitions[index] as PartitionData).currentLeader = { leaderId, leaderEpoch: view.leaderEpoch };
       leaders.push(leaderId);
     });

@@ -28,13 +28,28 @@ export function findRelayFor(
   return relay !== undefined && hasListener(services, context, relay) ? relay : undefined;
 }
 
-export function findLeaderFor(
+function findLeaderFor(
   services: Pick<ApiServices, "metadata" | "relay" | "zoneTraffic">,
   context: RequestContext,
   topic: TopicView,
   owner: number,
 ): number {
   return (services.relay?.routes.getMode(topic) === "all" ? findRelayFor(services, context, owner) : undefined) ?? owner;
+}
+
+/**
+ * Returns the leader that an error response names (KIP-951), or undefined if that broker is lost. A relay hides moves, so a client's leader
+ * epoch is often old. The client would follow the hint from its relay to the lost broker, and wait there for its timeout.
+ */
+export function findHintedLeader(
+  services: Omit<Services, "config">,
+  context: RequestContext,
+  topic: TopicView,
+  owner: number,
+): number | undefined {
+  const leader = findLeaderFor(services, context, topic, owner);
+  if (services.relay?.routes.getMode(topic) !== "all") return leader;
+  return services.admin.isDown(leader) || !hasListener(services, context, leader) ? undefined : leader;
 }
 
 /**

@@ -8,7 +8,7 @@ import type { FetchRoutes } from "../fetch/fetch-routes.ts";
 import type { FetchWaitOptions, FetchWaitServices, SessionRead } from "../fetch/fetch-wait.ts";
 import type { RequestContext } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
-import { findLeaderFor, findRelayFor, findWayBack } from "./client-routes.ts";
+import { findHintedLeader, findRelayFor, findWayBack } from "./client-routes.ts";
 import { IgnoredReplicas } from "./ignored-replicas.ts";
 import { RelayedFetch } from "./relayed-fetch.ts";
 
@@ -67,7 +67,7 @@ export class ReadReplicas implements FetchRoutes {
     }
   }
 
-  findLeader(context: RequestContext, topic: TopicView, owner: number): number {
-    return findLeaderFor(this.#services, context, topic, owner);
+  findLeader(context: RequestContext, topic: TopicView, owner: number): number | undefined {
+    return findHintedLeader(this.#services, context, topic, owner);
   }
 }

@@ -21,7 +21,7 @@ import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import { type Begun, type ProduceServer, ProduceWrapper } from "../produce/produce-wrapper.ts";
 import { findProducedTopic } from "../served-log.ts";
 import type { ApiServices } from "../services.ts";
-import { findLeaderFor } from "./client-routes.ts";
+import { findHintedLeader } from "./client-routes.ts";
 import { decodeProduceAnswer, encodeProduceHead, failProduce, joinProduce, refuseProduce, splitProduce } from "./forwarded-produce.ts";
 import { notForwarded } from "./relay-troubles.ts";
 import { REJECTED, UnsequencedOrder } from "./unsequenced-order.ts";
@@ -252,8 +252,9 @@ export class RelayedProduce extends ProduceWrapper {
       for (const answer of partitionResponses) {
         const { leaderId: owner, leaderEpoch } = answer.currentLeader;
         if (topic === undefined || owner < 0 || answer.errorCode === ErrorCodes.NONE) continue;
-        answer.currentLeader = { leaderId: findLeaderFor(this.#services, context, topic, owner), leaderEpoch };
-        leaders.push(answer.currentLeader.leaderId);
+        const leaderId = findHintedLeader(this.#services, context, topic, owner);
+        answer.currentLeader = leaderId === undefined ? { leaderId: -1, leaderEpoch: -1 } : { leaderId, leaderEpoch };
+        if (leaderId !== undefined) leaders.push(leaderId);
       }
     }
     response.nodeEndpoints = listNodeEndpoints(image, leaders, context.connection.listenerName);

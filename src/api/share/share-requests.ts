@@ -11,12 +11,12 @@ import { type Acknowledgement, AcknowledgeType } from "../../share/window.ts";
 import { type ApiError, listNodeEndpoints, type NodeEndpointFields, toOffset } from "../answers.ts";
 import type { RequestContext } from "../handler.ts";
 import { isAllowed, mayUseRecords, PERMISSIONS } from "../permissions.ts";
-import { findLeaderFor } from "../relay/client-routes.ts";
+import { findHintedLeader } from "../relay/client-routes.ts";
 import type { ApiServices } from "../services.ts";
 
 export type ShareRequestServices = Pick<
   ApiServices,
-  "authorizer" | "config" | "fencing" | "metadata" | "partitions" | "relay" | "shares" | "zoneTraffic"
+  "admin" | "authorizer" | "config" | "fencing" | "metadata" | "partitions" | "relay" | "shares" | "zoneTraffic"
 >;
 
 const MAX_MEMBER_ID_LENGTH = 36;
@@ -187,7 +187,8 @@ export class LeaderHints {
     const topic = metadata.image.getTopicById(topicId);
     const view = metadata.image.getPartition(topicId, partition);
     if (topic === undefined || view === undefined || view.ownerNodeId === config.nodeId) return NO_HINT;
-    const leaderId = findLeaderFor(this.#services, this.#context, topic, view.ownerNodeId);
+    const leaderId = findHintedLeader(this.#services, this.#context, topic, view.ownerNodeId);
+    if (leaderId === undefined) return NO_HINT;
     this.#nodeIds.push(leaderId);
     return { leaderId, leaderEpoch: view.leaderEpoch };
   }

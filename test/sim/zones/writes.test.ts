@@ -69,6 +69,22 @@ test("a silent owner fails only its own batches, and the client gets the respons
   cluster.finish();
 });
 
+test("during a takeover, no response names the lost owner as the leader", () => {
+  const cluster = new ScriptedZones({ prices: [] });
+  const [client, batch] = [cluster.connect(2), makeProducer(cluster)];
+  expect(client.produce(0, "before")()).toBe(0);
+  cluster.kill(cluster.getHost(1));
+  const named = new Set<number>();
+  for (let errorCode = NOT_LEADER; errorCode !== 0; cluster.run(20)) {
+    const request = produceRequest(TOPIC, 0, encodeBatch({ values: ["after"], ...batch(0) }));
+    const written = client.send(produceApi, 12, request)()!.responses[0]!.partitionResponses[0]!;
+    for (const { currentLeader } of [written, ...listParts(client.fetch({ 0: 0 })())]) named.add(currentLeader.leaderId);
+    ({ errorCode } = written);
+  }
+  expect(named).not.toContain(1);
+  cluster.finish();
+});
+
 test("a silent owner fails only its own partitions of a ListOffsets", () => {
   const cluster = new ScriptedZones({ prices: [] });
   const client = cluster.connect(2);
