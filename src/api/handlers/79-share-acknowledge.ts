@@ -18,14 +18,11 @@ import {
 import { CLOSING_EPOCH, OPENING_EPOCH } from "../../protocol/session-epoch.ts";
 import type { ApiError } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
-import type { ApiServices } from "../services.ts";
-import { acknowledge, checkMember, LeaderHints, NO_HINT, SESSION_ERRORS } from "../share/share-requests.ts";
-
-type Services = Pick<ApiServices, "authorizer" | "config" | "fencing" | "metadata" | "partitions" | "relay" | "shares" | "zoneTraffic">;
+import { acknowledge, checkMember, LeaderHints, NO_HINT, SESSION_ERRORS, type ShareRequestServices } from "../share/share-requests.ts";
 
 const refuse = ({ code, message }: ApiError) => newShareAcknowledgeResponse({ errorCode: code, errorMessage: message });
 
-export class ShareAcknowledgeHandler extends BaseHandler<Services, ShareAcknowledgeRequest, ShareAcknowledgeResponse> {
+export class ShareAcknowledgeHandler extends BaseHandler<ShareRequestServices, ShareAcknowledgeRequest, ShareAcknowledgeResponse> {
   readonly api = shareAcknowledgeApi;
   readonly minVersion = 1;
   readonly maxVersion = 2;
