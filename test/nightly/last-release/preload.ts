@@ -3,7 +3,7 @@ import { expect } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { Glob } from "bun";
-import type { ApiDocument } from "../../support/api-operations.ts";
+import { type ApiDocument, listOperations, type Operation } from "../../support/api-operations.ts";
 import { repositoryRoot } from "../../support/tools.ts";
 import { ADDITION, omitAddedFields, omitAddedOperations } from "./additions.ts";
 
@@ -25,16 +25,36 @@ expect.extend({
   },
 });
 
+/** Those that the last OpenAPI document had, and the release had not. */
+let addedOperations: readonly Operation[] = [];
+
 async function hideAddedOperations(response: Response): Promise<Response> {
   if (response.status !== 200) return response;
   const source = [...new Glob("src/console/**/*.ts").scanSync()].map((path) => readFileSync(path, "utf8")).join("\n");
-  return Response.json(omitAddedOperations((await response.json()) as ApiDocument, source, report), { headers: response.headers });
+  const document = (await response.json()) as ApiDocument;
+  const known = omitAddedOperations(document, source, report);
+  const knownIds = new Set(listOperations(known).map(({ operationId }) => operationId));
+  addedOperations = listOperations(document).filter(({ operationId }) => !knownIds.has(operationId));
+  return Response.json(known, { headers: response.headers });
+}
+
+/** The header `Allow` must agree with the document that the test has got. */
+function hideAddedMethods(response: Response): Response {
+  if (response.status !== 405) return response;
+  const isAdded = (name: string): boolean =>
+    addedOperations.some(
+      ({ method, path }) => method === name && new RegExp(`${path.replaceAll(/\{\w+\}/g, "[^/]+")}$`).test(response.url),
+    );
+  const headers = new Headers(response.headers);
+  const allowed = (headers.get("allow") ?? "").split(", ");
+  if (!allowed.some(isAdded)) return response;
+  headers.set("allow", allowed.filter((name) => !isAdded(name)).join(", "));
+  return new Response(response.body, { status: response.status, headers });
 }
 
 globalThis.fetch = new Proxy(fetch, {
   apply(send, _, args: Parameters<typeof fetch>) {
-    const response = send(...args);
-    return String(args[0]).endsWith("/openapi.json") ? response.then(hideAddedOperations) : response;
+    return send(...args).then(String(args[0]).endsWith("/openapi.json") ? hideAddedOperations : hideAddedMethods);
   },
 });
 
