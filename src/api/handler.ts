@@ -69,7 +69,10 @@ export interface ConnectionView extends Who, Reader {
   readonly isClosed?: boolean;
   /** True once the socket has closed. `closed` aborts later if requests that had arrived are still being finished. */
   readonly isGone?: boolean;
-  /** True while a request has not begun, or the socket is not read. The next requests may then have been sent long ago. */
+  /**
+   * True while a request has arrived and has not begun. The next requests may then have been sent long ago. A wait for a quota or for a
+   * tenant's rate does not count, because a client at its limit always has one.
+   */
   readonly hasBacklog?: boolean;
   /** Stops reading from the connection for `delayMs`. Requests that still arrive are served. */
   pauseReading(delayMs: number): void;

@@ -280,7 +280,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
   }
 
   get hasBacklog(): boolean {
-    return this.pauses !== 0 || this.queue.hasWaiting;
+    return this.queue.hasWaiting || (this.chunks.length > 0 && !this.throttle.isWaiting);
   }
 
   pauseReading(delayMs: number): void {

@@ -48,7 +48,7 @@ export function findHintedLeader(
   owner: number,
 ): number | undefined {
   const leader = findLeaderFor(services, context, topic, owner);
-  if (services.relay?.routes.getMode(topic) !== "all") return leader;
+  if ((services.relay?.routes.getMode(topic) ?? "none") === "none") return leader;
   return services.admin.isDown(leader) || !hasListener(services, context, leader) ? undefined : leader;
 }
 

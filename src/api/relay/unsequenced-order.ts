@@ -63,10 +63,10 @@ interface Failure {
 
 export class UnsequencedOrder {
   readonly #clock: Pick<Clock, "monotonicMs" | "schedule">;
-  readonly #connection: Pick<ConnectionView, "hasBacklog">;
+  readonly #connection: Pick<ConnectionView, "hasBacklog" | "isClosed">;
   /** The partitions that have an open batch. */
   readonly #pipelines = new Map<string, Pipeline>();
-  /** The partitions that reject all batches. A check is scheduled while there is one. */
+  /** The partitions that reject all batches. A check is scheduled while there is one, until the connection is closed. */
   readonly #closures = new Map<string, Closure>();
   /** The batches of the request that begins now. */
   readonly #admitted = new Map<PartitionProduceData, Pipeline>();
@@ -74,7 +74,7 @@ export class UnsequencedOrder {
   /** Resolves when the responses to all requests so far can be sent. */
   #answered: Promise<unknown> = Promise.resolve();
 
-  constructor(clock: Pick<Clock, "monotonicMs" | "schedule">, connection: Pick<ConnectionView, "hasBacklog">) {
+  constructor(clock: Pick<Clock, "monotonicMs" | "schedule">, connection: Pick<ConnectionView, "hasBacklog" | "isClosed">) {
     this.#clock = clock;
     this.#connection = connection;
   }
@@ -156,7 +156,8 @@ export class UnsequencedOrder {
         const isSeen = closure.unansweredCount === 0 && previousMs >= Math.max(closure.answeredMs, closure.backlogMs) + SEEN_WITHIN_MS;
         if (isSeen) this.#closures.delete(key);
       }
-      if (this.#closures.size > 0) this.#checkLater();
+      // A request that fails as a whole closes the connection, and leaves its failures unanswered.
+      if (this.#closures.size > 0 && this.#connection.isClosed !== true) this.#checkLater();
     });
   }
 }

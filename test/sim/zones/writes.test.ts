@@ -2,12 +2,13 @@
 /** Produce through a relay. Broker 1 owns partition 0, and broker 2 is its relay in zone b. */
 import { expect, test } from "bun:test";
 import { ErrorCodes } from "../../../src/protocol/error-codes.ts";
+import { alterClientQuotasApi } from "../../../src/protocol/messages/alter-client-quotas.ts";
 import { listOffsetsApi, newListOffsetsPartition, newListOffsetsRequest } from "../../../src/protocol/messages/list-offsets.ts";
 import { produceApi } from "../../../src/protocol/messages/produce.ts";
 import { initProducerId, produceRequest } from "../../support/raw-client.ts";
 import { encodeBatch } from "../../support/record-batch.ts";
 import { beginTransaction } from "./scripted-transaction.ts";
-import { FIRST_BATCHES_MS, listParts, NOT_LEADER, ScriptedZones, TOPIC } from "./scripted-zones.ts";
+import { describeAppend, FIRST_BATCHES_MS, listParts, NOT_LEADER, ScriptedZones, TOPIC } from "./scripted-zones.ts";
 
 const REFUSED = `error ${NOT_LEADER}`;
 const UNKNOWN = `error ${ErrorCodes.REQUEST_TIMED_OUT}`;
@@ -143,6 +144,26 @@ test("a batch without a sequence that has waited in the socket does not overtake
   expect(answers.map((answer) => answer())).toEqual([UNKNOWN, 1, 2, REFUSED]);
   cluster.run(80);
   expect([client.produce(0, "first")(), client.produce(0, "second")()]).toEqual([1, 2]);
+  cluster.finish();
+});
+
+test("a throttled producer without sequences is not taken for one with a backlog", () => {
+  const cluster = new ScriptedZones({ prices: [] });
+  const client = cluster.connect(2);
+  expect(client.produce(0, "before")()).toBe(0);
+  const entries = [
+    { entity: [{ entityType: "client-id", entityName: null }], ops: [{ key: "producer_byte_rate", value: 1_000, remove: false }] },
+  ];
+  expect(cluster.connect(1).send(alterClientQuotasApi, 1, { entries, validateOnly: false })()?.entries[0]?.errorCode).toBe(0);
+  cluster.run(1_000);
+  silenceOwner(cluster, 100);
+  const request = produceRequest(TOPIC, 0, encodeBatch({ values: ["x".repeat(12_000)] }));
+  const first = client.send(produceApi, 12, request);
+  cluster.run(50);
+  cluster.network.resetBetween(cluster.getHost(2).address, cluster.getHost(1).address);
+  expect([describeAppend(first()!), first()!.throttleTimeMs > 500]).toEqual([UNKNOWN, true]);
+  cluster.run(100);
+  expect(describeAppend(client.send(produceApi, 12, request)()!)).toBeNumber();
   cluster.finish();
 });
 

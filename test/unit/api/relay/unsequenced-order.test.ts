@@ -1,4 +1,4 @@
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { REJECTED, UnsequencedOrder } from "../../../../src/api/relay/unsequenced-order.ts";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
 import { encodeBatch } from "../../../support/record-batch.ts";
@@ -33,4 +33,15 @@ test.each([
   ["an endless backlog and no retries", 6, Number.POSITIVE_INFINITY, onlyNew],
 ])("a client with %s that never pauses is rejected for %d s", async (_, seconds, backlogMs, timestampAt) => {
   expect(await countRejectedSeconds(backlogMs, timestampAt)).toBe(seconds);
+});
+
+test("the checks end with the connection, also if a rejection was never answered", () => {
+  const [clock, connection] = [new ManualClock(), { isClosed: false }];
+  const schedule = spyOn(clock, "schedule");
+  const order = new UnsequencedOrder(clock, connection);
+  const batch = { index: 0, records: encodeBatch({ values: ["v"] }) };
+  expect([order.admit("topic", batch, OWNER), order.admit("topic", batch, OWNER + 1)]).toEqual([OWNER, REJECTED]);
+  connection.isClosed = true;
+  clock.advance(1_000);
+  expect(schedule).toHaveBeenCalledTimes(1);
 });
