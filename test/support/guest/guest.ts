@@ -27,9 +27,10 @@ const WAIT_MS = 900_000;
 const READY_LINE = "guest takes commands";
 /** The features that are left out are slow under emulation. */
 const CPU = "max,-la57,-erms,-fsrm,-smap,-pku";
+/** The host's disk may stall under other tests. With the usual NVMe timeout of 30 s, the guest would then lose its root disk. */
 const KERNEL_ARGUMENTS =
   "root=/dev/nvme0n1 rootwait rw console=ttyS0 quiet mitigations=off cryptomgr.notests no_timer_check init_on_alloc=0 audit=0 " +
-  "nowatchdog tsc=reliable norandmaps nokaslr module_blacklist=kvm";
+  "nowatchdog tsc=reliable norandmaps nokaslr module_blacklist=kvm nvme_core.io_timeout=900 nvme_core.admin_timeout=900";
 
 export interface GuestDisk {
   /**
@@ -128,8 +129,9 @@ export class Guest implements AsyncDisposable {
   /** Returns stdout, or throws if the command fails. */
   async mustRun(command: string, options: RunOptions = {}): Promise<string> {
     const { exitCode, stdout, stderr } = await this.run(command, options);
-    if (exitCode !== 0) throw new Error(`in the guest, ${command} exited with ${exitCode}:\n${`${stdout}\n${stderr}`.slice(-3000)}`);
-    return stdout;
+    if (exitCode === 0) return stdout;
+    const shown = `${`${stdout}\n${stderr}`.slice(-3000)}\nIts console shows:\n${this.consoleText.slice(-1500)}`;
+    throw new Error(`in the guest, ${command} exited with ${exitCode}:\n${shown}`);
   }
 
   /** Copies one file with its mode, and creates its folder. */
