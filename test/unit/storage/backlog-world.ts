@@ -121,7 +121,9 @@ export class BacklogWorld {
         expect(count).toBeGreaterThan(0);
         offset += count;
       }
-      expect(new TextDecoder().decode(await drive(clock, storage.readCheckpoint(id)))).toBe(String(model.length));
+      const takenAt = Number(new TextDecoder().decode(await drive(clock, storage.readCheckpoint(id))));
+      const storedAt = metadata.getRanges(id).findLast(({ hasCheckpoint }) => hasCheckpoint)?.endOffset;
+      expect({ takenAt, storedAt }).toEqual({ takenAt: model.length, storedAt: model.length });
     }
     expect(storage.getWaitingBytes(IDS)).toBe(0);
   }
