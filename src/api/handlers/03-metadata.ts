@@ -138,9 +138,10 @@ export class MetadataHandler extends BaseHandler<Services, MetadataRequest, Lazy
   }
 
   #describeTopic(request: MetadataRequest, replicas: Replicas, topic: TopicView, context: RequestContext): TopicAnswer {
-    const route = OWNER_LISTING.read(request) === undefined ? routeReplicas(this.services, context, request, topic) : undefined;
+    const listsOwners = OWNER_LISTING.read(request) !== undefined;
+    const route = listsOwners ? undefined : routeReplicas(this.services, context, request, replicas, topic);
     // A topic that is being restored is listed without leaders, so that producers and consumers retry with their usual backoff.
-    const isWithheld = isRestoring(topic) && OWNER_LISTING.read(request) === undefined;
+    const isWithheld = isRestoring(topic) && !listsOwners;
     const partitions = indexedList(topic.partitionCount, (partitionIndex): MetadataResponsePartition => {
       const usual = replicas.describe(topic, partitionIndex);
       const { leaderId: listedId, leaderEpoch, replicaNodes, isrNodes, offlineReplicas } = route?.(usual) ?? usual;

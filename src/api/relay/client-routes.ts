@@ -9,7 +9,7 @@ import { findBroker, findEndpoint } from "../answers.ts";
 import type { FetchTarget } from "../fetch/fetch-read.ts";
 import type { RequestContext } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
-import type { PartitionReplicas } from "../topics/replicas.ts";
+import type { PartitionReplicas, Replicas } from "../topics/replicas.ts";
 
 type Services = Pick<ApiServices, "admin" | "config" | "metadata" | "relay" | "zoneTraffic">;
 
@@ -69,30 +69,50 @@ export function findWayBack(services: Services, context: RequestContext, topic: 
 
 /**
  * Returns a function that names the client's relay as each partition's leader in a Metadata response, or undefined if the topic is not
- * relayed. The replicas stay the true ones, because tools write them back in reassignments.
- *
- * Java's consumer reads only from a preferred replica that is listed, and Metadata requests do not carry its `client.rack`. So it alone
- * gets the missing relays of all zones behind the true replicas.
+ * relayed. The replicas stay the true ones, because tools write them back in reassignments. Only a consumer that would not find its relay
+ * otherwise gets it behind them. Metadata requests do not carry `client.rack`, so it gets those of all zones.
  */
 export function routeReplicas(
   services: Services,
   context: RequestContext,
   request: MetadataRequest,
+  replicas: Replicas,
   topic: TopicView,
 ): ((usual: PartitionReplicas) => PartitionReplicas) | undefined {
   const routes = services.relay?.routes;
   if (routes === undefined || routes.getMode(topic) === "none") return undefined;
   const isLedByRelay = routes.getMode(topic) === "all" && services.zoneTraffic.clientZones.find(context) !== undefined;
-  const listsRelays = !isLedByRelay && isJavaConsumer(context, request);
+  const needsListing = isLedByRelay ? undefined : findListingRule(context, request, replicas, topic);
   const routed = new Map<readonly number[], Omit<PartitionReplicas, "leaderEpoch">>();
   const route = ({ leaderId: owner, replicaNodes, isrNodes, offlineReplicas }: PartitionReplicas) => {
-    const relays = listsRelays ? [...routes.getRelays(owner).values()] : [];
+    const relays = needsListing === undefined ? [] : [...routes.getRelays(owner).values()].filter(needsListing);
     const more = relays.filter((relay) => !replicaNodes.includes(relay) && hasListener(services, context, relay));
     const leaderId = findLeaderFor(services, context, topic, owner);
     return { leaderId, replicaNodes: [...replicaNodes, ...more], isrNodes: [...isrNodes, ...more], offlineReplicas };
   };
   return (usual) =>
     usual.leaderId < 0 ? usual : { ...routed.getOrInsertComputed(usual.replicaNodes, () => route(usual)), leaderEpoch: usual.leaderEpoch };
+}
+
+/**
+ * Returns a function that says whether this client reads from a relay only if a partition lists it, or undefined if that holds for none.
+ *
+ * Java's consumer looks in the replicas of the partition itself. For franz-go, any partition will do. Its consumers and tools send the same
+ * requests, so it gets only the relays that the whole topic lacks.
+ */
+function findListingRule(
+  context: RequestContext,
+  request: MetadataRequest,
+  replicas: Replicas,
+  topic: TopicView,
+): ((relay: number) => boolean) | undefined {
+  if (isJavaConsumer(context, request)) return () => true;
+  if (context.connection.clientSoftwareName !== "kgo" || /admin/i.test(context.clientId ?? "")) return undefined;
+  const listed = new Set<number>();
+  for (let partition = 0; partition < topic.partitionCount; partition++) {
+    for (const nodeId of replicas.describe(topic, partition).replicaNodes) listed.add(nodeId);
+  }
+  return (relay) => !listed.has(relay);
 }
 
 /**

@@ -1,6 +1,6 @@
 /**
  * Detects consumers that ignore the preferred read replica. Kafka sends that field only to clients with `client.rack`, but Weir may know a
- * client's zone without it. aiokafka without `client.rack` ignores the field, and would fetch in a busy loop. Java's consumer ignores a
+ * client's zone without it. aiokafka without `client.rack` ignores the field, and would fetch in a busy loop. Java and franz-go ignore a
  * replica that Metadata has not listed. The leader serves such a connection itself.
  */
 import type { Clock } from "../../base/clock.ts";

@@ -12,10 +12,11 @@ interface Asker {
   readonly zone: string | null;
   readonly software: string;
   readonly allowAutoTopicCreation?: boolean;
+  readonly clientId?: string;
 }
 
-function describe(cluster: ScriptedZones, topic: string, { zone, software, allowAutoTopicCreation = false }: Asker) {
-  const client = cluster.connect(1, zone);
+function describe(cluster: ScriptedZones, topic: string, { zone, software, allowAutoTopicCreation = false, clientId }: Asker) {
+  const client = cluster.connect(1, zone, clientId);
   client.send(apiVersionsApi, 3, newApiVersionsRequest({ clientSoftwareName: software, clientSoftwareVersion: "1" }))();
   const request = newMetadataRequest({ topics: [newMetadataRequestTopic({ name: topic })], allowAutoTopicCreation });
   return client.send(metadataApi, 12, request)()!.topics[0]!.partitions;
@@ -41,6 +42,19 @@ test("Java's consumer finds the relay of its rack behind the true replicas, unle
   const cluster = new ScriptedZones({ zones: ZONES });
   const list = (zone: string | null) => describe(cluster, TOPIC, { zone, software: JAVA, allowAutoTopicCreation: true })[0]!.replicaNodes;
   expect([list(null), list("c")]).toEqual([[1, cluster.findLeader("b", 0), 4], [1]]);
+  cluster.finish();
+});
+
+test("franz-go finds the relays that its topic does not list, unless its zone is known or its id says admin", () => {
+  const cluster = new ScriptedZones({ zones: ZONES });
+  const options = { partitions: 1, replicationFactor: 1, configs: { "weir.zone.relay": "all" } };
+  expect(cluster.ask(1, (connection) => createTopicRaw(connection, "one", options)).errorCode).toBe(0);
+  cluster.run(500);
+  const list = (asker: Partial<Asker>) => describe(cluster, "one", { zone: null, software: "kgo", ...asker })[0]!.replicaNodes;
+  const [owner] = cluster.listOwners("one");
+  const leaders = ["a", "b", "c"].map((zone) => describe(cluster, "one", { zone, software: "kgo" })[0]!.leaderId);
+  expect({ first: list({})[0], all: list({}).toSorted() }).toEqual({ first: owner, all: leaders });
+  for (const asker of [{ zone: "c" }, { clientId: "topic-admin" }, { software: "sarama" }]) expect(list(asker)).toEqual([owner]);
   cluster.finish();
 });
 

@@ -68,8 +68,8 @@ export class ScriptedZones extends ScriptedHosts {
   }
 
   /** By default the client names the zone of its broker. null: it names none. */
-  connect(nodeId: number, zone: string | null = this.getHost(nodeId).zone ?? null): ScriptedClient {
-    const process = this.brokers.makeProcess("client", "client");
+  connect(nodeId: number, zone: string | null = this.getHost(nodeId).zone ?? null, name = "client"): ScriptedClient {
+    const process = this.brokers.makeProcess(name, "client");
     const connection = this.start(
       SimConnection.open(process, this.network, { host: this.getAddress(nodeId), port: KAFKA_PORT }, NEVER_MS),
     )()!;
