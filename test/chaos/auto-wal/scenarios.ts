@@ -36,8 +36,10 @@ async function startSmallClients(stage: OverloadStage): Promise<void> {
 /** Resolves with the figures of everything since the last measurement. */
 async function conclude(stage: OverloadStage, topics: readonly string[]): Promise<Window> {
   const window = await stage.takeFigures(1);
-  for (const load of [...topics, "group"])
-    if (window.of(load).errors > 0) stage.findings.push(`${load} had ${window.of(load).errors} errors`);
+  for (const load of [...topics, "group"]) {
+    const { errors, firstError } = window.of(load);
+    if (errors > 0) stage.findings.push(`${load} had ${errors} errors, and the first was: ${firstError}`);
+  }
   for (const topic of topics) await stage.tell("end", topic);
   await stage.verify(...topics);
   return window;

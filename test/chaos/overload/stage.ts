@@ -20,6 +20,7 @@ export interface LoadFigures {
   readonly p99Ms: number;
   readonly maxMs: number;
   readonly errors: number;
+  readonly firstError?: string;
   readonly throttled: number;
 }
 

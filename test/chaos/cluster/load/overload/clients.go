@@ -66,7 +66,7 @@ func produce(ctx context.Context, topic string, bytesPerSecond float64, recordBy
 						f.latencies = append(f.latencies, time.Since(sent).Seconds()*1000)
 						acknowledged[topic] = append(acknowledged[topic], key)
 					} else if !errors.Is(err, kgo.ErrClientClosed) {
-						f.Errors++
+						f.noteError(err)
 					}
 				})
 			})
@@ -118,7 +118,7 @@ func consume(ctx context.Context, client *kgo.Client, name string, take func(*kg
 			f.Bytes += bytes
 			f.Records += fetches.NumRecords()
 			if ctx.Err() == nil {
-				f.Errors += len(fetches.Errors())
+				fetches.EachError(func(_ string, _ int32, err error) { f.noteError(err) })
 			}
 		})
 	}

@@ -34,6 +34,8 @@ type figures struct {
 	P99Ms   float64 `json:"p99Ms"`
 	MaxMs   float64 `json:"maxMs"`
 	Errors  int     `json:"errors"`
+	// The text of the first of them.
+	FirstError string `json:"firstError"`
 	// Responses with a throttle time.
 	Throttled int `json:"throttled"`
 	latencies []float64
@@ -52,6 +54,12 @@ func note(name string, change func(*figures)) {
 		seen[name] = &figures{}
 	}
 	change(seen[name])
+}
+
+func (f *figures) noteError(err error) {
+	if f.Errors++; f.Errors == 1 {
+		f.FirstError = err.Error()
+	}
 }
 
 func takeFigures() any {
