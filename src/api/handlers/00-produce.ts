@@ -281,6 +281,7 @@ export class ProduceHandler implements ProduceServer {
       if (outcome.kind === "appended") {
         produce.needsDurability = true;
         this.order.noteAppended(append);
+        if (owner !== UNKNOWN_OWNER) this.#newProducers.noteAppended(produce, append);
         answer.baseOffset = BigInt(outcome.baseOffset);
         answer.logAppendTimeMs = batch.logAppendTimeMs === -1 ? -1n : BigInt(batch.logAppendTimeMs);
         answer.logStartOffset = BigInt(log.logStartOffset);

@@ -10,6 +10,7 @@ import type { StateOwner } from "../../flow/state/state-owners.ts";
 import { PRODUCER_ENTRY_BYTES } from "../../partition/producers/producer-table.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { markAsBudgetRejection } from "../applications/error-notes.ts";
+import type { ConnectionView } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
 import type { PendingAppend, Produce } from "./produce-answers.ts";
 
@@ -22,6 +23,8 @@ export class NewProducers {
   readonly #services: Services;
   /** The result of a request's last search. A request has batches of one producer for many partitions, and they need only one. */
   readonly #searches = new WeakMap<Produce, { readonly producerId: number; readonly isKnown: boolean }>();
+  /** By connection, the producer that last got an entry. It is still running when its partitions have moved to other brokers. */
+  readonly #lastIds = new WeakMap<ConnectionView, number>();
 
   constructor(services: Services) {
     this.#services = services;
@@ -45,9 +48,15 @@ export class NewProducers {
     return undefined;
   }
 
+  /** Call it when an admitted batch has been appended. */
+  noteAppended({ context }: Produce, { batch }: PendingAppend): void {
+    this.#lastIds.set(context.connection, batch.producerId);
+  }
+
   #isRunning(produce: Produce, { producerId, baseSequence, isTransactional }: PendingAppend["batch"]): boolean {
     // A sequence above 0 shows that the partition has forgotten the producer.
     if (isTransactional || baseSequence > 0) return true;
+    if (this.#lastIds.get(produce.context.connection) === producerId) return true;
     const last = this.#searches.get(produce);
     if (last?.producerId === producerId) return last.isKnown;
     const isKnown = Iterator.from(this.#services.partitions.listOpen()).some((log) => !log.isNewProducer(producerId));

@@ -10,6 +10,7 @@ import { newPartitionProduceData, newProduceRequest, newTopicProduceData, produc
 import { TRANSACTIONAL_BIT } from "../../../../src/protocol/record-batch.ts";
 import { ApiHarness } from "../../support/api-harness.ts";
 import { packAborted, toBytes } from "../../support/checkpoints.ts";
+import { settle } from "../../support/manual-clock.ts";
 import { newProducerEntry } from "../../support/producer-snapshots.ts";
 import { makeBatch } from "../../support/record-batches.ts";
 import { SeededRandom } from "../../support/seeded-random.ts";
@@ -129,6 +130,24 @@ test("a running producer of the careless application itself writes to a new part
     await broker.api.clock.advance(MINUTE_MS);
   }
   expect([await send(3), await send(3, 1)]).toEqual([0, 0]);
+});
+
+test("a producer is still running when the only partition that it has written to has moved away", async () => {
+  const broker = new Broker();
+  const shared = broker.api.connection;
+  const own = { ...shared };
+  const send = async (producerId: number, partition: number) => {
+    Object.assign(broker.api, { connection: own });
+    const { errorCode } = await broker.send({ user: "careless", producerId, partition });
+    Object.assign(broker.api, { connection: shared });
+    return errorCode;
+  };
+  expect(await send(1, 0)).toBe(0);
+  broker.api.metadata.setPartition(broker.topicId, 0, { ownerNodeId: 2, leaderEpoch: 1 });
+  await settle();
+  expect(broker.entryCount).toBe(0);
+  await broker.flood(2 * LIMIT, 1);
+  expect([await send(2, 1), await send(1, 1), await send(2, 1)]).toEqual([THROTTLED, 0, THROTTLED]);
 });
 
 test("producers that all retry stay within their application's share, and leave room for others", async () => {
