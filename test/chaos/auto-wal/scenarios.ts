@@ -31,6 +31,8 @@ async function startSmallClients(stage: OverloadStage): Promise<void> {
   await stage.tell("run", "small", 1, 30_000, 100);
   await stage.tell("follow", "small");
   await stage.measure(5);
+  // The first join takes two initial delays. franz-go reports an error if the coordinator stops before the OffsetFetch that follows it.
+  await waitUntil("the group reads", async () => (await stage.measure(1)).of("group").records > 0);
 }
 
 /** Resolves with the figures of everything since the last measurement. */
