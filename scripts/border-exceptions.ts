@@ -45,7 +45,6 @@ export const SERVICE_EXCEPTIONS: Crossings = {
   "api/handlers/45-alter-partition-reassignments.ts": ["relays"],
   "api/handlers/46-list-partition-reassignments.ts": ["relays"],
   "api/handlers/75-describe-topic-partitions.ts": ["relays"],
-  "api/handlers/79-share-acknowledge.ts": ["relays"],
   "api/handlers/88-streams-group-heartbeat.ts": ["links"],
   "api/own/cost-report.ts": ["relays", "tables"],
   "api/own/topic-usage.ts": ["tables"],

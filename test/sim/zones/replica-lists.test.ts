@@ -51,7 +51,7 @@ test("franz-go finds the relays that its topic does not list, unless its zone is
   expect(cluster.ask(1, (connection) => createTopicRaw(connection, "one", options)).errorCode).toBe(0);
   cluster.run(500);
   const list = (asker: Partial<Asker>) => describe(cluster, "one", { zone: null, software: "kgo", ...asker })[0]!.replicaNodes;
-  const [owner] = cluster.listOwners("one");
+  const owner = cluster.listOwners("one")[0]!;
   const leaders = ["a", "b", "c"].map((zone) => describe(cluster, "one", { zone, software: "kgo" })[0]!.leaderId);
   expect({ first: list({})[0], all: list({}).toSorted() }).toEqual({ first: owner, all: leaders });
   for (const asker of [{ zone: "c" }, { clientId: "topic-admin" }, { software: "sarama" }]) expect(list(asker)).toEqual([owner]);

@@ -122,7 +122,7 @@ export class BacklogWorld {
         offset += count;
       }
       const takenAt = Number(new TextDecoder().decode(await drive(clock, storage.readCheckpoint(id))));
-      const storedAt = metadata.getRanges(id).findLast(({ hasCheckpoint }) => hasCheckpoint)?.endOffset;
+      const storedAt = metadata.getRanges(id).findLast((range) => "hasCheckpoint" in range && range.hasCheckpoint)?.endOffset;
       expect({ takenAt, storedAt }).toEqual({ takenAt: model.length, storedAt: model.length });
     }
     expect(storage.getWaitingBytes(IDS)).toBe(0);
