@@ -250,7 +250,7 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
       endpoint.isFailing = false;
       await rig.whenReady();
       await sleep(options.calmSeconds);
-      expect(endpoint.answers > 1, "the endpoint was asked once only");
+      await rig.until(() => endpoint.answers > 1, "the endpoint was asked once only");
       gate.valid.add("KEY3");
       const refusals = [...gate.refusals].map(([code, count]) => `${code} ${count}`).join(", ");
       note(`refused: ${refusals} (${refusedWhileExpired} while no key held), keys from the endpoint: ${endpoint.answers}`);

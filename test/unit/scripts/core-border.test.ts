@@ -62,5 +62,5 @@ test("a file of the core crosses the border if it takes a service whose type bel
 test("the list of files that take optional services only shrinks", () => {
   const counts = { files: Object.keys(SERVICE_EXCEPTIONS).length, parts: Object.values(SERVICE_EXCEPTIONS).flat().length };
   // Lower these when you remove an entry.
-  expect(counts).toEqual({ files: 22, parts: 24 });
+  expect(counts).toEqual({ files: 21, parts: 23 });
 });

@@ -76,16 +76,20 @@ test("an idle id takes about the memory that it is charged", () => {
     Bun.gc(true);
     return heapStats().heapSize;
   };
-  const budget = makeBudget();
-  const before = measure();
-  const ids = new TransactionalIds(budget);
-  for (let index = 0; index < 50_000; index++) {
-    const entry = new TransactionEntry(`${index}`.padStart(40, "x"), newTransactionFields(index, 1, 1));
-    ids.add(entry);
-    ids.pack(entry);
-  }
-  expect((measure() - before) / budget.bytes).toBeWithin(0.8, 1.2);
-  expect(budget.bytes / ids.size).toBeLessThan(120);
+  const rounds = Array.from({ length: 3 }, () => {
+    const budget = makeBudget();
+    const before = measure();
+    const ids = new TransactionalIds(budget);
+    for (let index = 0; index < 50_000; index++) {
+      const entry = new TransactionEntry(`${index}`.padStart(40, "x"), newTransactionFields(index, 1, 1));
+      ids.add(entry);
+      ids.pack(entry);
+    }
+    return { ratio: (measure() - before) / budget.bytes, budget, ids };
+  });
+  // The median, because the garbage of an earlier test can be freed during a round.
+  expect(rounds.map(({ ratio }) => ratio).sort((a, b) => a - b)[1]).toBeWithin(0.8, 1.2);
+  for (const { budget, ids } of rounds) expect(budget.bytes / ids.size).toBeLessThan(120);
 });
 
 test("all expired ids go in one run, in portions, and a closed shard returns its memory", async () => {
