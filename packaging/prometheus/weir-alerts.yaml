@@ -256,7 +256,7 @@ groups:
           runbook: docs/alerts.md#page-unreadable
 
       - alert: WeirRequestErrors
-        expr: sum by (job, instance, reason) (rate(weir_connections_closed_by_broker_total{reason!="idle"}[5m])) > 0.1
+        expr: sum by (job, instance, reason) (rate(weir_connections_closed_by_broker_total{reason!~"idle|retry-order"}[5m])) > 0.1
         for: 5m
         labels: { severity: warning }
         annotations:

@@ -81,6 +81,11 @@ export interface ConnectionView extends Who, Reader {
    * method is missing if the client is connected to another broker, which forwards its requests.
    */
   endAfter?(delayMs: number): void;
+  /**
+   * Closes the connection so that the client sends again exactly the requests that have not begun. No further request begins, and the
+   * client gets the responses to all others. The close is logged. The method is missing where `endAfter` is.
+   */
+  interrupt?(reason: "retry-order", message: string): void;
 }
 
 export function hasClosed(connection: ConnectionView): boolean {

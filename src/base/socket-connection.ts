@@ -52,6 +52,11 @@ export class SocketConnection implements TransportConnection {
     this.close();
   }
 
+  halfClose(): void {
+    this.socket.shutdown();
+    this.socket.resume();
+  }
+
   terminate(): void {
     this.socket.terminate();
   }

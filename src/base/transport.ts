@@ -29,6 +29,11 @@ export interface TransportConnection {
    * peer notices only while it waits for the response.
    */
   closeAndReset?(): void;
+  /**
+   * Ends the sending side after the accepted bytes, and goes on reading until the peer closes too. After `close`, a peer that is still
+   * sending gets a reset, and may lose bytes that it has not read.
+   */
+  halfClose?(): void;
   /** Closes the connection at once. Bytes that `write` has accepted may be lost. */
   terminate(): void;
   /** Returns undefined if the socket is closed, or if no counters are available. */

@@ -16,7 +16,7 @@
  * (`left-connections.ts`), or if the broker terminates the connection.
  *
  * Related files: `frame-cutter` (bytes to frames), `memory-gate` (memory for frames), `request-queue` (order of requests), `output-queue`
- * (bytes to send).
+ * (bytes to send), `read-pauses` (why the socket is not read), `socket-ending` (the close).
  */
 
 import { ClientActivity } from "../api/applications/client-activity.ts";
@@ -42,8 +42,10 @@ import { isGivenUp } from "./lasting-effects.ts";
 import { type ListenerIdentity, LOGIN_MS, type Login } from "./login.ts";
 import { type MemoryGate, MemoryLease } from "./memory-gate.ts";
 import { OutputQueue } from "./output-queue.ts";
+import { PAUSE, ReadPauses } from "./read-pauses.ts";
 import { RequestQueue } from "./request-queue.ts";
-import type { CloseCause, ServerShared } from "./server-shared.ts";
+import type { CloseCause, CloseReason, ServerShared } from "./server-shared.ts";
+import { SocketEnding } from "./socket-ending.ts";
 import { Throttle } from "./throttle.ts";
 
 /**
@@ -57,13 +59,6 @@ const OUTPUT_HIGH_WATER_BYTES = 1024 * 1024;
  * part of the cost of closing a connection.
  */
 const CLOSED = new Error("the connection was closed");
-
-/** The reasons why the socket is not read, as bit flags. */
-const PAUSE_PARKED = 1;
-const PAUSE_PRESSURE = 2;
-const PAUSE_ENDING = 4;
-const PAUSE_STARTING = 8;
-const PAUSE_QUOTA = 16;
 
 export class Connection implements ConnectionEvents, ConnectionView {
   readonly id: number;
@@ -128,13 +123,13 @@ export class Connection implements ConnectionEvents, ConnectionView {
   private gatheringLease: MemoryLease | undefined;
   private budgetWait: BudgetWait | undefined;
   private heldBytes = 0;
-  private pauses = 0;
+  private readonly pauses = new ReadPauses((isPaused) => this.setReading(!isPaused));
   private readonly throttle: Throttle;
   private isFlushScheduled = false;
   private isCutting = false;
   /** True if no more requests are accepted. The connection ends when all output is sent. */
   private isEnding = false;
-  private isDrained = false;
+  private readonly ending: SocketEnding;
   private endTimer: TimerHandle | undefined;
   /** True during the TLS handshake of a listener without SASL. */
   private isShakingHands: boolean;
@@ -168,6 +163,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.activity = new ClientActivity(shared.applications, this);
     this.throttle = new Throttle(shared, () => this.readOn());
     this.watch = new ClientWatch(transport, shared.clock, () => this.queue.goOn());
+    this.ending = new SocketEnding(transport, shared.clock);
     this.isHttpUser = identity.principal !== undefined;
     this.usesStoredNames = this.isHttpUser;
     if (identity.principal === undefined) this.meter = shared.traffic?.meterClient(transport, this);
@@ -197,7 +193,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
         this.endIfSent();
       },
     });
-    if (!shared.isServing) this.setPause(PAUSE_STARTING, true);
+    if (!shared.isServing) this.pauses.set(PAUSE.starting, true);
     if (this.gate.isPressing) this.setPressure(true);
   }
 
@@ -207,7 +203,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
     // tenants.
     this.setPrincipal(this.principal);
     this.servedSinceMs = this.shared.clock.monotonicMs();
-    this.setPause(PAUSE_STARTING, false);
+    this.pauses.set(PAUSE.starting, false);
     this.cut();
   }
 
@@ -276,7 +272,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
 
   setPressure(isPressing: boolean): void {
     if (isPressing && this.gatheringLease !== undefined) return;
-    this.setPause(PAUSE_PRESSURE, isPressing);
+    this.pauses.set(PAUSE.pressure, isPressing);
   }
 
   get hasBacklog(): boolean {
@@ -286,12 +282,12 @@ export class Connection implements ConnectionEvents, ConnectionView {
   pauseReading(delayMs: number): void {
     if (this.isClosed) return;
     this.throttle.pause(delayMs);
-    if (this.gatheringLease === undefined) this.setPause(PAUSE_QUOTA, this.throttle.isPaused);
+    if (this.gatheringLease === undefined) this.pauses.set(PAUSE.quota, this.throttle.isPaused);
   }
 
   private readOn(): void {
     this.lastActivityMs = this.shared.clock.monotonicMs();
-    this.setPause(PAUSE_QUOTA, false);
+    this.pauses.set(PAUSE.quota, false);
     this.cut();
   }
 
@@ -303,14 +299,29 @@ export class Connection implements ConnectionEvents, ConnectionView {
    */
   drain(): void {
     if (this.isGone) return;
-    this.isDrained = true;
-    this.isEnding = true;
-    this.setPause(PAUSE_ENDING, true);
+    this.ending.way = "reset";
+    this.stopTaking();
     this.endIfSent();
   }
 
   endAfter(delayMs: number): void {
     if (!this.isClosed) this.endTimer ??= this.shared.clock.schedule(delayMs, () => this.drain());
+  }
+
+  interrupt(reason: CloseReason, message: string): void {
+    // A client that has left retries nothing, so its last requests are finished.
+    if (this.isEnding || this.watch.hasLeft) return;
+    this.shared.logClosed(this, { reason, message, clientId: this.clientId });
+    this.ending.way = "linger";
+    this.stopTaking();
+    this.queue.stop();
+    // The caller is a handler. Released memory would let requests of other connections begin inside it.
+    this.shared.clock.defer(() => {
+      if (this.isClosed) return;
+      this.releaseInput();
+      this.queue.dropWaiting();
+      this.flush();
+    });
   }
 
   terminate(): void {
@@ -332,9 +343,9 @@ export class Connection implements ConnectionEvents, ConnectionView {
    * need what it holds. `isCrowded` says that the broker is short of connections. It is called periodically.
    */
   checkDeadlines(nowMs: number, isCrowded = false): void {
-    if (this.isClosed) return;
+    if (this.isClosed || this.ending.isLingering) return;
     const isMemoryShort = this.gate.budget.waitingCount > 0;
-    this.watch.sweep(this.pauses !== 0);
+    this.watch.sweep(this.pauses.isPaused);
     const isNeeded = isCrowded || ((isMemoryShort || this.gate.isPressing) && this.holdsMemory);
     if (this.watch.hasLeft) this.checkLeft(isNeeded);
     else if (isNeeded && this.watch.isUnreachable) this.giveWay();
@@ -353,7 +364,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
       this.terminate();
       return;
     }
-    const isReceiving = this.cutter.isInsideFrame && this.pauses === 0;
+    const isReceiving = this.cutter.isInsideFrame && !this.pauses.isPaused;
     if (this.progress.isTooSlow(isReceiving ? this.cutter.expectedBytes : undefined, progressTimeoutMs, nowMs)) {
       if (isProgressLenient === true && !isMemoryShort) return;
       const message = `an incomplete request received only ${this.progress.bytes} bytes in ${progressTimeoutMs} ms`;
@@ -480,7 +491,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
     assert(lease !== undefined, "a frame was gathered without a lease");
     this.gatheringLease = undefined;
     if (this.gate.isPressing) this.setPressure(true);
-    if (this.throttle.isPaused) this.setPause(PAUSE_QUOTA, true);
+    if (this.throttle.isPaused) this.pauses.set(PAUSE.quota, true);
     const request = this.route(frame);
     if (leavesNothing(request)) lease.recycleAfterwards(buffer, this.recycleFrame);
     this.take(request, lease);
@@ -578,22 +589,19 @@ export class Connection implements ConnectionEvents, ConnectionView {
     const heldBytes = isCounted ? this.chunks.reduce((sum, chunk) => sum + chunk.length, 0) : 0;
     const change = heldBytes - this.heldBytes;
     this.heldBytes = heldBytes;
-    this.setPause(PAUSE_PARKED, isParked);
+    this.pauses.set(PAUSE.parked, isParked);
     if (change > 0) this.gate.hold(change);
     else if (change < 0) this.gate.unhold(-change);
   }
 
-  private setPause(bit: number, isPaused: boolean): void {
-    const pauses = isPaused ? this.pauses | bit : this.pauses & ~bit;
-    if (pauses === this.pauses || this.isGone) return;
-    const wasPaused = this.pauses !== 0;
-    this.pauses = pauses;
-    if (!wasPaused) {
-      this.watch.notePaused(this.shared.clock.monotonicMs());
-      this.transport.pause();
-    } else if (pauses === 0) {
+  private setReading(isReading: boolean): void {
+    if (this.isGone) return;
+    if (isReading) {
       this.progress.beginWindow(this.shared.clock.monotonicMs());
       this.transport.resume();
+    } else {
+      this.watch.notePaused(this.shared.clock.monotonicMs());
+      this.transport.pause();
     }
   }
 
@@ -653,9 +661,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
       if (!this.hasRequestsLeft()) this.release();
       return;
     }
-    if (!this.isEnding || !this.output.isEmpty || this.queue.length > 0) return;
-    if (this.isDrained && this.transport.closeAndReset !== undefined) this.transport.closeAndReset();
-    else this.transport.close();
+    if (this.isEnding && this.output.isEmpty && this.queue.length === 0) this.ending.end();
   }
 
   private loaded(error: unknown): void {
@@ -708,10 +714,14 @@ export class Connection implements ConnectionEvents, ConnectionView {
     return this.login?.takesBareTokens === true ? dispatcher.routeToken(frame) : dispatcher.route(frame);
   }
 
+  private stopTaking(): void {
+    this.isEnding = true;
+    this.pauses.set(PAUSE.ending, true);
+  }
+
   /** Ends the connection after a failed authentication. The last response, which gives the reason, is already queued. */
   private endLogin(): void {
-    this.isEnding = true;
-    this.setPause(PAUSE_ENDING, true);
+    this.stopTaking();
     this.queue.close();
   }
 
@@ -719,8 +729,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
   private endBecause(cause: CloseCause): void {
     if (this.isEnding || this.isClosed) return;
     this.shared.logClosed(this, cause);
-    this.isEnding = true;
-    this.setPause(PAUSE_ENDING, true);
+    this.stopTaking();
     if (cause.reason !== "frame-size") this.queue.close();
     this.shared.clock.defer(() => this.flush());
   }
@@ -755,18 +764,24 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.watch.close();
     this.shared.left.note(this, false);
     this.endTimer?.cancel();
+    this.ending.noteClosed();
+    this.queue.close();
+    this.releaseInput();
+    this.gate.connections.delete(this);
+    this.shared.forget(this);
+    this.closing?.abort(CLOSED);
+  }
+
+  /** Releases the received bytes that are not yet a request. */
+  private releaseInput(): void {
     this.budgetWait?.cancel();
     this.budgetWait = undefined;
-    this.queue.close();
     this.chunks.length = 0;
     this.chunkLease?.release();
     this.chunkLease = undefined;
     this.gatheringLease?.release();
     this.gatheringLease = undefined;
     this.releaseHeld();
-    this.gate.connections.delete(this);
-    this.shared.forget(this);
-    this.closing?.abort(CLOSED);
   }
 }
 

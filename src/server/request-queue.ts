@@ -70,6 +70,7 @@ export class RequestQueue {
   #isAdmissionPending = false;
   #isHeldBack = false;
   #isClosed = false;
+  #isStopped = false;
   #isFinishing = false;
   #isDecoding = false;
   #isAdvancing = false;
@@ -148,6 +149,15 @@ export class RequestQueue {
     this.#nextToBegin = 0;
   }
 
+  /** Begins no further request. The begun ones still get their responses. */
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  dropWaiting(): void {
+    for (const entry of this.#entries.splice(this.#nextToBegin)) entry.lease.release();
+  }
+
   #endLongPoll(): void {
     this.#stopWaiting?.abort();
     this.#stopWaiting = undefined;
@@ -184,7 +194,7 @@ export class RequestQueue {
 
   #beginNext(): boolean {
     const entry = this.#entries[this.#nextToBegin];
-    if (entry === undefined || this.#unapplied !== undefined || this.#isAdmissionPending) return false;
+    if (entry === undefined || this.#isStopped || this.#unapplied !== undefined || this.#isAdmissionPending) return false;
     const { request } = entry;
     const isAlone = this.#nextToBegin === 0;
     if (request.kind === "rejected") {

@@ -50,6 +50,7 @@ export const CLOSE_REASONS = [
   "application-limit",
   "tls",
   "cut-off",
+  "retry-order",
 ] as const;
 export type CloseReason = (typeof CLOSE_REASONS)[number];
 

@@ -2,7 +2,9 @@
 import { describe, expect, test } from "bun:test";
 import { join } from "node:path";
 import type { Socket, Subprocess } from "bun";
+import type { ConnectionEvents, TransportConnection } from "../../../src/base/transport.ts";
 import { BunTransport } from "../../../src/server/bun-transport.ts";
+import { TestAuthority } from "../../support/certificates.ts";
 
 interface Line {
   readonly event: string;
@@ -113,6 +115,41 @@ describe("accepting pauses", () => {
 const failOnBug = (error: unknown): never => {
   throw error;
 };
+
+test.each(["without", "with"])("after a half close %s TLS, a client that reads only after its long write gets all bytes", async (kind) => {
+  const authority = new TestAuthority();
+  const tls = { ...authority.issue("localhost"), clientAuth: "none", minVersion: "TLSv1.2", maxVersion: "TLSv1.3" } as const;
+  const [serverEnded, clientEnded] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const transport = new BunTransport(failOnBug);
+  let sentBytes = 0;
+  const accept = (server: TransportConnection): ConnectionEvents => ({
+    data: () => {
+      if (sentBytes > 0) return;
+      server.pause();
+      sentBytes = server.write(Buffer.alloc(1_000_000));
+      server.halfClose?.();
+    },
+    drained: () => {},
+    ended: serverEnded.resolve,
+  });
+  const place = { host: "127.0.0.1", port: 0, backlog: 5, tls: kind === "with" ? tls : undefined };
+  const listener = transport.listen(place, { accept, paused: () => {}, resumed: () => {} });
+  let [unsentBytes, readBytes] = [32_000_000, 0];
+  const write = (): void => {
+    for (let taken = 1; unsentBytes > 0 && taken > 0; unsentBytes -= taken) taken = client.write(Buffer.alloc(65_536));
+    if (unsentBytes <= 0) client.resume();
+  };
+  const data = (chunk: Uint8Array): void => {
+    readBytes += chunk.length;
+  };
+  const events = { data, drained: write, ended: clientEnded.resolve };
+  const client = await transport.connect("127.0.0.1", listener.port, events, place.tls && { verify: "nothing" });
+  client.pause();
+  write();
+  await Promise.all([serverEnded.promise, clientEnded.promise]);
+  expect([readBytes, sentBytes > 0, unsentBytes <= 0]).toEqual([sentBytes, true, true]);
+  listener.close();
+});
 
 describe("bugs", () => {
   test("what an event handler throws is not lost", async () => {

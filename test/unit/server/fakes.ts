@@ -27,7 +27,7 @@ export class FakeSocket implements TransportConnection {
   readonly remoteAddress = "127.0.0.1:50000";
   room = Number.POSITIVE_INFINITY;
   isPaused = false;
-  state: "open" | "closed" | "terminated" = "open";
+  state: "open" | "half-closed" | "closed" | "terminated" = "open";
   readonly writes: Buffer[] = [];
   /** Bytes of chunks handed back. */
   recycledBytes = 0;
@@ -57,8 +57,11 @@ export class FakeSocket implements TransportConnection {
   close(): void {
     if (this.state === "open") this.state = "closed";
   }
+  halfClose(): void {
+    [this.state, this.isPaused] = ["half-closed", false];
+  }
   terminate(): void {
-    if (this.state === "open") this.state = "terminated";
+    if (this.state !== "closed") this.state = "terminated";
   }
   get sent(): Buffer {
     return Buffer.concat(this.writes);
