@@ -101,7 +101,8 @@ export class RelayedProduce extends ProduceWrapper {
       const destination = this.#findOwner(topic, batch.index, context);
       if (topic === undefined || request.acks === 0 || tryReadIdempotentProducer(batch.records) !== undefined) return destination;
       order ??= this.#orders.getOrInsertComputed(context.connection, () => new UnsequencedOrder(this.#services.clock, context.connection));
-      return order.admit(topic.topicId, batch, destination);
+      const leaderEpoch = this.#services.metadata.image.getPartition(topic.topicId, batch.index)?.leaderEpoch ?? -1;
+      return order.admit(topic.topicId, batch, destination, leaderEpoch);
     });
     // All parts are encoded before any of them begins, because encoding can throw. Otherwise some parts could be under way, and nobody
     // would await their responses.

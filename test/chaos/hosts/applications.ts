@@ -95,7 +95,7 @@ export interface ApplicationOptions {
   readonly intervalMs: number;
   readonly args?: readonly string[];
   /** The default is the clients' machine. */
-  readonly machine?: Machine;
+  readonly machine?: Pick<Machine, "wrapper">;
 }
 
 /** What a role has done with the records that were made since `begin`. */
@@ -144,7 +144,11 @@ export class Application {
   }
 
   /** The topic must exist. */
-  static run(library: Library, bootstrap: string, options: ApplicationOptions & { readonly machine: Machine }): Application {
+  static run(
+    library: Library,
+    bootstrap: string,
+    options: ApplicationOptions & Required<Pick<ApplicationOptions, "machine">>,
+  ): Application {
     const { topic, intervalMs, args = [], machine } = options;
     return new Application(options, library, [...machine.wrapper, ...library.command(bootstrap, topic, intervalMs), ...args]);
   }

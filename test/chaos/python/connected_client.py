@@ -9,7 +9,7 @@ import time
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer
 
 BOOTSTRAP, TOPIC, PARTITIONS, INTERVAL_MS = sys.argv[1:5]
-SETTINGS = {"bootstrap.servers": BOOTSTRAP, "log_level": 0} | dict(pair.split("=") for pair in sys.argv[5:])
+SETTINGS = {"bootstrap.servers": BOOTSTRAP, "log_level": 0} | dict(pair.split("=", 1) for pair in sys.argv[5:])
 
 
 def say(*words):

@@ -64,6 +64,22 @@ export const RELAY_RULES: readonly Mutant[] = [
     tests: WRITES,
   },
   {
+    name: "unsequenced-backlog-overtakes",
+    harm: "a producer that keeps its connection full has its records stored out of order after a failover",
+    file: "src/api/relay/unsequenced-order.ts",
+    find: 'hasOlderBatches && isDeep ? "disconnect" : "open"',
+    replace: '"open"',
+    tests: ["test/unit/api/relay/unsequenced-order.test.ts"],
+  },
+  {
+    name: "interrupted-connection-reset",
+    harm: "a client loses the responses of stored batches, and sends them again",
+    file: "src/server/connection.ts",
+    find: 'this.ending.way = "linger";',
+    replace: 'this.ending.way = "close";',
+    tests: ["test/unit/server/interrupting.test.ts"],
+  },
+  {
     name: "late-request-appended",
     harm: "a batch is appended after its client has given up",
     file: "src/api/relay/lane-server.ts",

@@ -6,33 +6,52 @@ import { ManualClock } from "../../support/manual-clock.ts";
 
 const OWNER = 1;
 const STEP_MS = 20;
+const ENDLESS = Number.POSITIVE_INFINITY;
 
-/** One batch fails, and the client sends another at each step. Returns how many whole seconds those are rejected. */
-async function countRejectedSeconds(backlogMs: number, timestampAt: (step: number) => number): Promise<number> {
-  const [clock, connection] = [new ManualClock(), { hasBacklog: true }];
-  const order = new UnsequencedOrder(clock, connection);
-  for (let step = 0; step < 60_000 / STEP_MS; step++) {
-    const batch = { index: 0, records: encodeBatch({ values: ["v"], timestampMs: timestampAt(step) }) };
-    const isRejected = order.admit("topic", batch, OWNER) === REJECTED;
-    if (step > 0 && !isRejected) return Math.floor((step * STEP_MS) / 1000);
-    const answer = Promise.resolve({ responses: [{ partitionResponses: [{ errorCode: ErrorCodes.REQUEST_TIMED_OUT }] }] });
-    order.follow([[{ topicData: [{ partitionData: [batch] }] }, answer]] as never, answer as never);
-    await new Promise(setImmediate);
-    connection.hasBacklog = step * STEP_MS < backlogMs;
-    clock.advance(STEP_MS);
-  }
-  return Number.POSITIVE_INFINITY;
+interface Client {
+  /** How many requests fail together at the start. */
+  readonly inFlight: number;
+  readonly backlogMs?: number;
+  readonly retries?: boolean;
+  /** When the partition gets a new leader epoch. */
+  readonly movedMs?: number;
 }
 
-const [onlyNew, withRetries] = [(step: number) => step, (step: number) => step % 50];
+/** The first batches fail, and the client sends another at each step. Returns how that ends, and after how many whole seconds. */
+async function findOutcome({ inFlight, backlogMs = 0, retries = false, movedMs = ENDLESS }: Client): Promise<string> {
+  let isInterrupted = false;
+  const clock = new ManualClock();
+  const connection = { hasBacklog: false, interrupt: () => (isInterrupted = true) };
+  const order = new UnsequencedOrder(clock, connection);
+  const send = (timestampMs: number, leaderEpoch: number): number => {
+    const batch = { index: 0, records: encodeBatch({ values: ["v"], timestampMs }) };
+    const destination = order.admit("topic", batch, OWNER, leaderEpoch);
+    const answer = Promise.resolve({ responses: [{ partitionResponses: [{ errorCode: ErrorCodes.REQUEST_TIMED_OUT }] }] });
+    order.follow([[{ topicData: [{ partitionData: [batch] }] }, answer]] as never, answer as never);
+    return destination;
+  };
+  for (let count = 0; count < inFlight; count++) expect(send(0, 0)).toBe(OWNER);
+  for (let nowMs = STEP_MS; nowMs < 60_000; nowMs += STEP_MS) {
+    await new Promise(setImmediate);
+    connection.hasBacklog = nowMs < backlogMs;
+    clock.advance(STEP_MS);
+    const isRejected = send(retries ? nowMs % 200 : nowMs, Number(nowMs >= movedMs)) === REJECTED;
+    if (isInterrupted || !isRejected) return `${isRejected ? "is disconnected" : "goes on"} after ${Math.floor(nowMs / 1000)} s`;
+  }
+  return "is rejected for ever";
+}
 
-test.each([
-  ["no backlog", 1, 0, withRetries],
-  ["a backlog of 12 s", 13, 12_000, withRetries],
-  ["an endless backlog", 31, Number.POSITIVE_INFINITY, withRetries],
-  ["an endless backlog and no retries", 6, Number.POSITIVE_INFINITY, onlyNew],
-])("a client with %s that never pauses is rejected for %d s", async (_, seconds, backlogMs, timestampAt) => {
-  expect(await countRejectedSeconds(backlogMs, timestampAt)).toBe(seconds);
+test.each<[string, string, Client]>([
+  ["Java's 5 requests", "goes on after 1 s", { inFlight: 5, retries: true }],
+  ["Java's 5 requests and a backlog of 3 s", "goes on after 3 s", { inFlight: 5, retries: true, backlogMs: 2_500 }],
+  ["Java's 5 requests and an endless backlog", "goes on after 10 s", { inFlight: 5, retries: true, backlogMs: ENDLESS }],
+  ["6 requests and no retries", "goes on after 1 s", { inFlight: 6 }],
+  ["6 requests and retries", "is disconnected after 10 s", { inFlight: 6, retries: true }],
+  ["6 requests and an endless backlog", "is disconnected after 10 s", { inFlight: 6, backlogMs: ENDLESS }],
+  ["6 requests, a backlog and a new leader at once", "is disconnected after 1 s", { inFlight: 6, backlogMs: ENDLESS, movedMs: 0 }],
+  ["6 requests, a backlog and a new leader after 4 s", "is disconnected after 4 s", { inFlight: 6, backlogMs: ENDLESS, movedMs: 4_000 }],
+])("a client that never pauses, with %s, %s", async (_, outcome, client) => {
+  expect(await findOutcome(client)).toBe(outcome);
 });
 
 test("the checks end with the connection, also if a rejection was never answered", () => {
@@ -40,7 +59,7 @@ test("the checks end with the connection, also if a rejection was never answered
   const schedule = spyOn(clock, "schedule");
   const order = new UnsequencedOrder(clock, connection);
   const batch = { index: 0, records: encodeBatch({ values: ["v"] }) };
-  expect([order.admit("topic", batch, OWNER), order.admit("topic", batch, OWNER + 1)]).toEqual([OWNER, REJECTED]);
+  expect([order.admit("topic", batch, OWNER, 0), order.admit("topic", batch, OWNER + 1, 1)]).toEqual([OWNER, REJECTED]);
   connection.isClosed = true;
   clock.advance(1_000);
   expect(schedule).toHaveBeenCalledTimes(1);
