@@ -3,6 +3,7 @@
  * groups and address. So ACLs, sequences, transactions and fencing are checked here. Only quotas are counted at the relay.
  */
 
+import { PlainSignal } from "../../base/waits/plain-signal.ts";
 import { whenDone } from "../../base/work/steps.ts";
 import { DamagedBytes } from "../../metadata/byte-codec.ts";
 import { fetchApi } from "../../protocol/messages/fetch.ts";
@@ -43,7 +44,7 @@ export class LaneServer implements LaneHandler {
   readonly #connection: ConnectionView & { groups?: readonly string[] | undefined };
   readonly #clientId: string;
   readonly #polls: PollServer;
-  #stopWaiting = new AbortController();
+  #stopWaiting = new PlainSignal();
 
   constructor(parts: LaneServerParts, { principal, host, listenerName, clientId }: LaneClient, closed: AbortSignal, relay: LaneRelay) {
     this.#parts = parts;
@@ -81,8 +82,8 @@ export class LaneServer implements LaneHandler {
     if (apiKey === produceApi.key) return this.#beginProduce(request, body);
     const handler = this.#parts.others.get(apiKey);
     if (handler === undefined) throw new DamagedBytes(`API key ${apiKey} is not relayed`);
-    this.#stopWaiting = new AbortController();
-    const context = { ...this.#makeContext(handler.api.name, apiVersion, body), stopWaiting: this.#stopWaiting.signal };
+    this.#stopWaiting = new PlainSignal();
+    const context = { ...this.#makeContext(handler.api.name, apiVersion, body), stopWaiting: this.#stopWaiting };
     const { api } = handler;
     const { clock } = this.#parts.services;
     const message = readSplit(clock, context, new Reader(body), api.readRequest, api.readRequestInSteps);

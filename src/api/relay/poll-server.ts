@@ -3,6 +3,7 @@
  */
 
 import { messageOf, Trouble } from "../../base/trouble.ts";
+import { PlainSignal } from "../../base/waits/plain-signal.ts";
 import { DamagedBytes } from "../../metadata/byte-codec.ts";
 import { allows } from "../../metadata/cluster-format.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
@@ -64,7 +65,7 @@ export class PollServer {
   readonly #partitions = new SessionPartitions(true);
   /** The handles of the partitions with `weir.zone.parcels=false`, as of that revision of the routes. One keeps all others out of parcels. */
   #withoutParcels = { handles: new Set<number>(), revision: -1 };
-  #stopWaiting = new AbortController();
+  #stopWaiting = new PlainSignal();
 
   constructor({ services, relay, shipper, fetchedEnds }: PollServerParts, peer: LaneRelay) {
     this.#services = services;
@@ -87,7 +88,7 @@ export class PollServer {
   async answer(body: Uint8Array, maxWaitMs: number, context: RequestContext): Promise<RecordsAnswer> {
     const poll = decodePoll(body);
     this.#apply(poll);
-    this.#stopWaiting = new AbortController();
+    this.#stopWaiting = new PlainSignal();
     const { isReadCommitted, isDirect, minBytes } = poll;
     const allowsParcels = this.#withoutParcels.handles.size === 0;
     const read = await this.#read(allowsParcels && !isDirect, {
@@ -97,7 +98,7 @@ export class PollServer {
       minBytes,
       maxBytes: Math.min(poll.maxBytes, POLL_BYTES_MAX),
       maxWaitMs,
-      stopWaiting: this.#stopWaiting.signal,
+      stopWaiting: this.#stopWaiting,
       namesRanges: (target) => !isDirect && !(target as PolledTarget).ownerReads,
       namesOnlyCold: !allowsParcels,
     });

@@ -2,6 +2,7 @@
  * Serves a Fetch at a relay. Its partitions may be led by this broker and by several others. All are fetched in parallel, and
  * the first with data ends the wait. In a fetch session, only the partitions that have changed cost time.
  */
+import { PlainSignal } from "../../base/waits/plain-signal.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { RelayLane } from "../../zones/lanes/relay-lane.ts";
@@ -126,8 +127,8 @@ export class RelayedFetch {
     const { context, isReadCommitted, minBytes, maxBytes } = options;
     const limits = { apiVersion: context.apiVersion, isReadCommitted, minBytes, maxBytes };
     const owners = Array.from(clients.values(), (client) => new OwnerFetch(client, limits));
-    const stopWaiting = new AbortController();
-    const local = own && readWhenEnough(this.#services, own, { ...options, stopWaiting: stopWaiting.signal });
+    const stopWaiting = new PlainSignal();
+    const local = own && readWhenEnough(this.#services, own, { ...options, stopWaiting });
     const endedMs = await this.#wait(owners, unreached.length > 0, local, options);
     stopWaiting.abort();
     // Take the results of the remote leaders before awaiting the local read, because those results expire. They also come first when the

@@ -8,6 +8,7 @@
  * to report, the others therefore stop waiting, and the client gets all their responses together.
  */
 import { randomUuid } from "../../base/random.ts";
+import { PlainSignal, type Signal } from "../../base/waits/plain-signal.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import * as acknowledging from "../../protocol/messages/share-acknowledge.ts";
 import * as fetching from "../../protocol/messages/share-fetch.ts";
@@ -134,14 +135,12 @@ export class RelayedShares {
     const { quotas, clock } = this.#services;
     const room = quotas.getFetchRoom(context);
     const limitsOf = divideLimits(request, room, parts);
-    const stopWaiting = new AbortController();
+    const stopWaiting = new PlainSignal();
     const ownRequest = { ...request, ...describeChange(here, parts.get(HERE)!), ...limitsOf(HERE) };
-    const { own, legs } = this.#beginOwn(request, context, parts.keys(), () =>
-      handler.handle(ownRequest, { ...context, stopWaiting: stopWaiting.signal }),
-    );
+    const { own, legs } = this.#beginOwn(request, context, parts.keys(), () => handler.handle(ownRequest, { ...context, stopWaiting }));
     if (legs === undefined) return (await own)!;
     const asks = [...legs].map(async ([owner, leg]) => {
-      const answer = await this.#fetchAt(leg, parts.get(owner)!, { ...request, ...limitsOf(owner) }, context, stopWaiting.signal);
+      const answer = await this.#fetchAt(leg, parts.get(owner)!, { ...request, ...limitsOf(owner) }, context, stopWaiting);
       return answer ?? fetching.newShareFetchResponse();
     });
     const all = [Promise.resolve(own as Promise<fetching.ShareFetchResponse>), ...asks];
@@ -151,11 +150,11 @@ export class RelayedShares {
     const bytes = relayed.reduce((sum, { records }) => sum + ((records as Uint8Array | null)?.length ?? 0), 0);
     if (bytes > 0) this.#relay.count("ShareFetch", "peer", bytes);
     response.throttleTimeMs = Math.max(response.throttleTimeMs, room.throttleMs, quotas.countFetched(context, bytes));
-    if (!stopWaiting.signal.aborted && relayed.some(({ errorCode }) => errorCode === NOT_LEADER)) await clock.sleep(FAILURE_PAUSE_MS);
+    if (!stopWaiting.aborted && relayed.some(({ errorCode }) => errorCode === NOT_LEADER)) await clock.sleep(FAILURE_PAUSE_MS);
     return join(response, others);
   }
 
-  async #fetchAt(leg: ShareLeg, part: SharePart, request: fetching.ShareFetchRequest, context: RequestContext, stopWaiting: AbortSignal) {
+  async #fetchAt(leg: ShareLeg, part: SharePart, request: fetching.ShareFetchRequest, context: RequestContext, stopWaiting: Signal) {
     leg.wanted = part.wanted;
     const acknowledged = part.named.filter(({ batches }) => batches.length > 0);
     const mayAsk = leg.isOpen || (request.shareSessionEpoch !== CLOSING_EPOCH && acknowledged.length === 0);
