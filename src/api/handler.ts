@@ -82,8 +82,8 @@ export interface ConnectionView extends Who, Reader {
    */
   endAfter?(delayMs: number): void;
   /**
-   * Closes the connection so that the client sends again exactly the requests that have not begun. No further request begins, and the
-   * client gets the responses to all others. The close is logged. The method is missing where `endAfter` is.
+   * Drops the requests that have not begun, and closes the connection so that the client gets the responses to all others. The close is
+   * logged. It must not be called while a request begins. The method is missing where `endAfter` is.
    */
   interrupt?(reason: "retry-order", message: string): void;
 }

@@ -298,7 +298,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
    * a reset its write fails, and it reconnects at once. After a plain close only its read fails, and it backs off for up to a second.
    */
   drain(): void {
-    if (this.isGone) return;
+    if (this.isGone || this.ending.way === "linger") return;
     this.ending.way = "reset";
     this.stopTaking();
     this.endIfSent();
@@ -314,14 +314,9 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.shared.logClosed(this, { reason, message, clientId: this.clientId });
     this.ending.way = "linger";
     this.stopTaking();
-    this.queue.stop();
-    // The caller is a handler. Released memory would let requests of other connections begin inside it.
-    this.shared.clock.defer(() => {
-      if (this.isClosed) return;
-      this.releaseInput();
-      this.queue.dropWaiting();
-      this.flush();
-    });
+    this.releaseInput();
+    this.queue.dropWaiting();
+    this.flush();
   }
 
   terminate(): void {
@@ -765,8 +760,8 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.shared.left.note(this, false);
     this.endTimer?.cancel();
     this.ending.noteClosed();
-    this.queue.close();
     this.releaseInput();
+    this.queue.close();
     this.gate.connections.delete(this);
     this.shared.forget(this);
     this.closing?.abort(CLOSED);

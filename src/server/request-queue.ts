@@ -70,7 +70,6 @@ export class RequestQueue {
   #isAdmissionPending = false;
   #isHeldBack = false;
   #isClosed = false;
-  #isStopped = false;
   #isFinishing = false;
   #isDecoding = false;
   #isAdvancing = false;
@@ -132,6 +131,10 @@ export class RequestQueue {
 
   /** Queues a request. `lease` is its reservation of request memory, which is released when the request is done. */
   add(request: RoutedRequest | Rejection, lease: MemoryLease): void {
+    if (this.#isClosed) {
+      lease.release();
+      return;
+    }
     this.#entries.push({ request, lease, state: "waiting", output: undefined });
     if (isFindCoordinator(request)) this.#endLongPoll();
     this.#advance();
@@ -149,11 +152,7 @@ export class RequestQueue {
     this.#nextToBegin = 0;
   }
 
-  /** Begins no further request. The begun ones still get their responses. */
-  stop(): void {
-    this.#isStopped = true;
-  }
-
+  /** Drops the requests that have not begun. The others still get their responses. */
   dropWaiting(): void {
     for (const entry of this.#entries.splice(this.#nextToBegin)) entry.lease.release();
   }
@@ -194,7 +193,7 @@ export class RequestQueue {
 
   #beginNext(): boolean {
     const entry = this.#entries[this.#nextToBegin];
-    if (entry === undefined || this.#isStopped || this.#unapplied !== undefined || this.#isAdmissionPending) return false;
+    if (entry === undefined || this.#unapplied !== undefined || this.#isAdmissionPending) return false;
     const { request } = entry;
     const isAlone = this.#nextToBegin === 0;
     if (request.kind === "rejected") {
@@ -305,8 +304,9 @@ export class RequestQueue {
       return;
     }
     this.#dispatcher.recordAnswered(request, response, this.#view, this.#entries.length);
-    entry.state = "answered";
+    // The released memory may let the connection add its next request, which advances the queue. This one must still be running then.
     entry.lease.release();
+    entry.state = "answered";
     if (this.#isClosed) {
       for (const piece of output?.pieces ?? []) releasePiece(piece);
       return;
