@@ -13,12 +13,12 @@
  * A pause counts only while the connection has no backlog. Example: a leader is silent for 3 s, and librdkafka sends 3,000 requests
  * meanwhile. The relay takes 100 at a time, and waits 200 ms for the WAL in between. All of them were sent before the failure.
  *
- * If no pause comes, the relay does what the lost leader would have done, and closes the connection. It first answers all requests that
- * have begun, so nothing is stored twice. For a client whose order that would not restore, the partition opens instead.
+ * If no pause comes, the partition opens all the same, except for librdkafka. For it, the relay closes the connection, as the lost leader
+ * would have done. Other clients would then reverse the batches of healthy partitions. Before the close, the relay rejects the backlog of
+ * all partitions, because librdkafka repeats rejected batches even with `retries=0`.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { PartitionProduceData, ProduceRequest, ProduceResponse } from "../../protocol/messages/produce.ts";
-import { BATCH_HEADER_BYTES, batchBaseTimestamp } from "../../protocol/record-batch.ts";
 import type { ConnectionView } from "../handler.ts";
 import { isTemporaryRejection } from "../produce/produce-answers.ts";
 
@@ -34,17 +34,16 @@ const WAIT_MS = 1_000;
  * librdkafka reconnects ever more slowly if its connections last less than this time.
  */
 const SAME_LEADER_WAIT_MS = 10_000;
-/**
- * The default of `max.in.flight.requests.per.connection` in Java and its ports. They reverse the batches of a closed connection, also those
- * of healthy partitions. So only a connection that has had more open requests is closed.
- */
-const JAVA_IN_FLIGHT = 5;
+/** The longest time for rejecting the backlog before a close. */
+const EMPTYING_MS = 2_000;
+/** Matches the software name and version of librdkafka, and of the wrappers that name it or are Confluent's. */
+const LIBRDKAFKA = /rdkafka|^confluent-kafka/;
 
 const DISCONNECTED =
   "a partition has failed, and its producer has too many requests under way to retry in order on this connection; " +
   "enable.idempotence=true avoids this reconnection";
 
-type Connection = Pick<ConnectionView, "hasBacklog" | "interrupt" | "isClosed">;
+type Connection = Pick<ConnectionView, "clientSoftwareName" | "clientSoftwareVersion" | "hasBacklog" | "interrupt" | "isClosed">;
 type Answer = Promise<ProduceResponse | undefined>;
 
 /** The state of a partition whose client may not have seen a failure. */
@@ -59,9 +58,6 @@ interface Closure {
   causeMs: number;
   /** The time of the last check that has found a backlog. */
   backlogMs: number;
-  /** The base timestamp of the last rejected batch. A batch with an earlier one is taken for a retry. */
-  lastTimestamp: bigint;
-  hasRetried: boolean;
 }
 
 interface Pipeline {
@@ -89,9 +85,12 @@ export class UnsequencedOrder {
   readonly #admitted = new Map<PartitionProduceData, Pipeline>();
   #rejected: Failure[] = [];
   #isChecking = false;
-  /** The requests whose responses cannot be sent yet, and their highest number so far. */
+  /** The requests whose responses cannot be sent yet. */
   #openCount = 0;
-  #mostOpenCount = 0;
+  /** The latest time of the close, once that is decided. All batches are rejected after the decision. */
+  #disconnectMs: number | undefined;
+  /** The time of the last response since that decision. */
+  #answeredMs = 0;
   /** Resolves when the responses to all requests so far can be sent. */
   #answered: Promise<unknown> = Promise.resolve();
 
@@ -102,13 +101,19 @@ export class UnsequencedOrder {
 
   /** Returns `destination` if the batch may go there, and otherwise REJECTED. `follow` must be called after a request's last batch. */
   admit(topicId: string, batch: PartitionProduceData, destination: number, leaderEpoch: number): number {
+    if (this.#disconnectMs !== undefined) return REJECTED;
     const key = `${topicId}/${batch.index}`;
     const closure = this.#closures.get(key);
     if (closure !== undefined) {
-      noteRejected(closure, batch);
-      const verdict = this.#judge(closure, leaderEpoch);
-      if (verdict === "disconnect") this.#connection.interrupt?.("retry-order", DISCONNECTED);
-      if (verdict !== "open") return this.#reject(closure, false);
+      const { clientSoftwareName, clientSoftwareVersion } = this.#connection;
+      const isLibrdkafka = LIBRDKAFKA.test(`${clientSoftwareName} ${clientSoftwareVersion}`);
+      const nowMs = this.#clock.monotonicMs();
+      const waitsLong = leaderEpoch === closure.leaderEpoch && (isLibrdkafka || nowMs < closure.backlogMs + WAIT_MS);
+      if (nowMs < closure.causeMs + (waitsLong ? SAME_LEADER_WAIT_MS : WAIT_MS)) return this.#reject(closure, false);
+      if (isLibrdkafka) {
+        this.#disconnectMs = nowMs + EMPTYING_MS;
+        return REJECTED;
+      }
       this.#closures.delete(key);
     }
     const pipeline = this.#pipelines.getOrInsertComputed(key, () => ({ key, destination, leaderEpoch, openCount: 0 }));
@@ -116,15 +121,6 @@ export class UnsequencedOrder {
     pipeline.openCount += 1;
     this.#admitted.set(batch, pipeline);
     return destination;
-  }
-
-  /** Decides about a partition whose client has not paused. */
-  #judge({ causeMs, backlogMs, hasRetried, leaderEpoch }: Closure, currentEpoch: number): "wait" | "open" | "disconnect" {
-    const nowMs = this.#clock.monotonicMs();
-    const isDeep = this.#mostOpenCount > JAVA_IN_FLIGHT;
-    const hasOlderBatches = nowMs < backlogMs + WAIT_MS || (isDeep && hasRetried);
-    if (nowMs < causeMs + (hasOlderBatches && currentEpoch === leaderEpoch ? SAME_LEADER_WAIT_MS : WAIT_MS)) return "wait";
-    return hasOlderBatches && isDeep ? "disconnect" : "open";
   }
 
   #reject(closure: Closure, isCause: boolean): number {
@@ -144,9 +140,9 @@ export class UnsequencedOrder {
     }
     this.#admitted.clear();
     this.#openCount += 1;
-    this.#mostOpenCount = Math.max(this.#mostOpenCount, this.#openCount);
     this.#answered = Promise.allSettled([this.#answered, joined]).then(() => {
       this.#openCount -= 1;
+      if (this.#disconnectMs !== undefined) this.#answeredMs = this.#clock.monotonicMs();
       for (const { closure, isCause } of failed) {
         closure.unansweredCount -= 1;
         closure.answeredMs = this.#clock.monotonicMs();
@@ -175,8 +171,6 @@ export class UnsequencedOrder {
       answeredMs: 0,
       causeMs: 0,
       backlogMs: Number.NEGATIVE_INFINITY,
-      lastTimestamp: -1n,
-      hasRetried: false,
     }));
   }
 
@@ -186,14 +180,29 @@ export class UnsequencedOrder {
     this.#isChecking = true;
     this.#clock.schedule(CHECK_MS, () => {
       this.#isChecking = false;
-      for (const [key, closure] of this.#closures) {
-        if (this.#connection.hasBacklog === true) closure.backlogMs = this.#clock.monotonicMs();
-        const isSeen = closure.unansweredCount === 0 && previousMs >= Math.max(closure.answeredMs, closure.backlogMs) + SEEN_WITHIN_MS;
-        if (isSeen) this.#closures.delete(key);
-      }
       // A request that fails as a whole closes the connection, and leaves its failures unanswered.
-      if (this.#closures.size > 0 && this.#connection.isClosed !== true) this.#checkLater();
+      if (this.#connection.isClosed === true) return;
+      const isDone = this.#disconnectMs === undefined ? this.#openPaused(previousMs) : this.#tryDisconnect(previousMs, this.#disconnectMs);
+      if (!isDone) this.#checkLater();
     });
+  }
+
+  /** Opens the partitions whose client has paused. Returns true if all are open. */
+  #openPaused(previousMs: number): boolean {
+    for (const [key, closure] of this.#closures) {
+      if (this.#connection.hasBacklog === true) closure.backlogMs = this.#clock.monotonicMs();
+      const isSeen = closure.unansweredCount === 0 && previousMs >= Math.max(closure.answeredMs, closure.backlogMs) + SEEN_WITHIN_MS;
+      if (isSeen) this.#closures.delete(key);
+    }
+    return this.#closures.size === 0;
+  }
+
+  /** A backlog is read in bursts, so it counts as empty only after a silence. */
+  #tryDisconnect(previousMs: number, latestMs: number): boolean {
+    const isEmpty = this.#openCount === 0 && this.#connection.hasBacklog !== true && previousMs >= this.#answeredMs + CHECK_MS;
+    if (!isEmpty && previousMs < latestMs) return false;
+    this.#connection.interrupt?.("retry-order", DISCONNECTED);
+    return true;
   }
 }
 
@@ -201,11 +210,4 @@ function fail(closure: Closure, isCause: boolean): Failure {
   closure.unansweredCount += 1;
   if (isCause) closure.causeMs = Number.POSITIVE_INFINITY;
   return { closure, isCause };
-}
-
-function noteRejected(closure: Closure, { records }: PartitionProduceData): void {
-  if (!(records instanceof Uint8Array) || records.length < BATCH_HEADER_BYTES) return;
-  const timestamp = batchBaseTimestamp(records, 0);
-  closure.hasRetried ||= timestamp < closure.lastTimestamp;
-  closure.lastTimestamp = timestamp;
 }

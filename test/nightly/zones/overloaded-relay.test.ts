@@ -1,4 +1,4 @@
-// Watches: src/api/relay/unsequenced-order.ts src/api/relay/relayed-produce.ts
+// Watches: src/api/relay/unsequenced-order.ts src/server/socket-ending.ts
 /** librdkafka, which is not idempotent by default, sends more requests than its relay can take while the leader of some partitions changes. */
 import { expect } from "bun:test";
 import { waitUntil } from "../../chaos/cluster/stage.ts";

@@ -7,55 +7,57 @@ import { ManualClock } from "../../support/manual-clock.ts";
 const OWNER = 1;
 const STEP_MS = 20;
 const ENDLESS = Number.POSITIVE_INFINITY;
+const [JAVA, LIBRDKAFKA] = ["apache-kafka-java 4.0.0", "librdkafka 2.3.0"];
 
 interface Client {
-  /** How many requests fail together at the start. */
-  readonly inFlight: number;
+  readonly software: string;
   readonly backlogMs?: number;
-  readonly retries?: boolean;
   /** When the partition gets a new leader epoch. */
   readonly movedMs?: number;
 }
 
-/** The first batches fail, and the client sends another at each step. Returns how that ends, and after how many whole seconds. */
-async function findOutcome({ inFlight, backlogMs = 0, retries = false, movedMs = ENDLESS }: Client): Promise<string> {
-  let isInterrupted = false;
-  const clock = new ManualClock();
-  const connection = { hasBacklog: false, interrupt: () => (isInterrupted = true) };
+/** One batch fails, and the client sends another at each step, and one for a healthy partition. Lists what happens in which second. */
+async function listEvents({ software, backlogMs = 0, movedMs = ENDLESS }: Client): Promise<string> {
+  const [clock, events] = [new ManualClock(), new Map<string, number>()];
+  const note = (event: string): void => void events.getOrInsert(event, Math.floor(nowMs / 1000));
+  const [clientSoftwareName, clientSoftwareVersion] = software.split(" ") as [string, string];
+  const connection = { clientSoftwareName, clientSoftwareVersion, hasBacklog: false, interrupt: () => note("closed") };
   const order = new UnsequencedOrder(clock, connection);
-  const send = (timestampMs: number, leaderEpoch: number): number => {
-    const batch = { index: 0, records: encodeBatch({ values: ["v"], timestampMs }) };
-    const destination = order.admit("topic", batch, OWNER, leaderEpoch);
-    const answer = Promise.resolve({ responses: [{ partitionResponses: [{ errorCode: ErrorCodes.REQUEST_TIMED_OUT }] }] });
+  const isAdmitted = (index: number, errorCode: number): boolean => {
+    const batch = { index, records: encodeBatch({ values: ["v"] }) };
+    const destination = order.admit("topic", batch, OWNER, Number(nowMs > movedMs));
+    const answer = Promise.resolve({ responses: [{ partitionResponses: [{ errorCode }] }] });
     order.follow([[{ topicData: [{ partitionData: [batch] }] }, answer]] as never, answer as never);
-    return destination;
+    return destination !== REJECTED;
   };
-  for (let count = 0; count < inFlight; count++) expect(send(0, 0)).toBe(OWNER);
-  for (let nowMs = STEP_MS; nowMs < 60_000; nowMs += STEP_MS) {
+  let nowMs = 0;
+  expect(isAdmitted(0, ErrorCodes.REQUEST_TIMED_OUT)).toBe(true);
+  for (nowMs = STEP_MS; nowMs < 15_000; nowMs += STEP_MS) {
     await new Promise(setImmediate);
     connection.hasBacklog = nowMs < backlogMs;
     clock.advance(STEP_MS);
-    const isRejected = send(retries ? nowMs % 200 : nowMs, Number(nowMs >= movedMs)) === REJECTED;
-    if (isInterrupted || !isRejected) return `${isRejected ? "is disconnected" : "goes on"} after ${Math.floor(nowMs / 1000)} s`;
+    if (isAdmitted(0, ErrorCodes.NONE)) note("open");
+    if (!isAdmitted(1, ErrorCodes.NONE)) note("all rejected");
   }
-  return "is rejected for ever";
+  return Array.from(events, ([event, seconds]) => `${event} at ${seconds} s`).join(", ");
 }
 
-test.each<[string, string, Client]>([
-  ["Java's 5 requests", "goes on after 1 s", { inFlight: 5, retries: true }],
-  ["Java's 5 requests and a backlog of 3 s", "goes on after 3 s", { inFlight: 5, retries: true, backlogMs: 2_500 }],
-  ["Java's 5 requests and an endless backlog", "goes on after 10 s", { inFlight: 5, retries: true, backlogMs: ENDLESS }],
-  ["6 requests and no retries", "goes on after 1 s", { inFlight: 6 }],
-  ["6 requests and retries", "is disconnected after 10 s", { inFlight: 6, retries: true }],
-  ["6 requests and an endless backlog", "is disconnected after 10 s", { inFlight: 6, backlogMs: ENDLESS }],
-  ["6 requests, a backlog and a new leader at once", "is disconnected after 1 s", { inFlight: 6, backlogMs: ENDLESS, movedMs: 0 }],
-  ["6 requests, a backlog and a new leader after 4 s", "is disconnected after 4 s", { inFlight: 6, backlogMs: ENDLESS, movedMs: 4_000 }],
-])("a client that never pauses, with %s, %s", async (_, outcome, client) => {
-  expect(await findOutcome(client)).toBe(outcome);
+test.each<[Client, string]>([
+  [{ software: JAVA }, "open at 1 s"],
+  [{ software: JAVA, backlogMs: 2_500 }, "open at 3 s"],
+  [{ software: JAVA, backlogMs: ENDLESS }, "open at 10 s"],
+  [{ software: "unknown unknown", backlogMs: ENDLESS, movedMs: 0 }, "open at 1 s"],
+  [{ software: LIBRDKAFKA }, "all rejected at 10 s, closed at 10 s"],
+  [{ software: LIBRDKAFKA, backlogMs: ENDLESS }, "all rejected at 10 s, closed at 12 s"],
+  [{ software: LIBRDKAFKA, backlogMs: 5_500, movedMs: 4_000 }, "all rejected at 4 s, closed at 5 s"],
+  [{ software: "confluent-kafka-go 2.3.0", movedMs: 0 }, "all rejected at 1 s, closed at 1 s"],
+  [{ software: "a-wrapper v1-librdkafka-v2.3.0", movedMs: 0 }, "all rejected at 1 s, closed at 1 s"],
+])("the client %j never pauses after a failure: %s", async (client, events) => {
+  expect(await listEvents(client)).toBe(events);
 });
 
 test("the checks end with the connection, also if a rejection was never answered", () => {
-  const [clock, connection] = [new ManualClock(), { isClosed: false }];
+  const [clock, connection] = [new ManualClock(), { clientSoftwareName: "unknown", clientSoftwareVersion: "unknown", isClosed: false }];
   const schedule = spyOn(clock, "schedule");
   const order = new UnsequencedOrder(clock, connection);
   const batch = { index: 0, records: encodeBatch({ values: ["v"] }) };
