@@ -24,7 +24,7 @@ import type { ApiServices } from "../services.ts";
 import { findHintedLeader } from "./client-routes.ts";
 import { decodeProduceAnswer, encodeProduceHead, failProduce, joinProduce, refuseProduce, splitProduce } from "./forwarded-produce.ts";
 import { notForwarded } from "./relay-troubles.ts";
-import { REJECTED, UnsequencedOrder } from "./unsequenced-order.ts";
+import { REJECTED, restoresOrder, UnsequencedOrder } from "./unsequenced-order.ts";
 
 type Services = Pick<ApiServices, "admin" | "authorizer" | "clock" | "logger" | "metadata" | "partitions" | "relay" | "zoneTraffic">;
 
@@ -43,7 +43,7 @@ export class RelayedProduce extends ProduceWrapper {
   readonly #refusedMs = new WeakMap<ConnectionView, number>();
   /** For each connection, a topic without parcels that it has written to. Its batches must not wait in a lane behind those of other topics. */
   readonly #urgentTopicIds = new WeakMap<ConnectionView, string>();
-  readonly #orders = new WeakMap<ConnectionView, UnsequencedOrder>();
+  readonly #orders = new WeakMap<ConnectionView, UnsequencedOrder | undefined>();
 
   constructor(services: Services, relay: Relay, inner: ProduceServer) {
     super(inner);
@@ -100,7 +100,8 @@ export class RelayedProduce extends ProduceWrapper {
       if (topic !== undefined && !routes.allowsParcels(topic.topicId)) this.#urgentTopicIds.set(context.connection, topic.topicId);
       const destination = this.#findOwner(topic, batch.index, context);
       if (topic === undefined || request.acks === 0 || tryReadIdempotentProducer(batch.records) !== undefined) return destination;
-      order ??= this.#orders.getOrInsertComputed(context.connection, () => new UnsequencedOrder(this.#services.clock, context.connection));
+      order ??= this.#orders.getOrInsertComputed(context.connection, this.#tryMakeOrder);
+      if (order === undefined) return destination;
       const leaderEpoch = this.#services.metadata.image.getPartition(topic.topicId, batch.index)?.leaderEpoch ?? -1;
       return order.admit(topic.topicId, batch, destination, leaderEpoch);
     });
@@ -122,6 +123,9 @@ export class RelayedProduce extends ProduceWrapper {
     );
     return { admitted, answer };
   }
+
+  readonly #tryMakeOrder = (connection: ConnectionView): UnsequencedOrder | undefined =>
+    restoresOrder(connection) ? new UnsequencedOrder(this.#services.clock, connection) : undefined;
 
   #findTopic(data: TopicProduceData, { apiVersion }: RequestContext): TopicView | undefined {
     return findProducedTopic(this.#services.metadata.image, data, apiVersion);

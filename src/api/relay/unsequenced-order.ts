@@ -1,5 +1,5 @@
 /**
- * Keeps the batches of a producer without idempotence in order, on one connection to a relay.
+ * Keeps the batches of a librdkafka producer without idempotence in order, on one connection to a relay.
  *
  * Without relays, a leader that fails takes its connection with it, and the client retries all open batches in order. A relay's connection
  * stays. Example: batch 1 fails, because its leader was killed. Batch 2 is sent before the client has seen that, and the new leader would
@@ -7,15 +7,13 @@
  * - An earlier batch is still open at another broker.
  * - An earlier batch has failed, and the client may not have seen that response yet.
  *
- * Such a rejection counts as a failure too. So the partition opens again once the client has paused, as Java and librdkafka do before a
- * retry.
+ * Such a rejection counts as a failure too. So the partition opens again once the client has paused, as librdkafka does before a retry.
  *
  * A pause counts only while the connection has no backlog. Example: a leader is silent for 3 s, and librdkafka sends 3,000 requests
  * meanwhile. The relay takes 100 at a time, and waits 200 ms for the WAL in between. All of them were sent before the failure.
  *
- * If no pause comes, the partition opens all the same, except for librdkafka. For it, the relay closes the connection, as the lost leader
- * would have done. Other clients would then reverse the batches of healthy partitions. Before the close, the relay rejects the backlog of
- * all partitions, because librdkafka repeats rejected batches even with `retries=0`.
+ * If no pause comes, the relay closes the connection, as the lost leader would have done. Before that, it rejects the backlog of all
+ * partitions, because librdkafka repeats rejected batches even with `retries=0`.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { PartitionProduceData, ProduceRequest, ProduceResponse } from "../../protocol/messages/produce.ts";
@@ -24,26 +22,24 @@ import { isTemporaryRejection } from "../produce/produce-answers.ts";
 
 /** The destination of the batches that must be rejected. */
 export const REJECTED = -2;
-/** A client has seen a response within this time. Its retry comes later, after 100 ms less a fifth with Java's and librdkafka's defaults. */
+/** A client has seen a response within this time. Its retry comes later, after 100 ms less a fifth by default. */
 const SEEN_WITHIN_MS = 60;
 const CHECK_MS = 10;
-/** How long a partition waits for a pause, from the response to the failure. */
-const WAIT_MS = 1_000;
+/** How long a partition that has a new leader waits for a pause, from the response to the failure. */
+const NEW_LEADER_WAIT_MS = 1_000;
 /**
- * The wait if the client has more batches on their way, and the leader is still the one that has failed. They would probably fail again.
- * librdkafka reconnects ever more slowly if its connections last less than this time.
+ * The wait while the leader is the one that has failed, so that the batches would probably fail again. librdkafka reconnects ever more
+ * slowly if its connections last less than this time.
  */
 const SAME_LEADER_WAIT_MS = 10_000;
 /** The longest time for rejecting the backlog before a close. */
 const EMPTYING_MS = 2_000;
-/** Matches the software name and version of librdkafka, and of the wrappers that name it or are Confluent's. */
-const LIBRDKAFKA = /rdkafka|^confluent-kafka/;
 
 const DISCONNECTED =
   "a partition has failed, and its producer has too many requests under way to retry in order on this connection; " +
   "enable.idempotence=true avoids this reconnection";
 
-type Connection = Pick<ConnectionView, "clientSoftwareName" | "clientSoftwareVersion" | "hasBacklog" | "interrupt" | "isClosed">;
+type Connection = Pick<ConnectionView, "hasBacklog" | "interrupt" | "isClosed">;
 type Answer = Promise<ProduceResponse | undefined>;
 
 /** The state of a partition whose client may not have seen a failure. */
@@ -72,6 +68,14 @@ interface Failure {
   readonly closure: Closure;
   /** False for a rejection that follows from an earlier failure. */
   readonly isCause: boolean;
+}
+
+/**
+ * Returns whether the client puts failed batches back in their order. That is librdkafka, under the names of its common wrappers. Java and
+ * KafkaJS do not, so each rejection would only add to their disorder.
+ */
+export function restoresOrder(client: Pick<ConnectionView, "clientSoftwareName" | "clientSoftwareVersion">): boolean {
+  return /rdkafka|^confluent-kafka/.test(`${client.clientSoftwareName} ${client.clientSoftwareVersion}`);
 }
 
 export class UnsequencedOrder {
@@ -105,16 +109,10 @@ export class UnsequencedOrder {
     const key = `${topicId}/${batch.index}`;
     const closure = this.#closures.get(key);
     if (closure !== undefined) {
-      const { clientSoftwareName, clientSoftwareVersion } = this.#connection;
-      const isLibrdkafka = LIBRDKAFKA.test(`${clientSoftwareName} ${clientSoftwareVersion}`);
       const nowMs = this.#clock.monotonicMs();
-      const waitsLong = leaderEpoch === closure.leaderEpoch && (isLibrdkafka || nowMs < closure.backlogMs + WAIT_MS);
-      if (nowMs < closure.causeMs + (waitsLong ? SAME_LEADER_WAIT_MS : WAIT_MS)) return this.#reject(closure, false);
-      if (isLibrdkafka) {
-        this.#disconnectMs = nowMs + EMPTYING_MS;
-        return REJECTED;
-      }
-      this.#closures.delete(key);
+      const waitMs = leaderEpoch === closure.leaderEpoch ? SAME_LEADER_WAIT_MS : NEW_LEADER_WAIT_MS;
+      if (nowMs >= closure.causeMs + waitMs) this.#disconnectMs = nowMs + EMPTYING_MS;
+      return this.#reject(closure, false);
     }
     const pipeline = this.#pipelines.getOrInsertComputed(key, () => ({ key, destination, leaderEpoch, openCount: 0 }));
     if (pipeline.destination !== destination) return this.#reject(this.#close(pipeline), true);
@@ -170,7 +168,7 @@ export class UnsequencedOrder {
       unansweredCount: 0,
       answeredMs: 0,
       causeMs: 0,
-      backlogMs: Number.NEGATIVE_INFINITY,
+      backlogMs: 0,
     }));
   }
 

@@ -67,8 +67,8 @@ export const RELAY_RULES: readonly Mutant[] = [
     name: "unsequenced-backlog-overtakes",
     harm: "a producer that keeps its connection full has its records stored out of order after a failover",
     file: "src/api/relay/unsequenced-order.ts",
-    find: "if (isLibrdkafka) {",
-    replace: "if (isLibrdkafka && nowMs < 0) {",
+    find: "this.#disconnectMs = nowMs + EMPTYING_MS;",
+    replace: "this.#closures.delete(key);",
     tests: ["test/unit/api/relay/unsequenced-order.test.ts"],
   },
   {

@@ -3,6 +3,7 @@
 import { expect, test } from "bun:test";
 import { ErrorCodes } from "../../../src/protocol/error-codes.ts";
 import { alterClientQuotasApi } from "../../../src/protocol/messages/alter-client-quotas.ts";
+import { apiVersionsApi, newApiVersionsRequest } from "../../../src/protocol/messages/api-versions.ts";
 import { listOffsetsApi, newListOffsetsPartition, newListOffsetsRequest } from "../../../src/protocol/messages/list-offsets.ts";
 import { produceApi } from "../../../src/protocol/messages/produce.ts";
 import { initProducerId, produceRequest } from "../../support/raw-client.ts";
@@ -12,6 +13,13 @@ import { describeAppend, FIRST_BATCHES_MS, listParts, NOT_LEADER, ScriptedZones,
 
 const REFUSED = `error ${NOT_LEADER}`;
 const UNKNOWN = `error ${ErrorCodes.REQUEST_TIMED_OUT}`;
+
+function connectLibrdkafka(cluster: ScriptedZones) {
+  const client = cluster.connect(2);
+  const software = { clientSoftwareName: "librdkafka", clientSoftwareVersion: "2.3.0" };
+  expect(client.send(apiVersionsApi, 3, newApiVersionsRequest(software))()?.errorCode).toBe(0);
+  return client;
+}
 
 /** The options of a batch, by its sequence. */
 function makeProducer(cluster: ScriptedZones) {
@@ -113,7 +121,7 @@ test("an unreached owner does not cost a producer with acks=0 its connection", (
 
 test("a batch without a sequence does not overtake one whose failure the client has not seen", () => {
   const cluster = new ScriptedZones({ prices: [] });
-  const client = cluster.connect(2);
+  const client = connectLibrdkafka(cluster);
   expect([client.produce(0, "before")(), client.produce(2, "before")()]).toEqual([0, 0]);
   const relay = cluster.getHost(2).address;
   // The response to `slow` delays the failure of `first`.
@@ -132,7 +140,7 @@ test("a batch without a sequence does not overtake one whose failure the client 
 
 test("a batch without a sequence that has waited in the socket does not overtake one that has failed meanwhile", () => {
   const cluster = new ScriptedZones({ prices: [], settings: ["max.pending.requests.per.connection=2"] });
-  const client = cluster.connect(2);
+  const client = connectLibrdkafka(cluster);
   expect([client.produce(0, "before")(), client.produce(2, "before")()]).toEqual([0, 0]);
   const relay = cluster.getHost(2).address;
   cluster.network.cutOneWay(cluster.getHost(3).address, relay, cluster.scheduler.nowMs + 2_000);
@@ -149,7 +157,7 @@ test("a batch without a sequence that has waited in the socket does not overtake
 
 test("a throttled producer without sequences is not taken for one with a backlog", () => {
   const cluster = new ScriptedZones({ prices: [] });
-  const client = cluster.connect(2);
+  const client = connectLibrdkafka(cluster);
   expect(client.produce(0, "before")()).toBe(0);
   const entries = [
     { entity: [{ entityType: "client-id", entityName: null }], ops: [{ key: "producer_byte_rate", value: 1_000, remove: false }] },
@@ -167,7 +175,7 @@ test("a throttled producer without sequences is not taken for one with a backlog
   cluster.finish();
 });
 
-test("a producer without sequences that never pauses is rejected for about a second after a failure", () => {
+test("another client than librdkafka has no batch rejected after a failure", () => {
   const cluster = new ScriptedZones({ prices: [] });
   const client = cluster.connect(2);
   expect(client.produce(0, "before")()).toBe(0);
@@ -176,13 +184,32 @@ test("a producer without sequences that never pauses is rejected for about a sec
   cluster.run(50);
   cluster.network.resetBetween(cluster.getHost(2).address, cluster.getHost(1).address);
   expect(first()).toBe(UNKNOWN);
-  const answers = Array.from({ length: 60 }, () => {
+  const answers = Array.from({ length: 20 }, () => {
     cluster.run(50);
     return client.produce(0, "later")();
   });
-  const rejectedCount = answers.lastIndexOf(REFUSED) + 1;
-  expect(answers.slice(0, rejectedCount)).toEqual(Array(rejectedCount).fill(REFUSED));
-  expect(rejectedCount).toBeWithin(18, 45);
+  expect(answers.slice(10).every((answer) => typeof answer === "number")).toBe(true);
+  cluster.finish();
+});
+
+test("librdkafka is disconnected if it never pauses after a failure, and has the response of each stored batch", () => {
+  const cluster = new ScriptedZones({ prices: [] });
+  const client = connectLibrdkafka(cluster);
+  expect(client.produce(0, "before")()).toBe(0);
+  silenceOwner(cluster, 100);
+  const first = client.produce(0, "first");
+  cluster.run(50);
+  cluster.network.resetBetween(cluster.getHost(2).address, cluster.getHost(1).address);
+  expect(first()).toBe(UNKNOWN);
+  const healthy = [];
+  while (client.connection.isOpen && healthy.length < 1_000) {
+    client.produce(0, "later");
+    healthy.push(client.produce(2, "healthy"));
+    cluster.run(30);
+  }
+  const offsets = healthy.map((answer) => answer()).filter((answer) => typeof answer === "number");
+  expect([client.connection.isOpen, cluster.read(0).includes("later"), offsets.length > 300]).toEqual([false, false, true]);
+  expect(cluster.connect(2).produce(2, "next")()).toBe(offsets.length);
   cluster.finish();
 });
 
@@ -256,7 +283,7 @@ test("a new producer's second batch does not overtake a first one that its relay
 
 test("a batch without a sequence does not overtake one that is open at the former owner", () => {
   const cluster = new ScriptedZones();
-  const client = cluster.connect(2);
+  const client = connectLibrdkafka(cluster);
   const release = cluster.holdParcel("get");
   const first = client.produce(0, "first");
   cluster.run(100);

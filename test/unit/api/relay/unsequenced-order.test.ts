@@ -1,27 +1,26 @@
 import { expect, spyOn, test } from "bun:test";
-import { REJECTED, UnsequencedOrder } from "../../../../src/api/relay/unsequenced-order.ts";
+import { REJECTED, restoresOrder, UnsequencedOrder } from "../../../../src/api/relay/unsequenced-order.ts";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
 import { encodeBatch } from "../../../support/record-batch.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
 const OWNER = 1;
-const STEP_MS = 20;
+const STEP_MS = 10;
 const ENDLESS = Number.POSITIVE_INFINITY;
-const [JAVA, LIBRDKAFKA] = ["apache-kafka-java 4.0.0", "librdkafka 2.3.0"];
 
 interface Client {
-  readonly software: string;
+  /** From then on, it sends nothing. */
+  readonly silentMs?: number;
   readonly backlogMs?: number;
   /** When the partition gets a new leader epoch. */
   readonly movedMs?: number;
 }
 
 /** One batch fails, and the client sends another at each step, and one for a healthy partition. Lists what happens in which second. */
-async function listEvents({ software, backlogMs = 0, movedMs = ENDLESS }: Client): Promise<string> {
+async function listEvents({ silentMs = ENDLESS, backlogMs = 0, movedMs = ENDLESS }: Client): Promise<string> {
   const [clock, events] = [new ManualClock(), new Map<string, number>()];
   const note = (event: string): void => void events.getOrInsert(event, Math.floor(nowMs / 1000));
-  const [clientSoftwareName, clientSoftwareVersion] = software.split(" ") as [string, string];
-  const connection = { clientSoftwareName, clientSoftwareVersion, hasBacklog: false, interrupt: () => note("closed") };
+  const connection = { hasBacklog: false, interrupt: () => note("closed") };
   const order = new UnsequencedOrder(clock, connection);
   const isAdmitted = (index: number, errorCode: number): boolean => {
     const batch = { index, records: encodeBatch({ values: ["v"] }) };
@@ -36,6 +35,7 @@ async function listEvents({ software, backlogMs = 0, movedMs = ENDLESS }: Client
     await new Promise(setImmediate);
     connection.hasBacklog = nowMs < backlogMs;
     clock.advance(STEP_MS);
+    if (nowMs >= silentMs) continue;
     if (isAdmitted(0, ErrorCodes.NONE)) note("open");
     if (!isAdmitted(1, ErrorCodes.NONE)) note("all rejected");
   }
@@ -43,21 +43,19 @@ async function listEvents({ software, backlogMs = 0, movedMs = ENDLESS }: Client
 }
 
 test.each<[Client, string]>([
-  [{ software: JAVA }, "open at 1 s"],
-  [{ software: JAVA, backlogMs: 2_500 }, "open at 3 s"],
-  [{ software: JAVA, backlogMs: ENDLESS }, "open at 10 s"],
-  [{ software: "unknown unknown", backlogMs: ENDLESS, movedMs: 0 }, "open at 1 s"],
-  [{ software: LIBRDKAFKA }, "all rejected at 10 s, closed at 10 s"],
-  [{ software: LIBRDKAFKA, backlogMs: ENDLESS }, "all rejected at 10 s, closed at 12 s"],
-  [{ software: LIBRDKAFKA, backlogMs: 5_500, movedMs: 4_000 }, "all rejected at 4 s, closed at 5 s"],
-  [{ software: "confluent-kafka-go 2.3.0", movedMs: 0 }, "all rejected at 1 s, closed at 1 s"],
-  [{ software: "a-wrapper v1-librdkafka-v2.3.0", movedMs: 0 }, "all rejected at 1 s, closed at 1 s"],
-])("the client %j never pauses after a failure: %s", async (client, events) => {
+  [{}, "all rejected at 10 s, closed at 12 s"],
+  [{ movedMs: 0 }, "all rejected at 1 s, closed at 3 s"],
+  [{ movedMs: 4_000 }, "all rejected at 4 s, closed at 6 s"],
+  [{ movedMs: 0, silentMs: 1_500 }, "all rejected at 1 s, closed at 1 s"],
+  [{ movedMs: 0, silentMs: 1_500, backlogMs: 2_500 }, "all rejected at 1 s, closed at 2 s"],
+  [{ movedMs: 0, silentMs: 1_500, backlogMs: ENDLESS }, "all rejected at 1 s, closed at 3 s"],
+  [{ silentMs: 5_000 }, ""],
+])("a failure for the client %j, which does not pause, leads to: %s", async (client, events) => {
   expect(await listEvents(client)).toBe(events);
 });
 
 test("the checks end with the connection, also if a rejection was never answered", () => {
-  const [clock, connection] = [new ManualClock(), { clientSoftwareName: "unknown", clientSoftwareVersion: "unknown", isClosed: false }];
+  const [clock, connection] = [new ManualClock(), { isClosed: false }];
   const schedule = spyOn(clock, "schedule");
   const order = new UnsequencedOrder(clock, connection);
   const batch = { index: 0, records: encodeBatch({ values: ["v"] }) };
@@ -65,4 +63,14 @@ test("the checks end with the connection, also if a rejection was never answered
   connection.isClosed = true;
   clock.advance(1_000);
   expect(schedule).toHaveBeenCalledTimes(1);
+});
+
+test.each([
+  ["librdkafka", "2.3.0", true],
+  ["confluent-kafka-go", "2.3.0", true],
+  ["a-wrapper", "v1-librdkafka-v2.3.0", true],
+  ["apache-kafka-java", "4.0.0", false],
+  ["unknown", "unknown", false],
+])("that %s %s restores its order is %p", (clientSoftwareName, clientSoftwareVersion, expected) => {
+  expect(restoresOrder({ clientSoftwareName, clientSoftwareVersion })).toBe(expected);
 });
