@@ -75,8 +75,8 @@ export const RELAY_RULES: readonly Mutant[] = [
     name: "response-left-out",
     harm: "a request whose memory lets the next one in gets no response",
     file: "src/server/request-queue.ts",
-    find: 'entry.lease.release();\n    entry.state = "answered";',
-    replace: 'entry.state = "answered";\n    entry.lease.release();',
+    find: "running then.\n    entry.lease.release();",
+    replace: 'running then.\n    entry.state = "answered";\n    entry.lease.release();',
     tests: ["test/unit/server/memory-waits.test.ts"],
   },
   {
