@@ -83,12 +83,11 @@ export class UnsequencedOrder {
   readonly #connection: Connection;
   /** The partitions that have an open batch. */
   readonly #pipelines = new Map<string, Pipeline>();
-  /** The partitions that reject all batches. */
+  /** The partitions that reject all batches. The first one starts the checks, and only a check removes one. */
   readonly #closures = new Map<string, Closure>();
   /** The batches of the request that begins now. */
   readonly #admitted = new Map<PartitionProduceData, Pipeline>();
   #rejected: Failure[] = [];
-  #isChecking = false;
   /** The requests whose responses cannot be sent yet. */
   #openCount = 0;
   /** The latest time of the close, once that is decided. All batches are rejected after the decision. */
@@ -115,7 +114,7 @@ export class UnsequencedOrder {
       return this.#reject(closure, false);
     }
     const pipeline = this.#pipelines.getOrInsertComputed(key, () => ({ key, destination, leaderEpoch, openCount: 0 }));
-    if (pipeline.destination !== destination) return this.#reject(this.#close(pipeline), true);
+    if (pipeline.destination !== destination) return this.#reject(this.#closePartition(pipeline), true);
     pipeline.openCount += 1;
     this.#admitted.set(batch, pipeline);
     return destination;
@@ -156,13 +155,14 @@ export class UnsequencedOrder {
         if (pipeline === undefined) continue;
         pipeline.openCount -= 1;
         if (pipeline.openCount === 0) this.#pipelines.delete(pipeline.key);
-        if (isTemporaryRejection(responses[topicAt]!.partitionResponses[at]!.errorCode)) failed.push(fail(this.#close(pipeline), true));
+        if (isTemporaryRejection(responses[topicAt]!.partitionResponses[at]!.errorCode))
+          failed.push(fail(this.#closePartition(pipeline), true));
       }
     }
   }
 
-  #close({ key, leaderEpoch }: Pipeline): Closure {
-    if (!this.#isChecking) this.#checkLater();
+  #closePartition({ key, leaderEpoch }: Pipeline): Closure {
+    if (this.#closures.size === 0) this.#checkLater();
     return this.#closures.getOrInsertComputed(key, () => ({
       leaderEpoch,
       unansweredCount: 0,
@@ -175,9 +175,7 @@ export class UnsequencedOrder {
   /** A check judges the moment of the previous one. After a stall of the event loop, a timer fires before the socket is read. */
   #checkLater(): void {
     const previousMs = this.#clock.monotonicMs();
-    this.#isChecking = true;
     this.#clock.schedule(CHECK_MS, () => {
-      this.#isChecking = false;
       // A request that fails as a whole closes the connection, and leaves its failures unanswered.
       if (this.#connection.isClosed === true) return;
       const isDone = this.#disconnectMs === undefined ? this.#openPaused(previousMs) : this.#tryDisconnect(previousMs, this.#disconnectMs);

@@ -175,7 +175,7 @@ test("a throttled producer without sequences is not taken for one with a backlog
   cluster.finish();
 });
 
-test("another client than librdkafka has no batch rejected after a failure", () => {
+test("a client other than librdkafka goes on after a failure without a pause", () => {
   const cluster = new ScriptedZones({ prices: [] });
   const client = cluster.connect(2);
   expect(client.produce(0, "before")()).toBe(0);
@@ -188,7 +188,7 @@ test("another client than librdkafka has no batch rejected after a failure", () 
     cluster.run(50);
     return client.produce(0, "later")();
   });
-  expect(answers.slice(10).every((answer) => typeof answer === "number")).toBe(true);
+  expect(answers.slice(1).filter((answer) => typeof answer !== "number")).toEqual([]);
   cluster.finish();
 });
 

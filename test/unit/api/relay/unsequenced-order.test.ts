@@ -50,7 +50,7 @@ test.each<[Client, string]>([
   [{ movedMs: 0, silentMs: 1_500, backlogMs: 2_500 }, "all rejected at 1 s, closed at 2 s"],
   [{ movedMs: 0, silentMs: 1_500, backlogMs: ENDLESS }, "all rejected at 1 s, closed at 3 s"],
   [{ silentMs: 5_000 }, ""],
-])("a failure for the client %j, which does not pause, leads to: %s", async (client, events) => {
+])("a failure for the client %j leads to: %s", async (client, events) => {
   expect(await listEvents(client)).toBe(events);
 });
 
