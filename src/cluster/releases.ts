@@ -23,6 +23,7 @@ export const RELEASES: readonly Release[] = [
   { version: "0.4.0", commit: "ca43525f", formatLevel: 17 },
   { version: "0.5.0", commit: "f647b2c6", formatLevel: 17 },
   { version: "0.6.0", commit: "3575c8fe", formatLevel: 18 },
+  { version: "0.7.0", commit: "4b77713a", formatLevel: 19 },
 ];
 
 /**

@@ -1,5 +1,5 @@
 /**
- * The clusters that releases 0.2.0 to 0.6.0 have left in `test/fixtures` open with their tenants, and their backups are restored.
+ * The clusters that releases 0.2.0 to 0.7.0 have left in `test/fixtures` open with their tenants, and their backups are restored.
  * All name the same address of their bucket, so their tests share this file and never run at once.
  */
 import { expect } from "bun:test";
@@ -8,6 +8,8 @@ import { join } from "node:path";
 import type { DescribedConfig } from "../../../src/client/admin/configs.ts";
 import { WAL_BLOCK_BYTES } from "../../../src/storage/wal/wal-device.ts";
 import { decodeHeader, deviceBytesOf } from "../../../src/storage/wal/wal-format.ts";
+import expectedOfFormat19 from "../../fixtures/release-4b77713a/expected.json";
+import { ask as askOfFormat19, startBroker as startOfFormat19 } from "../../fixtures/release-4b77713a/questions.ts";
 import expectedOfFormat17 from "../../fixtures/release-6f9a63ef/expected.json";
 import { ask, restoreOrders } from "../../fixtures/release-6f9a63ef/questions.ts";
 import expectedOfFormat18 from "../../fixtures/release-3575c8fe/expected.json";
@@ -203,5 +205,15 @@ test("the cluster of commit 3575c8fe opens completely, with slow partitions and 
   using folder = await unpack("3575c8fe");
   await using cluster = new FixtureBrokers(folder.path, weirExecutable);
   expect(await askOfFormat18(cluster, await startBroker(cluster, folder.path))).toEqual(expectedOfFormat18.beforeKill);
+  await cluster.runOffline("audit --scrub");
+});
+
+test("the cluster of commit 4b77713a opens completely, with the settings of format 19 and a deleted topic", async () => {
+  using folder = await unpack("4b77713a");
+  await using cluster = new FixtureBrokers(folder.path, weirExecutable);
+  const broker = await startOfFormat19(cluster, folder.path);
+  expect(await askOfFormat19(cluster, broker)).toEqual(expectedOfFormat19.beforeKill);
+  await cluster.run("topic undelete gone");
+  expect(await cluster.read("gone")).toMatchObject([{ value: "deleted" }]);
   await cluster.runOffline("audit --scrub");
 });

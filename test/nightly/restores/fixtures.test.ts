@@ -23,6 +23,7 @@ test.each([
   ["release-ca43525f", 9],
   ["release-f647b2c6", 9],
   ["release-3575c8fe", 9],
+  ["release-4b77713a", 9],
 ])("broker 1 serves all topics of %s after a restore by node %d", async (fixture, nodeId) => {
   const objects = await readBucket(fixture);
   const operator = new Operator(startRegion());
