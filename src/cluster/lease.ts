@@ -3,7 +3,7 @@
  * for a proof that this has not happened. Empty fetches and heartbeats are too frequent for that, so they are served while the lease is
  * valid. The safety of records does not depend on the lease, and a failover does not wait for it to expire.
  *
- * Two things renew the lease: a read of the metadata log, and a proof that the WAL's replica is not fenced (sealed). The renewed lease
+ * Two things renew the lease: a read of the metadata log to its end, and a proof that the WAL's replica is not fenced (sealed). The lease
  * starts when the request was sent, because the process may have been frozen before it saw the result. If another broker stores the
  * replica, each of its responses is such a proof. A replica in a bucket is checked once a second, but only while the metadata log has not
  * been read for 5 s.
@@ -42,6 +42,7 @@ export class Lease {
   readonly #lostListeners: (() => void)[] = [];
   #checkReplica: (() => Promise<void> | undefined) | undefined;
   #renewedMs: number;
+  #polledMs: number;
   #replicaCheckedMs = Number.NEGATIVE_INFINITY;
   #wasHeld = true;
 
@@ -49,9 +50,10 @@ export class Lease {
   constructor(options: LeaseOptions) {
     this.#options = options;
     this.#renewedMs = options.clock.monotonicMs();
+    this.#polledMs = this.#renewedMs;
     this.#tasks = new PeriodicTasks(options);
     this.#tasks.every(CHECK_INTERVAL_MS, () => {
-      if (this.unreadMs >= CHECK_REPLICA_AFTER_MS) this.#renewByReplica();
+      if (options.clock.monotonicMs() - this.#renewedMs >= CHECK_REPLICA_AFTER_MS) this.#renewByReplica();
       this.#reportChange();
     });
     const help = "1 while a broker with a remote WAL replica holds its lease. At 0 it sends its clients to other brokers.";
@@ -68,14 +70,15 @@ export class Lease {
     return this.#renewedMs > sinceMs || this.#replicaCheckedMs > sinceMs || getHolderConfirmedMs() > sinceMs;
   }
 
-  /** The time since the metadata log last confirmed that this broker has not been failed over. It counts from the start of that read. */
+  /** The time since the start of the last successful poll of the metadata log. */
   get unreadMs(): number {
-    return this.#options.clock.monotonicMs() - this.#renewedMs;
+    return this.#options.clock.monotonicMs() - this.#polledMs;
   }
 
-  /** Renews the lease. Call it when a read of the metadata log, begun at `beganMs`, has shown that this broker was not failed over. */
-  renew(beganMs: number): void {
-    this.#renewedMs = Math.max(this.#renewedMs, beganMs);
+  /** Notes a poll of the metadata log that began at `beganMs` and found no failover. Only a read to the log's end renews the lease. */
+  notePoll(beganMs: number, isEnd: boolean): void {
+    this.#polledMs = Math.max(this.#polledMs, beganMs);
+    if (isEnd) this.#renewedMs = Math.max(this.#renewedMs, beganMs);
   }
 
   /**

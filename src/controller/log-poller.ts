@@ -24,13 +24,18 @@ import { fencedTrouble, takenOverTrouble } from "./broker-channel.ts";
 import { type CatchUpDependencies, mayPass } from "./catch-up.ts";
 import { isSnapshotDue } from "./snapshot-times.ts";
 
+/**
+ * Called when a poll that began at `beganMs` has found this broker still registered. Most polls only find that the next entry is missing.
+ * That entry may have fenced this broker, and been deleted since. `isEnd` is true if the poll has ruled that out by reading the floor.
+ */
+export type PollListener = (beganMs: number, isEnd: boolean) => void;
+
 export interface LogPollerDependencies extends CatchUpDependencies {
   readonly isActiveController: () => boolean;
   readonly nodeId: number;
   readonly brokerEpoch: number;
   readonly walId: string;
-  /** Called when a read that began at `beganMs` has reached the end of the metadata log, and this broker is still registered. */
-  readonly onPolled: (beganMs: number) => void;
+  readonly onPolled: PollListener;
   /** Called once, when this broker has been fenced or the metadata log is unusable. */
   readonly onFenced: (reason: Trouble) => void;
   readonly snapshotEverySlots: number;
@@ -43,6 +48,8 @@ const ACTIVE_POLL_MS = 60_000;
  * This interval leaves time for one poll to fail.
  */
 const LEASED_POLL_MS = 4_000;
+/** A broker with a remote WAL replica reads the log to its end this often, because no other poll renews its lease. */
+const RENEWAL_MS = 2_000;
 const FOLLOWING_POLL_MS = 500;
 const SHARED_POLL_MS = 250;
 /**
@@ -73,6 +80,8 @@ export class LogPoller {
   readonly #hasRemoteSide: boolean;
   #timer: TimerHandle | undefined;
   #pollsSinceFloor = 0;
+  /** When the newest read to the end of the log began. */
+  #endReadMs: number;
   #isShared = false;
   #hasPollFailed = false;
   #snapshot: Promise<void> | undefined;
@@ -90,6 +99,7 @@ export class LogPoller {
 
   constructor(dependencies: LogPollerDependencies) {
     this.#deps = dependencies;
+    this.#endReadMs = dependencies.clock.monotonicMs();
     this.#hasRemoteSide = dependencies.log.image.getRemoteWal(dependencies.walId) !== undefined;
     dependencies.log.onImage(() => this.#onImage());
     this.#isShared = this.#hasOthers();
@@ -114,7 +124,7 @@ export class LogPoller {
   async catchUp(): Promise<void> {
     if (this.#isCatchingUp) return;
     this.#isCatchingUp = true;
-    const read = this.#follow(() => this.#readAndReport(() => this.#deps.log.readToEnd())).finally(() => {
+    const read = this.#follow(() => this.#readToEnd()).finally(() => {
       this.#isCatchingUp = false;
     });
     await withDeadline(this.#deps.clock, CATCH_UP_LIMIT_MS, read);
@@ -177,23 +187,13 @@ export class LogPoller {
   }
 
   async #poll(): Promise<void> {
-    const { log } = this.#deps;
     if (this.#openPolls.length >= MAX_OPEN_POLLS) return;
     const poll = { waiting: this.#nextPoll };
     const isStoreSlow = this.#openPolls.length > 0;
     this.#nextPoll = undefined;
     this.#openPolls.push(poll);
     this.#schedule(SLOW_POLL_MS);
-    const pollsPerFloor = this.#isShared || this.#hasRemoteSide ? SHARED_POLLS_PER_FLOOR : 2;
-    // After a failed poll, also check whether old entries of the metadata log were deleted. During the outage, an entry that fences this
-    // broker may have been written and then deleted. The broker would find no new entry, and wrongly conclude that it still leads its
-    // partitions.
-    const isFloorDue = ++this.#pollsSinceFloor >= pollsPerFloor || (this.#hasRemoteSide && this.#hasPollFailed);
-    if (isFloorDue) this.#pollsSinceFloor = 0;
-    const isRead = await this.#follow(async () => {
-      if (isFloorDue) await log.pollFloor();
-      if (!isFloorDue || this.#isShared || this.#hasRemoteSide) await this.#readAndReport(() => this.#pollSlot(isStoreSlow));
-    });
+    const isRead = await this.#follow(() => this.#read(isStoreSlow));
     this.#hasPollFailed = !isRead;
     const index = this.#openPolls.indexOf(poll);
     for (const { waiting } of isRead ? this.#openPolls.slice(0, index + 1) : [poll]) waiting?.resolve(isRead);
@@ -204,19 +204,35 @@ export class LogPoller {
     if (isNextDue) this.#schedule();
   }
 
-  #pollSlot(isStoreSlow: boolean): Promise<void> {
-    const { log, nodeId, brokerEpoch, clock, onPolled } = this.#deps;
-    if (!isStoreSlow) return log.pollSlot();
+  async #read(isStoreSlow: boolean): Promise<void> {
+    const { log, nodeId, brokerEpoch, clock } = this.#deps;
     const beganMs = clock.monotonicMs();
-    return log.pollSlowStore((preview) => {
-      if (!this.#isOver && preview.getBroker(nodeId)?.brokerEpoch === brokerEpoch) onPolled(beganMs);
-    });
+    if (isStoreSlow) {
+      await log.pollSlowStore({
+        onNothingNew: () => this.#report(beganMs, false),
+        onEnd: (preview) => preview.getBroker(nodeId)?.brokerEpoch === brokerEpoch && this.#report(beganMs, true),
+      });
+      return this.#report(beganMs, true);
+    }
+    const isThrifty = !this.#isShared && !this.#hasRemoteSide;
+    const isRenewalDue = this.#hasRemoteSide && beganMs - this.#endReadMs >= RENEWAL_MS;
+    if (isRenewalDue || ++this.#pollsSinceFloor >= (isThrifty ? 2 : SHARED_POLLS_PER_FLOOR)) {
+      this.#pollsSinceFloor = 0;
+      return isThrifty ? log.pollFloor() : this.#readToEnd();
+    }
+    await log.pollSlot();
+    this.#report(beganMs, false);
   }
 
-  async #readAndReport(read: () => Promise<void>): Promise<void> {
+  async #readToEnd(): Promise<void> {
     const beganMs = this.#deps.clock.monotonicMs();
-    await read();
-    if (!this.#isOver) this.#deps.onPolled(beganMs);
+    await this.#deps.log.readToEnd();
+    this.#report(beganMs, true);
+  }
+
+  #report(beganMs: number, isEnd: boolean): void {
+    if (isEnd) this.#endReadMs = Math.max(this.#endReadMs, beganMs);
+    if (!this.#isOver) this.#deps.onPolled(beganMs, isEnd);
   }
 
   /**

@@ -11,7 +11,7 @@
  * Rule `readerAppliesTheLog`: a reader applies only the entry that was created first in its slot.
  * Rule `nothingFollowsTheFence`: the log has no change of the owner after its fence.
  * Rule `confirmationIsTrue`: if a read to the end shows no fence, the log had none when the read began.
- * Rule `renewalIsTrue`: if a poll renews the lease, the log had no fence when the poll began. The code breaks this rule in two gaps.
+ * Rule `renewalIsTrue`: if a poll renews the lease, the log had no fence when the poll began.
  * Rule `floorCheckCatchesUp`: after a poll has checked the floor, the broker needs no slot that was below the floor before.
  *
  * Assumed: each request to the bucket takes effect at one moment, and every later request sees it. Snapshots are complete and correct.
@@ -29,9 +29,10 @@ mtype = {
   STALE_DRAFT_PROPOSED,     /* A change that was judged by an older image goes into the next free slot. */
   READER_READS_FLOOR_FIRST, /* A reader reads the floor before it fetches the slots. */
   FULL_WINDOW_TRUSTED,      /* A reader that has found all slots that it asked for does not read the floor. */
-  CONFIRMATION_SKIPS_FLOOR, /* A confirmation reads like a poll, and takes a missing slot for the end without reading the floor. */
+  CONFIRMATION_SKIPS_FLOOR, /* A confirmation takes a missing slot for the end without reading the floor. */
   DELETED_BEFORE_FLOOR,     /* A pruner deletes slots before it has raised the floor. */
   FLOOR_OVERWRITTEN,        /* The floor is one object, which a delayed PUT can lower. */
+  HEAD_RENEWS,              /* A poll that finds the next slot missing renews the lease, without reading the floor. */
   PREVIEW_NOT_COMPARED,     /* A slow poll renews the lease without looking for the fence in the newest slot. */
   FLOOR_CHECK_OFF_BY_ONE    /* The poll of the floor overlooks that exactly the next slot is obsolete. */
 };
@@ -42,14 +43,6 @@ mtype = {
   FALSE_FENCE_LOST,     /* The PUT of a fence succeeds in a deleted slot, and its writer takes it for lost. */
   FENCE_FROM_SNAPSHOT,  /* The owner learns of its fence from a snapshot. */
   LEASE_RENEWED         /* A poll applies a slot, and renews the lease. */
-};
-
-/* Gaps. */
-mtype = {
-  /* Most polls do not read the floor. If the owner's next slot was deleted, such a poll takes it for the end of the log. */
-  POLL_MISSES_DELETED_SLOT,
-  /* A poll finds the next slot, but the owner's own write or a message applies that slot first. The poll then reads no further. */
-  POLL_STOPS_AT_APPLIED_SLOT
 };
 
 bool winnerIsFirst = true, readerAppliesTheLog = true, nothingFollowsTheFence = true;
@@ -155,12 +148,10 @@ inline write() {
 
 #define FOUND_COUNT (found[0] == MISSING -> 0 : (found[1] == MISSING -> 1 : 2))
 #define LAST_FOUND (first + FOUND_COUNT - 1)
-#define FINDS_NOTHING_NEW (FOUND_COUNT < 2 && (image + 1 - first > 1 || found[image + 1 - first] == MISSING))
 
 inline fetch(i) {
   found[i] = object[first + i];
-  printf("reader: GET of slot %d, found: %d\n", first + i, found[i] != MISSING);
-  if :: isSlowPoll && found[i] == MISSING && first + i <= lastSlot -> hasMissedDeleted = true :: else fi
+  printf("reader: GET of slot %d, found: %d\n", first + i, found[i] != MISSING)
 }
 
 /* The GETs of a window run at once, so the bucket serves them in either order. */
@@ -213,22 +204,20 @@ inline apply() {
   }
 }
 
-/* `pollSlowStore` shows the newest slot to the poller before it is applied. `#pollSlot` of src/controller/log-poller.ts. */
+/* `pollSlowStore` shows the newest slot to the poller before it is applied. `#read` of src/controller/log-poller.ts. */
 inline preview() {
   if
-  :: isSlowPoll && FOUND_COUNT == 1 && first == image + 1 && (found[0] != OTHERS_FENCE || BUG == PREVIEW_NOT_COMPARED) -> renew(false)
+  :: isSlowPoll && FOUND_COUNT == 1 && first == image + 1 && (found[0] != OTHERS_FENCE || BUG == PREVIEW_NOT_COMPARED) -> renew()
   :: else
   fi
 }
 
-/* A slow poll that finds nothing new ends without reading the floor. Only then can `hasMissedDeleted` stay true. */
 inline readToEnd() {
   do
   :: fetchWindow();
      if
-     :: atomic { isSlowPoll && FINDS_NOTHING_NEW -> break }
-     :: atomic { isSlowPoll && !FINDS_NOTHING_NEW -> hasMissedDeleted = false }; readFloor()
-     :: atomic { !isSlowPoll -> readFloor() }
+     :: atomic { BUG == CONFIRMATION_SKIPS_FLOOR && isConfirming && FOUND_COUNT == 0 -> break }
+     :: atomic { !(BUG == CONFIRMATION_SKIPS_FLOOR && isConfirming && FOUND_COUNT == 0) -> readFloor() }
      fi;
      if
      :: atomic { floorSeen > first -> reload() }
@@ -247,52 +236,43 @@ inline begin() {
 
 /* Values that are no longer needed are cleared, so that they do not multiply the states. */
 inline forget() {
-  first = 0; found[0] = MISSING; found[1] = MISSING; floorSeen = 0; hasMissedDeleted = false; isSlowPoll = false; wasFenced = false
+  first = 0; found[0] = MISSING; found[1] = MISSING; floorSeen = 0; isConfirming = false; isSlowPoll = false; wasFenced = false
 }
 
-/* `#readAndReport` of src/controller/log-poller.ts. The poller has ended if the image shows the fence. */
-inline renew(isExcused) {
+/* `#report` of src/controller/log-poller.ts, after a read to the end. The poller has ended if the image shows the fence. */
+inline renew() {
   if
   :: !SHOWS_FENCE ->
      printf("reader: renews its lease\n");
-     require(renewalIsTrue, !wasFenced || isExcused);
+     require(renewalIsTrue, !wasFenced);
      reach(LEASE_RENEWED, found[0] != MISSING)
   :: else
   fi
 }
 
-/* `confirmEpoch` of src/controller/broker-metadata.ts. The poller's `catchUp` makes the same read after a pause. */
+/* `confirmEpoch` of src/controller/broker-metadata.ts. */
 inline confirmEpoch() {
-  atomic { begin(); isSlowPoll = BUG == CONFIRMATION_SKIPS_FLOOR };
+  atomic { begin(); isConfirming = true };
   readToEnd();
   atomic { require(confirmationIsTrue, !wasFenced || SHOWS_FENCE); forget() }
 }
 
-/* `pollSlot` of src/metadata/log/metadata-log.ts is one HEAD. If the slot exists, `#readFrom` follows. */
+/*
+ * `pollSlot` of src/metadata/log/metadata-log.ts begins with a HEAD, and renews nothing. If the slot exists, the steps of another read
+ * follow. So only the planted bug needs a step here.
+ */
 inline pollSlot() {
-  atomic { begin(); first = image + 1 };
-  if
-  :: atomic {
-       object[first] == MISSING ->
-       printf("reader: HEAD of slot %d finds nothing\n", first);
-       renew(first <= lastSlot && GAP != POLL_MISSES_DELETED_SLOT);
-       forget()
-     }
-  :: atomic { object[first] != MISSING -> printf("reader: HEAD of slot %d finds it\n", first) };
-     if
-     :: atomic { !isInTurn && image >= first -> renew(GAP != POLL_STOPS_AT_APPLIED_SLOT); forget() }
-     :: !isInTurn && image < first -> readToEnd(); atomic { renew(false); forget() }
-     fi
-  fi
+  atomic { BUG == HEAD_RENEWS && object[image + 1] == MISSING -> begin(); renew(); forget() }
 }
 
-inline pollSlowStore() {
-  atomic { begin(); isSlowPoll = true };
+/* `#readToEnd` of src/controller/log-poller.ts, or `pollSlowStore` of src/metadata/log/metadata-log.ts. */
+inline pollToEnd() {
+  atomic { begin(); if :: isSlowPoll = true :: skip fi };
   readToEnd();
-  atomic { renew(hasMissedDeleted && GAP != POLL_MISSES_DELETED_SLOT); forget() }
+  atomic { renew(); forget() }
 }
 
-/* `pollFloor` of src/metadata/log/metadata-log.ts. Every 16th poll begins with it, and so does a poll after a failed one. */
+/* `pollFloor` of src/metadata/log/metadata-log.ts, which a broker calls that is alone. */
 inline pollFloor() {
   atomic { floorAtPoll = floor; printf("reader: polls the floor, which is %d\n", floor) };
   if
@@ -378,9 +358,9 @@ active proctype Writer() {
 active proctype Reader() {
   byte first, floorSeen, floorAtPoll;
   mtype found[2];
-  bool isSlowPoll, wasFenced, hasMissedDeleted;
+  bool isSlowPoll, isConfirming, wasFenced;
   entry == UPLOAD;
-  do :: confirmEpoch() :: pollSlot() :: pollSlowStore() :: pollFloor() od
+  do :: confirmEpoch() :: pollSlot() :: pollToEnd() :: pollFloor() od
 }
 
 active proctype OtherBrokers() {

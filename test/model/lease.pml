@@ -6,7 +6,7 @@
  *
  * Assumed: the owner's monotonic clock counts all real time, also while the process or its machine is paused. No two clocks are compared.
  * With -DGAP=CLOCK_STOPS the clock misses ticks, and the rule breaks.
- * Assumed: a poll of the metadata log succeeds only if the owner was not fenced when it began. floor.pml shows two exceptions.
+ * Assumed: a poll of the metadata log renews the lease only if the owner was not fenced when it began. floor.pml checks that.
  *
  * The lease is the latest of its renewals, and each renewal rests on one request. So the model follows one request, which begins at any
  * time. Times are kept as ages in ticks, which stop at LEASE_TICKS.

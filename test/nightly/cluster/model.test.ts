@@ -72,16 +72,16 @@ const MODELS: Readonly<Record<string, Model>> = {
       WRITER_READS_FLOOR_FIRST: ["winnerIsFirst", TWO_SLOTS],
       NONCE_NOT_COMPARED: ["winnerIsFirst", TWO_SLOTS],
       STALE_DRAFT_PROPOSED: ["nothingFollowsTheFence", TWO_SLOTS],
-      READER_READS_FLOOR_FIRST: ["renewalIsTrue", TWO_SLOTS],
+      READER_READS_FLOOR_FIRST: ["readerAppliesTheLog", TWO_SLOTS],
       FULL_WINDOW_TRUSTED: ["readerAppliesTheLog", TWO_SLOTS],
       CONFIRMATION_SKIPS_FLOOR: ["confirmationIsTrue", TWO_SLOTS],
       DELETED_BEFORE_FLOOR: ["winnerIsFirst", TWO_SLOTS],
       FLOOR_OVERWRITTEN: ["winnerIsFirst"],
+      HEAD_RENEWS: ["renewalIsTrue", TWO_SLOTS],
       PREVIEW_NOT_COMPARED: ["renewalIsTrue", TWO_SLOTS],
       FLOOR_CHECK_OFF_BY_ONE: ["floorCheckCatchesUp", TWO_SLOTS],
     },
     goals: { FENCE_SLOT_RECREATED: TWO_SLOTS, FALSE_FENCE_LOST: TWO_SLOTS, FENCE_FROM_SNAPSHOT: TWO_SLOTS, LEASE_RENEWED: TWO_SLOTS },
-    gaps: { POLL_MISSES_DELETED_SLOT: ["renewalIsTrue", TWO_SLOTS], POLL_STOPS_AT_APPLIED_SLOT: ["renewalIsTrue", TWO_SLOTS] },
   },
 };
 

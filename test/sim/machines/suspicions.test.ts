@@ -100,12 +100,13 @@ test("a broker that is cut off from the bucket says so after 5 s, and has 10 s m
 
 test("a lone broker with a remote side answers a stranger in time, so two that cannot reach each other both stay", () => {
   const cluster = startCluster(onBuckets(1));
-  let polls = 0;
-  cluster.addStoreRule(() => void polls++);
+  let requests = 0;
+  cluster.addStoreRule(() => void requests++);
   cluster.run(40_000);
-  expect(polls).toBeWithin(9, 13);
-  const before = polls;
-  cluster.runUntil("the next poll is furthest away", () => polls > before);
+  // A poll reads the next entry and the floor.
+  expect(requests / 2).toBeWithin(9, 13);
+  const before = requests;
+  cluster.runUntil("the next poll is furthest away", () => requests > before);
   cluster.cutFromPeers(cluster.add({ kind: "s3" }), 600_000);
   cluster.run(20_000);
   expect(listEvents(cluster, "suspicion.answered").length).toBeGreaterThan(1);

@@ -21,10 +21,10 @@ test("the lease ends during a freeze, and a poll that began before the freeze do
   expect(lease.isHeld).toBe(true);
   const beganMs = clock.monotonicMs();
   clock.standStill(20_000);
-  lease.renew(beganMs);
+  lease.notePoll(beganMs, true);
   expect(lease.isHeld).toBe(false);
-  lease.renew(clock.monotonicMs());
-  lease.renew(beganMs);
+  lease.notePoll(clock.monotonicMs(), true);
+  lease.notePoll(beganMs, true);
   expect(lease.isHeld).toBe(true);
 });
 
@@ -35,7 +35,7 @@ test("the holder keeps the lease without the log, and each change is logged once
   expect([lease.isHeld, logger.names()]).toEqual([true, []]);
   await clock.advance(5_000);
   expect(lease.isHeld).toBe(false);
-  lease.renew(clock.monotonicMs());
+  lease.notePoll(clock.monotonicMs(), true);
   await clock.advance(5_000);
   expect(logger.names()).toEqual(["broker.lease-lost", "broker.lease-renewed"]);
 });
@@ -49,7 +49,7 @@ test("a replica in a bucket is checked only while the log is overdue, and keeps 
   });
   for (let poll = 0; poll < 5; poll++) {
     await clock.advance(4_000);
-    lease.renew(clock.monotonicMs());
+    lease.notePoll(clock.monotonicMs(), true);
   }
   expect(replica.checks).toBe(0);
   await clock.advance(60_000);
