@@ -181,6 +181,11 @@ export interface Stream {
    */
   findWalWindow(offset: number): number | undefined;
   /**
+   * If the batch at `offset` must be read from a small range of an unmerged upload, returns when that was uploaded, as a slot of the
+   * metadata log. Partitions share the GETs for such ranges if the one with the oldest upload is read first.
+   */
+  findUploadSlot(offset: number): number | undefined;
+  /**
    * Reads batches for monitoring, without disturbing the caches and the read-ahead of consumers. The result may exceed `limits.maxBytes`.
    * All records below `limits.endOffset` must be durable.
    */

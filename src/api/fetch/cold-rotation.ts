@@ -27,7 +27,7 @@ const STARVING_MS = 500;
 
 /** The fields of a `TargetRead` that ordering and prefetching need. */
 interface ColdRead {
-  readonly log: Pick<PartitionLog, "getReadiness" | "announceRead" | "findWalWindow"> | undefined;
+  readonly log: Pick<PartitionLog, "getReadiness" | "announceRead" | "findWalWindow" | "findUploadSlot"> | undefined;
   readonly target: { readonly maxBytes: number };
   readonly fromOffset: number;
   readonly seenEnd: number;
@@ -45,16 +45,24 @@ export interface ColdFetch<Read> {
 }
 
 /**
- * Reorders the partitions that must be read from the WAL's device, so that those in the oldest window of the WAL come first. They then
- * advance together, and share the device's reads (`storage/wal/chunk-cache.ts`). All other partitions keep their places. So does the first
- * one, because clients rely on its being served (KIP-74).
+ * Reorders the partitions whose small batches lie side by side, in a window of the WAL or in an upload, so that the oldest come first. They
+ * then advance together, and share the reads of the device (`storage/wal/chunk-cache.ts`) or of the bucket (`storage/cache/`). All other
+ * partitions keep their places. So does the first one, because clients rely on its being served (KIP-74).
+ *
+ * With `mayMoveFirst`, the first partition waits for older uploads too. Otherwise it would pass through all uploads alone, and so would each
+ * partition that takes its place.
  */
-export function orderByWalWindow<Read extends ColdRead>(cold: Read[]): void {
-  const onDevice = cold.flatMap((read, at) => {
-    const window = at === 0 ? undefined : read.log?.findWalWindow(read.fromOffset);
-    return window === undefined ? [] : { read, at, window };
+export function orderByAge<Read extends ColdRead>(cold: Read[], mayMoveFirst = false): void {
+  orderBy(cold, 1, ({ log, fromOffset }) => log?.findWalWindow(fromOffset));
+  orderBy(cold, mayMoveFirst ? 0 : 1, ({ log, fromOffset }) => log?.findUploadSlot(fromOffset));
+}
+
+function orderBy<Read>(cold: Read[], from: number, findTime: (read: Read) => number | undefined): void {
+  const timed = cold.flatMap((read, at) => {
+    const time = at < from ? undefined : findTime(read);
+    return time === undefined ? [] : { read, at, time };
   });
-  for (const [rank, { read }] of onDevice.toSorted((left, right) => left.window - right.window).entries()) cold[onDevice[rank]!.at] = read;
+  for (const [rank, { read }] of timed.toSorted((left, right) => left.time - right.time).entries()) cold[timed[rank]!.at] = read;
 }
 
 /**

@@ -26,7 +26,7 @@ import type { RequestContext } from "../handler.ts";
 import { isAllowed, mayUseRecords, PERMISSIONS } from "../permissions.ts";
 import { codeForEpoch, codeOfUnavailable, findServedLog } from "../served-log.ts";
 import type { ApiServices } from "../services.ts";
-import { beginInRotation, endsWithWalWindow, findColdRotation, orderByWalWindow } from "./cold-rotation.ts";
+import { beginInRotation, endsWithWalWindow, findColdRotation, orderByAge } from "./cold-rotation.ts";
 import { type NamedRanges, nameRanges } from "./fetch-ranges.ts";
 
 type Services = Pick<ApiServices, "authorizer" | "clock" | "config" | "logger" | "metadata" | "partitions" | "ranges">;
@@ -516,8 +516,9 @@ function readCold(
   const maxBytes = Math.min(asked.maxBytes, read.bytes + coldBytes);
   const options = { ...asked, maxBytes };
   const { namesRanges, context, minBytes = 1 } = options;
-  orderByWalWindow(cold);
   const rotation = namesRanges === undefined && cold.length > 1 ? findColdRotation(context.connection, services.clock) : undefined;
+  // While the response is empty, whichever partition is read first gets a whole batch. So the consumer still makes progress.
+  orderByAge(cold, read.bytes === 0 && (rotation !== undefined || namesRanges !== undefined));
   if (rotation === undefined) return readGroups(services, read, cold, first, options);
   return rotation.read({
     cold,

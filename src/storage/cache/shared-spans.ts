@@ -24,7 +24,8 @@ export interface BytePlace {
 /** Receives the size of each GET that a call causes. */
 export type CountRead = (bytes: number) => void;
 
-const PART_MAX_BYTES = 32 * 1024;
+/** A larger part is in no span. */
+export const PART_MAX_BYTES = 32 * 1024;
 const SPAN_MAX_BYTES = 128 * 1024;
 /** A saved request is worth this many downloaded bytes. */
 const REQUEST_BYTES = 8 * 1024;

@@ -392,7 +392,10 @@ export class CatchUpReader implements TailSource {
       }
       lease.shrinkTo(sizeBytes);
       if (isSequential) {
-        this.objects.topUp(id, cursor, aheadEndOffset ?? limits.endOffset);
+        // A slow partition that refilled its own window would always be ready, and run ahead of those whose GETs it could share. In a
+        // Fetch of several partitions, it waits until it is among the oldest, and is announced.
+        const waitsForTurn = cursor.streamsInRotation > 1 && !limits.isScan && objects.findUploadSlot(id, nextOffset) !== undefined;
+        if (!waitsForTurn) this.objects.topUp(id, cursor, aheadEndOffset ?? limits.endOffset);
         this.objects.notePassed(selection);
       }
       if (isWorthHolding) return new BlocksSlice(firstOffset, nextOffset, pieces, lease);

@@ -117,6 +117,10 @@ export class LocalStream implements Stream {
     return this.#reader.findWindow(this.log, offset);
   }
 
+  findUploadSlot(offset: number): number | undefined {
+    return this.#reader.needsObjects(this.log, offset) ? this.#reader.objects.findUploadSlot(this.log.id, offset) : undefined;
+  }
+
   glance(fromOffset: number, limits: ReadLimits): Promise<Glance> {
     return glance(this.#reader, this.log, fromOffset, limits);
   }

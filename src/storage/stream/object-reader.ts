@@ -5,10 +5,12 @@
  */
 import { countBlockBytes, type HeldBlock } from "../cache/held-block.ts";
 import type { SegmentCache } from "../cache/segment-cache.ts";
+import { PART_MAX_BYTES } from "../cache/shared-spans.ts";
 import type { CommittedRange } from "../ports.ts";
 import { segmentDamaged, segmentMissing } from "../segment/segment-format.ts";
 import type { SegmentIndex, StreamEntry } from "../segment/segment-index.ts";
 import { type Readiness, type ReadLimits, type StreamId, streamKey } from "../types.ts";
+import { tryReadUploadProof } from "../upload/object-keys.ts";
 import { findCachedRange, prefetchPages, type RangeSource, resolveRange } from "./paged-ranges.ts";
 import type { Cursor } from "./read-ahead.ts";
 
@@ -53,6 +55,12 @@ export interface Located {
 const RESOLVE_ATTEMPTS = 4;
 /** The most objects whose indexes are prefetched at once for one consumer. */
 const INDEXES_AHEAD = 64;
+/**
+ * A read-ahead window ends where the indexes of its objects take this share of their cache. Their spans take about three times as much of
+ * theirs, so the neighbouring partitions still find both. With 1,000 slow partitions and 2 GiB of memory, a window has 17 uploads.
+ */
+const INDEX_SHARE = 1 / 12;
+const MIN_OBJECTS_AHEAD = 4;
 
 export class ObjectReader {
   readonly ranges: RangeSource;
@@ -202,6 +210,12 @@ export class ObjectReader {
     return range === undefined || blockNumber === undefined ? "absent" : this.cache.getReadiness(range.objectKey, blockNumber);
   }
 
+  /** See `Stream.findUploadSlot`. */
+  findUploadSlot(id: StreamId, offset: number): number | undefined {
+    const range = findCachedRange(this.ranges, id, offset);
+    return range === undefined || range.sizeBytes > PART_MAX_BYTES ? undefined : tryReadUploadProof(range.objectKey)?.slot;
+  }
+
   #takeBlock(id: StreamId, offset: number): FoundBlock | undefined {
     const range = findCachedRange(this.ranges, id, offset);
     const index = range === undefined ? undefined : this.cache.peekIndex(range.objectKey);
@@ -221,20 +235,26 @@ export class ObjectReader {
   }
 
   async #fillWindow(id: StreamId, cursor: Cursor, endOffset: number): Promise<void> {
-    const mayGoOn = (): boolean => cursor.aheadOffset < endOffset && cursor.missingBytes > 0 && this.cache.canReadAhead;
+    const mayGoOn = (): boolean =>
+      cursor.aheadOffset < endOffset && cursor.missingBytes > 0 && this.#countObjectsLeft(cursor) > 0 && this.cache.canReadAhead;
     cursor.isFetching = true;
     try {
       while (mayGoOn()) {
         const offset = cursor.aheadOffset;
-        this.#askForIndexes(id, offset, endOffset, cursor.missingBytes);
+        this.#askForIndexes(id, offset, endOffset, cursor);
         const located = await this.locate(id, offset, undefined);
         if (located === undefined) return;
+        cursor.indexBytes = located.index.sizeBytes;
         if (offset !== cursor.aheadOffset || !mayGoOn()) continue;
         const { index, range, blockNumber } = located;
         const end = this.cache.prefetchBlocks(index, id, blockNumber, lastWithin(located, cursor.missingBytes));
         for (let number = blockNumber; number < end; number += 1) {
           const entry = index.getBlock(number);
-          cursor.noteAsked(Math.min(entry.endOffset, range.endOffset, endOffset), countBlockBytes(entry));
+          cursor.noteAsked(
+            Math.min(entry.endOffset, range.endOffset, endOffset),
+            countBlockBytes(entry),
+            entry.endOffset >= range.endOffset,
+          );
         }
       }
     } finally {
@@ -242,15 +262,20 @@ export class ObjectReader {
     }
   }
 
+  #countObjectsLeft({ indexBytes, aheadRangeCount }: Cursor): number {
+    return Math.max(Math.floor((INDEX_SHARE * this.cache.indexCapacityBytes) / indexBytes), MIN_OBJECTS_AHEAD) - aheadRangeCount;
+  }
+
   /**
-   * Prefetches the indexes of the objects that hold the next `bytes` of a partition, after the offset range that contains `fromOffset`. A
+   * Prefetches the indexes of the objects that fill a consumer's window, after the offset range that contains `fromOffset`. A
    * partition with few records has a small range in each of many objects. If their indexes were fetched one by one, each would cost a round
    * trip.
    */
-  #askForIndexes(id: StreamId, fromOffset: number, endOffset: number, bytes: number): void {
+  #askForIndexes(id: StreamId, fromOffset: number, endOffset: number, cursor: Cursor): void {
     let offset = findCachedRange(this.ranges, id, fromOffset)?.endOffset ?? endOffset;
-    let left = bytes;
-    for (let count = 0; count < INDEXES_AHEAD && left > 0 && offset < endOffset && this.cache.canReadAhead; count += 1) {
+    let left = cursor.missingBytes;
+    const maxCount = Math.min(INDEXES_AHEAD, this.#countObjectsLeft(cursor) - 1);
+    for (let count = 0; count < maxCount && left > 0 && offset < endOffset && this.cache.canReadAhead; count += 1) {
       const range = findCachedRange(this.ranges, id, offset);
       if (range === undefined) return;
       if (range.page !== undefined) {

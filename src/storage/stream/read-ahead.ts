@@ -10,6 +10,7 @@
  * A window is refilled when half of its usual size has been consumed, so that one request fetches many blocks.
  */
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
+import { SHORT_TAIL_BYTES } from "../segment/read-index.ts";
 import type { ReadAheadRoom, RoomUser } from "./read-ahead-room.ts";
 
 /** The most sequential consumers whose read position is tracked for one partition. */
@@ -43,12 +44,15 @@ export class Cursor {
   isFetching = false;
   /** The number of partitions that this consumer reads in turn, which share its read-ahead space (`ReadLimits.streamsInRotation`). */
   streamsInRotation = 1;
+  /** The size of the index that the prefetch has read last. Until then, it assumes a usual one. */
+  indexBytes = SHORT_TAIL_BYTES;
   readonly #limits: WindowLimits;
   readonly #user: RoomUser;
   /** The blocks that were prefetched for this consumer and that it has not yet read to their end, in offset order. */
-  readonly #blocks: { readonly endOffset: number; readonly bytes: number }[] = [];
+  readonly #blocks: { readonly endOffset: number; readonly bytes: number; readonly endsRange: boolean }[] = [];
   #aheadOffset: number;
   #aheadBytes = 0;
+  #aheadRangeCount = 0;
   #announcedBytes = 0;
   #readBytes = 0;
   #lastReadBytes = 0;
@@ -78,6 +82,11 @@ export class Cursor {
     return Math.min(this.windowBytes, Math.max(usefulBytes, room.getAnnouncedShare(this.#user, this.#announcedBytes)));
   }
 
+  /** The number of offset ranges, and so of objects, that were prefetched and are not read to their end yet. */
+  get aheadRangeCount(): number {
+    return this.#aheadRangeCount;
+  }
+
   get hasFailed(): boolean {
     return this.#hasFailed;
   }
@@ -90,8 +99,9 @@ export class Cursor {
     return !this.isFetching && !this.#hasFailed && 2 * this.missingBytes >= Math.min(this.allowedBytes, this.#limits.usualBytes);
   }
 
-  noteAsked(endOffset: number, bytes: number): void {
-    this.#blocks.push({ endOffset, bytes });
+  noteAsked(endOffset: number, bytes: number, endsRange: boolean): void {
+    this.#blocks.push({ endOffset, bytes, endsRange });
+    if (endsRange) this.#aheadRangeCount += 1;
     this.#aheadOffset = endOffset;
     this.#setAheadBytes(this.#aheadBytes + bytes);
   }
@@ -103,6 +113,7 @@ export class Cursor {
   noteLoss(offset: number): void {
     this.windowBytes = Math.min(Math.max(Math.floor(this.windowBytes / 4), FIRST_WINDOW_BYTES), this.#limits.usualBytes);
     this.#blocks.length = 0;
+    this.#aheadRangeCount = 0;
     this.#aheadOffset = offset;
     this.#setAheadBytes(0);
   }
@@ -133,6 +144,7 @@ export class Cursor {
     this.#announcedBytes = 0;
     const firstLeft = this.#blocks.findIndex(({ endOffset }) => endOffset > nextOffset);
     const passed = this.#blocks.splice(0, firstLeft < 0 ? this.#blocks.length : firstLeft);
+    for (const { endsRange } of passed) if (endsRange) this.#aheadRangeCount -= 1;
     this.#aheadOffset = Math.max(this.#aheadOffset, nextOffset);
     this.#limits.room.noteVisit(this.#user);
     this.#setAheadBytes(passed.reduce((left, { bytes }) => left - bytes, this.#aheadBytes));

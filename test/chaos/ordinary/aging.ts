@@ -61,8 +61,3 @@ export async function serve(cluster: OrdinaryCluster): Promise<void> {
   await cluster.waitWhole();
   await clients.tell("probe");
 }
-
-/** The steps add uploads to the worst moment, until their indexes outgrow the cache. A reader of all records needs the merges again. */
-export function resumeMerges(cluster: OrdinaryCluster): Promise<void> {
-  return cluster.restartAll({ ...NO_BALANCER, "merge.interval.ms": `${UPLOAD_MS}` });
-}

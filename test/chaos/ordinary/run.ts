@@ -1,5 +1,5 @@
 /** Runs steps on the ordinary cluster at one age, prints their figures, and judges the counts. */
-import { resumeMerges, serve, startAged, startYoung } from "./aging.ts";
+import { serve, startAged, startYoung } from "./aging.ts";
 import { meetBulkJob } from "./bulk-job.ts";
 import { type ClusterOptions, OrdinaryCluster } from "./cluster.ts";
 import { meetOwnerFaults, meetSilence } from "./default-clients.ts";
@@ -66,7 +66,6 @@ export async function runOrdinary(steps: readonly Step[], options: RunOptions): 
       cluster.findings.push(...errors.filter((error) => error.startsWith("producer")));
     }
     await cluster.clients.tell("pace", 0, 0);
-    if (options.age === "aged") await resumeMerges(cluster);
     const { records, findings } = await cluster.clients.tell("verify");
     options.say(`verified ${records} records`);
     cluster.findings.push(...findings);

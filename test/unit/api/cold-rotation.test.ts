@@ -19,7 +19,7 @@ function connect() {
       };
       return {
         partition,
-        log: { getReadiness: () => states[partition]!, announceRead, findWalWindow: () => undefined },
+        log: { getReadiness: () => states[partition]!, announceRead, findWalWindow: () => undefined, findUploadSlot: () => undefined },
         target: { maxBytes: 1 },
         fromOffset: 0,
         seenEnd: 1,

@@ -27,7 +27,7 @@ class Consumer {
       this.#offset += 1;
       // A block is larger than its batches.
       cursor.noteRead(this.#offset, BLOCK_BYTES - 1_000, waitedMs);
-      if (cursor.needsTopUp) while (cursor.missingBytes > 0) cursor.noteAsked(cursor.aheadOffset + 1, BLOCK_BYTES);
+      if (cursor.needsTopUp) while (cursor.missingBytes > 0) cursor.noteAsked(cursor.aheadOffset + 1, BLOCK_BYTES, false);
     }
     return cursor.windowBytes;
   }
@@ -113,7 +113,7 @@ test("announced reads leave a part of the room to the consumer of one stream", (
     cursor.streamsInRotation = 200;
     cursor.noteAnnounced(MIB);
     const isAllowed = cursor.missingBytes === MIB;
-    if (isAllowed) cursor.noteAsked(1, MIB);
+    if (isAllowed) cursor.noteAsked(1, MIB, false);
     return isAllowed;
   });
   expect(announced.lastIndexOf(true)).toBe(6);

@@ -1,7 +1,7 @@
 // Slow: `npm test` leaves this file to CI.
 /** Consumers that are behind during an outage, and whose small batches only the device has. */
 import { expect, test } from "bun:test";
-import { orderByWalWindow } from "../../../../src/api/fetch/cold-rotation.ts";
+import { orderByAge } from "../../../../src/api/fetch/cold-rotation.ts";
 import { Trouble } from "../../../../src/base/trouble.ts";
 import { MemoryWalDevice } from "../../../../src/storage/wal/memory-wal-device.ts";
 import { WAL_BLOCK_BYTES } from "../../../../src/storage/wal/wal-device.ts";
@@ -25,7 +25,7 @@ async function consume(backlog: BacklogWorld, partitions: readonly number[], fro
   for (let left = reads; left.length > 0; left = left.filter(({ fromOffset, seenEnd }) => fromOffset < seenEnd)) {
     left.push(left.shift()!);
     const cold = [...left];
-    orderByWalWindow(cold);
+    orderByAge(cold);
     const readOne = async (read: (typeof reads)[number]): Promise<void> => {
       read.fromOffset += await expectBatches(await read.log.read(read.fromOffset, NO_LIMIT), read.model, read.fromOffset);
     };
