@@ -4,7 +4,8 @@
  * subjects, both resource names have the tenant's prefix.
  *
  * Protobuf serializers register each imported file as a subject that is named after its path. So an ALLOW for WRITE on the literal resource
- * `subject:*.proto` lets its holder read and register every subject that ends in `.proto`, unless an ACL denies that on the subject.
+ * `subject:*.proto` lets its holder read every subject that ends in `.proto`, and register its first version, unless an ACL denies that on
+ * the subject. A further version needs WRITE on the subject itself, because other producers' schemas may depend on it.
  */
 
 import { toTenantPrefix } from "../metadata/maps/tenants.ts";
@@ -22,7 +23,9 @@ import { TenantSubjects } from "./tenant-subjects.ts";
 const OPERATIONS = {
   list: [Operation.DESCRIBE],
   read: [Operation.READ, Operation.WRITE],
+  /** Covers a schema that the subject has already, and the first version of a new subject. */
   register: [Operation.WRITE],
+  "add a version to": [Operation.WRITE],
   delete: [Operation.DELETE],
   "read the settings of": [Operation.DESCRIBE_CONFIGS, Operation.DESCRIBE],
   configure: [Operation.ALTER_CONFIGS],

@@ -44,8 +44,6 @@ export class TenantSubjects {
   readonly home: string;
   /** If the caller belongs to a tenant, the other tenants that give it access to some of their topics. */
   readonly owners: readonly string[];
-  /** The tenants among `owners` whose offer to share a topic with the caller has been accepted. */
-  readonly acceptedOwners: readonly string[];
   readonly #caller: Caller;
   readonly #image: SharingSource;
   readonly #hasStoredNames: boolean;
@@ -59,7 +57,6 @@ export class TenantSubjects {
     this.member = caller === "broker" ? undefined : findTenantOfMember(image, caller.principal)?.name;
     this.home = this.member === undefined ? DEFAULT_CONTEXT : toTenantContext(this.member);
     this.owners = caller === "broker" ? [] : listOwners(image, caller);
-    this.acceptedOwners = caller === "broker" ? [] : listOwners(image, caller, "accepted");
     this.#caller = caller;
     this.#hasStoredNames = hasStoredNames;
   }

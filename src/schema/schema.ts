@@ -134,6 +134,9 @@ export interface Incompatibility {
  */
 export type Dialect = "rest-proxy";
 
+/** Ends the JSON of a record that has fields which its schema lacks. It is white space, so the text is valid JSON either way. */
+export const UNKNOWN_FIELDS_MARK = " ";
+
 /** A schema or a record is wrong or beyond a limit. The message says where and why, and never holds more than a line of the input. */
 export class SchemaError extends Error {
   override readonly name = "SchemaError";
@@ -161,7 +164,8 @@ export interface SchemaFormat<Parsed> {
   openTags(schema: Parsed): TaggedSchema;
   /**
    * Decodes a record's payload to JSON text on one line, without rounding any number. A Protobuf payload normally begins with indexes that
-   * name its message type. If `messageName` is given, that type is used, and the payload must have no indexes.
+   * name its message type. If `messageName` is given, that type is used, and the payload must have no indexes. The text ends with
+   * `UNKNOWN_FIELDS_MARK` if it leaves out fields that the schema lacks.
    */
   decode(schema: Parsed, payload: Uint8Array, messageName?: string): string;
   /**

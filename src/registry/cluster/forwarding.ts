@@ -154,13 +154,12 @@ export class Forwarding {
   /**
    * Returns the cache key for a schema look-up. The response to a URL depends on whose subjects the caller can see. So the key includes:
    * - the caller's own tenant;
-   * - the tenants whose offer to share topics it has accepted;
-   * - with `hasStoredNames`, also the tenants whose offer it has not accepted. That flag means that the request's subject names have their
-   *   tenant prefixes.
+   * - the tenants that share topics with it;
+   * - `hasStoredNames`, which means that the request's subject names have their tenant prefixes.
    */
   #toKey({ target, caller, hasStoredNames = false }: Pick<RegistryCall, "target" | "caller" | "hasStoredNames">): string {
-    const { home, owners, acceptedOwners } = new TenantSubjects(this.#options.metadata.image, caller);
-    return `${home} ${acceptedOwners} ${hasStoredNames && owners} ${target}`;
+    const { home, owners } = new TenantSubjects(this.#options.metadata.image, caller);
+    return `${home} ${owners} ${hasStoredNames} ${target}`;
   }
 
   /** Returns the leader of `_schemas`. It is undefined if the topic does not exist, and -1 if it has no leader. */

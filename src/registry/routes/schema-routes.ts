@@ -99,27 +99,27 @@ function isAccepted(request: RouteRequest, version: Version): boolean {
  * request's subject tells which is meant. If the request has no subject, an ambiguous id gets status 403.
  *
  * In a sharing tenant, the search covers the subjects of the shared topics. It also covers subjects of RecordNameStrategy, because records
- * in a shared topic may use them. Topics that were offered but not yet accepted are searched only if the id is found nowhere else.
+ * in a shared topic may use them. A topic that is only offered counts too, because the user can read it already.
  */
 function findForReader(request: RouteRequest, all: readonly Version[], meant: string): Found {
   const { names, parameter } = request;
   const own = all.filter(({ subject }) => !names.isOutside(subject));
   if (own.some(({ subject }) => subject === meant)) return findForTenant(request, own, names.member!, meant);
-  const [accepted, shared] = [all.filter((each) => isAccepted(request, each)), all.filter((each) => isShared(request, each))];
-  const [counted, owners] = own.length + accepted.length > 0 ? [accepted, names.acceptedOwners] : [shared, names.owners];
-  const ofRecords = all.filter((each) => !isNamedAfterTopic(each.subject) && owners.includes(names.findTenantOfVersion(each) ?? ""));
-  const first = own[0] ?? counted[0];
+  const shared = all.filter((each) => isShared(request, each));
+  const ofRecords = all.filter((each) => !isNamedAfterTopic(each.subject) && names.owners.includes(names.findTenantOfVersion(each) ?? ""));
+  const first = own[0] ?? shared[0];
   // Two versions count as the same schema if their content is equal. If they have references, they must also be in the same context,
   // because an equal reference can name different schemas in two contexts.
   const isSame = ({ subject, content }: Version): boolean =>
     Bun.deepEquals(content, first!.content) && (content.references.length === 0 || getContext(subject) === getContext(first!.subject));
-  if (first !== undefined && ![...counted, ...ofRecords].every(isSame)) {
+  if (first !== undefined && ![...shared, ...ofRecords].every(isSame)) {
     const cause = `The id ${parameter} stands for different schemas in the tenant ${names.member} and in those that share topics with it.`;
-    const remedy = "Send the record's subject in the parameter subject, as current deserializers do with TopicNameStrategy, or use GUIDs.";
+    const remedy =
+      "Send the record's subject in the parameter subject, as current deserializers do with TopicNameStrategy, or use GUIDs. If you need no shared topic, ask its owner to revoke the grant.";
     throw new RegistryError("FORBIDDEN", `${cause} ${remedy}`);
   }
-  const found = own.length > 0 ? findForTenant(request, own, names.member!, meant) : expectReadable(request, counted, () => true);
-  return own.length > 0 && owners.length === 0 ? found : { ...found, lastingBy: undefined };
+  const found = own.length > 0 ? findForTenant(request, own, names.member!, meant) : expectReadable(request, shared, () => true);
+  return { ...found, lastingBy: undefined };
 }
 
 /**

@@ -18,7 +18,7 @@ import type { Counter } from "../../telemetry/telemetry.ts";
 import type { RegistryPort } from "../registry.ts";
 import { AcceptedIds } from "./accepted-ids.ts";
 import { IdLookups, LOOKUP_TIMEOUT_MS, type Verdict } from "./id-lookups.ts";
-import { openRecords, type Records, visitIds } from "./record-ids.ts";
+import { type Records, useRecords, visitIds } from "./record-ids.ts";
 
 export interface BatchCheckOptions {
   readonly registry: RegistryPort;
@@ -77,7 +77,10 @@ export class BatchCheck {
    * id, and otherwise the ids to look up. `batch` must have passed `validateFramedBatch`.
    */
   check(batch: Uint8Array, demands: readonly SchemaDemand[]): BatchRefusal | readonly UnverifiedId[] | undefined {
-    const records = openRecords(batch, this.#options.decompress);
+    return useRecords(batch, this.#options.decompress, (records) => this.#checkRecords(records, demands));
+  }
+
+  #checkRecords(records: Records, demands: readonly SchemaDemand[]): BatchRefusal | readonly UnverifiedId[] | undefined {
     const accepted = this.#getAccepted();
     const nowMs = this.#options.clock.monotonicMs();
     const unverified: UnverifiedId[] = [];
@@ -114,7 +117,8 @@ export class BatchCheck {
       const wasAccepted = (): boolean => this.#getAccepted().getConfirmedMs(demand, id) !== undefined;
       const verdict = await this.#lookUps.lookUp(demand, id, (wasAccepted() ? reconfirmByMs : deadlineMs) - clock.monotonicMs());
       if (verdict.kind === "accepted") continue;
-      if (verdict.kind === "refused") return refuseRecords(openRecords(batch, decompress), demand, id, () => verdict.message);
+      if (verdict.kind === "refused")
+        return useRecords(batch, decompress, (records) => refuseRecords(records, demand, id, () => verdict.message));
       if (!wasAccepted()) return { kind: "unavailable", message: `Schema id ${id} cannot be checked now. ${verdict.message}` };
       // The registry is unavailable, so a schema id that it has confirmed earlier stays accepted. The cache records it as confirmed 30 s
       // ago. Later batches then do not wait for the registry, but still start a look-up in the background.

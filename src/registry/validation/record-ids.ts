@@ -3,6 +3,7 @@
  * and deserializers disagree on which one counts. So all of them are checked.
  */
 import { assert } from "../../base/assert.ts";
+import { freeIfLarge } from "../../base/buffer-pool.ts";
 import { CODEC_NONE } from "../../partition/batch/batch-layout.ts";
 import { type Decompress, MAX_DECOMPRESSED_BATCH_BYTES } from "../../partition/batch/record-content.ts";
 import { nextRecord, startWalk, type WalkedRecord, walkHeaders } from "../../partition/batch/record-walk.ts";
@@ -25,6 +26,14 @@ export function openRecords(batch: Uint8Array, decompress: Decompress): Records 
   const count = batchRecordCount(batch, 0);
   if (codec === CODEC_NONE) return { bytes: batch, start: BATCH_HEADER_BYTES, count };
   return { bytes: decompress(codec, batch, BATCH_HEADER_BYTES, batch.length, MAX_DECOMPRESSED_BATCH_BYTES), start: 0, count };
+}
+
+/** Calls `use` with the batch's records, and frees them afterwards if they were decompressed. */
+export function useRecords<Result>(batch: Uint8Array, decompress: Decompress, use: (records: Records) => Result): Result {
+  const records = openRecords(batch, decompress);
+  const result = use(records);
+  if (records.bytes !== batch) freeIfLarge(records.bytes);
+  return result;
 }
 
 /**

@@ -114,9 +114,11 @@ async function chooseByMaps(asked: Asked, candidate: Candidate, twins: readonly 
     // wherever they are declared.
     const gainsNothing = countsAlike && (sent.uncounted !== "" || candidate.skipsMapEntries);
     // This stored version matches the requested schema, except for the position of its Protobuf maps. A new version is registered only if
-    // the match is the subject's latest version, and the subject is writable. Otherwise the near match is returned, because a producer must
-    // still be able to start, and must not make an old schema the latest one.
-    const mayAdd = purpose === "registration" && twin === candidate.latest && getMode(asked.state, candidate.subject) === "READWRITE";
+    // the match is the subject's latest version, and the caller can write to the subject. Otherwise the near match is returned, because a
+    // producer must still be able to start, and must not make an old schema the latest one.
+    const isWritable =
+      getMode(asked.state, candidate.subject) === "READWRITE" && asked.permissions.may("add a version to", candidate.subject);
+    const mayAdd = purpose === "registration" && twin === candidate.latest && isWritable;
     if (gainsNothing || !mayAdd) nearest ??= twin;
   }
   return nearest;

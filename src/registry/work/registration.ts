@@ -31,7 +31,7 @@ const notPermitted = (message: string): RegistryError => new RegistryError("OPER
 
 /**
  * Registers a schema under a subject, or returns the existing version if the subject has the schema already. The caller must have checked
- * the permission.
+ * the permission to register.
  */
 export async function register(asked: Asked, registration: Registration): Promise<Version> {
   const { subject, content, normalize, id, version } = registration;
@@ -48,6 +48,7 @@ export async function register(asked: Asked, registration: Registration): Promis
     const { state } = asked;
     const meanwhile = await findKnown();
     if (meanwhile !== undefined) return meanwhile;
+    if (state.getVersions(subject).length > 0) asked.permissions.demand("add a version to", subject);
     expectWritable(state, subject);
     if (getMode(state, subject) === "IMPORT") {
       throw notPermitted(`Subject ${quote(subject)} is in import mode, so a schema needs its id. Set the mode READWRITE after the import.`);
@@ -99,6 +100,7 @@ function importVersion(asked: Asked, registration: Registration, id: number): Pr
   const wanted = registration.version === "next" ? undefined : registration.version;
   // All subjects share the schema ids, so a tenant's user must not choose one.
   if (asked.names.member !== undefined) asked.permissions.demandCluster("import a schema");
+  asked.permissions.demand("add a version to", subject);
   checkSize(content.text);
   for (const reference of content.references) asked.permissions.demand("read", qualify(reference.subject, getContext(subject)));
   const digest = digestContent(subject, content);

@@ -1,6 +1,6 @@
 /**
  * Explains why two Avro schemas are incompatible. It turns the failed checks of `resolution.ts` into paths, reasons and remedies. The rules
- * have the names that Avro's Java library gives them.
+ * have the names that Avro's Java library gives them. That library lacks LOGICAL_TYPE_MISMATCH.
  *
  * A remedy always changes the new schema, because the old one is already registered. The new schema is the reader for backward
  * compatibility, and the writer for forward compatibility. So each rule has two wordings.
@@ -8,6 +8,7 @@
 import { MAX_INCOMPATIBILITIES } from "../limits.ts";
 import type { Direction, Incompatibility } from "../schema.ts";
 import { trySuggestDefault } from "./defaults.ts";
+import { showMeaning } from "./meanings.ts";
 import {
   type AvroSchema,
   type AvroType,
@@ -107,6 +108,14 @@ class Report {
           rule: "FIXED_SIZE_MISMATCH",
           reason: `The fixed ${showType(newType)} has the size ${newType.size} in the new schema and ${oldType.size} in the old schema.`,
           remedy: `Change the size back to ${oldType.size}.`,
+        };
+      }
+      case "meaning": {
+        const [newMeaning, oldMeaning] = this.#orderByAge<Branch>(check).map(showMeaning);
+        return {
+          rule: "LOGICAL_TYPE_MISMATCH",
+          reason: `The values are ${newMeaning} in the new schema and ${oldMeaning} in the old schema, so the ${this.#reading} schema would misread them.`,
+          remedy: `Change the type back to ${oldMeaning}, and use a new field for ${newMeaning}.`,
         };
       }
       case "symbols":

@@ -37,11 +37,15 @@ export function tryGetBytesNotation(type: Branch): BytesNotation | undefined {
   return name === "duration" && type.size === 12 ? DURATION : undefined;
 }
 
-function tryMakeDecimal(type: PrimitiveType | FixedType): BytesNotation | undefined {
-  const { properties } = type;
-  const [precision, scale] = [properties.get("precision"), properties.has("scale") ? properties.get("scale") : new ExactNumber("0")].map(
-    (value) => (isIntegerOf(value, 32) ? Number(value.text) : -1),
+/** Returns the precision and the scale of a decimal. A missing precision, or an attribute that is no integer, gives -1. */
+export function getDigits({ properties }: Branch): [number, number] {
+  return [properties.get("precision"), properties.has("scale") ? properties.get("scale") : new ExactNumber("0")].map((value) =>
+    isIntegerOf(value, 32) ? Number(value.text) : -1,
   ) as [number, number];
+}
+
+function tryMakeDecimal(type: PrimitiveType | FixedType): BytesNotation | undefined {
+  const [precision, scale] = getDigits(type);
   const size = type.kind === "fixed" ? type.size : undefined;
   if (precision < 1 || scale < 0 || scale > precision || scale > MAX_DECIMAL_DIGITS) return undefined;
   if (size !== undefined && (size > MAX_DECIMAL_BYTES || precision > Math.log10(2) * (8 * size - 1))) return undefined;

@@ -7,6 +7,7 @@
  */
 import { Budget } from "../budget.ts";
 import { hasValidDefault } from "./defaults.ts";
+import { isMisread } from "./meanings.ts";
 import { type AvroType, type Branch, type Field, getBranches, isNamed, type NamedType, type RecordType } from "./model.ts";
 
 export type Problem =
@@ -14,6 +15,7 @@ export type Problem =
   | { readonly kind: "branches"; readonly unread: readonly Branch[] }
   | { readonly kind: "name" }
   | { readonly kind: "size" }
+  | { readonly kind: "meaning" }
   | { readonly kind: "symbols"; readonly missing: readonly string[] }
   | { readonly kind: "default"; readonly field: Field }
   | { readonly kind: "alias"; readonly field: Field; readonly matches: readonly Field[] };
@@ -61,6 +63,12 @@ export function resolve(reader: AvroType, writer: AvroType): Check {
 
 function isPromoted(reader: AvroType, writer: AvroType): boolean {
   return PROMOTIONS[reader.kind]?.includes(writer.kind) ?? false;
+}
+
+/** Whether the reader can read the writer's bytes, but would take them for other values. */
+function changesMeaning(reader: AvroType, writer: AvroType): boolean {
+  if (reader.kind === "union" || writer.kind === "union") return false;
+  return (reader.kind === writer.kind || isPromoted(reader, writer)) && isMisread(reader, writer);
 }
 
 /**
@@ -119,8 +127,12 @@ class Resolution {
 
   #need(owner: Check, readers: readonly AvroType[], writer: AvroType, fields?: Need["fields"]): void {
     const isPrimitive = writer.kind !== "union" && !isNamed(writer) && !("element" in writer);
-    if (isPrimitive && readers.some((reader) => reader.kind === writer.kind || isPromoted(reader, writer))) return;
-    const options = readers.map((reader) => this.#getCheck(reader, writer));
+    // Of a union's branches, a reader takes the one of the writer's kind, or else the first to which that kind is promoted.
+    const taken = isPrimitive
+      ? (readers.find(({ kind }) => kind === writer.kind) ?? readers.find((each) => isPromoted(each, writer)))
+      : undefined;
+    if (taken !== undefined && !changesMeaning(taken, writer)) return;
+    const options = (taken === undefined ? readers : [taken]).map((reader) => this.#getCheck(reader, writer));
     const need = { owner, options, fields, optionsLeft: options.length };
     owner.needs.push(need);
     for (const option of options) option.neededBy.push(need);
@@ -128,6 +140,10 @@ class Resolution {
 
   #examine(check: Check): void {
     const { reader, writer, problems } = check;
+    if (changesMeaning(reader, writer)) {
+      problems.push({ kind: "meaning" });
+      return;
+    }
     if (reader.kind === "union" || reader.kind !== writer.kind) {
       this.#examineBranches(check);
       return;

@@ -45,6 +45,8 @@ async function ask() {
     if (older === undefined || newer === undefined) continue;
     const isBackward = random.chance(50);
     const found = avroFormat.compare(newer, older, isBackward ? "backward" : "forward");
+    // Java compares no logical types.
+    if (found.some(({ rule }) => rule === "LOGICAL_TYPE_MISMATCH")) continue;
     pairs.push({ schema: isBackward ? newText : oldText, writer: isBackward ? oldText : newText, rules: found.map(({ rule }) => rule) });
   }
   const texts = Array.from({ length: TEXTS }, () => {

@@ -217,6 +217,33 @@ test("a producer registers and reads Protobuf imports, unless an ACL denies it, 
   expect(await status("shop", `POST ${money}/versions`, PROTO)).toBe(403);
 });
 
+test("a producer finds an imported file's versions, and adds none to a subject that exists", async () => {
+  const { api, ask, status } = await start();
+  await api.addAcls(...producer("shop"), ...producer("bank"));
+  const line = "POST /subjects/money.proto/versions";
+  const changed = { ...PROTO, schema: 'syntax = "proto3"; message Money { int64 cents = 1; }' };
+  const { id } = (await ask("bank", line, PROTO)).json;
+  expect((await ask("shop", line, { ...PROTO, schema: `${PROTO.schema} // The same.` })).json).toMatchObject({ id });
+  expect(await ask("shop", line, changed)).toMatchObject({
+    status: 403,
+    json: { message: expect.stringContaining("needs WRITE on topic 'subject:money.proto'") },
+  });
+  const metadata = { properties: { owner: "shop" } };
+  expect(await status("shop", line, { ...PROTO, version: -1 })).toBe(403);
+  expect(await status("shop", line, { ...PROTO, metadata })).toBe(403);
+  expect(await status("shop", `${line}/1/tags`, { metadata })).toBe(403);
+  await api.ask("PUT /mode/money.proto?force=true", { mode: "IMPORT" });
+  expect(await status("shop", line, { ...changed, id: 77 })).toBe(403);
+  await api.ask("DELETE /mode/money.proto");
+  expect((await api.ask("GET /subjects/money.proto/versions")).json).toEqual([1]);
+
+  await api.addAcls(topicAcl("bank", WRITE, "subject:money.proto"));
+  expect((await ask("bank", line, changed)).json).toMatchObject({ version: 2 });
+  expect((await ask("shop", line, PROTO)).json).toMatchObject({ id });
+  await api.ask("DELETE /subjects/money.proto");
+  expect(await status("shop", line, changed)).toBe(403);
+});
+
 test("neither allow.everyone.if.no.acl.found nor a prefix stands for the permission to imports", async () => {
   const { api, status } = await start({ "allow.everyone.if.no.acl.found": "true" });
   await api.addAcls(topicAcl("owner", ALL, "subject:closed.proto"));

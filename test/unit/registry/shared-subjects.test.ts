@@ -106,12 +106,25 @@ test("the subject of a topic that is not shared leaves the reader its own id, an
   expect((await ask("GET /schemas/ids/2")).text).toContain("different schemas");
 });
 
-test("an offered share changes no response for the reader's own schemas, and serves those that are asked for", async () => {
+test("the record of an offered share is not decoded with the reader's own schema of the same id", async () => {
+  const { api, ask } = await start();
+  await api.metadata.alterConfigs(ACLS.planChanges(api.metadata.image, [[GRANT, OFFERED]]));
+  expect(await ask("GET /schemas/ids/1")).toMatchObject({ status: 403, text: expect.stringContaining("different schemas") });
+});
+
+test("an offered share changes no response that can only mean the reader's own schemas, and serves those that are asked for", async () => {
   const { api, ask, guids } = await start();
   const setShare = (state: typeof OFFERED | undefined) => api.metadata.alterConfigs(ACLS.planChanges(api.metadata.image, [[GRANT, state]]));
   const { id } = await api.register(":.bank:loans-key", withField("Key", "number"));
   const { guid } = await api.register(":.shop:copy-key", withField("Key", "number"));
-  const paths = ["/schemas/ids/1", "/schemas/ids/1/versions", "/schemas/ids/2", `/schemas/guids/${guid}/ids`, "/subjects", "/schemas"];
+  const paths = [
+    "/schemas/ids/1?subject=loans-value",
+    "/schemas/ids/2/versions",
+    "/schemas/ids/2",
+    `/schemas/guids/${guid}/ids`,
+    "/subjects",
+    "/schemas",
+  ];
   const askAll = () => Array.fromAsync(paths, (path) => ask(`GET ${path}`));
   await setShare(undefined);
   const before = await askAll();

@@ -11,6 +11,8 @@ import { type Progress, readEach, type StoredVersion } from "./read-registry.ts"
 export interface IdFindings {
   /** Describes the versions that the registry serves by their ids, and that were not read. */
   readonly missing: readonly string[];
+  /** Describes the versions that were registered after their subject was read. */
+  readonly late: readonly string[];
   readonly warnings: readonly string[];
 }
 
@@ -22,14 +24,14 @@ const HIDDEN = [400, 403, 404, 405, 422];
 export async function checkIds(registry: RegistryClient, versions: readonly StoredVersion[], progress: Progress): Promise<IdFindings> {
   const known = new Set(versions.map(({ subject, version }) => `${version} ${subject}`));
   const subjectsById = new Map(versions.map(({ id, subject }) => [id, subject]));
-  const [missing, warnings, strayIds]: [string[], string[], number[]] = [[], [], []];
+  const [missing, late, warnings, strayIds]: [string[], string[], string[], number[]] = [[], [], [], []];
   /** Returns whether a subject has the id. */
   const checkUses = async (id: number): Promise<boolean> => {
     const uses = (await unlessRefused(registry.listUses(id, subjectsById.get(id)), ...HIDDEN)) ?? [];
     for (const { subject, version } of uses.filter((use) => !known.has(`${use.version} ${use.subject}`))) {
       const isListed = (await unlessRefused(registry.listVersions(subject, true), ...HIDDEN))?.includes(version) === true;
       // The subject did not list this version when it was read. If it does now, the version is new.
-      if (isListed) warnings.push(`version ${version} of ${subject} was registered during the import. Run the command again`);
+      if (isListed) late.push(`version ${version} of ${subject} was registered during the import`);
       else missing.push(`version ${version} of ${subject}, which has the id ${id}`);
     }
     return uses.length > 0;
@@ -48,5 +50,5 @@ export async function checkIds(registry: RegistryClient, versions: readonly Stor
       `the source serves ids without a subject, such as ${shown.join(", ")}. They are not copied, so their records cannot be decoded`,
     );
   }
-  return { missing, warnings };
+  return { missing, late, warnings };
 }

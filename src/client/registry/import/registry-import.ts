@@ -98,11 +98,29 @@ export async function runImport(options: ImportOptions, prepared: PreparedImport
     }
     throw error;
   }
+  const missing = await checkSource(options, prepared);
   const modes = new Map([...opened.map((scope) => [scope, getMode(scope)] as const), ...plan.modes]);
   // The final modes are set from subjects to contexts to the whole registry, that is, longest name first. So if this step is interrupted,
   // the widest scope is still in the mode IMPORT, which shows that the import has not finished.
   for (const [scope, mode] of [...modes].sort(([left], [right]) => right.length - left.length)) await setMode(scope, mode);
-  await verify(options, prepared, [...new Set([...modes.keys(), ...plan.configs.keys()])]);
+  await verify(options, prepared, [...new Set([...modes.keys(), ...plan.configs.keys()])], missing);
+}
+
+/**
+ * Asks the source by ids, and returns the versions that its subjects hide. It throws if the last import has missed a new version. The target
+ * must not leave the mode IMPORT then, because it would give that version's id to another schema.
+ */
+async function checkSource({ source, staysInImport, progress, warn }: ImportOptions, { read }: PreparedImport): Promise<readonly string[]> {
+  if (!(source instanceof RegistryClient) || read === undefined) return [];
+  const { missing, late, warnings } = await checkIds(source, read, (step, done, total) => progress(`verifying: ${step}`, done, total));
+  if (late[0] !== undefined && !staysInImport)
+    throw nonRetryable(
+      "import-differs",
+      `the import is unfinished, because ${escapeControls(late[0])}`,
+      `stop all changes at the source, and ${AGAIN}`,
+    );
+  for (const warning of [...late.map((text) => `${text}. Run the command again`), ...warnings]) warn?.(warning);
+  return missing;
 }
 
 function explain({ code, message, remedy = AGAIN }: Trouble, what: string): Trouble {
@@ -130,18 +148,21 @@ async function writeChanges({ target, progress }: ImportOptions, plan: ImportPla
 
 /**
  * Verifies a finished import, by reading the target registry again and planning the same import once more. Throws if that plan has anything
- * left to do, or if the source serves a version by its id that was not read.
+ * left to do, or if versions of the source are `missing`.
  */
-async function verify(options: ImportOptions, prepared: PreparedImport, changedScopes: readonly string[]): Promise<void> {
-  const { source, target, staysInImport } = options;
+async function verify(
+  options: ImportOptions,
+  prepared: PreparedImport,
+  changedScopes: readonly string[],
+  missing: readonly string[],
+): Promise<void> {
+  const { target, staysInImport } = options;
   const progress: Progress = (step, done, total) => options.progress(`verifying: ${step}`, done, total);
   const settings = new Map([...prepared.target.settings, ...(await readSettings(target, changedScopes, progress))]);
   const left = planImport(prepared.source, { versions: await readVersions(target, progress), settings }, staysInImport);
   const skipped = new Set(prepared.plan.conflicts.map(({ subject, version }) => `version ${version} of ${subject}`));
-  const ids = source instanceof RegistryClient && prepared.read !== undefined ? await checkIds(source, prepared.read, progress) : undefined;
-  for (const warning of ids?.warnings ?? []) options.warn?.(warning);
   const differences = [
-    ...(ids?.missing ?? []),
+    ...missing,
     ...[...left.additions, ...left.deletions, ...left.conflicts].map(({ subject, version }) => `version ${version} of ${subject}`),
     ...[...left.configs.keys(), ...left.modes.keys()].map((scope) => `the settings of ${scope || "the registry"}`),
   ].filter((what) => !skipped.has(what));

@@ -133,8 +133,12 @@ class Walk {
     if (entry !== undefined) this.#checkFields((part) => entry.get(part), new BinaryReader(reader.bytes()), depth);
     else if (field.wireType === WireType.StartGroup) this.checkMessage(message!, reader, depth + 1, number);
     else if (message !== undefined) this.checkMessage(message, new BinaryReader(reader.bytes()), depth + 1);
-    else if (field.enum !== undefined) this.#count(field.enum.value[reader.int32()]?.name.length ?? 0);
-    else reader.skip(field.wireType);
+    else if (field.enum !== undefined) {
+      const value = field.enum.value[reader.int32()];
+      // Protobuf treats a number that a closed enum lacks as an unknown field.
+      if (value === undefined && !field.enum.open) this.unknownFields++;
+      this.#count(value?.name.length ?? 0);
+    } else reader.skip(field.wireType);
   }
 
   #count(length: number): void {

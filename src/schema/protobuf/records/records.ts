@@ -19,7 +19,7 @@ import { BinaryWriter } from "@bufbuild/protobuf/wire";
 import * as wkt from "@bufbuild/protobuf/wkt";
 import { parseExactJson, printExactJson } from "../../exact-json.ts";
 import { MAX_DECODED_BYTES, MAX_DEPTH } from "../../limits.ts";
-import { type Dialect, SchemaError } from "../../schema.ts";
+import { type Dialect, SchemaError, UNKNOWN_FIELDS_MARK } from "../../schema.ts";
 import { translateErrors } from "../library-errors.ts";
 import type { LinkedSchema } from "../link/link.ts";
 import { getLocalName, listMessages, type MessageType } from "../model.ts";
@@ -44,13 +44,11 @@ const registries = new WeakMap<LinkedSchema, Registry>();
 const longerMessages = new WeakMap<MessageType, readonly MessageType[]>();
 
 export function decodeRecord(schema: LinkedSchema, payload: Uint8Array, messageName?: string): string {
-  if (messageName !== undefined) {
-    const chosen = findMessage(schema, messageName);
-    checkChosenMessage(schema, chosen, payload);
-    return decodeMessage(schema, chosen, payload).text;
-  }
-  const { message, rest } = chooseMessage(schema, payload);
-  return decodeMessage(schema, message, rest).text;
+  const { message, rest } =
+    messageName === undefined ? chooseMessage(schema, payload) : { message: findMessage(schema, messageName), rest: payload };
+  if (messageName !== undefined) checkChosenMessage(schema, message, rest);
+  const { text, unknownFields } = decodeMessage(schema, message, rest);
+  return unknownFields === 0 ? text : text + UNKNOWN_FIELDS_MARK;
 }
 
 /**

@@ -194,10 +194,32 @@ test("the verification asks the source by ids, and notices a version that its su
   await expect(copy(ask, new TestRegistry().ask)).rejects.toThrow("in version 1 of hidden-value, which has the id 100008");
 });
 
-test("a version that the source gets during the import is a warning", async () => {
+test("the last import stays unfinished if the source gets a version meanwhile, so that its id is not assigned again", async () => {
+  const [source, target] = [new KarapaceLike(OLDER_VERSIONS), new TestRegistry()];
+  const { run } = await prepare(source.askAsKarapace, target.ask);
+  source.versions.push({ subject: "new-value", version: 1, id: 100_008, schema: '"int"' });
+  await expect(run()).rejects.toThrow("version 1 of new-value was registered during the import");
+  await expect(target.client.register("other-value", avro("Other", {}))).rejects.toThrow("import mode");
+  await copy(source.askAsKarapace, target.ask);
+  expect((await target.client.register("other-value", avro("Other", {}))).id).toBeGreaterThan(100_008);
+});
+
+test("a version that the source gets during an import that keeps the mode IMPORT is a warning", async () => {
   const source = new KarapaceLike(OLDER_VERSIONS);
   const { run, warnings } = await prepare(source.askAsKarapace, new TestRegistry().ask, true);
   source.versions.push({ subject: "new-value", version: 1, id: 100_008, schema: '"int"' });
   await run();
   expect(warnings).toEqual(["version 1 of new-value was registered during the import. Run the command again"]);
+});
+
+test("a history in which a decimal changed its scale is imported, and its producers still start", async () => {
+  const [source, target] = [new TestRegistry(), new TestRegistry()];
+  const price = (scale: number) => avro("Price", { amount: { type: "bytes", logicalType: "decimal", precision: 9, scale } });
+  await source.client.setConfig("prices-value", { compatibilityLevel: "NONE" });
+  const ids = [];
+  for (const scale of [2, 4]) ids.push((await source.client.register("prices-value", price(scale))).id);
+  await source.client.setConfig("prices-value", { compatibilityLevel: "FULL_TRANSITIVE" });
+  await copy(source.ask, target.ask);
+  for (const [at, scale] of [2, 4].entries()) expect((await target.client.register("prices-value", price(scale))).id).toBe(ids[at]!);
+  await expect(target.client.register("prices-value", price(6))).rejects.toThrow("LOGICAL_TYPE_MISMATCH");
 });

@@ -196,14 +196,13 @@ for (const { title, reader, writer, rule, path, ...wordings } of REFUSED) {
 }
 
 test("a suggested default passes and can be encoded", () => {
-  const decimal = { type: "bytes", logicalType: "decimal", precision: 4 };
   const types = [
     "null",
     "boolean",
     "int",
     "double",
     "bytes",
-    decimal,
+    decimal(4),
     STAMP,
     symbols("E", ["A"]),
     array("int"),
@@ -223,7 +222,54 @@ test("only the promotions of the specification pass", () => {
   expect(passing.join(" ")).toBe("int>long int>float int>double long>float long>double float>double bytes>string string>bytes");
 });
 
-test("namespaces, logical types, order, removed fields and unneeded defaults do not matter", () => {
+const decimal = (precision: number, scale?: number) => ({ type: "bytes", logicalType: "decimal", precision, scale });
+const logical = (type: string, logicalType: string) => ({ type, logicalType });
+const debezium = (name: string) => ({ type: "long", "connect.name": `io.debezium.time.${name}` });
+
+test.each<[string, unknown, unknown]>([
+  ["the scale of a decimal", decimal(9, 4), decimal(9, 2)],
+  ["a scale that was left out", decimal(9, 2), decimal(9)],
+  ["the scale of a fixed decimal", fixed("F", 8, { ...decimal(9, 4), type: "fixed" }), fixed("F", 8, { ...decimal(9, 2), type: "fixed" })],
+  ["the scale in a union", ["null", decimal(9, 4)], ["null", decimal(9, 2)]],
+  ["the scale in an array", array(decimal(9, 4)), array(decimal(9, 2))],
+  ["a decimal to a big-decimal", logical("bytes", "big-decimal"), decimal(9, 2)],
+  ["a decimal to a string", "string", decimal(9, 2)],
+  ["the unit of a timestamp", logical("long", "timestamp-micros"), STAMP],
+  ["the unit beside a branch that could take the number", ["double", logical("long", "timestamp-micros")], ["double", STAMP]],
+  ["a timestamp to a local one", logical("long", "local-timestamp-millis"), STAMP],
+  ["Debezium's unit", debezium("MicroTimestamp"), debezium("Timestamp")],
+])("a change of %s passes in neither direction", (_title, newer, older) => {
+  for (const direction of ["backward", "forward"] as const)
+    expect(compare(holding(newer), holding(older), direction)).toMatchObject([{ rule: "LOGICAL_TYPE_MISMATCH" }]);
+});
+
+test("a promotion does not turn days into milliseconds", () => {
+  expect(compare(holding(STAMP), holding(logical("int", "date")))).toEqual([
+    {
+      rule: "LOGICAL_TYPE_MISMATCH",
+      path: "R.v",
+      reason: "The values are timestamp-millis in the new schema and date in the old schema, so the new schema would misread them.",
+      remedy: "Change the type back to date, and use a new field for timestamp-millis.",
+    },
+  ]);
+});
+
+test("a reader's decimal may have more digits, but not fewer", () => {
+  expect(compare(decimal(12, 2), decimal(9, 2))).toEqual([]);
+  expect(compare(decimal(12, 2), decimal(9, 2), "forward")).toMatchObject([
+    { reason: expect.stringContaining("decimal(12, 2) in the new") },
+  ]);
+});
+
+test("a logical type that is unknown, invalid or only spelled differently changes no meaning", () => {
+  expect(compare(logical("long", "cents"), STAMP)).toEqual([]);
+  expect(compare(decimal(2, 4), decimal(9, 2))).toEqual([]);
+  expect(compare(decimal(9, 0), decimal(9))).toEqual([]);
+  expect(compare(debezium("Timestamp"), STAMP)).toEqual([]);
+  expect(compare(logical("string", "uuid"), "string")).toEqual([]);
+});
+
+test("namespaces, a removed logical type, order, removed fields and unneeded defaults do not matter", () => {
   const older = record("a.R", [field("gone", "int"), field("at", STAMP), EMAIL]);
   expect(compare(record("b.R", [{ ...EMAIL, default: null, aliases: ["email"] }, field("at", "long")]), older)).toEqual([]);
 });

@@ -1,6 +1,7 @@
 /** Protobuf without a schema id, whose message a user chooses. */
 import { expect, test } from "bun:test";
 import { protobufFormat } from "../../../../src/schema/protobuf/protobuf-format.ts";
+import { UNKNOWN_FIELDS_MARK } from "../../../../src/schema/schema.ts";
 import { RowRig } from "../../../support/lake/row-rig.ts";
 import { SeededRandom } from "../../support/seeded-random.ts";
 import { askDecoder } from "../columns/support.ts";
@@ -15,10 +16,10 @@ const decode = (bytes: string | Uint8Array, message = "Order") =>
 
 test("unknown fields pass, at any place and with any wire type", () => {
   for (const unknown of ["\x20\x01", "\x22\x02hi", "\x25abcd", "\x21abcdefgh", "\xc0\x3e\x01"]) {
-    expect(decode(`\x08\x07${unknown}`)).toBe('{"id":"7"}');
-    expect(decode(`${unknown}\x12\x01x`)).toBe('{"city":"x"}');
+    expect(decode(`\x08\x07${unknown}`)).toBe(`{"id":"7"}${UNKNOWN_FIELDS_MARK}`);
+    expect(decode(`${unknown}\x12\x01x`)).toBe(`{"city":"x"}${UNKNOWN_FIELDS_MARK}`);
   }
-  expect(decode("\x1a\x02\x10\x01")).toBe('{"parent":{}}');
+  expect(decode("\x1a\x02\x10\x01")).toBe(`{"parent":{}}${UNKNOWN_FIELDS_MARK}`);
 });
 
 test.each([

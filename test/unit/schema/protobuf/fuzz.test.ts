@@ -100,7 +100,8 @@ test("random and damaged records", () => {
     for (let step = 0; step < 100; step++) {
       const payload = Uint8Array.from([0, ...makeFields(random, 0)]);
       attempt(() => decode(schema, damage(payload, random)));
-      const json = attempt(() => decode(schema, payload));
+      // The white space at the end marks unknown fields, which are not written again.
+      const json = attempt(() => decode(schema, payload).trimEnd());
       if (json === undefined || json === "{}") continue;
       const written = attempt(() => encode(schema, json, name));
       // The library shows an unknown number in a list or a map of a closed enum, but does not write it.

@@ -2,6 +2,7 @@ import { describe, expect, test } from "bun:test";
 import { BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
 import { MAX_DEPTH } from "../../../../src/schema/limits.ts";
 import { protobufFormat } from "../../../../src/schema/protobuf/protobuf-format.ts";
+import { UNKNOWN_FIELDS_MARK } from "../../../../src/schema/schema.ts";
 
 const { decode, encode } = protobufFormat;
 const parse = (text: string) => protobufFormat.parse(text, []);
@@ -78,7 +79,7 @@ describe("values", () => {
   });
 
   test("unknown fields are skipped, and a list need not be packed", () => {
-    expect(decode(ORDER, fromHex("00 f8 07 01 40 01 40 02"))).toBe('{"list":[-1,1]}');
+    expect(decode(ORDER, fromHex("00 f8 07 01 40 01 40 02"))).toBe(`{"list":[-1,1]}${UNKNOWN_FIELDS_MARK}`);
   });
 });
 
