@@ -1,8 +1,10 @@
 /** Decides what each record becomes in an Iceberg table: a row, an error row or a deletion. */
 import { evolveSchema } from "../../schema/columns/evolution.ts";
+import { OPEN_OBJECT } from "../../schema/columns/json/json-text.ts";
 import type { RowGroup } from "../../schema/columns/row-group.ts";
 import type { TableSchema } from "../../schema/columns/table-schema.ts";
 import { show } from "../../schema/json/values.ts";
+import { findJsonPlaceholders } from "./placeholders.ts";
 import { NO_CHANGE_EVENT, type Reading } from "./reading.ts";
 import { type Found, Readings } from "./readings.ts";
 import type { RecordView, RowBuilder, RowOptions, RowOutcome } from "./row-builder.ts";
@@ -20,10 +22,11 @@ const LONE_OPERATIONS: ReadonlyMap<string | undefined, string> = new Map([
   ["m", "The change event is a message, and has no row."],
 ]);
 
-const UNAVAILABLE = Buffer.from("__debezium_unavailable_value");
-/** Debezium's placeholder for an omitted value, as plain bytes and in base64. JSON encodes bytes in base64. */
-const UNAVAILABLE_MARKS = [UNAVAILABLE, Buffer.from(UNAVAILABLE.toString("base64"))];
-const UNAVAILABLE_PROBLEM = `The source has left out a large value that has not changed, so its column has ${UNAVAILABLE}. In PostgreSQL, set REPLICA IDENTITY FULL on the table.`;
+/** Returns the error message for a row whose field `name` had Debezium's placeholder. Without a name there is no error. */
+function explainPlaceholder(name: string | undefined): string | undefined {
+  if (name === undefined) return undefined;
+  return `The field ${show(name)} is unknown, because the source has left out a large value that has not changed. In PostgreSQL, set REPLICA IDENTITY FULL on the table.`;
+}
 
 export function createRowBuilder(options: RowOptions): RowBuilder {
   return new Builder(options);
@@ -70,10 +73,7 @@ class Builder implements RowBuilder {
     const key = typeof found === "object" ? found : undefined;
     const wanted = this.#findWanted(typeof value === "object" ? value : undefined, key);
     if (wanted !== undefined) return wanted;
-    if (typeof value !== "object") {
-      const problem = value ?? (this.#isDebezium ? "The value has a schema id that the registry does not know." : undefined);
-      return this.#endRow(record, key, true, problem);
-    }
+    if (typeof value !== "object") return this.#endRow(record, key, true, value ?? this.#explainUntyped(record));
     const problem = value.read(this.#values.cursor);
     if (problem !== undefined) return this.#endRow(record, key, true, problem);
     if (this.#isDebezium) return this.#endChange(record, key, value);
@@ -138,21 +138,19 @@ class Builder implements RowBuilder {
     const { isPartial, nulledCount } = this.#rows.state;
     this.unfitValues += nulledCount;
     value.addNotes();
-    if (this.#isKeyed && this.#lacksValue(record, value)) return this.#endRow(record, key, true, UNAVAILABLE_PROBLEM);
+    // An append table is a log of the events as they were sent. There, the placeholder is what tells an unchanged value from a null.
+    const problem = this.#isKeyed ? explainPlaceholder(value.removePlaceholders()) : undefined;
+    if (problem !== undefined) return this.#endRow(record, key, true, problem);
     // The raw bytes are kept in `_kafka_value` if the columns do not hold all of the value, or if it decodes to null. Without them, such a
     // row would look like a tombstone.
     return this.#endRow(record, key, isPartial || !value.hasRow, undefined);
   }
 
-  /**
-   * Returns whether the record's value contains Debezium's placeholder for an omitted column. Debezium omits a large column value that has
-   * not changed. Only Debezium's update events are searched, and its rows without an event envelope. Such rows are recognized by the name
-   * of their schema.
-   */
-  #lacksValue({ bytes, valueStart, valueEnd }: RecordView, value: Reading): boolean {
-    if (this.#isDebezium ? value.operation !== "u" : !value.isDebeziumRow) return false;
-    const content = Buffer.from(bytes.buffer, bytes.byteOffset + valueStart, valueEnd - valueStart);
-    return UNAVAILABLE_MARKS.some((mark) => content.includes(mark));
+  /** Returns the error message for a value without a schema, or undefined if it is an ordinary row that has only raw bytes. */
+  #explainUntyped({ bytes, valueStart, valueEnd }: RecordView): string | undefined {
+    if (this.#isDebezium) return "The value has a schema id that the registry does not know.";
+    if (!this.#isKeyed || bytes[valueStart] !== OPEN_OBJECT) return undefined;
+    return explainPlaceholder(findJsonPlaceholders(bytes, valueStart, valueEnd)?.name);
   }
 
   /**

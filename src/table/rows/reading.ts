@@ -10,6 +10,7 @@ import { addToPath, bindScratch, createShape, type FieldChoice, type Shape, type
 import type { TableSchema } from "../../schema/columns/table-schema.ts";
 import { clip } from "../../schema/json/values.ts";
 import { KAFKA_OPERATION, KAFKA_PREFIX, KAFKA_SOURCE_TIMESTAMP, KAFKA_TYPED_KEY, KAFKA_VALUE_TYPE } from "./kafka-columns.ts";
+import { removeJsonPlaceholders, removePlaceholders } from "./placeholders.ts";
 import { addTimestamp, type TableRows } from "./table-rows.ts";
 
 /** The part of a record that is decoded. "change" is a value that is a Debezium change event with its envelope. */
@@ -57,8 +58,6 @@ export class Reading {
    * may be called only if it is undefined.
    */
   readonly wanted: TableSchema | undefined;
-  /** Whether the schema's name ends in ".Value", as the names of Debezium's schemas for table rows do. */
-  readonly isDebeziumRow: boolean;
   readonly #rows: TableRows;
   readonly #root: Shape;
   readonly #row: Shape | undefined;
@@ -98,7 +97,6 @@ export class Reading {
     this.fields = fields;
     this.notes = notes;
     this.wanted = evolved === rows.schema ? undefined : evolved;
-    this.isDebeziumRow = root.typeName?.endsWith(".Value") === true;
     this.#rows = rows;
     this.#root = root;
     this.#row = row;
@@ -181,6 +179,15 @@ export class Reading {
       else if (name === KAFKA_OPERATION) (column as BytesColumn).addText(count, this.operation!);
       else addTimestamp(column as FixedColumn, count, this.#sourceMs!.getFirstInteger());
     }
+  }
+
+  /** After `read`, replaces Debezium's placeholders in the row by nulls. Returns the name of the first such field. */
+  removePlaceholders(): string | undefined {
+    const { count } = this.#rows;
+    const row = this.#row;
+    return (
+      (row?.type === "string" ? removeJsonPlaceholders(row.column, count) : undefined) ?? removePlaceholders(this.fields.shapes, count)
+    );
   }
 
   /** Removes the values that the last `read` has added to the columns. */

@@ -31,6 +31,15 @@ const WITHIN_MS = 240_000;
 const LAST_ID = 987_654_321;
 const COLUMNS = POSTGRES_TYPES.map(([type]) => `c_${type.replace("[]", "_array").replace(/\W+/g, "_")}`);
 
+/** The name, the type and a value of columns that PostgreSQL leaves out of an update. */
+const LARGE = [
+  ["body", "text", "repeat('x', 10000)"],
+  ["members", "bigint[]", "array_fill(1, ARRAY[1000])"],
+  ["days", "date[]", "array_fill(current_date, ARRAY[1000])"],
+  ["refs", "uuid[]", "array_fill(md5('')::uuid, ARRAY[1000])"],
+  ["labels", "hstore", "hstore('a', repeat('x', 10000))"],
+];
+
 /** Four rows. The last one has only nulls. */
 function insertFrom(firstId: number): string {
   const quote = (value: string | undefined) => (value === undefined ? "NULL" : `'${value}'`);
@@ -85,9 +94,9 @@ testIf(hasWeir && hasMirrorMaker && hasDebezium && hasReader("duckdb"), hasDebez
     }
     const declared = POSTGRES_TYPES.map(([type], index) => `${COLUMNS[index]} ${type}`);
     await postgres.run(`${POSTGRES_SETUP} CREATE TABLE types (id integer PRIMARY KEY, ${declared.join()}); ${insertFrom(10)}
-      CREATE TABLE notes (id integer PRIMARY KEY, likes integer, body text);
-      ALTER TABLE notes ALTER COLUMN body SET STORAGE EXTERNAL;
-      INSERT INTO notes VALUES (1, 0, repeat('x', 10000));
+      CREATE TABLE notes (id integer PRIMARY KEY, likes integer, ${LARGE.map(([name, type]) => `${name} ${type}`).join()});
+      ${LARGE.map(([name]) => `ALTER TABLE notes ALTER COLUMN ${name} SET STORAGE EXTERNAL;`).join(" ")}
+      INSERT INTO notes SELECT id, 0, ${LARGE.map(([, , value]) => value).join()} FROM generate_series(1, 2) id;
       CREATE PUBLICATION dbz_publication FOR ALL TABLES;`);
 
     const log: string[] = [];
@@ -113,25 +122,31 @@ testIf(hasWeir && hasMirrorMaker && hasDebezium && hasReader("duckdb"), hasDebez
         ALTER TABLE types ALTER COLUMN id TYPE bigint;
         UPDATE types SET c_text = 'changed' WHERE id = 32;
         DELETE FROM types WHERE id IN (13, 33);
-        UPDATE notes SET likes = 1;
+        UPDATE notes SET likes = 1 WHERE id = 1;
+        UPDATE notes SET id = 3 WHERE id = 2;
         INSERT INTO types (id) VALUES (${LAST_ID});`);
       await waitForKey(LAST_ID);
       for (const { name } of CONNECTORS) {
-        const { table, detail } = await waitForOffsets(weir, `${name}.public.notes`, [2]);
-        expect([table?.rows, table?.errorRows, detail?.lastError]).toEqual(["1", "1", expect.stringContaining("REPLICA IDENTITY FULL")]);
+        const topic = `${name}.public.notes`;
+        const read = () => fetchAll(connection, topic, 0);
+        const records = await askUntil(read, (all) => all.some(({ value }) => value.includes('"id":3')), WITHIN_MS);
+        const { table, detail } = await waitForOffsets(weir, topic, [records.length]);
+        expect([table?.rows, table?.errorRows, detail?.lastError]).toEqual(["2", "2", expect.stringContaining("REPLICA IDENTITY FULL")]);
       }
     } finally {
       await connect.kill();
     }
 
     const tables = topics.map((topic) => `weir.kafka.${topic.replaceAll(".", "_")}`);
-    const [whole, flat, changes] = await queryTables("duckdb", lakeOf(weir), [
+    const [whole, flat, changes, notes] = await queryTables("duckdb", lakeOf(weir), [
       ...tables.map((table) => ({ sql: `SELECT id, ${COLUMNS.join()} FROM ${table} ORDER BY id` })),
       { sql: `SELECT DISTINCT _kafka_operation AS op FROM ${tables[0]} WHERE _kafka_source_timestamp <= _kafka_timestamp ORDER BY op` },
+      { sql: `SELECT id FROM weir.kafka.whole_public_notes WHERE ${LARGE.map(([name]) => `${name} IS NULL`).join(" AND ")} ORDER BY id` },
     ]);
     const source = await readSource(postgres);
     for (const rows of [whole, flat]) expect<unknown>(rows).toEqual(source);
     expect(changes).toEqual([{ op: "c" }, { op: "r" }, { op: "u" }]);
+    expect(notes).toEqual([{ id: "1" }, { id: "3" }]);
     const columns = POSTGRES_TYPES.map(([, type], index) => ({ name: COLUMNS[index]!, type }));
     for (const topic of topics) {
       const { table, detail } = await readTopicTable(weir, topic);

@@ -89,22 +89,6 @@ test("a change event gives its operation and the time of its source, in each for
   ]);
 });
 
-test("a row in which Debezium has left out a large value keeps its columns, and is an error row", () => {
-  const row = {
-    type: "struct",
-    name: "shop.notes.Value",
-    fields: [
-      { type: "int32", field: "id" },
-      { type: "bytes", field: "body" },
-    ],
-  };
-  const after = { id: 1, body: btoa("__debezium_unavailable_value") };
-  const error = expect.stringContaining("REPLICA IDENTITY FULL");
-  expect(new RowRig("upsert").convert(wrap(row, after), "k")).toMatchObject({ id: "1", raw: true, error });
-  const send = (op: string) => new RowRig("debezium").send({ key: "k", value: JSON.stringify({ op, after: { body: atob(after.body) } }) });
-  expect([send("u"), send("c")]).toEqual(["error-row", "row"]);
-});
-
 test("the columns of a field whose type has changed are found, at any depth", () => {
   const rig = new RowRig();
   for (const amount of ["integer", "number", "string"]) {
