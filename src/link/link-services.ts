@@ -1,6 +1,7 @@
 /** A broker's services for cluster links. `broker/links/wire-links.ts` constructs them, and handlers use `ApiServices.links`. */
 import type { TopicView } from "../metadata/cluster-metadata.ts";
 import type { Link } from "../metadata/links/link-maps.ts";
+import type { BucketIdentity } from "../metadata/log/bucket-identity.ts";
 import type { LinkAnswer, LinkQuestion, TopicResult } from "../protocol/links/link-call.ts";
 import type { LinkPlan, LinkProblem } from "../protocol/links/link-reports.ts";
 import type { Forwarder } from "./forward/forwarder.ts";
@@ -38,13 +39,14 @@ export interface LinkServices {
 /** What the link controller and the `weir link` commands need from the other parts of cluster linking. */
 export interface LinkPorts {
   readonly sources: Sources;
-  /**
-   * The link controller's periodic tasks, other than copying topics. They run independently of each other. No topic is copied until the
-   * task that copies ACLs and quotas has set the link's `hasCopiedRights`.
-   */
+  /** The periodic task that copies ACLs and quotas. No topic is copied until it has set the link's `hasCopiedRights`. */
+  readonly permissions: LinkTask;
+  /** The link controller's other periodic tasks, apart from copying topics. They run independently of each other. */
   readonly tasks: readonly LinkTask[];
   readonly clusterCopies: ClusterCopies;
   readonly switchedGroups: SwitchedGroups;
+  /** Identifies this cluster's bucket. Rejects with a Trouble. */
+  readBucket(): Promise<BucketIdentity>;
   /** Returns the plan of `weir link create` or `update`: the topics and groups to copy, warnings, and obstacles. Rejects with a Trouble. */
   plan(link: PlannedLink, isDryRun: boolean): Promise<LinkPlan>;
   /** Runs `weir link resync` for those of the link's topics that match `patterns`. Rejects with a Trouble if the whole command fails. */

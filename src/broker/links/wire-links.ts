@@ -16,8 +16,10 @@ import type { LinkPorts, LinkServices } from "../../link/link-services.ts";
 import { PermissionsTask } from "../../link/permissions/permissions-task.ts";
 import { Resync } from "../../link/resync/resync-command.ts";
 import { SchemasTask } from "../../link/schemas/schemas-task.ts";
+import { HomeBucket } from "../../link/source/home-bucket.ts";
 import type { NewTopic } from "../../metadata/cluster-metadata.ts";
 import type { LinkEditor } from "../../metadata/links/link-edits.ts";
+import { readBucketIdentity } from "../../metadata/log/bucket-identity.ts";
 import { findKeepingObstacle } from "../../metadata/undelete/kept-tables.ts";
 import type { Registry } from "../../registry/registry.ts";
 import { type ServingParts, toCommonOptions } from "../parts.ts";
@@ -44,7 +46,10 @@ export function wireLinks(inputs: LinkInputs, services: Services): LinkServices 
   const { world, config, metadata, owned, peers, security, registry } = inputs;
   const editor = new ControllerLinkEditor(metadata);
   const common = { ...toCommonOptions(inputs), editor };
-  const sources = wireSources(inputs);
+  const { objectStore } = config;
+  const readBucket = () => readBucketIdentity(inputs.store, world.listBucketNames?.(objectStore) ?? [objectStore.name]);
+  const home = new HomeBucket({ metadata, editor, readBucket });
+  const sources = wireSources(inputs, home);
   const localCopies = services.add("answered", new OwnedCopies({ ...common, sources }));
   const clusterCopies = new PeerCopies({ ...common, owned: localCopies, peers });
   const followingTimes = new FollowingTimes({ ...common, copies: clusterCopies });
@@ -60,7 +65,9 @@ export function wireLinks(inputs: LinkInputs, services: Services): LinkServices 
   const schemas = new SchemasTask({ ...common, registry });
   const ports: LinkPorts = {
     sources,
-    tasks: [followingTimes, groups, permissions, resync, schemas],
+    permissions,
+    tasks: [followingTimes, groups, resync, schemas, home],
+    readBucket,
     clusterCopies,
     switchedGroups: schemas.extend(groups),
     plan: wirePlan(inputs, sources),
@@ -72,7 +79,7 @@ export function wireLinks(inputs: LinkInputs, services: Services): LinkServices 
 
 /** Returns the handler of `weir link` commands. */
 function wireLinkController(
-  { config, world, metadata, tenants, peers }: ServingParts,
+  { config, world, metadata, tenants, peers, security }: LinkInputs,
   editor: LinkEditor,
   ports: LinkPorts,
   services: Services,
@@ -84,7 +91,8 @@ function wireLinkController(
     const planned = planTopic({ config, metadata, tenants }, { ...topic, assignments: [], configs }, { isVisible: () => false });
     return "code" in planned ? (planned.message ?? `error ${planned.code}`) : undefined;
   };
-  const linkController = services.add("handed-over", new LinkController({ ...common, config, metrics, onBug, peers, findTopicError }));
+  const options = { ...common, config, metrics, onBug, peers, findTopicError, authorizer: security.authorizer };
+  const linkController = services.add("handed-over", new LinkController(options));
   return new LinkAdmin({ ...common, askLinkController: linkController.ask });
 }
 

@@ -12,6 +12,7 @@ import type { ClusterCopies } from "../../link/link-ports.ts";
 import type { LinkPorts } from "../../link/link-services.ts";
 import type { PlanOptions } from "../../link/plan/plan-link.ts";
 import { ReachCheck } from "../../link/plan/reach-check.ts";
+import type { HomeBucket } from "../../link/source/home-bucket.ts";
 import { LinkSources } from "../../link/source/link-sources.ts";
 import type { Registry } from "../../registry/registry.ts";
 import type { ServingParts } from "../parts.ts";
@@ -19,8 +20,9 @@ import type { Security } from "../wire-security.ts";
 
 const SCHEMAS_WAIT_MS = 4_000;
 
-export function wireSources({ world, config, metadata }: ServingParts): LinkSources {
-  return new LinkSources({ ...world, nodeId: config.nodeId, directory: config.get("link.dir"), ownClusterId: metadata.image.clusterId });
+export function wireSources({ world, config, metadata }: ServingParts, home: HomeBucket): LinkSources {
+  const ownClusterId = metadata.image.clusterId;
+  return new LinkSources({ ...world, nodeId: config.nodeId, directory: config.get("link.dir"), ownClusterId, home });
 }
 
 export function wirePlan(

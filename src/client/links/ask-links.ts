@@ -12,6 +12,7 @@ type AnswerKinds = {
   failover: "topics";
   resync: "topics";
   return: "topics";
+  resume: "topics";
   delete: "topics";
 };
 export type AnswerTo<Verb extends LinkQuestion["verb"]> = Extract<LinkAnswer, { readonly kind: AnswerKinds[Verb] }>;

@@ -5,7 +5,7 @@
 import { forEachAtOnce } from "../../base/collections/lists.ts";
 import { keepTrouble } from "../../base/trouble.ts";
 import { findDescribedValue } from "../../config/topic-settings.ts";
-import type { LinkedTopicStatus, LinkStatus } from "../../protocol/links/link-reports.ts";
+import { LINK_PAUSED, type LinkedTopicStatus, type LinkStatus } from "../../protocol/links/link-reports.ts";
 import { matchesAny } from "../../protocol/links/topic-patterns.ts";
 import { comparePartitions, keyOf } from "../admin/groups/group-view.ts";
 import { type GroupOffset, type GroupOffsets, isCompacted } from "./cluster-view.ts";
@@ -56,9 +56,17 @@ type Groups = ReadonlyMap<string, GroupOffsets>;
 
 const AT_ONCE = 6;
 
+/** Rejects if the link is paused, so that nothing is written to the real source from a rehearsal's copy of the cluster. */
+async function readRunningStatus(clusters: LinkClusters): Promise<LinkStatus> {
+  const status = await readCheckedStatus(clusters);
+  const pause = status.problems.find(({ code }) => code === LINK_PAUSED);
+  if (pause !== undefined) throw refusal(pause.code, pause.message, pause.remedy ?? "see `weir link status`");
+  return status;
+}
+
 /** Writes a group's offsets back to the source. If one of them cannot be translated, none is written. Rejects with a Trouble. */
 export async function returnGroup(clusters: LinkClusters, group: string): Promise<Return> {
-  const status = await readCheckedStatus(clusters);
+  const status = await readRunningStatus(clusters);
   const { name: link } = status;
   await expectNoMembers(clusters, group);
   const linked = new Set(status.topics.filter(isLinked).map(({ topic }) => topic));
@@ -90,7 +98,7 @@ export async function returnTopics(
   patterns: readonly string[],
   onProgress: (records: number) => void,
 ): Promise<Return> {
-  const status = await readCheckedStatus(clusters);
+  const status = await readRunningStatus(clusters);
   const chosen = status.topics.filter((each) => isLinked(each) && matchesAny(patterns, each.topic));
   if (chosen.length === 0) throw noTopicMatches(status.name, patterns);
   for (const each of chosen) expectNoFailover(each);

@@ -15,7 +15,7 @@ import type { LinkCommands } from "../link-services.ts";
 import { findTenantObstacle } from "../tenants/new-tenant.ts";
 import { type AdminParts, REPORT_DEADLINE_MS, readOnBriefly } from "./admin-parts.ts";
 import { failOver } from "./failover.ts";
-import { createLink, deleteLink, updateLink } from "./link-changes.ts";
+import { createLink, deleteLink, resumeLink, updateLink } from "./link-changes.ts";
 import { readStatus } from "./link-status.ts";
 import { Promotion } from "./promotion.ts";
 
@@ -88,6 +88,9 @@ export class LinkAdmin implements LinkCommands {
         await parts.ports.switchedGroups.afterReturn(link, source, question.group).finally(() => source.close());
         return { kind: "topics", topics: [] };
       }
+      case "resume":
+        await resumeLink(parts, link);
+        return { kind: "topics", topics: [] };
       case "delete":
         return { kind: "topics", topics: await deleteLink(parts, link, question.deletesTopics, question.acceptsLoss === true) };
       default:

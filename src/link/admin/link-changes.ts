@@ -21,7 +21,7 @@ import { listEscaped } from "../permissions/source-permissions.ts";
 import { type AdminParts, edit, listTopics, type NamedTopic, REPORT_DEADLINE_MS, readOnBriefly, reportCopies } from "./admin-parts.ts";
 import { findCopyProblem } from "./link-status.ts";
 
-const DEFAULTS = { from: null, topics: [], excludes: [], forwards: false, acls: "once" } as const;
+const DEFAULTS = { from: null, topics: [], excludes: [], forwards: false, acls: "follow" } as const;
 const DELETED_TOGETHER = 500;
 /**
  * How many times `weir link delete --delete-topics` deletes the link's topics before it gives up. Once may not be enough, because the link
@@ -31,7 +31,7 @@ const DELETE_ROUNDS = 5;
 
 const FOLLOWING_ENDED: LinkProblem = {
   code: "link-acls-not-followed",
-  message: "ACLs are not followed while a topic of the link is promoted or failed over",
+  message: "only the ACLs of copies are followed while a topic of the link is promoted or failed over",
   remedy: "repeat --acls follow after `weir link resync` has made those topics copies again",
 };
 
@@ -80,6 +80,7 @@ export async function createLink(parts: AdminParts, name: string, definition: Li
       ...wanted,
       sourceClusterId,
       createdAtMs: clock.wallMs(),
+      bucket: await parts.ports.readBucket(),
       hasCopiedRights: false,
       hasSwitched: false,
     };
@@ -125,6 +126,13 @@ export async function updateLink(parts: AdminParts, link: Link, definition: Link
   parts.logger.info("link.updated", "a cluster link was changed", { link: name, keys: Object.keys(definition).join(",") });
   await pollNow(parts, name);
   return { kind: "plan", plan, isApplied: true };
+}
+
+/** Lets a link run in this cluster's present bucket, after the cluster has moved there. */
+export async function resumeLink(parts: AdminParts, { name }: Link): Promise<void> {
+  await edit(parts, { op: "update", name, set: { bucket: await parts.ports.readBucket() } });
+  parts.logger.info("link.updated", "a cluster link was changed", { link: name, keys: "bucket" });
+  await pollNow(parts, name);
 }
 
 /**

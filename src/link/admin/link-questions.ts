@@ -92,6 +92,7 @@ const VERBS: Readonly<Record<LinkQuestion["verb"], Readonly<Record<string, Check
   failover: { name: checkName, topics: checkChoice, acceptsLoss: checkFlag },
   resync: { name: checkName, topics: checkChoice, acceptsLoss: checkOptionalFlag },
   return: { name: checkName, group: checkGroup },
+  resume: { name: checkName },
   delete: { name: checkName, deletesTopics: checkFlag, acceptsLoss: checkOptionalFlag },
 };
 

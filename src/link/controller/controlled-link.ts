@@ -32,6 +32,7 @@ export class ControlledLink {
   readonly #tasks: PeriodicTasks;
   readonly #topicTask: TopicTask;
   readonly #topics: TaskRunner;
+  readonly #permissions: TaskRunner;
   readonly #others: readonly TaskRunner[];
   #link: Link;
   /** The codes of the problems that are already logged. */
@@ -47,7 +48,8 @@ export class ControlledLink {
     const toRunner = (task: LinkTask) => new TaskRunner(task, { sources: ports.sources, signal, getLink, onReport: () => this.#log() });
     this.#topicTask = new TopicTask(options);
     this.#topics = toRunner(this.#topicTask);
-    this.#others = [new SourceUseTask(metadata, ports), ...ports.tasks].map(toRunner);
+    this.#permissions = toRunner(ports.permissions);
+    this.#others = [...[new SourceUseTask(metadata, ports), ...ports.tasks].map(toRunner), this.#permissions];
     for (const runner of [this.#topics, ...this.#others]) this.#tasks.nowAndEvery(POLL_MS, () => runner.run());
   }
 
@@ -66,7 +68,8 @@ export class ControlledLink {
   async pollNow(topics: readonly string[]): Promise<void> {
     const runOthers = () => Promise.all(this.#others.map((runner) => runner.run()));
     const poll = async () => {
-      if (!this.#link.hasCopiedRights) await runOthers();
+      // A promotion follows this poll, and its topics keep the ACLs that they have then.
+      await (this.#link.hasCopiedRights ? this.#permissions.run() : runOthers());
       this.#topicTask.compareSoon(topics);
       await this.#topics.run();
       runOthers().catch(this.#options.onBug);

@@ -15,6 +15,7 @@ import { type LinkProblem, SETTING_LOWERED } from "../../protocol/links/link-rep
 import { isChosen, tryGetSourceName } from "../../protocol/links/topic-patterns.ts";
 import { EDIT_DEADLINE_MS, type LinkTask, type TaskReport } from "../link-ports.ts";
 import { toProblem } from "../link-problems.ts";
+import { findOpenTopics, type OpenTopicsOptions } from "../permissions/open-topics.ts";
 import { findRegistryRefusal } from "../schemas/whole-registry.ts";
 import { readCopiedBack } from "../source/copied-back.ts";
 import { describeOtherTenantsTopic, updateOwnTenants } from "../tenants/own-tenants.ts";
@@ -28,6 +29,7 @@ export interface TopicTaskOptions extends GoneTopicsOptions {
   readonly random: Random;
   readonly metadata: ClusterMetadata;
   readonly editor: LinkEditor;
+  readonly authorizer: OpenTopicsOptions["authorizer"];
   /** Validates a new topic as CreateTopics would. Returns the error message, or undefined if the topic is valid. */
   findTopicError(topic: NewTopic): string | undefined;
 }
@@ -129,9 +131,12 @@ export class TopicTask implements LinkTask {
     const followed = copies.filter((copy) => this.#isFollowed(copy));
     const problems = signal.aborted ? [] : await this.#grow(followed);
     await this.#compareSettings(source, followed, signal);
-    const waiting = link.hasCopiedRights ? this.listUnlinked(link).filter(({ state }) => state === "waiting") : [];
+    const unlinked = link.hasCopiedRights ? this.listUnlinked(link).flatMap(({ topic, state }) => (state === "waiting" ? topic : [])) : [];
+    const open = await findOpenTopics(this.#options, link, source, new Set(unlinked));
+    for (const [name, problem] of open) this.#refusals.set(name, problem);
+    const waiting = unlinked.filter((name) => !open.has(name));
     for (let first = 0; first < waiting.length && !signal.aborted; first += NEW_TOPICS) {
-      const names = waiting.slice(first, first + NEW_TOPICS).map(({ topic }) => topic);
+      const names = waiting.slice(first, first + NEW_TOPICS);
       const settings = await readSourceSettings(source, names);
       const refusal = names.includes(SCHEMAS_TOPIC) ? await findRegistryRefusal(source, this.#options.metadata.image) : undefined;
       if (refusal !== undefined) this.#refusals.set(SCHEMAS_TOPIC, refusal);
@@ -190,6 +195,8 @@ export class TopicTask implements LinkTask {
       const message = "the source is restoring the topic from a backup";
       return { code: "link-topic-restoring", message, remedy: "wait, or repeat `weir restore --topic` there if it was interrupted" };
     }
+    // The restore may have ended after this poll listed the topic, so only the next poll is sure to have the final id.
+    if (this.#refusals.get(name)?.code === "link-topic-restoring") return undefined;
     const topic = { name, partitionCount: listed.partitions.length, replicationFactor, configs: this.#translate(name, settings) };
     const error = highestEpoch > MAX_SOURCE_EPOCH ? `its leader epoch ${highestEpoch} is too high` : findTopicError(topic);
     const remedy = "remove the cause, or leave the topic out with --exclude";

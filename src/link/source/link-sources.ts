@@ -6,12 +6,14 @@ import type { KafkaClient } from "../../client/kafka-client.ts";
 import { parseBootstrap } from "../../client/settings/client-settings.ts";
 import { toLinkPrefix } from "../../metadata/links/link-scope.ts";
 import type { SourceAddress, Sources } from "../link-ports.ts";
+import type { HomeBucket } from "./home-bucket.ts";
 import { getLinkDefaults, LinkFiles, type LinkFilesOptions } from "./link-files.ts";
 import { SourceClient, type SourceSettings } from "./source-client.ts";
 
 export interface LinkSourcesOptions extends Pick<ConnectionOptions, "transport" | "clock" | "random">, Omit<LinkFilesOptions, "clock"> {
   readonly version: string;
   readonly ownClusterId: string;
+  readonly home: Pick<HomeBucket, "confirm">;
 }
 
 export class LinkSources implements Sources {
@@ -33,6 +35,7 @@ export class LinkSources implements Sources {
       from === null ? this.files.read(name) : { ...getLinkDefaults(name), bootstrap: parseBootstrap(from, "--from") };
     return new SourceClient({
       ...{ transport, clock, random, softwareVersion, nodeId, ownClusterId, sourceClusterId, readSettings },
+      confirm: () => this.#options.home.confirm(name),
       namePrefix: toLinkPrefix(link),
       fileName: `${name}.properties in link.dir`,
     });

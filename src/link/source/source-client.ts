@@ -21,6 +21,8 @@ export interface SourceClientOptions extends Pick<ConnectionOptions, "transport"
   readonly namePrefix: string;
   /** Returns the link's current client settings. Throws a Trouble if its file cannot be used. */
   readSettings(): SourceSettings;
+  /** Runs before each connection. Rejects with a Trouble if the link must not reach its source. */
+  confirm(): Promise<void>;
 }
 
 /** The minimum versions of Fetch and Metadata that a source cluster must support. They have leader epochs, and came with Kafka 2.1. */
@@ -87,6 +89,7 @@ export class SourceClient extends KafkaClient {
 
   async #open(place: Place): Promise<ClientConnection> {
     const { transport, clock, random, softwareVersion, namePrefix, readSettings } = this.#source;
+    await this.#source.confirm();
     const settings = readSettings();
     this.#follow(settings.bootstrap);
     const allowed = this.#allowed;

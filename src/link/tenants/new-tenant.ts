@@ -7,7 +7,7 @@ import { SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
 import { type Link, listLinks } from "../../metadata/links/link-maps.ts";
 import { isOwnTenant } from "../../metadata/links/link-scope.ts";
-import { listLinkedPermissions } from "../../metadata/links/linked-permissions.ts";
+import { listCopiedPermissions } from "../../metadata/links/linked-permissions.ts";
 import { findCopy } from "../../metadata/topics/copied-topics.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import { ACLS, readAcls } from "../../security/acl-store.ts";
@@ -19,7 +19,7 @@ import { findOwnTenants } from "./own-tenants.ts";
 import { aclReaches, quotaReaches } from "./tenant-reach.ts";
 
 function listWritten(image: ImageView, link: Link, tenant: string): string[] {
-  const added = new Set(Array.from(listLinkedPermissions(image, link.name), idOf));
+  const added = new Set(listCopiedPermissions(image, link.name).map(idOf));
   const acls = [...readAcls(image)].filter((acl) => aclReaches(acl, [tenant]) && added.has(idOf(toRight(ACLS.layout, acl, true))));
   const quotas = [...readQuotas(image)]
     .flatMap(({ entity, values }) => Array.from(values, ([key, value]) => ({ entity, key, value })))

@@ -3,7 +3,10 @@ import type { NewTopic } from "../cluster-metadata.ts";
 import type { LinkedState, LinkedTopic } from "../topics/copied-topics.ts";
 import type { Link } from "./link-maps.ts";
 
-export type LinkSettings = Pick<Link, "from" | "topics" | "excludes" | "forwards" | "acls" | "tenants" | "hasCopiedRights" | "hasSwitched">;
+export type LinkSettings = Pick<
+  Link,
+  "from" | "topics" | "excludes" | "forwards" | "acls" | "tenants" | "bucket" | "hasCopiedRights" | "hasSwitched"
+>;
 
 export interface LinkedTopicEdit {
   readonly topicId: string;
@@ -101,7 +104,7 @@ export type LinkEdit =
     >)
   /**
    * Atomically changes the state of several topics that cluster links copy. The states "promoted" and "failed-over" make a topic writable
-   * in this cluster. Once one of its topics is in such a state, a link stops copying changes of ACLs from the source cluster.
+   * in this cluster. The link then no longer follows the ACLs of those topics.
    */
   | { readonly op: "change-topics"; readonly edits: readonly LinkedTopicEdit[]; readonly nowMs: number };
 

@@ -6,6 +6,7 @@
  * field must never change its name or its meaning.
  */
 
+import type { BucketIdentity } from "../log/bucket-identity.ts";
 import { jsonCodec, jsonMap } from "../maps/json-map.ts";
 import { MetadataMap, NUMBER, PRESENT, type ResourceSource } from "../maps/metadata-map.ts";
 import { OwnResourceType } from "../own-resources.ts";
@@ -39,11 +40,13 @@ export interface Link {
    */
   readonly tenants?: readonly string[];
   readonly createdAtMs: number;
+  /** The cluster's bucket. The link pauses in a copy of it (`link/source/home-bucket.ts`). Releases before 0.8.0 do not store it. */
+  readonly bucket?: BucketIdentity;
   /** True once the cluster link has copied the ACLs and quotas of the source cluster. The link copies no topic before that. */
   readonly hasCopiedRights: boolean;
   /**
-   * Becomes true once any topic of the cluster link was made writable in this cluster, by promotion or failover. From then on, the link no
-   * longer copies changes of the source cluster's ACLs, even if `acls` is "follow".
+   * Becomes true once any topic of the cluster link was made writable in this cluster, by promotion or failover. From then on, the link
+   * follows only the ACLs of its remaining copies.
    */
   readonly hasSwitched: boolean;
 }

@@ -17,6 +17,9 @@ export interface Right extends RightKey {
   readonly value: string;
 }
 
+/** The value in `LINKED_PERMISSIONS` of an ACL or quota that the source has, and that a user has set, changed or removed in this cluster. */
+export const SET_HERE = "own";
+
 /**
  * A cluster link copies ACLs and quotas from another cluster. This map stores the value that a link has written to this cluster, by link
  * name and by ACL or quota.
@@ -37,4 +40,8 @@ export function* listLinkedPermissions(source: ResourceSource, link: string): Ge
     const [, type, resource] = JSON.parse(stored) as [string, number, string];
     for (const [name, value] of LINKED_PERMISSIONS.getTexts(source, stored)) yield { type, resource, name, value };
   }
+}
+
+export function listCopiedPermissions(source: ResourceSource, link: string): Right[] {
+  return [...listLinkedPermissions(source, link)].filter(({ value }) => value !== SET_HERE);
 }

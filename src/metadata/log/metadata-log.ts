@@ -66,6 +66,16 @@ export interface LogMark {
   readonly floorStep: number;
 }
 
+export interface SlowPollListener {
+  /** The next entry is missing. The floor has not been read yet, so that entry may have been deleted. */
+  onNothingNew(): void;
+  /**
+   * `preview` is the metadata at the end of the log. The newest entry cannot be applied while this broker's own PUT of an entry is in
+   * flight, and the listener need not wait for that.
+   */
+  onEnd(preview: ImageDraft): void;
+}
+
 const EVERYTHING: ReadonlySet<string> = new Set(["*"]);
 const MAX_READ_WINDOW = 32;
 const FIRST_READ_WINDOW = 4;
@@ -186,21 +196,21 @@ export class MetadataLog {
     await this.reach(slot);
   }
 
-  /** Checks with one HEAD request whether the next log entry exists. If it does, the log is read to its end. */
+  /**
+   * Applies new entries, and costs one HEAD request if there are none. It does not prove that the log has ended, because the next entry
+   * may have been deleted after a snapshot. Only `readToEnd` and `pollSlowStore` prove that.
+   */
   async pollSlot(): Promise<void> {
-    const slot = this.#image.slot + 1;
-    const next = await this.#store.head(slotKey(slot));
-    if (next !== undefined) await this.#readFrom(slot);
+    for (let slot = this.#image.slot + 1; (await this.#store.head(slotKey(slot))) !== undefined; slot = this.#image.slot + 1) {
+      // The entry is often one that this broker is writing, or that it is sent. It need not be read then, but others may follow it.
+      await this.#queueTail;
+      if (this.#image.slot < slot) return this.readToEnd(FIRST_READ_WINDOW);
+    }
   }
 
-  /**
-   * Polls for new metadata log entries when the object store is slow. It saves a round trip by sending a GET at once, without a HEAD first.
-   *
-   * A fetched entry cannot be applied while this broker's own PUT of an entry is in flight. The caller need not wait for that PUT: `onEnd`
-   * is called earlier, with a copy of the metadata that includes the newest entry.
-   */
-  pollSlowStore(onEnd: (preview: ImageDraft) => void): Promise<void> {
-    return this.#readToEnd(SLOW_POLL_WINDOW, onEnd);
+  /** Reads the log to its end when the object store is slow. It waits for no other read, and reports what it knows as early as it can. */
+  pollSlowStore(listener: SlowPollListener): Promise<void> {
+    return this.#readToEnd(SLOW_POLL_WINDOW, listener);
   }
 
   /**
@@ -254,14 +264,12 @@ export class MetadataLog {
     await this.snapshots.prune();
   }
 
-  async #readToEnd(firstWindow: number, onEnd?: (preview: ImageDraft) => void): Promise<void> {
+  async #readToEnd(firstWindow: number, listener?: SlowPollListener): Promise<void> {
     for (let window = firstWindow, failures = 0; ; window = Math.min(MAX_READ_WINDOW, window * 2)) {
       const first = this.#image.slot + 1;
       const keys = Array.from({ length: window }, (_, index) => slotKey(first + index));
       const found = await Promise.all(keys.map((key) => this.#store.get(key)));
-      // A poll that finds no new metadata log entry ends here. In theory the entry may be missing because it was deleted after a snapshot.
-      // Checking that would cost another request in every poll, so `pollFloor` does it separately.
-      if (onEnd !== undefined && found[this.#image.slot + 1 - first] === undefined && found.includes(undefined)) return;
+      if (found[this.#image.slot + 1 - first] === undefined && found.includes(undefined)) listener?.onNothingNew();
       // The bucket stores the number of the oldest valid metadata log entry (the floor). Older entries have been replaced by a snapshot,
       // and must not be applied. Read the floor after fetching the entries, because only that order proves that they were still valid when
       // they were fetched.
@@ -275,7 +283,8 @@ export class MetadataLog {
       const count = found.includes(undefined) ? found.indexOf(undefined) : window;
       if (first + count - 1 > this.#image.slot) {
         try {
-          if (count < window && first + count - 1 === this.#image.slot + 1) onEnd?.(this.#makeDraft(found[count - 1]!, keys[count - 1]!));
+          if (count < window && first + count - 1 === this.#image.slot + 1)
+            listener?.onEnd(this.#makeDraft(found[count - 1]!, keys[count - 1]!));
           await this.#enqueue(async () => {
             // Some of the fetched log entries may have been applied meanwhile, because this broker wrote them, was sent them or read them
             // in another call. Those are skipped.
@@ -288,15 +297,6 @@ export class MetadataLog {
       }
       if (count < window) return;
     }
-  }
-
-  /**
-   * Reads the metadata log at least up to the entry number `slot`, which is known to exist. If this broker is writing an entry, it first
-   * waits for that write. The entry being written is often `slot` itself, and then nothing needs to be read.
-   */
-  async #readFrom(slot: number): Promise<void> {
-    await this.#queueTail;
-    if (this.#image.slot < slot) await this.readToEnd(FIRST_READ_WINDOW);
   }
 
   async #reload(): Promise<void> {

@@ -35,6 +35,7 @@ export type LinkQuestion =
   | { readonly verb: "resync"; readonly name: string; readonly topics: readonly string[]; readonly acceptsLoss?: true }
   /** Reports that a group's offsets were written back to the source cluster, so the link must copy them from there again. */
   | { readonly verb: "return"; readonly name: string; readonly group: string }
+  | { readonly verb: "resume"; readonly name: string }
   | { readonly verb: "delete"; readonly name: string; readonly deletesTopics: boolean; readonly acceptsLoss?: true };
 
 /** What a promotion, a failover, a resync or a deletion did with one topic, or would do. */

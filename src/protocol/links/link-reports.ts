@@ -116,3 +116,6 @@ export interface LinkPlan {
   /** The problems that prevent the creation of the link. */
   readonly obstacles: readonly LinkProblem[];
 }
+
+/** The code of a link's problem in a cluster that runs on a copy of its bucket. */
+export const LINK_PAUSED = "link-paused";

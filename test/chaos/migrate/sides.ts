@@ -103,7 +103,9 @@ export class Sides {
 
   async readLog(side: ServerKind, topic: string, partitions: number): Promise<Log> {
     const log = Array.from({ length: partitions }, () => new Map<number, string>());
-    for (const line of (await this.run(side, `consume ${topic} --from beginning --until-end --format json`)).split("\n")) {
+    for (const line of (
+      await this.run(side, `consume ${topic} --from beginning --until-end --isolation read_uncommitted --format json`)
+    ).split("\n")) {
       if (line === "") continue;
       const { partition, offset, value }: { partition: number; offset: number; value: string } = JSON.parse(line);
       log[partition]!.set(offset, value.split(".")[0]!);

@@ -60,7 +60,10 @@ async function readCommitted(address: string): Promise<Record<string, number>> {
 }
 
 const readRecords = async (address: string, topic: string): Promise<readonly string[]> =>
-  (await weirAt(address, `consume ${topic} --from beginning --until-end --format json`)).trim().split("\n").sort();
+  (await weirAt(address, `consume ${topic} --from beginning --until-end --isolation read_uncommitted --format json`))
+    .trim()
+    .split("\n")
+    .sort();
 
 /** Promotion is refused for 10 s after a write to Kafka. */
 async function awaitPromotable(address: string): Promise<void> {

@@ -20,7 +20,7 @@ const CREATE_EXAMPLES = `
 Examples:
   weir link create old --from kafka-1:9092 --forward
   weir link create old --from kafka-1:9092 --topic 'orders.*' --exclude '*.tmp'
-  weir link create east --acls follow      address and credentials from east.properties in each broker's link.dir
+  weir link create east                    address and credentials from east.properties in each broker's link.dir
   weir link create team --tenant shop      the source's topic orders becomes shop.orders
 
 --topic and --exclude match the source's names. The exit code is 1 if a problem blocks the link. Warnings do not change it.`;
@@ -126,7 +126,7 @@ function addDefiningSubcommand(command: Command, verb: "create" | "update", run:
     .option("--exclude <pattern>", "do not copy these topics; can be repeated", collect, [])
     .option("--forward", "forward writes for linked topics to the source, so that producers can move before the promotion")
     .option("--no-forward", `reject writes to linked topics${verb === "create" ? " (default)" : ""}`)
-    .addOption(new Option("--acls <mode>", `how ACLs and quotas are copied${orDefault("once")}`).choices(["once", "follow", "none"]))
+    .addOption(new Option("--acls <mode>", `how ACLs and quotas are copied${orDefault("follow")}`).choices(["once", "follow", "none"]))
     .option("--dry-run", "show what would move and what would not, without a change", false)
     .action((name: string, flags: DefinitionFlags) => {
       const wish = readDefinition(flags);
@@ -234,6 +234,9 @@ export function addLinkSubcommands(program: Command, run: Run): void {
   addVerifySubcommand(link, run);
   addSwitchSubcommands(link, run);
   addReturnSubcommand(link, run);
+  addRemote(link, "resume <name>", "let a paused link run again, after this cluster has moved to another bucket for good").action(
+    (name: string, flags: BrokerFlags) => run(flags, async (session) => (await import("./switch-command.ts")).resumeLink(session, name)),
+  );
   addRemote(link, "delete <name>", "delete a link; promoted topics stay")
     .option("--delete-topics", "also delete the topics that are still copies", false)
     .option("--accept-data-loss", "delete them even if they cannot be undeleted, and the source may lack their records", false)

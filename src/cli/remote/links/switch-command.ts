@@ -1,4 +1,4 @@
-/** `weir link promote`, `failover`, `resync` and `delete`: the subcommands whose response has a result for each topic. */
+/** `weir link promote`, `failover`, `resync`, `resume` and `delete`: the subcommands that change the state of a link's topics. */
 import { nonRetryable } from "../../../base/trouble.ts";
 import type { TopicResult } from "../../../protocol/links/link-call.ts";
 import { type Cell, lossNotAccepted, renderTable } from "../../output.ts";
@@ -7,7 +7,7 @@ import type { BrokerSession } from "../broker-session.ts";
 import { askChange, type LinkChange } from "./ask-change.ts";
 import { renderLinkJson, renderNext, renderProblem, renderSeconds, reportFailure } from "./link-words.ts";
 
-type Switch = Exclude<LinkChange, { readonly verb: "create" | "update" | "return" }>;
+type Switch = Exclude<LinkChange, { readonly verb: "create" | "update" | "return" | "resume" }>;
 
 interface Layout {
   readonly done: string;
@@ -59,6 +59,13 @@ export async function switchTopics({ client, output, print }: BrokerSession, que
   if (refused.length > 0) return 1;
   if (output === "table") await print(renderEnding(question, topics));
   return 0;
+}
+
+export async function resumeLink({ client, output, print }: BrokerSession, name: string): Promise<void> {
+  await askChange(client, { verb: "resume", name });
+  await print(
+    output === "json" ? renderLinkJson({ link: name }) : `resumed link ${name}\n${renderNext(`weir link status ${name} --wait`)}`,
+  );
 }
 
 function renderResults({ done, titles, cells }: Layout, results: readonly TopicResult[]): string {

@@ -147,7 +147,7 @@ export const NewLink = z
     topics: Patterns.default([]).describe("Patterns of the topics to copy. If it is empty, all topics except internal ones are copied."),
     excludes: Patterns.default([]),
     forwards: z.boolean().default(false).describe("Whether writes to the copies are forwarded to the source. Otherwise they are rejected."),
-    acls: AclMode.default("once"),
+    acls: AclMode.default("follow"),
     tenant: z
       .string()
       .regex(/^[a-z0-9]{1,32}$/, "a tenant's name has up to 32 lower-case letters and digits")

@@ -21,8 +21,8 @@ import { formatSeconds, PagedTopics, ProblemNotice, splitPatterns } from "./link
 import { useDryRun } from "./use-dry-run.tsx";
 
 const ACL_MODES = [
-  ["once", "Copy them once"],
   ["follow", "Keep copying them"],
+  ["once", "Copy them once"],
   ["none", "Do not copy them"],
 ] as const;
 
@@ -67,7 +67,7 @@ export function CreateLinkDialog({ onClose }: { onClose: () => void }) {
     excludes: "",
     tenant: "",
     forwards: false,
-    acls: "once" as LinkDetail["acls"],
+    acls: "follow" as LinkDetail["acls"],
   });
   const bind = <Field extends keyof typeof form>(field: Field) => ({
     value: form[field],

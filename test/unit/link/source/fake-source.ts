@@ -96,6 +96,7 @@ export class SourceRig {
     this.sources = new LinkSources({
       ...{ clock, random: new SeededRandom(1), version: "test", nodeId: 7, ownClusterId: "own", directory: "/links" },
       secrets: { environment: {}, files: { read: (path) => Buffer.from(find(path)), getRealPath: (path) => find(path) && path } },
+      home: { confirm: async () => {} },
       askWeb: () => Promise.reject(new Error("there is no web")),
       transport: { connect: (host, _port, events) => this.#connect(host, events) },
     });

@@ -44,17 +44,30 @@ const reads = (user: string): Acl => ({
 });
 const rateOf = (user: string) => [new Map([["user", user] as const]), "producer_byte_rate"] as const;
 
-async function setUp(acls: AclMode, isEnabled = true) {
+const onTopic = (user: string, resourceName: string): Acl => ({ ...reads(user), resourceName });
+const onPrefix = (user: string, resourceName: string): Acl => ({ ...reads(user), resourceName, patternType: PatternType.PREFIXED });
+const deny = (acl: Acl): Acl => ({ ...acl, permission: Permission.DENY });
+
+function serveTopics(source: FakeBroker, ...names: string[]): void {
+  const topics = names.map((name) => newMetadataResponseTopic({ name, partitions: [newMetadataResponsePartition()] }));
+  const results = names.map((resourceName) => newDescribeConfigsResult({ resourceName }));
+  source.serve(metadataApi, 12, () => newMetadataResponse({ clusterId: "source", topics }));
+  source.serve(describeConfigsApi, 4, () => newDescribeConfigsResponse({ results }));
+}
+
+async function setUp(acls: AclMode, isEnabled = true, isAllowedWithoutAcl = false) {
   const rig = new SourceRig();
   const { clock } = rig;
   const metadata = await drive(clock, startBroker({ store: new MemoryStore(clock), clock }));
   const editor = new ControllerLinkEditor(metadata);
   const link = { ...LINK, acls, createdAtMs: 1, hasCopiedRights: false, hasSwitched: false };
   await drive(clock, editor.editLinks({ op: "create", link, producerIdFloor: 2 ** 44 }, DEADLINE_MS));
-  const task = new PermissionsTask({ metadata, editor, authorizer: { isEnabled }, logger: new RecordingLogger() });
+  const authorizer = { isEnabled, isAllowed: () => isAllowedWithoutAcl };
+  const task = new PermissionsTask({ metadata, editor, authorizer, logger: new RecordingLogger() });
   const topics = new TopicTask({
     metadata,
     editor,
+    authorizer,
     clock,
     config: fakeConfig(),
     random: new SeededRandom(1),
@@ -63,6 +76,14 @@ async function setUp(acls: AclMode, isEnabled = true) {
   });
   const getLink = () => LINKS.get(metadata.image, "old")!;
   return {
+    promote(name: string) {
+      const edits = [{ topicId: metadata.image.getTopic(name)!.topicId, revision: 0, set: { state: "promoted" } as const }];
+      return drive(clock, editor.editLinks({ op: "change-topics", edits, nowMs: 1 }, DEADLINE_MS));
+    },
+    setHere: (acl: Acl, state: true | undefined) =>
+      drive(clock, metadata.alterConfigs(ACLS.planChanges(metadata.image, [[acl, state]]), DEADLINE_MS)),
+    listAcls: () => Array.from(readAcls(metadata.image), ({ principal, resourceName }) => `${principal.slice(5)} ${resourceName}`).sort(),
+    listTopics: () => Array.from(metadata.image.topics(), ({ name }) => name).sort(),
     ...{ clock, metadata, editor, getLink, source: rig.at("kafka") },
     planTenants: (acls: readonly Acl[], names: readonly string[]) =>
       drive(clock, planTenants(metadata.image, rig.sources.open(link), acls, names)),
@@ -94,7 +115,7 @@ test("follow changes and removes only what the link has added", async () => {
   expect([listUsers(), [...listLinkedPermissions(metadata.image, "old")]]).toEqual([["b", "own"], []]);
 });
 
-test("a link stops following the source's ACLs at its first switch or with acls=once, until acls=follow is set again", async () => {
+test("a link stops following the source's ACLs when it has switched all topics or with acls=once, until acls=follow is set again", async () => {
   const { source, poll, update, listUsers } = await setUp("follow");
   source.acls = [reads("a")];
   await poll();
@@ -109,11 +130,54 @@ test("a link stops following the source's ACLs at its first switch or with acls=
   expect(listUsers()).toEqual(["b"]);
 });
 
+test.each([
+  ["its DENY is missing", [onPrefix("all", "hr-"), deny(onTopic("all", "hr-pay"))], false],
+  ["an ALLOW that the source has revoked covers it", [], false],
+  ["a missing ALLOW leaves it open to everybody", [onPrefix("all", "hr-"), onTopic("boss", "hr-pay")], true],
+])("a new topic waits while %s", async (_, acls, isAllowedWithoutAcl) => {
+  const { source, poll, pollTopics, update, listTopics } = await setUp("once", true, isAllowedWithoutAcl);
+  source.acls = [onPrefix("all", "hr-")];
+  await poll();
+  source.acls = acls;
+  serveTopics(source, "hr-pay", "other");
+  await pollTopics();
+  expect(listTopics()).toEqual(["other"]);
+  await update({ acls: "follow" });
+  await poll();
+  await pollTopics();
+  expect(listTopics()).toEqual(["hr-pay", "other"]);
+});
+
+test("after a promotion, the source's ACLs still reach the copies, and no longer the promoted topic", async () => {
+  const { source, poll, pollTopics, promote, listAcls } = await setUp("follow");
+  source.acls = [onTopic("app", "hr-rooms"), onTopic("app", "hr-pay")];
+  serveTopics(source, "hr-rooms", "hr-pay");
+  await poll();
+  await pollTopics();
+  await promote("hr-rooms");
+  source.acls = [deny(onPrefix("eve", "hr-")), onTopic("new", "hr-pay")];
+  await poll();
+  expect(listAcls()).toEqual(["app hr-rooms", "eve hr-pay", "new hr-pay"]);
+  await promote("hr-pay");
+  source.acls = [deny(onTopic("new", "*"))];
+  await poll();
+  expect(listAcls()).toEqual(["app hr-rooms", "eve hr-pay", "new hr-pay"]);
+});
+
+test("a link does not bring back a permission that was revoked here", async () => {
+  const { source, poll, setHere, listUsers } = await setUp("follow");
+  await setHere(reads("own"), true);
+  source.acls = [reads("copied"), reads("own"), deny(reads("denied"))];
+  await poll();
+  for (const acl of source.acls) await setHere(acl, undefined);
+  await poll();
+  await poll();
+  expect(listUsers()).toEqual(["denied"]);
+});
+
 test("no topic of a protected source is linked without an authorizer, or while its ACLs cannot be read", async () => {
   const { metadata, source, poll, pollTopics, update, getLink, listUsers } = await setUp("once", false);
-  const topics = [newMetadataResponseTopic({ name: "t", partitions: [newMetadataResponsePartition()] })];
-  source.serve(metadataApi, 12, () => newMetadataResponse({ clusterId: "source", topics }));
-  source.serve(describeConfigsApi, 4, () => newDescribeConfigsResponse({ results: [newDescribeConfigsResult({ resourceName: "t" })] }));
+  serveTopics(source, "t");
   source.acls = [reads("a")];
   expect((await poll()).problems?.[0]?.code).toBe("acls-not-enforced");
   source.aclError = ErrorCodes.CLUSTER_AUTHORIZATION_FAILED;
