@@ -7,6 +7,7 @@
  */
 import type { AuditedCluster } from "../audit/audited-cluster.ts";
 import { nonRetryable, type Trouble, unlessTrouble } from "../base/trouble.ts";
+import type { BucketIdentity } from "../metadata/log/bucket-identity.ts";
 import { BACKUP_KEY } from "../metadata/log/keys.ts";
 import { depthOf } from "../metadata/pages/page-members.ts";
 import { PAGE_DAMAGED, readPage } from "../metadata/pages/page-reader.ts";
@@ -14,14 +15,14 @@ import type { SegmentObject } from "../metadata/range-run.ts";
 import type { Backup } from "./backup.ts";
 import type { BackupWorld } from "./backup-world.ts";
 import { listReferenced } from "./object-copier.ts";
-import type { Point, SourceBucket } from "./point-format.ts";
+import type { Point } from "./point-format.ts";
 import { savePoint } from "./save-point.ts";
 import { refuseSetBack } from "./set-back.ts";
 import { isOfOtherBucket, refuseOtherBucket } from "./source-bucket.ts";
 
 export interface CreateOptions {
   readonly cluster: AuditedCluster;
-  readonly bucket: SourceBucket;
+  readonly bucket: BucketIdentity;
   /** The value of `--moved-after`. With it, the operator confirms that the cluster has moved to `bucket` since the point of that number. */
   readonly movedAfter?: number | undefined;
   readonly backup: Backup;

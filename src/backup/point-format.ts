@@ -17,6 +17,7 @@
  * | 16     |       | `PointFacts` as JSON, then a snapshot's manifest. Each follows its length as a varint |
  */
 import type { Crc32c } from "../base/crc32c.ts";
+import type { BucketIdentity } from "../metadata/log/bucket-identity.ts";
 import { padNumber, parseWriterKey } from "../metadata/log/keys.ts";
 import { beginChecked, openChecked, sealChecked, troubleOf } from "../metadata/log/log-batch.ts";
 import { chunkHash, decodeManifest, encodeManifest, type SnapshotManifest } from "../metadata/log/snapshot-format.ts";
@@ -53,23 +54,6 @@ export interface UnconfirmedBroker {
   readonly topicCount: number;
 }
 
-/**
- * Identifies the bucket from which a backup is made (`source-bucket.ts`). The cluster id is not enough for that, because a copy of the
- * bucket has the same one.
- */
-export interface SourceBucket {
-  /**
-   * The names by which the bucket is known. Messages show the first. The names leave out endpoints and URL options, because the same bucket
-   * could be spelled with many different ones.
-   */
-  readonly names: readonly [string, ...string[]];
-  /**
-   * When the cluster's marker object `weir.cluster` was written to this bucket, by the store's clock. It is 0 if the store does not report
-   * it.
-   */
-  readonly foundedSeconds: number;
-}
-
 export interface PointFacts {
   readonly number: number;
   /**
@@ -101,7 +85,7 @@ export interface PointFacts {
     /** The incarnation id of each broker in that version of the metadata. A broker gets a new one at each restart. */
     readonly incarnations: readonly string[];
     /** The bucket from which the point was made. Releases up to 0.3.0 do not write it. */
-    readonly bucket?: SourceBucket;
+    readonly bucket?: BucketIdentity;
   };
   readonly partialTransactions: readonly PartialTransactions[];
   /**
@@ -119,7 +103,7 @@ export function pointKey(number: number): string {
   return POINT_PREFIX + padNumber(number);
 }
 
-export function setBackKey(number: number, bucket?: SourceBucket): string {
+export function setBackKey(number: number, bucket?: BucketIdentity): string {
   const suffix = bucket && `-${chunkHash(Buffer.from(`${bucket.foundedSeconds} ${bucket.names[0]}`)).toString(16)}`;
   return `set-back/${padNumber(number)}${suffix ?? ""}`;
 }

@@ -7,12 +7,13 @@ import type { AuditedCluster } from "../audit/audited-cluster.ts";
 import { renderBytes } from "../base/text/render-bytes.ts";
 import { codeOf, nonRetryable, Trouble } from "../base/trouble.ts";
 import type { ClusterImage } from "../metadata/image.ts";
+import type { BucketIdentity } from "../metadata/log/bucket-identity.ts";
 import type { SegmentObject } from "../metadata/range-run.ts";
 import type { Backup } from "./backup.ts";
 import type { BackupWorld } from "./backup-world.ts";
 import { completePoint } from "./complete-point.ts";
 import { type CopyResult, describeFaults, measureImage, ObjectCopier } from "./object-copier.ts";
-import { type Point, pointWriter, type SourceBucket } from "./point-format.ts";
+import { type Point, pointWriter } from "./point-format.ts";
 import { makePointImage, writePointImage } from "./point-image.ts";
 import { SegmentBuilder } from "./segment-builder.ts";
 import { OBJECT_GONE } from "./transactions/range-batches.ts";
@@ -35,7 +36,7 @@ export function readBackupTime({ store }: Backup, { clock }: BackupWorld): numbe
 
 export interface SaveStep {
   readonly cluster: AuditedCluster;
-  readonly bucket: SourceBucket;
+  readonly bucket: BucketIdentity;
   readonly backup: Backup;
   /** The brokers' `upload.interval.ms`. */
   readonly uploadIntervalMs: number;

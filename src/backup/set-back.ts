@@ -7,16 +7,17 @@
  */
 import type { AuditedCluster } from "../audit/audited-cluster.ts";
 import { codeOf, ignoreTrouble, mistake } from "../base/trouble.ts";
+import type { BucketIdentity } from "../metadata/log/bucket-identity.ts";
 import { EVENTS, listEventKeys } from "../metadata/maps/event-maps.ts";
 import { PAGE_DAMAGED } from "../metadata/pages/page-reader.ts";
 import type { Backup } from "./backup.ts";
 import type { BackupWorld } from "./backup-world.ts";
-import { type Point, type SourceBucket, setBackKey } from "./point-format.ts";
+import { type Point, setBackKey } from "./point-format.ts";
 import { findReached, isClosedAt, walkObjects } from "./point-objects.ts";
 
 interface SetBackOptions {
   readonly cluster: AuditedCluster;
-  readonly bucket: SourceBucket;
+  readonly bucket: BucketIdentity;
   readonly backup: Backup;
 }
 

@@ -27,6 +27,7 @@ import type { LogShard, ShardState } from "../coordinator/shard-set.ts";
 import type { Timer, TimerQueue } from "../coordinator/timer-queue.ts";
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
 import { reportUnreadable } from "../coordinator/unreadable-records.ts";
+import { keepsRestoredOffsets } from "../metadata/maps/paused-retention.ts";
 import type { TransactionMarker } from "../partition/transaction-ports.ts";
 import { type AnyGroup, type AnyMemberGroup, findMember } from "./any-group.ts";
 import { ClassicGroup } from "./classic/classic-group.ts";
@@ -71,6 +72,7 @@ import type { GroupHistory } from "./history/group-history.ts";
 import { mayReplace } from "./members/replacements.ts";
 import { markLoaded } from "./moves/member-timers.ts";
 import { applyMarker, applyOffset } from "./offsets/apply-offsets.ts";
+import { type FindFate, isKeptTopic, type OffsetChange, planMoves } from "./offsets/kept-offsets.ts";
 import { tryBuildOffsetBatch } from "./offsets/offset-batch.ts";
 import { findExpiredOffsets, findRetention } from "./offsets/offset-expiry.ts";
 import { OffsetStore } from "./offsets/offset-store.ts";
@@ -86,6 +88,8 @@ export class CoordinatorShard implements GroupHost, LogShard {
   readonly history: GroupHistory;
   readonly offsets = new OffsetStore();
   readonly pending = new PendingOffsets();
+  /** The offsets of deleted topics, which clients do not see. */
+  readonly kept = new OffsetStore();
   readonly kinds: GroupKinds;
   readonly memory: GroupMemory;
   /** The offset up to which the partition was loaded, and the monotonic time at which the load ended. */
@@ -114,7 +118,7 @@ export class CoordinatorShard implements GroupHost, LogShard {
     this.#log = log;
     this.#answers = new PendingAnswers(options.timers, options.settings.commitTimeoutMs);
     const { offsets, pending } = this;
-    const state = { groups: this.#groups, stored: this.#stored, offsets, pending };
+    const state = { groups: this.#groups, stored: this.#stored, offsets, pending, kept: this.kept };
     this.memory = new GroupMemory({ ...state, clientState: options.clientState });
     this.kinds = serveKinds({
       ...options,
@@ -256,6 +260,11 @@ export class CoordinatorShard implements GroupHost, LogShard {
   }
 
   #applyOffset(groupId: string, at: TopicPartition, committed: CommittedOffset | undefined, producerId?: number, isRestated = false): void {
+    if (isKeptTopic(at.topic)) {
+      if (committed === undefined) this.kept.remove(groupId, at);
+      else this.kept.put(groupId, at, committed);
+      return;
+    }
     // If no member has ever joined the group, its offsets create it as a classic group without a protocol type.
     if (committed !== undefined) this.#getOrCreate(groupId);
     applyOffset(this, groupId, at, committed, producerId, isRestated);
@@ -504,6 +513,7 @@ export class CoordinatorShard implements GroupHost, LogShard {
     const group = this.#groups.get(groupId);
     if (group === undefined) return Promise.resolve("group-not-found");
     if (group.state !== "Empty") return Promise.resolve("non-empty-group");
+    void this.#removeOffsets(Array.from(this.kept.entries(groupId), ([at]) => [groupId, at]));
     const remove = (empty: AnyGroup) => this.#removeGroup(empty, why);
     return group.kind === "share" ? this.kinds.share.deleteGroup(groupId, remove) : remove(group);
   }
@@ -550,7 +560,7 @@ export class CoordinatorShard implements GroupHost, LogShard {
     const [nowMs, retentionMs] = [this.#options.clock.earliestWallMs(), settings.offsetsRetentionMs];
     const mirror = findMirror(image(), groupId);
     const isPending = (at: TopicPartition): boolean => {
-      if (this.pending.has(groupId, at)) return true;
+      if (this.pending.has(groupId, at) || keepsRestoredOffsets(image(), image().getTopic(at.topic)?.topicId ?? "")) return true;
       if (mirror === undefined) return false;
       // A cluster link mirrors this group's offsets, but commits an offset only when it changes. So an offset must not expire while the
       // link still mirrors it. When a topic's consumers move to this cluster, the link commits all the group's offsets for that topic a
@@ -573,27 +583,42 @@ export class CoordinatorShard implements GroupHost, LogShard {
     if (isUnused) void this.#removeGroup(group, "the group was deleted: it is empty and has no offsets");
   }
 
-  /** Removes the offsets of deleted topics. `isGone` receives a topic's name, and the topic id for which the offset was committed. */
-  removeOffsetsOf(isGone: (topic: string, topicId: string) => boolean): Promise<void> {
+  /** Removes the offsets of deleted topics, keeps them for an undeletion, or gives them to the undeleted topic. */
+  followDeletions(findFate: FindFate): Promise<void> {
+    const isMoving = (topic: string, topicId: string): boolean => findFate(topic, topicId) !== undefined;
     const undecided: [string, TopicPartition][] = [];
     for (const { groupId, at, committed } of this.pending.all()) {
-      if (isGone(at.topic, committed.topicId) && this.offsets.get(groupId, at) === undefined) undecided.push([groupId, at]);
+      if (isMoving(at.topic, committed.topicId) && this.offsets.get(groupId, at) === undefined) undecided.push([groupId, at]);
     }
     void this.#removeOffsets(undecided);
-    const topics = this.offsets.takeTopics(isGone);
-    if (topics.length === 0) return Promise.resolve();
-    const remove = (groupId: string): void => this.#removeGone(groupId, topics, isGone);
-    return inStretches(this.#options.clock, [...this.offsets.groupIds()], remove, () => this.#isClosed());
+    // The offsets of a replaced topic must leave their keys before those of the undeleted topic arrive there.
+    const sources = [this.offsets, this.kept].map((store) => ({ store, topics: store.takeTopics(isMoving) }));
+    const groupIds = new Set(sources.flatMap(({ store, topics }) => (topics.length === 0 ? [] : [...store.groupIds()])));
+    const move = (groupId: string): void => {
+      const changes = sources.flatMap(({ store, topics }) => planMoves(store.ofGroup(groupId), topics, findFate, this.wallMs()));
+      if (changes.length > 0) this.#moveOffsets(groupId, changes);
+    };
+    return inStretches(this.#options.clock, groupIds, move, () => this.#isClosed());
   }
 
-  #removeGone(groupId: string, topics: readonly string[], isGone: (topic: string, topicId: string) => boolean): void {
-    const gone: [string, TopicPartition][] = [];
-    const offsets = this.offsets.ofGroup(groupId);
-    for (const topic of topics) {
-      for (const [partition, { topicId }] of offsets.get(topic) ?? [])
-        if (isGone(topic, topicId)) gone.push([groupId, { topic, partition }]);
-    }
-    void this.#removeOffsets(gone);
+  #moveOffsets(groupId: string, planned: readonly OffsetChange[]): void {
+    // A share group has no committed offsets. One may have taken the id of a group that had only kept offsets.
+    const changes = planned.filter(([, committed]) => committed === undefined || this.#groups.get(groupId)?.kind !== "share");
+    const records = changes.map(([at, committed]) =>
+      committed ? encodeOffset(groupId, at, committed) : encodeOffsetTombstone(groupId, at),
+    );
+    void this.#write(records, () => {
+      for (const [at, committed] of changes) this.#applyOffset(groupId, at, committed);
+      this.memory.update(groupId);
+    });
+    const group = this.#groups.get(groupId);
+    if (group?.kind !== "classic" && group?.kind !== "consumer") return;
+    if (!changes.some(([{ topic }, committed]) => committed && !isKeptTopic(topic) && group.isSubscribedTo(topic))) return;
+    // A member may have a position in another topic that had the name meanwhile, and would commit it over the restored offset. So the
+    // members are removed. Their commits fail until they have joined again, and then they fetch the restored offsets.
+    const members: { readonly memberId: string }[] = [...(group.kind === "classic" ? group.roster.all() : group.members())];
+    const leaving = members.map(({ memberId }) => ({ memberId, groupInstanceId: undefined, reason: "a topic was undeleted" }));
+    if (leaving.length > 0) void this.leave(groupId, leaving);
   }
 
   /** Unloads this partition of __consumer_offsets. Waiting and later requests get the error "not-coordinator". */

@@ -24,6 +24,8 @@ import type { TopicPartition } from "../coordinator/topic-partition.ts";
 import type { ClientState } from "../flow/client-state.ts";
 import type { StateOwner } from "../flow/state/state-owners.ts";
 import type { NewTopic } from "../metadata/cluster-metadata.ts";
+import { FORMER_IDS } from "../metadata/maps/topic-history.ts";
+import { getFate } from "../metadata/undelete/deleted-topics.ts";
 import type { TransactionGate, TransactionMarker } from "../partition/transaction-ports.ts";
 import { readSubscription } from "../protocol/consumer-protocol.ts";
 import { ZERO_UUID } from "../protocol/reader.ts";
@@ -62,6 +64,7 @@ import { GroupHistory } from "./history/group-history.ts";
 import { isRefusal, LEFT_STATIC_EPOCH, type LeavingHeartbeat } from "./members/member-types.ts";
 import { GroupMoves, type MovePorts } from "./moves/group-moves.ts";
 import { type GetSampled, readLags, withoutGaps } from "./offsets/group-lag.ts";
+import { type FindFate, isKeptTopic, MAX_KEPT_BYTES } from "./offsets/kept-offsets.ts";
 import type { TransactionalCommitResult } from "./offsets/transactional-commits.ts";
 import type { ShardSettings } from "./shard-options.ts";
 import type { SharePartition } from "./share/share-group-types.ts";
@@ -172,7 +175,7 @@ export class GroupCoordinator {
       createShard: (log, topicId) => this.#createShard(log, topicId),
       onLoaded: (shard) => {
         this.#moves.onLoaded(shard);
-        this.#removeOffsetsOfGoneTopics(shard);
+        this.#followDeletions([shard]);
       },
       onUnloaded: (shard, reason, level) => {
         const { partition, groupCount } = shard;
@@ -201,6 +204,7 @@ export class GroupCoordinator {
     };
     this.#metrics = declareGroupMetrics(metrics, counts, !config.getBoolean("exporter.metrics.enable"));
     metadata.onChange((topicIds) => this.#onMetadataChange(topicIds));
+    FORMER_IDS.onChange(metadata, () => this.#followDeletions());
     this.#tasks.every(
       () => config.getNumber("offsets.retention.check.interval.ms"),
       () => this.#expireOffsets(),
@@ -299,17 +303,30 @@ export class GroupCoordinator {
     const { image } = this.#options.metadata;
     if (this.#topicWatch.note(image, topicIds)) for (const shard of this.#shards.all()) shard.noteTopicsChanged();
     const isAnyGone = topicIds.has("*") || [...topicIds].some((topicId) => image.getTopicById(topicId) === undefined);
-    if (!isAnyGone) return;
-    for (const shard of this.#shards.all()) if (shard.state === "active") this.#removeOffsetsOfGoneTopics(shard);
+    if (isAnyGone) this.#followDeletions();
   }
 
-  /** Removes the offsets of deleted topics, even if a new topic has the same name. */
-  #removeOffsetsOfGoneTopics(shard: CoordinatorShard): void {
-    const { metadata } = this.#options;
-    void shard.removeOffsetsOf((name, topicId) => {
+  /** Takes the offsets of deleted topics from their groups, even if a new topic has the same name. An undeletion gives them back. */
+  #followDeletions(shards = [...this.#shards.all()].filter(({ state }) => state === "active")): void {
+    const { metadata, logger } = this.#options;
+    let isFull: boolean | undefined;
+    const findFate: FindFate = (name, topicId) => {
       const topic = metadata.image.getTopic(name);
-      return topic === undefined || (topicId !== ZERO_UUID && topic.topicId !== topicId);
-    });
+      if (topic !== undefined && (topicId === ZERO_UUID || topic.topicId === topicId)) return undefined;
+      const fate = getFate(metadata.image, topicId);
+      if (fate !== "kept") return fate;
+      if (isKeptTopic(name)) return undefined;
+      if (isFull === undefined) {
+        isFull = this.#sum(({ kept }) => kept.sumBytes()) > MAX_KEPT_BYTES;
+        if (isFull)
+          logger.warn("topic.undelete-limit", "too many offsets of deleted topics are kept; those of this one are not", {
+            count: 1,
+            firstTopic: name,
+          });
+      }
+      return isFull ? "gone" : fate;
+    };
+    for (const shard of shards) void shard.followDeletions(findFate);
   }
 
   /**
@@ -317,6 +334,7 @@ export class GroupCoordinator {
    * slow partition delays neither the others nor the next check.
    */
   async #expireOffsets(): Promise<void> {
+    this.#followDeletions();
     const slices = new TimeSlices(this.#options.clock, "the expiry of offsets");
     for (const shard of [...this.#shards.all()]) if (shard.state === "active") await shard.expire(slices);
   }

@@ -22,6 +22,8 @@ export interface GroupState {
   readonly stored: StoredGroups;
   readonly offsets: OffsetStore;
   readonly pending: PendingOffsets;
+  /** The offsets of deleted topics (`offsets/kept-offsets.ts`). */
+  readonly kept: OffsetStore;
 }
 
 /** The number of samples that are encoded to estimate the average size of a record. */
@@ -41,10 +43,11 @@ export class GroupStateRecords implements StateRecords<GroupRecord> {
   }
 
   *records(): Generator<GroupRecord, void> {
-    const { groups, offsets } = this.#state;
-    for (const groupId of new Set([...groups.keys(), ...offsets.groupIds()])) {
+    const { groups, offsets, kept } = this.#state;
+    for (const groupId of new Set([...groups.keys(), ...offsets.groupIds(), ...kept.groupIds()])) {
       yield* this.#ofGroup(groupId);
       yield* this.#offsetsOf(groupId);
+      for (const [at, committed] of kept.entries(groupId)) yield encodeOffset(groupId, at, committed);
     }
   }
 
@@ -72,7 +75,7 @@ export class GroupStateRecords implements StateRecords<GroupRecord> {
   }
 
   estimateBytes(): number {
-    const { groups, stored, offsets } = this.#state;
+    const { groups, stored, offsets, kept } = this.#state;
     let members = 0;
     let classicGroups = 0;
     const sampled: AnyMemberGroup[] = [];
@@ -83,14 +86,13 @@ export class GroupStateRecords implements StateRecords<GroupRecord> {
         if (sampled.length < SAMPLES) sampled.push(group);
       }
     }
-    const offsetBytes = offsets.count * averageBytes(this.#sampleOffsets());
+    const offsetBytes = [offsets, kept].reduce((sum, store) => sum + store.count * averageBytes(this.#sampleOffsets(store)), 0);
     const memberBytes = members * averageBytes(sampleMembers(sampled));
     const sharedBytes = (groups.size - classicGroups) * averageBytes(sampled.map((group) => sizeOfAll(group.sharedRecords())));
     return stored.totalBytes + classicGroups * GROUP_OVERHEAD_BYTES + offsetBytes + memberBytes + sharedBytes;
   }
 
-  *#sampleOffsets(): Generator<number, void> {
-    const { offsets } = this.#state;
+  *#sampleOffsets(offsets: OffsetStore): Generator<number, void> {
     let left = SAMPLES;
     for (const groupId of offsets.groupIds()) {
       for (const [at, committed] of offsets.entries(groupId)) {

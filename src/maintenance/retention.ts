@@ -23,6 +23,7 @@ import { type PeriodicOptions, PeriodicTasks } from "../base/periodic.ts";
 import { TimeSlices } from "../base/time-slices.ts";
 import { ignoreTrouble, Trouble } from "../base/trouble.ts";
 import type { LogStart, PartitionView, TopicView } from "../metadata/cluster-metadata.ts";
+import { dropPausedLimits, listPausedTopics } from "../metadata/maps/paused-retention.ts";
 import { findCopy } from "../metadata/topics/copied-topics.ts";
 import { isGapRange } from "../partition/offset-gap.ts";
 import { getRetryMs } from "../partition/producers/idle-producers.ts";
@@ -234,11 +235,12 @@ export class Retention {
 
   /**
    * Returns the topic's retention limits. A topic that a cluster link copies has none, because it takes its log start offset from its
-   * source (`partition/copies/copy-upkeep.ts`).
+   * source (`partition/copies/copy-upkeep.ts`). Nor has a topic whose retention a restore has paused.
    */
   #getRules(topic: TopicView, limit?: number): RetentionRules {
     const { metadata, topicRules } = this.#options;
-    const rules = findCopy(metadata.image, topic.topicId) === undefined ? topicRules.get(topic) : KEEPS_ALL;
+    const isCopy = findCopy(metadata.image, topic.topicId) !== undefined;
+    const rules = isCopy ? KEEPS_ALL : dropPausedLimits(metadata.image, topic, topicRules.get(topic));
     return limit === undefined ? rules : { retentionMs: rules.retentionMs, retentionBytes: rules.retentionBytes, limit };
   }
 
@@ -320,7 +322,10 @@ export class Retention {
    * only a limited number of topics, and implausibly old records matter most.
    */
   #log(trims: readonly TopicTrim[]): void {
-    const { logger } = this.#options;
+    const { logger, metadata } = this.#options;
+    const topics = listPausedTopics(metadata.image).length;
+    if (topics > 0)
+      logger.warn("retention.paused", "retention is paused since a restore; end that with `weir restore --apply-retention`", { topics });
     const applied = trims.filter(({ partitions }) => partitions > 0).sort((a, b) => (a.newestMs ?? 0) - (b.newestMs ?? 0));
     for (const { topic, hasTimeLimit, partitions, newestMs = 0 } of applied) {
       const fields = { topic, partitions, newestTimestamp: showTime(newestMs) };

@@ -1,7 +1,7 @@
 /**
  * `weir restore`: brings back a cluster that has lost all its machines. The object store has everything that was uploaded.
  * Each lost WAL is abandoned (`abandonment.ts`), and each broker is recorded as stopped. The next broker that starts, on any machine, then
- * gets all partitions.
+ * gets all partitions. Retention is paused, because the records may have expired during the outage.
  */
 import { Trouble } from "../base/trouble.ts";
 import { getAskedId } from "../broker/start/asked-id-check.ts";
@@ -15,7 +15,7 @@ import { isEmptyWalNoted } from "../metadata/maps/broker-notes.ts";
 import { isInUse } from "../metadata/takeovers/remote-wals.ts";
 import { continueWithout, type LostPartition, listPartitions } from "./abandonment.ts";
 import { evacuate } from "./evacuation.ts";
-import { findCluster } from "./existing-cluster.ts";
+import { findCluster, getStartRetry } from "./existing-cluster.ts";
 import { Liveness } from "./liveness.ts";
 import { listOpenTransactions, type TransactionAtGap } from "./open-transactions.ts";
 import { findRecoverable, type RecoverableWal, type RemainsStep } from "./remote-remains.ts";
@@ -61,6 +61,7 @@ export async function restoreCluster(
     const transactions = await listOpenTransactions({ config, world, cluster, walIds: wals.map(({ walId }) => walId) });
     if (!accept({ clusterId: image.clusterId, wals, recoverable, transactions })) return;
     await liveness.refuseWriting();
+    await getStartRetry(world).run("pausing retention", () => cluster.submit({ kind: "pause-retention" }));
     // The lost brokers' WALs are recovered from their replicas in parallel, because each recovery may first wait 10 s to see whether its
     // broker is still alive.
     const evacuations = await Promise.allSettled(recoverable.map(({ nodeId }) => evacuate(config, world, { nodeId })));

@@ -74,12 +74,6 @@ interface Claim extends NewCluster {
   readonly pointMs: number;
 }
 
-/**
- * The broker settings that keep a restored cluster from deleting old records at once. A broker waits one interval before its first
- * retention check, so an operator gets a day to raise the retention.
- */
-export const KEEP_RECORDS_SETTINGS = ["log.retention.check.interval.ms=86400000", "offsets.retention.check.interval.ms=86400000"] as const;
-
 const FAULTS_NAMED = 20;
 
 /**

@@ -14,6 +14,7 @@ import { allows } from "../../metadata/cluster-format.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import { ImageDraft } from "../../metadata/image-draft.ts";
 import { EMPTY_WAL_NOTES } from "../../metadata/maps/broker-notes.ts";
+import { pauseRetention } from "../../metadata/maps/paused-retention.ts";
 import { OwnResourceType } from "../../metadata/own-resources.ts";
 import { IDS_SKIPPED_AT_FAILOVER, isRegistryTopic, REGISTRY_NOTES } from "../../metadata/registry-notes.ts";
 import { isInUse } from "../../metadata/takeovers/remote-wals.ts";
@@ -45,6 +46,7 @@ const IS_DROPPED: Readonly<Record<keyof typeof OwnResourceType, boolean>> = {
   TENANT: false,
   CLIENT_QUOTA: false,
   DELEGATION_TOKEN: false,
+  ENDED_SESSION: false,
   SCHEMA_REGISTRY: false,
   TOPIC_HISTORY: false,
   CLUSTER_DEFAULT: false,
@@ -72,6 +74,8 @@ const IS_DROPPED: Readonly<Record<keyof typeof OwnResourceType, boolean>> = {
   TABLE_BINDING: true,
   DROPPED_TABLE: true,
   TABLE_HOLD: true,
+  STOPPED_WRITES: true,
+  PAUSED_RETENTION: true,
 };
 
 /**
@@ -85,6 +89,7 @@ export function draftRestoredImage(image: ClusterImage, { clusterId, nodeId, tim
   for (const { walId } of image.wals()) noteLostWal(editor, walId);
   failOverAndDeleteLinks(editor, timeMs);
   dropEntries(editor);
+  for (const record of pauseRetention(image.topics())) editor.add(record);
   for (const { topicId, configs } of image.topicsAndHidden()) {
     if (readTableMode(configs) !== undefined) editor.add({ type: "topic-config", topicId, name: TABLE_SETTING, value: "off" });
   }

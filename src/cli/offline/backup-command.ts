@@ -1,18 +1,18 @@
 /** `weir backup create`, `list`, `prune` and `verify` (`backup/`). Each returns the exit code, and rejects with a Trouble. */
-import { statSync } from "node:fs";
+
 import { openAuditedCluster } from "../../audit/audited-cluster.ts";
 import { Backup, REPAIR_REMEDY } from "../../backup/backup.ts";
 import type { BackupWorld } from "../../backup/backup-world.ts";
 import { type CreatedPoint, createPoint } from "../../backup/create-point.ts";
-import type { SourceBucket } from "../../backup/point-format.ts";
 import { type Pruned, pruneBackup } from "../../backup/pruning.ts";
 import { readBackupTime } from "../../backup/save-point.ts";
-import { isOfOtherBucket, readSourceBucket } from "../../backup/source-bucket.ts";
+import { isOfOtherBucket } from "../../backup/source-bucket.ts";
 import { verifyPoint } from "../../backup/verify-point.ts";
 import { showElapsed } from "../../base/text/elapsed.ts";
 import { renderBytes } from "../../base/text/render-bytes.ts";
 import { keepTrouble, nonRetryable, Trouble } from "../../base/trouble.ts";
-import type { StorePlace } from "../../objectstore/kinds/store-kind.ts";
+import { listBucketNames } from "../../machine/bucket-names.ts";
+import { readBucketIdentity } from "../../metadata/log/bucket-identity.ts";
 import { counted, renderJson, renderLines, renderTable } from "../output.ts";
 import { readConfig, type StartOptions } from "../read-config.ts";
 import { printAll } from "../remote/broker-session.ts";
@@ -65,7 +65,7 @@ export function runCreate(where: BackupPlace, start: StartOptions, { keepMs, eve
       const cluster = await openAuditedCluster(bucket, world);
       store ??= await openBackup(false);
       const backup = await Backup.openFor(cluster.clusterId, store, world);
-      const source = { cluster, bucket: await readSourceBucket(bucket, listNames(objectStore)), movedAfter };
+      const source = { cluster, bucket: await readBucketIdentity(bucket, listBucketNames(objectStore)), movedAfter };
       const create = () => createPoint({ ...source, backup, uploadIntervalMs, keepMs, repairs }, world);
       const created = await create().catch(async (error: unknown) => {
         // To detect that the backup's store is full, check both the error and the store's `outage`. After several failed requests, the
@@ -108,18 +108,6 @@ export function runCreate(where: BackupPlace, start: StartOptions, { keepMs, eve
       await world.clock.sleep(Math.max(0, dueMs - world.clock.monotonicMs()));
     }
   });
-}
-
-/**
- * Returns the names by which a backup recognizes the cluster's bucket. A directory is also identified by its inode, which a symbolic link,
- * a mount or a rename does not change.
- */
-function listNames({ keptIn, name, uri, logDir }: StorePlace): SourceBucket["names"] {
-  if (keptIn !== "directory") return [name];
-  const found = statSync(logDir, { bigint: true, throwIfNoEntry: false });
-  // The inode is used only together with the directory's creation time, because an inode number alone may also occur on another file
-  // system.
-  return found === undefined || found.birthtimeNs === 0n ? [uri] : [uri, `inode ${found.ino} ${found.birthtimeNs}`];
 }
 
 /** Deletes old backup points because the backup's store is full. Returns false if nothing was deleted. */

@@ -1,7 +1,7 @@
 /** The options and the help of `weir backup` and `weir restore`. */
 import type { Command } from "commander";
 import { invalidValue, usage } from "../../base/trouble.ts";
-import { parseAmount } from "../../base/units.ts";
+import { findMonthDoubt, parseAmount } from "../../base/units.ts";
 import { parseOutput } from "../output.ts";
 import type { BrokerFlags } from "../remote/broker-session.ts";
 import {
@@ -13,7 +13,6 @@ import {
   toStartOptions,
   withConfigOptions,
 } from "../remote/subcommand-options.ts";
-import { warn } from "../terminal.ts";
 
 const BACKUP_EXAMPLES = `
 Examples:
@@ -30,8 +29,10 @@ Examples:
   weir restore --config /etc/weir/weir.properties --accept-data-loss
   weir restore --from s3://vault/weir --at 2027-01-05T14:00Z --config new.properties --accept-data-loss
   weir restore --from s3://vault/weir --topic orders --as orders-restored --with-group billing
+  weir restore --apply-retention
 
 Then start a broker with the same configuration. It gets all topics, users, settings and groups, and all records that were uploaded.
+The retention of those topics and their committed offsets is paused until --apply-retention.
 With --topic, one topic comes back into the running cluster of --bootstrap-server. Repeat the command to continue it.`;
 
 const AT_HELP =
@@ -63,6 +64,8 @@ interface RestoreFlags extends PlaceFlags, ConfigFlags, BrokerFlags {
   readonly allGroups: boolean;
   readonly offsetsOnly: boolean;
   readonly schemasOnly: boolean;
+  readonly schemas: boolean;
+  readonly applyRetention: boolean;
 }
 
 const load = () => import("./backup-command.ts");
@@ -85,10 +88,9 @@ function parseWithUnit(name: string): (text: string) => number {
 }
 
 function parseKeep(text: string): number {
-  const keepMs = parseWithUnit("--keep")(text);
-  // Warn about the unit "m". It means minutes here, but other backup tools read it as months.
-  if (/^\s*\d+\s*m\s*$/.test(text)) warn(`--keep ${text} means minutes; write min for minutes, and a number of days for months`);
-  return keepMs;
+  const doubt = findMonthDoubt(text);
+  if (doubt !== undefined) throw invalidValue("--keep", text, doubt);
+  return parseWithUnit("--keep")(text);
 }
 
 function parsePoint(text: string): number {
@@ -165,13 +167,21 @@ export function addBackupSubcommands(program: Command, finish: Finish): void {
     .option("--all-groups", "with --topic: also restore all groups' offsets of the topic", false)
     .option("--offsets-only", "with --topic: restore only the groups' offsets, for a topic that was restored before", false)
     .option("--schemas-only", "with --topic: restore only the schemas, for a topic that was restored before", false)
-    .option("--bootstrap-server <host:port,...>", "with --topic: brokers to connect to first (default: 127.0.0.1:9092)")
-    .option("--command-config <file>", "with --topic: a properties file for the client")
-    .option("--command-property <key=value>", "with --topic: set one client property; can be repeated", collect, [])
+    .option("--no-schemas", "with --topic: finish without the schemas, although the records' schema ids may mean other ones here")
+    .option("--apply-retention", "let retention delete old records and offsets again, in the restored and running cluster", false)
+    .option("--bootstrap-server <host:port,...>", "for a running cluster: brokers to connect to first (default: 127.0.0.1:9092)")
+    .option("--command-config <file>", "for a running cluster: a properties file for the client")
+    .option("--command-property <key=value>", "for a running cluster: set one client property; can be repeated", collect, [])
     .addHelpText("after", RESTORE_EXAMPLES)
     .action(async (flags: RestoreFlags, command: Command) => {
       const findGiven = (names: readonly (keyof RestoreFlags)[]): string | undefined =>
         names.find((name) => command.getOptionValueSource(name) === "cli")?.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
+      if (flags.applyRetention) {
+        const foreign = findGiven(["from", "topic", "config", "override"]);
+        const remedy = "run it alone, and name the running cluster with --bootstrap-server or --command-config";
+        if (foreign !== undefined) throw usage(`--apply-retention and --${foreign} exclude each other`, remedy);
+        return makeRunner(finish)(flags, async (session) => (await import("./apply-retention-command.ts")).runApplyRetention(session));
+      }
       if (flags.topic !== undefined) {
         const foreign = findGiven(["config", "override", "force", "buffer"]);
         const remedy = "name the running cluster with --bootstrap-server or --command-config, and settings of the topic with --set";
@@ -189,7 +199,8 @@ export function addBackupSubcommands(program: Command, finish: Finish): void {
         "commandConfig",
         "commandProperty",
       ]);
-      if (ofTopic !== undefined) throw usage(`--${ofTopic} is for the restore of one topic`, "name it with --topic");
+      if (ofTopic !== undefined || !flags.schemas)
+        throw usage(`--${ofTopic ?? "no-schemas"} is for the restore of one topic`, "name it with --topic");
       const options = {
         ...toStartOptions(flags),
         isLossAccepted: flags.acceptDataLoss,
@@ -208,7 +219,7 @@ export function addBackupSubcommands(program: Command, finish: Finish): void {
 }
 
 async function restoreTopic(flags: RestoreFlags, topic: string, finish: Finish): Promise<void> {
-  const { from, at, set, withGroup, allGroups, offsetsOnly: isOffsetsOnly, schemasOnly: isSchemasOnly } = flags;
+  const { from, at, set, withGroup, allGroups, offsetsOnly: isOffsetsOnly, schemasOnly: isSchemasOnly, schemas: hasSchemas } = flags;
   if (from === undefined) throw usage("--topic needs a backup", "name it with --from");
   if (allGroups && withGroup.length > 0) throw usage("--all-groups and --with-group exclude each other", "give one of them");
   if (isOffsetsOnly && !allGroups && withGroup.length === 0) throw usage("--offsets-only needs groups", "add --with-group or --all-groups");
@@ -219,7 +230,9 @@ async function restoreTopic(flags: RestoreFlags, topic: string, finish: Finish):
   if (isOffsetsOnly && set.length > 0) throw usage("--offsets-only changes no setting", "leave out --set");
   if (isSchemasOnly && (allGroups || withGroup.length > 0 || set.length > 0))
     throw usage("--schemas-only restores no offset and no setting", "leave out --set, --with-group, --all-groups and --offsets-only");
-  const args = { topic, name: flags.as ?? topic, at, set, groups: allGroups ? undefined : withGroup, isOffsetsOnly, isSchemasOnly };
+  if (isSchemasOnly && !hasSchemas) throw usage("--schemas-only and --no-schemas exclude each other", "give one of them");
+  const groups = allGroups ? undefined : withGroup;
+  const args = { topic, name: flags.as ?? topic, at, set, groups, isOffsetsOnly, isSchemasOnly, hasSchemas };
   const { runRestoreTopic } = await import("./restore-topic-command.ts");
   await makeRunner(finish)(flags, (session) => runRestoreTopic(session, toPlace(from, flags), args));
 }

@@ -61,3 +61,6 @@ export function describeTransactions(transactions: readonly TransactionAtGap[]):
   const title = "these transactions are open where the loss begins; each is aborted unless its coordinator proves a commit";
   return `\n${title}\n${table}`;
 }
+
+export const RETENTION_PAUSED =
+  "Retention is paused for the restored topics and their committed offsets, until you run `weir restore --apply-retention`.";

@@ -2,8 +2,16 @@
 import { type ClusterLoss, restoreCluster } from "../../recovery/restoration.ts";
 import { lossNotAccepted, renderJson, renderTable } from "../output.ts";
 import { writeLine } from "../terminal.ts";
-import { describeRecoverable, describeTransactions, type RecoveryOptions, withRecoveryWorld } from "./recovery-session.ts";
+import {
+  describeRecoverable,
+  describeTransactions,
+  RETENTION_PAUSED,
+  type RecoveryOptions,
+  withRecoveryWorld,
+} from "./recovery-session.ts";
 import { AFTER_LOST_WAL } from "./skipped-input.ts";
+
+const NOT_PAUSED = "Nothing was changed. With --accept-data-loss, the restore keeps records and offsets that have expired meanwhile.";
 
 /** Runs `weir restore` without a backup, and returns the exit code. Rejects with a Trouble. */
 export async function runRestore({ isLossAccepted, isForced, output, ...options }: RecoveryOptions): Promise<number> {
@@ -15,6 +23,7 @@ export async function runRestore({ isLossAccepted, isForced, output, ...options 
   };
   await withRecoveryWorld(options, (config, world) => restoreCluster(config, world, accept, { isForced }));
   if (hasLoss && !isLossAccepted) throw lossNotAccepted("the write-ahead logs are lost for good");
+  if (output !== "json") writeLine(1, isLossAccepted ? RETENTION_PAUSED : NOT_PAUSED);
   if (output !== "json") writeLine(1, "everything else is in the object store: continue with `weir start`");
   return 0;
 }

@@ -4,7 +4,7 @@
  */
 
 import { Backup } from "../../backup/backup.ts";
-import { KEEP_RECORDS_SETTINGS, type RestorePlan, restorePoint } from "../../backup/restore/restore-point.ts";
+import { type RestorePlan, restorePoint } from "../../backup/restore/restore-point.ts";
 import { showElapsed } from "../../base/text/elapsed.ts";
 import { renderBytes } from "../../base/text/render-bytes.ts";
 import { codeOf } from "../../base/trouble.ts";
@@ -26,10 +26,9 @@ import {
 } from "./backup-session.ts";
 import { refuseMemory } from "./bucket-session.ts";
 import { readChosenTime } from "./point-choice.ts";
-import type { RecoveryOptions } from "./recovery-session.ts";
+import { RETENTION_PAUSED, type RecoveryOptions } from "./recovery-session.ts";
 import { describeSkippedInput } from "./skipped-input.ts";
 
-const OLD_MS = 3_600_000;
 const FORCED =
   "consumers skip those offsets; if the end of a transaction was among them, read_committed may show aborted records or hide committed ones";
 
@@ -99,11 +98,7 @@ function describePlan(clusterId: string, { point, links, tables, tableSettings }
     "- The cluster gets a new id. Partitions are placed anew: replica assignments, pins and drained brokers are forgotten.",
     ...(links.length === 0 ? [] : [`- These links are failed over and deleted: ${links.join(", ")}`]),
     ...(tables.length === 0 ? [] : describeTables(tables, tableSettings)),
-    ...(ageMs < OLD_MS
-      ? []
-      : [
-          `- Records and committed offsets that have expired since are deleted soon. To keep them, start with ${KEEP_RECORDS_SETTINGS.join(" and ")}, and raise retention.ms and offsets.retention.minutes within a day.`,
-        ]),
+    `- ${RETENTION_PAUSED}`,
   ];
   return (renderLines(lines) + describePartial(point.partialTransactions) + describeSkippedInput(point)).trimEnd();
 }

@@ -3,7 +3,7 @@
  * schema versions, and adds none if there is any conflict. During the import, only the subjects that get a version have the mode IMPORT.
  */
 import type { NeededSchema, TopicSchemas } from "../../backup/restore/topic-schemas.ts";
-import { keepTrouble, Trouble } from "../../base/trouble.ts";
+import { nonRetryable, type Trouble } from "../../base/trouble.ts";
 import { findTenant, type ImportSource, MAX_SHARED_ID } from "../../client/registry/import/narrow-import.ts";
 import { planImport } from "../../client/registry/import/plan-import.ts";
 import { readSettings, readVersions, type Settings, type StoredVersion } from "../../client/registry/import/read-registry.ts";
@@ -25,11 +25,7 @@ export interface SchemaTarget {
   readonly isRepeated: boolean;
 }
 
-export interface RestoredSchemas {
-  readonly imported: readonly Pick<StoredVersion, "subject" | "version" | "id">[];
-  /** The reason why consumers of the restored topic may not find its schemas in the registry. Undefined if they will find them. */
-  readonly problem: string | undefined;
-}
+export type RestoredSchemas = readonly Pick<StoredVersion, "subject" | "version" | "id">[];
 
 /**
  * Where the schemas are imported. `versions` and `tenants` are those that the target already has. `tenant` is the restored topic's tenant,
@@ -46,36 +42,38 @@ const CONFLICTS_NAMED = 5;
 const NO_SETTINGS: Settings = { config: undefined, mode: undefined };
 const progress = (): void => {};
 
-/** Imports the schemas that a restored topic needs. A failure of the registry is returned as `problem`, and not thrown. */
-export async function restoreSchemas(schemas: TopicSchemas, target: SchemaTarget): Promise<RestoredSchemas> {
-  const result = await importNeeded(schemas, target).catch(keepTrouble);
-  return result instanceof Trouble ? { imported: [], problem: result.message } : result;
-}
+const conflict = (message: string): Trouble => nonRetryable("schemas-not-restored", message);
 
-async function importNeeded(schemas: TopicSchemas, target: SchemaTarget): Promise<RestoredSchemas> {
+/**
+ * Imports the schemas that a restored topic needs, and returns those that were missing. Rejects with a Trouble if its consumers would not
+ * find all of them.
+ */
+export async function restoreSchemas(schemas: TopicSchemas, target: SchemaTarget): Promise<RestoredSchemas> {
   const { registry, topic } = target;
   const needed = schemas.listNeeded();
-  if (needed.length === 0) return { imported: [], problem: undefined };
+  if (needed.length === 0) return [];
   const [tenants, versions] = [await registry.listTenants(), await readVersions(registry, progress)];
   const tenant = findTenant(`${topic}-value`, tenants);
   const destination = { versions, tenants, tenant, shortName: tenant === undefined ? topic : topic.slice(tenant.length + 1) };
   const withheld = tenant === undefined ? [] : needed.filter(({ version }) => schemas.isOutside(version.subject));
+  refuseMissing(withheld, destination);
   const allowed = needed.filter((each) => !withheld.includes(each));
-  const { imported, problem } = await importAll(schemas, allowed, destination, target);
-  return { imported, problem: problem ?? describeWithheld(withheld, destination) };
+  return importAll(schemas, allowed, destination, target);
 }
 
 /**
- * Returns a message about missing schemas of a tenant's restored topic, or undefined if none is missing. `withheld` lists the schemas that
- * were not imported because the tenant's users could not read them: their subjects were outside the tenant. Consumers outside the tenant
+ * Throws if a tenant's restored topic lacks one of the schemas in `withheld`. Those are not imported, because the tenant's users could not
+ * read them: their subjects were outside the tenant. Consumers outside the tenant
  * look for these schemas in the subjects that belong to no tenant. So a schema counts as missing only if none of those subjects has it.
  */
-function describeWithheld(withheld: readonly NeededSchema[], { versions, tenants }: Destination): string | undefined {
+function refuseMissing(withheld: readonly NeededSchema[], { versions, tenants }: Destination): void {
   const isThere = ({ id, content }: Version): boolean =>
     versions.some((each) => each.id === id && each.schema === content.text && findTenant(each.subject, tenants) === undefined);
   const missing = withheld.flatMap(({ version }) => (isThere(version) ? [] : `id ${version.id} of ${version.subject}`));
-  if (missing.length === 0) return undefined;
-  return `a tenant gets no schema that its members could not read, and these are missing outside the tenants: ${missing.slice(0, CONFLICTS_NAMED).join(", ")}`;
+  if (missing.length === 0) return;
+  throw conflict(
+    `a tenant gets no schema that its members could not read, and these are missing outside the tenants: ${missing.slice(0, CONFLICTS_NAMED).join(", ")}`,
+  );
 }
 
 async function importAll(
@@ -101,8 +99,7 @@ async function importAll(
     return twins.some((twin) => findTenant(twin.subject, tenants) === tenant) && twins.every((twin) => twin.schema === schema);
   };
   const ids = new Set(needed.map(({ version }) => version.id));
-  if (!source.roots.values().some(isUnfinished) && source.versions.filter(({ id }) => ids.has(id)).every(isFound))
-    return { imported: [], problem: undefined };
+  if (!source.roots.values().some(isUnfinished) && source.versions.filter(({ id }) => ids.has(id)).every(isFound)) return [];
 
   const plan = planImport(source, { versions, settings }, false);
   const checked = [...plan.conflicts, ...source.versions.map((each) => ({ ...each, reason: findConflict(each, source, destination) }))];
@@ -116,10 +113,10 @@ async function importAll(
     const mode = own ?? (await registry.readMode(getContextScope(subject), true));
     if (mode !== undefined && mode !== "READWRITE") conflicts.push(`${subject} has the mode ${mode}`);
   }
-  if (conflicts.length > 0) return { imported: [], problem: conflicts.slice(0, CONFLICTS_NAMED).join("; ") };
+  if (conflicts.length > 0) throw conflict(conflicts.slice(0, CONFLICTS_NAMED).join("; "));
   const options = { source, target: registry, staysInImport: false, progress };
   await runImport(options, { source, target: { versions, settings }, plan }, () => false);
-  return { imported: plan.additions.map(({ subject, version, id }) => ({ subject, version, id })), problem: undefined };
+  return plan.additions.map(({ subject, version, id }) => ({ subject, version, id }));
 }
 
 /**

@@ -7,7 +7,7 @@ import { type GroupOffset, readGroupOffsets } from "../../backup/restore/topic-o
 import type { TopicSource } from "../../backup/restore/topic-reader.ts";
 import { readTopicSchemas, type TopicSchemas } from "../../backup/restore/topic-schemas.ts";
 import { renderBytes } from "../../base/text/render-bytes.ts";
-import { invalidValue, keepTrouble, mistake, nonRetryable, Trouble } from "../../base/trouble.ts";
+import { keepTrouble, mistake, nonRetryable, Trouble } from "../../base/trouble.ts";
 import { toKafkaValue } from "../../client/admin/setting-values.ts";
 import { TopicRestore } from "../../client/admin/topics/topic-restore.ts";
 import { isTableSetting, readTableMode, TABLE_SETTING } from "../../config/tables/topic-table.ts";
@@ -23,6 +23,7 @@ import type { RestoreAnswer, RestoredSettings } from "../../protocol/topics/rest
 import { counted, renderJson, renderLines, renderTable } from "../output.ts";
 import type { BrokerSession } from "../remote/broker-session.ts";
 import { openRegistry } from "../remote/schemas/open-registry.ts";
+import { parseSettings } from "../setting-arguments.ts";
 import { type BackupPlace, choosePoint, describePartial, showTime, withBackup } from "./backup-session.ts";
 import { readChosenTime } from "./point-choice.ts";
 import { type RestoredSchemas, restoreSchemas } from "./restore-schemas.ts";
@@ -39,6 +40,8 @@ export interface RestoreTopicArguments {
   readonly groups: readonly string[] | undefined;
   readonly isOffsetsOnly: boolean;
   readonly isSchemasOnly: boolean;
+  /** False with `--no-schemas`. */
+  readonly hasSchemas: boolean;
 }
 
 /**
@@ -50,7 +53,7 @@ const RETENTION_MARGIN_MS = 3_600_000;
 /** Runs `weir restore --from URL --topic NAME`, and returns the exit code. Rejects with a Trouble. */
 export function runRestoreTopic(session: BrokerSession, where: BackupPlace, args: RestoreTopicArguments): Promise<number> {
   const { name } = args;
-  const given = Object.fromEntries(args.set.map(parseSetting));
+  const given = Object.fromEntries(parseSettings("--set", args.set).map(([key, value]) => [key, toKafkaValue(key, value)]));
   return withBackup(where, async ({ world, openBackup }) => {
     const choice = choosePoint(args.at, world.clock.wallMs());
     const store = new CountingStore(await openBackup(true));
@@ -73,32 +76,31 @@ export function runRestoreTopic(session: BrokerSession, where: BackupPlace, args
       throw mistake("no-offsets", message, "check its name; the progress of share groups is not restored");
     }
     const partitions = await planPartitions(source);
-    const found = args.isOffsetsOnly ? undefined : await readTopicSchemas(source, image).catch(keepTrouble);
-    const needs = found instanceof Trouble ? undefined : found;
-    let schemas: RestoredSchemas = { imported: [], problem: found instanceof Trouble ? found.message : undefined };
+    const wantsSchemas = args.hasSchemas && !args.isOffsetsOnly;
+    const needs = wantsSchemas ? await readTopicSchemas(source, image).catch((error: unknown) => refuseSchemas(args, error)) : undefined;
+    let schemas: RestoredSchemas = [];
     const addSchemas = async (): Promise<void> => {
       const target = { registry: openRegistry(session), topic: name, isRepeated: existing.topicId !== undefined };
-      if (needs !== undefined) schemas = await restoreSchemas(needs, target);
+      if (needs !== undefined) schemas = await restoreSchemas(needs, target).catch((error: unknown) => refuseSchemas(args, error));
     };
     const warnings: string[] = [];
     if (args.isSchemasOnly) {
-      if (found === undefined)
+      if (needs === undefined)
         throw mistake(
           "no-schemas",
           `point ${point.number} has no schemas of Weir's registry`,
           "use `weir schema import` for another registry",
         );
-      if (needs !== undefined) await visitBatches(source, partitions, (bytes) => needs.noteBatch(bytes));
+      await visitBatches(source, partitions, (bytes) => needs.noteBatch(bytes));
       await addSchemas();
-      if (schemas.problem !== undefined) throw nonRetryable("schemas-not-restored", `the schemas are not restored: ${schemas.problem}`);
     } else if (!args.isOffsetsOnly) {
       warnings.push(...(await restoreRecords(restore, source, { partitions, given, needs, beforeFinish: addSchemas })));
       warnings.push(...listSettingWarnings(source.topic, name, schemas));
-      if (schemas.problem !== undefined)
-        warnings.push(
-          `readers of topic ${name} may fail or decode its records wrongly, because its schemas are not restored: ${schemas.problem}. When that is resolved, repeat the command with --at ${point.number} --schemas-only`,
-        );
-      if (found === undefined && (await session.client.retrying(() => session.client.metadata([]))).clusterId !== backup.clusterId)
+      if (
+        wantsSchemas &&
+        needs === undefined &&
+        (await session.client.retrying(() => session.client.metadata([]))).clusterId !== backup.clusterId
+      )
         warnings.push(
           "the backup is of another cluster, and no schema is restored; if the records have schema ids, check that these mean the same here",
         );
@@ -113,11 +115,18 @@ export function runRestoreTopic(session: BrokerSession, where: BackupPlace, args
   });
 }
 
-function parseSetting(text: string): readonly [string, string] {
-  const equals = text.indexOf("=");
-  if (equals <= 0) throw invalidValue("--set", text, "write KEY=VALUE");
-  const setting = text.slice(0, equals).trim();
-  return [setting, toKafkaValue(setting, text.slice(equals + 1))];
+/**
+ * Fails the command, because the topic's schemas could not be restored. The topic must stay closed to clients. If its schema id 1 means
+ * another schema here, they would decode `{"refund":500}` as `{"charge":500}`.
+ */
+function refuseSchemas({ name, isSchemasOnly }: RestoreTopicArguments, error: unknown): never {
+  const { message } = keepTrouble(error);
+  if (isSchemasOnly) throw nonRetryable("schemas-not-restored", `the schemas are not restored: ${message}`);
+  throw nonRetryable(
+    "schemas-not-restored",
+    `the restore of topic ${name} is unfinished, because its schemas cannot be restored: ${message}`,
+    "resolve that, and repeat the command. Or delete the topic, and restore it into another tenant or cluster. If its readers do not use this registry, add --no-schemas",
+  );
 }
 
 function refuseTarget({ topicId, source }: RestoreAnswer, { name, isOffsetsOnly, isSchemasOnly }: RestoreTopicArguments): void {
@@ -196,7 +205,7 @@ async function restoreRecords(
   return warnings;
 }
 
-function listSettingWarnings(topic: TopicState, name: string, { imported }: RestoredSchemas): readonly string[] {
+function listSettingWarnings(topic: TopicState, name: string, imported: RestoredSchemas): readonly string[] {
   const warnings: string[] = [];
   const mode = readTableMode(topic.configs);
   if (mode !== undefined) {
@@ -266,8 +275,7 @@ async function report({ output, print }: BrokerSession, { point, topic }: TopicS
         partitions,
         groups,
         partialTransactions,
-        schemas: schemas.imported,
-        schemaProblem: schemas.problem ?? null,
+        schemas,
         warnings,
       }),
     );
@@ -278,10 +286,8 @@ async function report({ output, print }: BrokerSession, { point, topic }: TopicS
     await print(renderLines([`restored topic ${topic.name} as ${args.name} from point ${point.number} of ${time}: ${figures}`]));
     await print(renderTable(["partition", "start", "end"], partitions.map(Object.values)) + describePartial(partialTransactions));
   }
-  await print(
-    renderLines(schemas.imported.map(({ subject, version, id }) => `restored version ${version} of subject ${subject} with id ${id}`)),
-  );
-  if (args.isSchemasOnly && schemas.imported.length === 0) await print(renderLines([`no schema of topic ${args.name} is missing`]));
+  await print(renderLines(schemas.map(({ subject, version, id }) => `restored version ${version} of subject ${subject} with id ${id}`)));
+  if (args.isSchemasOnly && schemas.length === 0) await print(renderLines([`no schema of topic ${args.name} is missing`]));
   await print(renderLines(groups.map((group) => `restored the offsets of group ${group}`)));
   if (hasOffsets) await print(describeSkippedInput(point));
   else if (args.groups === undefined) await print(renderLines([`no group has offsets of topic ${topic.name} in point ${point.number}`]));

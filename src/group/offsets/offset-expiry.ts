@@ -15,7 +15,7 @@ export interface ExpiryContext {
   /** The current wall-clock time. */
   readonly nowMs: number;
   readonly retentionMs: number;
-  /** Returns true if the offset must not expire yet, because an open transaction or a cluster link may still replace it. */
+  /** Returns true if the offset must not expire yet, because a transaction or a link may replace it, or a restore keeps it. */
   isPending(at: TopicPartition): boolean;
 }
 

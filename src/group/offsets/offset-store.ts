@@ -55,6 +55,11 @@ export class OffsetStore {
     return this.#count;
   }
 
+  /** Estimates the memory of all offsets, by visiting every group. */
+  sumBytes(): number {
+    return this.#groups.values().reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+  }
+
   ofGroup(groupId: string): GroupOffsets {
     return this.#groups.get(groupId) ?? NOTHING;
   }

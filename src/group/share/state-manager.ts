@@ -9,14 +9,16 @@
  * - A deletion identifies the state by its creation time. So a repeated or delayed request does not delete newer state.
  * - Only one such job runs for a group at a time. Members that join wait until an administrator's job has ended.
  */
+
 import { NO_START } from "../../coordinator/share-state-port.ts";
 import type { Timer, TimerQueue } from "../../coordinator/timer-queue.ts";
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
+import { FORMER_IDS } from "../../metadata/maps/topic-history.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import type { GroupError } from "../group-types.ts";
 import { FIRST_EPOCH } from "../members/member-group.ts";
 import type { ShareGroup } from "./share-group.ts";
-import type { NamedPartitions, NewStart, ShareChange, StateIndex } from "./share-group-types.ts";
+import type { NamedPartitions, NewStart, ShareChange, SharePartition, StateIndex } from "./share-group-types.ts";
 import type { StateCalls } from "./state-calls.ts";
 import { allPartitions, beginDeleting, beginInitializing, endInitializing, forgetTopics } from "./state-index.ts";
 
@@ -41,6 +43,8 @@ const RETRY_MS = 1_000;
 const CHECK_EVERY_MS = 30_000;
 
 type Outcome = GroupError | undefined;
+
+type FormerState = SharePartition & { readonly createdMs: number; readonly startOffset: number };
 
 export class StateManager {
   readonly #options: StateManagerOptions;
@@ -200,9 +204,12 @@ export class StateManager {
     if (initializing.size === 0) return undefined;
     const failure = await this.#store(group, group.index);
     if (failure !== undefined) return failure;
-    const starts = [...initializing].flatMap(([topicId, { partitions }]) =>
+    const fresh = [...initializing].flatMap(([topicId, { partitions }]) =>
       partitions.map((partition) => ({ topicId, partition, startOffset: initialized.has(topicId) ? 0 : NO_START })),
     );
+    const formers = fresh.some(({ topicId }) => FORMER_IDS.get(this.#options.image(), topicId)) ? await this.#readFormer(group, fresh) : [];
+    if (formers === "not-now") return "not-available";
+    const starts = fresh.map((start, index) => ({ ...start, startOffset: formers[index]?.startOffset ?? start.startOffset }));
     const results = await this.#options.calls.initialize(group.groupId, starts, FIRST_EPOCH);
     const done = new Map(initializing);
     // A topic is done only if all its partitions are. "version-fenced" counts as done, because it means that an administrator has already
@@ -210,7 +217,30 @@ export class StateManager {
     // yet.
     for (const [index, { topicId }] of starts.entries())
       if (results[index] !== "done" && results[index] !== "version-fenced") done.delete(topicId);
+    const inherited = formers.flatMap((former, index) => (former && done.has(fresh[index]!.topicId) ? former : []));
+    if (inherited.length > 0) await this.#options.calls.delete(group.groupId, inherited);
     return (await this.#store(group, endInitializing(group.index, done))) ?? (done.size < initializing.size ? "not-available" : undefined);
+  }
+
+  /**
+   * Reads, for each partition of an undeleted topic, the newest state that the group had under an earlier id of that topic. The group
+   * continues at its start offset, so records above it that were already acknowledged are delivered again.
+   */
+  async #readFormer({ groupId }: ShareGroup, partitions: readonly SharePartition[]): Promise<(FormerState | undefined)[] | "not-now"> {
+    const { calls, image } = this.#options;
+    const asked = partitions.flatMap(({ topicId, partition }, index) => {
+      const endOffset = image().getPartition(topicId, partition)?.committedEndOffset ?? 0;
+      return (FORMER_IDS.get(image(), topicId) ?? []).map((formerId) => ({ topicId: formerId, partition, index, endOffset }));
+    });
+    const summaries = await calls.summarize(groupId, asked);
+    if (summaries.includes("not-now")) return "not-now";
+    const found: (FormerState | undefined)[] = partitions.map(() => undefined);
+    for (const [at, { topicId, partition, index, endOffset }] of asked.entries()) {
+      const summary = summaries[at]!;
+      if (typeof summary === "string") continue;
+      found[index] ??= { topicId, partition, createdMs: summary.createdMs, startOffset: Math.min(summary.startOffset, endOffset) };
+    }
+    return found;
   }
 
   async #finishDeleting(group: ShareGroup): Promise<Outcome> {

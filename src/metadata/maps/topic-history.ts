@@ -1,7 +1,8 @@
 /**
- * Stores two facts about a topic's past, which are needed to write its Iceberg table. One is the names of the topics that it was cloned
- * from. The other is the last increase of its partition count. The controller writes both as JSON, and a clone inherits them. Controllers
- * up to release 0.1.3 wrote neither.
+ * Stores facts about a topic's past, as JSON. Two are needed to write its Iceberg table. One is the names of the topics that it was cloned
+ * from. The other is the last increase of its partition count. A clone inherits both. Controllers up to release 0.1.3 wrote neither.
+ *
+ * The other facts are for `weir topic undelete`. Controllers write them since release 0.8.0.
  */
 import { isObject, tryParseJson } from "../../base/text/json.ts";
 import type { TopicState } from "../entities.ts";
@@ -17,7 +18,7 @@ export interface Growth {
   readonly endOffsets: readonly number[];
 }
 
-const MAX_SOURCE_NAMES = 8;
+const MAX_SOURCES = 8;
 
 function declare<Value>(name: string, isValue: (value: unknown) => boolean): MetadataMap<string, Value> {
   const parse = (text: string) => [tryParseJson(text)].find(isValue) as Value | undefined;
@@ -43,6 +44,18 @@ export const GROWTHS = declare<Growth>(
   (value) => isObject(value) && typeof value.partitionCount === "number" && isListOf("number", value.endOffsets),
 );
 
+/** Maps the id of an undeleted topic to the ids that it had before, newest first. It inherits the groups' offsets of those ids. */
+export const FORMER_IDS = declare<readonly string[]>("former", (value) => isListOf("string", value));
+/** Marks a topic that was created automatically while a deleted topic of its name was kept. An undeletion replaces it. */
+export const RECREATED = declare<true>("recreated", (value) => value === true);
+/** Marks a deleted topic that an undeletion has replaced. */
+export const REPLACED = declare<true>("replaced", (value) => value === true);
+
+/** Returns the metadata record which says that the topic `topicId` continues the deleted topic `deletedId`. */
+export function noteUndeletion(image: ConfigSource, deletedId: string, topicId: string): MetadataRecord {
+  return FORMER_IDS.record(topicId, [deletedId, ...(FORMER_IDS.get(image, deletedId) ?? [])].slice(0, MAX_SOURCES));
+}
+
 /**
  * Returns the metadata record that remembers an increase of a topic's partition count, or none if nothing was ever uploaded for the topic.
  * Pass the topic as it was before the increase.
@@ -62,10 +75,7 @@ export function inheritHistory(image: ConfigSource, source: TopicState, topicId:
   const ids = [source.topicId, ...(source.fork?.sources.map((each) => each.topicId).reverse() ?? [])];
   const names = [...new Set([source.name, ...ids.flatMap((id) => SOURCE_NAMES.get(image, id) ?? [])])];
   const growth = ids.flatMap((id) => GROWTHS.get(image, id) ?? []).find(({ partitionCount }) => partitionCount <= source.partitionCount);
-  return [
-    SOURCE_NAMES.record(topicId, names.slice(0, MAX_SOURCE_NAMES)),
-    ...(growth === undefined ? [] : [GROWTHS.record(topicId, growth)]),
-  ];
+  return [SOURCE_NAMES.record(topicId, names.slice(0, MAX_SOURCES)), ...(growth === undefined ? [] : [GROWTHS.record(topicId, growth)])];
 }
 
 /**

@@ -1,7 +1,6 @@
 // Watches: src/backup
 /** What brokers find of each feature in a restored cluster, while the original goes on. */
 import { expect, test } from "bun:test";
-import { KEEP_RECORDS_SETTINGS } from "../../../src/backup/restore/restore-point.ts";
 import { createAcls, deleteAcls, everythingOf, findAcls } from "../../../src/client/admin/acl-requests.ts";
 import { changeConfigs, topicResource } from "../../../src/client/admin/configs.ts";
 import { findDeleted, undeleteTopic } from "../../../src/client/admin/deleted-topics.ts";
@@ -230,19 +229,4 @@ test("topics of a link are writable in each state, and nothing is copied or forw
   expect([read(east, "t"), read(east, "resynced"), readOffsets(east)]).toEqual([["a", "later"], ["a"], [1n]]);
   expect(restored.command({ verb: "status", name: null }).links).toEqual([]);
   expectSound(restored);
-});
-
-test("with the settings that the restore names, records and offsets that have expired since the point stay", () => {
-  const short = ["offsets.retention.minutes=1", "log.retention.check.interval.ms=20000", "offsets.retention.check.interval.ms=20000"];
-  const east = startRegion({ sizes: makeSizes(short) });
-  east.createTopic(1, "t", 1, { "retention.ms": "60000" });
-  write(east, "t", "a");
-  commit(east, 1n);
-  const operator = backUp(east);
-  east.kill(1);
-  east.run(86_400_000);
-  const [usual, advised] = [[], KEEP_RECORDS_SETTINGS].map((settings) => operator.restore({ sizes: makeSizes([...short, ...settings]) }));
-  east.run(40_000);
-  expect([read(usual!, "t"), readOffsets(usual!)]).toEqual([[], []]);
-  expect([read(advised!, "t"), readOffsets(advised!)]).toEqual([["a"], [1n]]);
 });

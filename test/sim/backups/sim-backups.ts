@@ -9,8 +9,8 @@ import { createPoint } from "../../../src/backup/create-point.ts";
 import type { Point } from "../../../src/backup/point-format.ts";
 import { pruneBackup } from "../../../src/backup/pruning.ts";
 import { restorePoint } from "../../../src/backup/restore/restore-point.ts";
-import { readSourceBucket } from "../../../src/backup/source-bucket.ts";
 import { keepTrouble, Trouble } from "../../../src/base/trouble.ts";
+import { readBucketIdentity } from "../../../src/metadata/log/bucket-identity.ts";
 import { CLUSTER_KEY } from "../../../src/metadata/log/keys.ts";
 import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
 import type { ObjectStore } from "../../../src/objectstore/object-store.ts";
@@ -135,7 +135,7 @@ export class SimBackups implements Workload {
     const outcome = await this.#run("backup", fate, async ({ world, open }) => {
       const cluster = await openAuditedCluster(open(getBucket()), world);
       const backup = await Backup.openFor(cluster.clusterId, new ScopedStore(open(this.#vault), FOLDER), world);
-      const bucket = await readSourceBucket(open(getBucket()), ["original"]);
+      const bucket = await readBucketIdentity(open(getBucket()), ["original"]);
       const { point } = await createPoint(
         { cluster, bucket, backup, uploadIntervalMs: this.#plan.uploadIntervalMs, keepMs, repairs: false },
         world,

@@ -1,13 +1,13 @@
 /** A copy of the cluster's bucket is started for a rehearsal, and its backup job runs. */
 import { expect, test } from "bun:test";
-import { encodePoint, pointKey, type SourceBucket } from "../../../src/backup/point-format.ts";
-import { readSourceBucket } from "../../../src/backup/source-bucket.ts";
+import { encodePoint, pointKey } from "../../../src/backup/point-format.ts";
+import { type BucketIdentity, readBucketIdentity } from "../../../src/metadata/log/bucket-identity.ts";
 import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
 import { AuditedWorld } from "../audit/audited-world.ts";
 import { createTopic, startBroker } from "../controller/cluster-harness.ts";
 import { fill, HOME, readObjects, Vault } from "./vault.ts";
 
-const COPY: SourceBucket = { ...HOME, names: ["s3://rehearsal/weir"] };
+const COPY: BucketIdentity = { ...HOME, names: ["s3://rehearsal/weir"] };
 const OTHER_BUCKET = { code: "backup-other-bucket" };
 
 /** Point 1 is older than the copy. Both clusters have gone on since. */
@@ -47,8 +47,8 @@ test("the copy writes nothing, and the original's backup goes on", async () => {
 
 test("a copy under the same name is told by the time of weir.cluster", async () => {
   const { base, copy, ofOriginal, ofCopy } = await rehearse();
-  await ofOriginal({ bucket: await readSourceBucket(base.bucket, HOME.names), movedAfter: 1 });
-  await expect(ofCopy({ bucket: await readSourceBucket(copy, HOME.names) })).rejects.toMatchObject(OTHER_BUCKET);
+  await ofOriginal({ bucket: await readBucketIdentity(base.bucket, HOME.names), movedAfter: 1 });
+  await expect(ofCopy({ bucket: await readBucketIdentity(copy, HOME.names) })).rejects.toMatchObject(OTHER_BUCKET);
 });
 
 test("a move is accepted only after the point that it names", async () => {

@@ -3,11 +3,11 @@ import { openAuditedCluster } from "../../../src/audit/audited-cluster.ts";
 import { Backup } from "../../../src/backup/backup.ts";
 import type { BackupWorld } from "../../../src/backup/backup-world.ts";
 import { type CreateOptions, createPoint } from "../../../src/backup/create-point.ts";
-import type { SourceBucket } from "../../../src/backup/point-format.ts";
 import { type PruneOptions, pruneBackup } from "../../../src/backup/pruning.ts";
 import { type RestoreOptions, restorePoint } from "../../../src/backup/restore/restore-point.ts";
 import { verifyPoint } from "../../../src/backup/verify-point.ts";
 import type { Clock } from "../../../src/base/clock.ts";
+import type { BucketIdentity } from "../../../src/metadata/log/bucket-identity.ts";
 import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
 import { listPages, type ObjectStore } from "../../../src/objectstore/object-store.ts";
 import { type SendCall, type StoreCall, StoreDecorator } from "../../../src/objectstore/store-decorator.ts";
@@ -18,7 +18,7 @@ import { tableCrc32c as crc32c } from "../support/table-crc32c.ts";
 import { makeBlockJobs } from "../support/test-jobs.ts";
 
 /** Unless a test says otherwise, each store stands for this bucket at some time. */
-export const HOME: SourceBucket = { names: ["s3://data/weir"], foundedSeconds: 1_000 };
+export const HOME: BucketIdentity = { names: ["s3://data/weir"], foundedSeconds: 1_000 };
 
 export class WatchedStore extends StoreDecorator {
   readonly calls: StoreCall[] = [];

@@ -39,7 +39,7 @@ function start() {
   const groups = new Map<string, AnyGroup>();
   const offsets = new OffsetStore();
   const pending = new PendingOffsets();
-  const records = new GroupStateRecords({ groups, stored: new StoredGroups(), offsets, pending }, () => undefined);
+  const records = new GroupStateRecords({ groups, stored: new StoredGroups(), offsets, pending, kept: new OffsetStore() }, () => undefined);
   const group = new ConsumerGroup("g");
   for (const memberId of ["a", "b"]) {
     group.apply({ kind: "member", memberId, value: SUBSCRIPTION });

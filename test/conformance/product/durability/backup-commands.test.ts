@@ -136,7 +136,7 @@ testWeir("a short --keep adds its point and prunes nothing, until `backup prune`
   await Bun.sleep(1_200);
   expect(await weir(`backup create ./long ${cluster} --keep 1s`)).toMatchObject(ending(1, "would delete 2 of the 3 points"));
   expect(await weir("backup prune ./long --keep 1s")).toMatchObject(ending(2, "(data-loss-not-accepted)"));
-  expect(await weir("backup prune ./long --keep 6m")).toMatchObject(ending(0, "means minutes"));
+  expect(await weir("backup prune ./long --keep 6m")).toMatchObject(ending(2, "6min for minutes"));
   expect(await ask("backup prune ./long --keep 1s --accept-data-loss")).toMatchObject({ pruned: { points: 2 } });
   expect(await ask("backup list ./long")).toMatchObject([{ point: 3 }]);
 });

@@ -31,6 +31,10 @@ const restore = async (words: string) => JSON.parse(await must(`restore --from .
 const askRegistry = (path: string, init?: RequestInit) => fetch(`http://127.0.0.1:${broker.httpPort}/registry${path}`, init);
 const readRegistry = async (path: string): Promise<unknown> => (await askRegistry(path)).json();
 
+async function expectRefusal(words: string, reason: string): Promise<void> {
+  expect(await run(`restore --from ./vault ${words}`)).toMatchObject({ exitCode: 1, stderr: expect.stringContaining(reason) });
+}
+
 async function write(method: string, path: string, body: object): Promise<void> {
   const response = await askRegistry(path, { method, headers: { "content-type": "application/json" }, body: JSON.stringify(body) });
   expect([response.status, await response.text()]).toEqual([200, expect.any(String)]);
@@ -73,7 +77,6 @@ testWeir("a tenant gets the schema with its id, its reference and its settings, 
       { subject: ":.shop:customer", version: 1, id: 1 },
       { subject: ":.shop:restored-value", version: 1, id: 2 },
     ],
-    schemaProblem: null,
   });
   expect(await must("consume shop.restored --from beginning --until-end --decode")).toContain('{"customer":{"customer":"ada"}}');
   expect(await readRegistry("/config/:.shop:restored-value")).toMatchObject({ compatibilityLevel: "FULL" });
@@ -82,7 +85,7 @@ testWeir("a tenant gets the schema with its id, its reference and its settings, 
 
 testWeir("nothing is imported where the ids are found, or where bytes only look like one", async () => {
   for (const words of ["--topic orders --as again", "--topic numbers --as pay.numbers"])
-    expect(await restore(words)).toMatchObject({ schemas: [], schemaProblem: null });
+    expect(await restore(words)).toMatchObject({ schemas: [] });
 });
 
 testWeir("a subject without versions keeps the settings that it has", async () => {
@@ -93,10 +96,9 @@ testWeir("a subject without versions keeps the settings that it has", async () =
 });
 
 testWeir("a tenant does not get a schema from outside by writing its id into a record", async () => {
-  expect(await restore("--topic pay.guesses --as pay.first")).toMatchObject({ schemas: [], schemaProblem: null });
+  expect(await restore("--topic pay.guesses --as pay.first")).toMatchObject({ schemas: [] });
   for (const query of ["", "?permanent=true"]) await askRegistry(`/subjects/salaries-value${query}`, { method: "DELETE" });
-  const schemaProblem = expect.stringContaining("id 5 of salaries-value");
-  expect(await restore("--topic pay.guesses --as pay.second")).toMatchObject({ schemas: [], schemaProblem });
+  await expectRefusal("--topic pay.guesses --as pay.second", "id 5 of salaries-value");
   expect(await readRegistry("/subjects?subjectPrefix=:.pay:")).toEqual([]);
 });
 
@@ -105,15 +107,12 @@ testWeir("a schema leaves its tenant, and a subject that is named after its reco
   expect((await restore("--topic clicks --as shop.clicks")).schemas).toEqual([{ subject: ":.shop:com.example.Click", version: 1, id: 4 }]);
 });
 
-testWeir("a read-only context gives a warning, and --schemas-only adds the schema later", async () => {
+testWeir("--no-schemas finishes a restore into a read-only context, and --schemas-only adds the schema later", async () => {
   const words = "--topic shop.carts --as pay.carts";
   await write("PUT", "/mode/:.pay:", { mode: "READONLY" });
-  expect(await restore(words)).toMatchObject({
-    schemas: [],
-    schemaProblem: expect.stringContaining("READONLY"),
-    warnings: [expect.stringContaining("--at 1 --schemas-only")],
-  });
-  expect(await run(`restore --from ./vault ${words} --schemas-only`)).toMatchObject({ exitCode: 1 });
+  await expectRefusal(words, "READONLY");
+  expect(await restore(`${words} --no-schemas`)).toMatchObject({ schemas: [], partitions: [{ endOffset: 1 }] });
+  await expectRefusal(`${words} --schemas-only`, "READONLY");
   await write("PUT", "/mode/:.pay:", { mode: "READWRITE" });
   // A command that was killed leaves this.
   await write("PUT", "/mode/:.pay:carts-value", { mode: "IMPORT" });
@@ -121,12 +120,16 @@ testWeir("a read-only context gives a warning, and --schemas-only adds the schem
   expect(await readRegistry("/mode/:.pay:carts-value?defaultToGlobal=true")).toEqual({ mode: "READWRITE" });
 });
 
-testWeir("an id that means another schema in the tenant is reported, and nothing is imported", async () => {
+testWeir("a restore stays unfinished while an id of its records means another schema", async () => {
   await write("PUT", "/mode/:.pay:own-value", { mode: "IMPORT" });
   await write("POST", "/subjects/:.pay:own-value/versions", { schema: '"int"', id: 2, version: 1 });
-  const problem = expect.stringContaining("its id belongs to another schema");
-  expect(await restore("--topic orders --as pay.orders")).toMatchObject({ schemas: [], schemaProblem: problem });
+  await expectRefusal("--topic orders --as pay.orders", "its id belongs to another schema");
   expect((await askRegistry("/subjects/:.pay:customer/versions")).status).toBe(404);
+  expect(await must("config describe topic pay.orders")).toContain("weir.restore");
+
+  for (const query of ["", "?permanent=true"]) await askRegistry(`/subjects/:.pay:own-value${query}`, { method: "DELETE" });
+  await restore("--topic orders --as pay.orders");
+  expect(await must("consume pay.orders --from beginning --until-end --decode")).toContain('{"customer":{"customer":"ada"}}');
 });
 
 testWeir("a cluster without a registry gets the schemas, and gives a new schema another id", async () => {
