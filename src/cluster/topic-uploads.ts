@@ -5,13 +5,15 @@
 import type { Clock } from "../base/clock.ts";
 import { Trouble } from "../base/trouble.ts";
 import { CallTimeout } from "../base/waits/call-timeout.ts";
-import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
+import type { BrokerMetadata } from "../controller/broker-metadata.ts";
+import type { PartitionRegistry } from "../partition/partition-registry.ts";
 import { peerCall } from "../peer/peer-call.ts";
 import type { PeerNetwork } from "../peer/peer-network.ts";
 import type { MovableStorage } from "../storage/storage.ts";
 
 export interface TopicUploadsOptions {
-  readonly metadata: Pick<ClusterMetadata, "image">;
+  readonly metadata: Pick<BrokerMetadata, "image" | "reach">;
+  readonly partitions: Pick<PartitionRegistry, "open">;
   readonly storage: Pick<MovableStorage, "flushToObjects" | "getWaitingBytes" | "isRecovering">;
   readonly peers: Pick<PeerNetwork, "handle" | "request">;
   readonly clock: Clock;
@@ -21,6 +23,8 @@ export interface TopicUploadsOptions {
 interface UploadRequest {
   readonly topicIds: readonly string[];
   readonly withinMs: number;
+  /** The leader first applies the metadata log up to this entry, which may stop the topics' writes. Releases before 0.8.0 send none. */
+  readonly slot?: number;
 }
 
 /**
@@ -42,22 +46,27 @@ export class TopicUploads {
    * of their errors. Offline partitions are skipped.
    */
   async upload(topicIds: readonly string[], withinMs: number): Promise<void> {
-    const { peers, nodeId } = this.#options;
+    const { peers, nodeId, metadata } = this.#options;
     const owners = new Set([...this.#listPartitions(topicIds)].map(({ ownerNodeId }) => ownerNodeId));
     owners.delete(-1);
-    const request = { topicIds, withinMs };
+    const request = { topicIds, withinMs, slot: metadata.image.slot };
     const work = [...owners].map((owner) =>
       owner === nodeId ? this.#uploadOwn(request) : peers.request(owner, UPLOAD, request, withinMs),
     );
     for (const result of await Promise.allSettled(work)) if (result.status === "rejected") throw result.reason;
   }
 
-  async #uploadOwn({ topicIds, withinMs }: UploadRequest): Promise<null> {
-    const { storage, clock } = this.#options;
-    // Skip partitions that are still recovering, because their WAL data is uploaded only after they are opened.
-    const streams = [...this.#listPartitions(topicIds)].filter((stream) => !storage.isRecovering(stream));
-    if (storage.getWaitingBytes(streams) === 0) return null;
+  async #uploadOwn({ topicIds, withinMs, slot = 0 }: UploadRequest): Promise<null> {
+    const { storage, clock, metadata, partitions } = this.#options;
     const late = (): Trouble => new Trouble({ code: "upload-late", message: `no upload within ${withinMs} ms`, retryable: true });
+    if (metadata.image.slot < slot) await metadata.reach(slot);
+    if (metadata.image.slot < slot) throw late();
+    const streams = [...this.#listPartitions(topicIds)];
+    // The records that a start has found in the WAL are uploaded only after their partition is opened.
+    const unopened = streams.filter((stream) => storage.isRecovering(stream));
+    await Promise.allSettled(unopened.map(({ topicId, partition }) => partitions.open(topicId, partition)));
+    // A partition that cannot be opened, because its WAL is damaged, has nothing that an upload could take.
+    if (storage.getWaitingBytes(streams.filter((stream) => !storage.isRecovering(stream))) === 0) return null;
     const timeout = new CallTimeout(clock, withinMs, undefined, late);
     try {
       await storage.flushToObjects(timeout.signal);

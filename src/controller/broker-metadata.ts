@@ -53,7 +53,7 @@ import type { Controller } from "./controller.ts";
 import type { Relay } from "./controller-client.ts";
 import type { GarbageCollector } from "./gc/garbage-collector.ts";
 import type { KeyTracker, ObjectChange } from "./key-tracker.ts";
-import { LogPoller, type LogPollerDependencies } from "./log-poller.ts";
+import { LogPoller, type LogPollerDependencies, type PollListener } from "./log-poller.ts";
 import type { PageWriter } from "./page-writer.ts";
 import type { Loads } from "./placement/placement.ts";
 import type { StartedBrokers } from "./started-brokers.ts";
@@ -101,7 +101,7 @@ export class BrokerMetadata implements ClusterMetadata, ObjectCommitPort, Object
   readonly #poller: LogPoller;
   readonly #fencedListeners: ((reason: Trouble) => void)[] = [];
   #fencedBy: Trouble | undefined;
-  readonly #polledListeners: ((beganMs: number) => void)[] = [];
+  readonly #polledListeners: PollListener[] = [];
   #nextProducerId = 0;
   #producerIdsLeft = 0;
   #producerIdRefill: Promise<void> | undefined;
@@ -123,8 +123,8 @@ export class BrokerMetadata implements ClusterMetadata, ObjectCommitPort, Object
       brokerEpoch: channel.brokerEpoch,
       isActiveController: () => controller.isActiveController,
       onFenced: (reason) => this.#fail(reason),
-      onPolled: (beganMs) => {
-        for (const listener of this.#polledListeners) listener(beganMs);
+      onPolled: (beganMs, isEnd) => {
+        for (const listener of this.#polledListeners) listener(beganMs, isEnd);
       },
     });
   }
@@ -186,11 +186,8 @@ export class BrokerMetadata implements ClusterMetadata, ObjectCommitPort, Object
     return this.#poller.readOn();
   }
 
-  /**
-   * Calls `listener` after each poll of the metadata log that finds this broker still registered. `beganMs` is when the poll began, by the
-   * monotonic clock.
-   */
-  onPolled(listener: (beganMs: number) => void): void {
+  /** Calls `listener` after each poll of the metadata log that finds this broker still registered. */
+  onPolled(listener: PollListener): void {
     this.#polledListeners.push(listener);
   }
 
@@ -220,13 +217,21 @@ export class BrokerMetadata implements ClusterMetadata, ObjectCommitPort, Object
     });
   }
 
-  async deleteTopics(topicIds: readonly string[], deadlineMs: number, isPurged = false): Promise<readonly TopicOutcome[]> {
+  async deleteTopics(
+    topicIds: readonly string[],
+    deadlineMs: number,
+    isPurged = false,
+    stopMarks?: ReadonlyMap<string, string>,
+  ): Promise<readonly TopicOutcome[]> {
     const hiding = isPurged || this.#undelete === undefined ? {} : { hiddenAtMs: this.#deps.clock.latestWallMs() };
     const ticket = Symbol();
     const work = topicIds.map(async (topicId): Promise<TopicOutcome> => {
       const topic = this.image.getTopicById(topicId);
       if (topic === undefined) return { kind: "unknown-topic" };
-      return toTopicOutcome(await this.#change({ kind: "delete-topic", topicId, ...hiding }, ticket), () => topic);
+      const stopMark = stopMarks?.get(topicId);
+      const outcome = await this.#deps.channel.submit({ kind: "delete-topic", topicId, ...hiding, ...(stopMark && { stopMark }) }, ticket);
+      if (outcome.kind === "refused") throw new Trouble({ code: outcome.code, message: outcome.message, retryable: true });
+      return toTopicOutcome(outcome, () => topic);
     });
     return this.#withDeadline(Promise.all(work), deadlineMs, ticket);
   }

@@ -214,9 +214,14 @@ export type Change =
     }
   /**
    * Deletes a topic. If `hiddenAtMs`, the time of the deletion, is set, the topic's data is kept for a while, so that `weir topic undelete`
-   * can restore it.
+   * can restore it. With `stopMark`, the change is rejected unless that mark still stops the topic's writes.
    */
-  | { readonly kind: "delete-topic"; readonly topicId: string; readonly hiddenAtMs?: number | undefined }
+  | {
+      readonly kind: "delete-topic";
+      readonly topicId: string;
+      readonly hiddenAtMs?: number | undefined;
+      readonly stopMark?: string | undefined;
+    }
   /** A deleted topic is kept for a while, so that `weir topic undelete` can restore it. This change removes such topics for good. */
   | { readonly kind: "remove-hidden"; readonly topicIds: readonly string[] }
   /**
@@ -405,6 +410,8 @@ export type Request =
    * registered broker, so it writes the metadata log entry itself. Each repair succeeds or fails separately.
    */
   | { readonly kind: "repair-pages"; readonly repairs: readonly PageRepair[] }
+  /** Pauses the retention of all topics (`metadata/maps/paused-retention.ts`). `weir restore` writes the metadata log entry itself. */
+  | { readonly kind: "pause-retention" }
   | {
       readonly kind: "changes";
       readonly nodeId: number;

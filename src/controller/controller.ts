@@ -23,6 +23,7 @@ import type { ClusterImage } from "../metadata/image.ts";
 import { ImageDraft } from "../metadata/image-draft.ts";
 import { SLOT_OVERDUE_MS } from "../metadata/log/slot-writer.ts";
 import { electionNotes } from "../metadata/maps/ended-epochs.ts";
+import { pauseRetention } from "../metadata/maps/paused-retention.ts";
 import type { Metrics } from "../telemetry/telemetry.ts";
 import { type CheckPresence, findPresent } from "./absence.ts";
 import { type CatchUpDependencies, catchUp } from "./catch-up.ts";
@@ -258,6 +259,9 @@ export class Controller {
         return { kind: "outcomes", outcomes: [suspect(evaluation, request.accusation)] };
       case "repair-pages":
         return { kind: "outcomes", outcomes: request.repairs.map((repair) => repairPage(evaluation, repair)) };
+      case "pause-retention":
+        for (const record of pauseRetention(evaluation.draft.topics())) evaluation.add(record);
+        return { kind: "outcomes", outcomes: [] };
       case "changes":
         return applyChanges(evaluation, request);
     }

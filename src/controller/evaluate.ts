@@ -17,9 +17,10 @@ import { isEmptyWalNoted } from "../metadata/maps/broker-notes.ts";
 import { endedEpochNote } from "../metadata/maps/ended-epochs.ts";
 import { FAILURES } from "../metadata/maps/event-maps.ts";
 import { topicIdOf } from "../metadata/maps/partition-key.ts";
+import { inheritPause } from "../metadata/maps/paused-retention.ts";
 import { TABLE_HOLDS } from "../metadata/maps/table-holds.ts";
 import { findPartitionExcess, isTenantObstructed } from "../metadata/maps/tenant-rules.ts";
-import { forgetHistories, inheritHistory, noteGrowth } from "../metadata/maps/topic-history.ts";
+import { forgetHistories, inheritHistory, noteGrowth, noteUndeletion, REPLACED } from "../metadata/maps/topic-history.ts";
 import { FORMER_WAL_PLACES } from "../metadata/maps/wal-places.ts";
 import { OwnResourceType } from "../metadata/own-resources.ts";
 import type { CommittedRangeRecord, Placement, ReplacementRecord } from "../metadata/record-parts.ts";
@@ -29,6 +30,7 @@ import { ASSIGNMENTS, assignmentRecords } from "../metadata/replica-assignments.
 import { describeRestoring, findRestoreMark, isRestoring } from "../metadata/topics/restoring-topics.ts";
 import { touchesUncleaned } from "../metadata/uncleaned.ts";
 import { findKeptTable, keepTable, passTableOn } from "../metadata/undelete/kept-tables.ts";
+import { STOPPED_WRITES } from "../metadata/undelete/stopped-writes.ts";
 import type { CommitRange, RangeCompaction, Replacement } from "../storage/ports.ts";
 import { mayBalance, notePin, pinOwn, setMark } from "./balance-rules.ts";
 import {
@@ -49,7 +51,7 @@ import { type DraftEditor, tryRaiseFormat } from "./registration.ts";
 import { forgetBroker, noteSweep, removeWal } from "./removal-rules.ts";
 import { forgetEpochs, raiseCount } from "./settling-rules.ts";
 import { closeSuspicion, findHeldReplica, retireWal, setSide, suspect } from "./takeover-rules.ts";
-import { noteFirstRetention, noteRetention, removeHidden, toDeletionRecord } from "./undelete-rules.ts";
+import { findStopError, noteFirstRetention, noteRecreation, noteRetention, removeHidden, toDeletionRecord } from "./undelete-rules.ts";
 
 /** The most partitions that one topic may have. A CreateTopics or CreatePartitions request that asks for more is rejected. */
 export const MAX_PARTITIONS_PER_TOPIC = 100_000;
@@ -88,9 +90,12 @@ export class Evaluation implements DraftEditor {
     switch (change.kind) {
       case "create-topic":
         return this.#createTopic(change, asker);
-      case "delete-topic":
+      case "delete-topic": {
+        const stopError = findStopError(this, change.topicId, change.stopMark);
+        if (stopError !== undefined) return refused("topic-not-stopped", stopError);
         // A topic that is still being restored from a backup is deleted permanently, so that nobody can undelete an incomplete topic.
         return this.#deleteTopic(change.topicId, isRestoring(this.draft.getTopic(change.topicId)) ? undefined : change.hiddenAtMs);
+      }
       case "remove-hidden":
         return removeHidden(this, change.topicIds);
       case "note-retentions":
@@ -179,17 +184,27 @@ export class Evaluation implements DraftEditor {
     // clone replaces it.
     const restored = isRestoring(source) ? source : undefined;
     if (restored !== undefined && restored.name !== name) return topicOutcome("invalid-fork", describeRestoring(restored.name));
-    if (restored === undefined && this.draft.getTopicByName(name) !== undefined) return topicOutcome("exists");
+    const holder = restored === undefined ? this.draft.getTopicByName(name) : undefined;
+    const replaced = holder && fork?.replaced;
+    if (holder !== undefined && (holder.topicId !== replaced?.topicId || isRegistryTopic(holder))) return topicOutcome("exists");
     if (this.draft.getTopicOrHidden(topicId) !== undefined) return refused("topic-id-taken", `topic id ${topicId} is taken`);
     if (partitionCount < 1) return topicOutcome("invalid-partitions", "Number of partitions was set to an invalid non-positive value.");
     if (partitionCount > MAX_PARTITIONS_PER_TOPIC) return tooManyPartitions(partitionCount);
-    const excess = isResync || restored !== undefined ? undefined : findPartitionExcess(this.draft, name, partitionCount);
+    const addedCount = partitionCount - (holder?.partitionCount ?? 0);
+    const excess = isResync || restored !== undefined ? undefined : findPartitionExcess(this.draft, name, addedCount);
     if (excess !== undefined) return topicOutcome("limit-exceeded", excess);
-    const forkError = fork === undefined ? undefined : findForkError(this.draft, fork, partitionCount);
+    const stopError = replaced && findStopError(this, replaced.topicId, replaced.stopMark);
+    const forkError = stopError ?? (fork && findForkError(this.draft, fork, partitionCount));
     if (forkError !== undefined) return topicOutcome("invalid-fork", forkError);
-    const isLiving = (id: string): boolean => this.draft.getTopic(id) !== undefined;
-    const ofTable = fork?.takesTable ? passTableOn(this.draft, fork.sourceTopicId, { topicId, name, configs }, isLiving) : [];
-    if (ofTable === "name-taken") return topicOutcome("invalid-fork", TABLE_NAME_TAKEN);
+    const isLiving = (id: string): boolean => id !== replaced?.topicId && this.draft.getTopic(id) !== undefined;
+    const planTable = () => (fork?.takesTable ? passTableOn(this.draft, fork.sourceTopicId, { topicId, name, configs }, isLiving) : []);
+    if (planTable() === "name-taken") return topicOutcome("invalid-fork", TABLE_NAME_TAKEN);
+    if (replaced !== undefined) {
+      this.#deleteTopic(replaced.topicId, replaced.hiddenAtMs);
+      this.add(REPLACED.record(replaced.topicId, true));
+    }
+    const ofTable = planTable();
+    assert(ofTable !== "name-taken", "a deletion takes no table name");
     if (restored !== undefined) this.#deleteTopic(restored.topicId, 0);
     const isInternal = isInternalTopicName(name);
     const placements = this.#place(partitionCount, asker, getHomeZone(topic), topic.owners);
@@ -201,6 +216,8 @@ export class Evaluation implements DraftEditor {
       restoreLinkedTopic(this, topicId, name, fork);
       for (const record of ofTable) this.add(record);
       for (const record of inheritHistory(this.draft, this.draft.getTopicOrHidden(sourceTopicId)!, topicId)) this.add(record);
+      if (fork.hiddenSource !== undefined) for (const record of inheritPause(this.draft, sourceTopicId, topicId)) this.add(record);
+      if (fork.takesOffsets) this.add(noteUndeletion(this.draft, sourceTopicId, topicId));
       if (fork.hiddenSource === "removed" && findKeptTable(this.draft, sourceTopicId) === undefined) removeHidden(this, [sourceTopicId]);
     }
     if (restored !== undefined) removeHidden(this, [restored.topicId]);
@@ -210,6 +227,7 @@ export class Evaluation implements DraftEditor {
         this.add({ type: "partition-owner", topicId, partition, nodeId, walId, leaderEpoch });
     }
     noteFirstRetention(this, topicId, retention);
+    if (topic.isAutomatic) noteRecreation(this, topicId, name);
     return topicOutcome("done");
   }
 
@@ -235,6 +253,7 @@ export class Evaluation implements DraftEditor {
     const lists = ASSIGNMENTS.listRemovals(this.draft, isOrphan);
     for (const record of [...pins, ...lists, ...TABLE_HOLDS.listRemovals(this.draft, isOrphan)]) this.add(record);
     for (const record of forgetHistories(this.draft)) this.add(record);
+    STOPPED_WRITES.remove(this, topicId);
     forgetLinkedTopic(this, topicId, topic.name);
     return topicOutcome("done");
   }

@@ -7,7 +7,9 @@ import { allows } from "../metadata/cluster-format.ts";
 import { HiddenCause, type HiddenState, type TopicRetention } from "../metadata/cluster-metadata.ts";
 import type { TopicState } from "../metadata/entities.ts";
 import { TABLE_BINDINGS } from "../metadata/maps/table-bindings.ts";
+import { RECREATED } from "../metadata/maps/topic-history.ts";
 import type { MetadataRecord } from "../metadata/records.ts";
+import { STOPPED_WRITES } from "../metadata/undelete/stopped-writes.ts";
 import { isSameRetention, isShorter, widen } from "../metadata/undelete/topic-retention.ts";
 import type { ChangeOutcome, RetentionNote } from "./changes.ts";
 import type { DraftEditor } from "./registration.ts";
@@ -27,6 +29,19 @@ export function toDeletionRecord({ draft }: DraftEditor, topic: TopicState, hidd
   const { topicId } = topic;
   if (hiddenAtMs === undefined || topic.isInternal || !allows(draft, "pages")) return { type: "topic-deleted", topicId };
   return { type: "topic-hidden", topicId, hidden: describeHidden(topic, HiddenCause.DELETION, hiddenAtMs, draft.slot) };
+}
+
+/** Returns why a topic must not be deleted under `stopMark`. Without that mark, it may have records that came after its last upload. */
+export function findStopError({ draft }: DraftEditor, topicId: string, stopMark: string | undefined): string | undefined {
+  const topic = draft.getTopic(topicId);
+  if (topic === undefined || stopMark === undefined || STOPPED_WRITES.get(draft, topicId) === stopMark) return undefined;
+  return `The deletion of topic ${topic.name} took too long, and the topic accepts records again. Try again.`;
+}
+
+/** Marks a topic that was created automatically in the place of a deleted one. A running client has probably asked for the deleted one. */
+export function noteRecreation(editor: DraftEditor, topicId: string, name: string): void {
+  const hasNamesake = Iterator.from(editor.draft.hiddenTopics()).some((each) => each.name === name);
+  if (hasNamesake) editor.add(RECREATED.record(topicId, true));
 }
 
 /** Permanently removes deleted topics that were kept for `weir topic undelete`. Skips unknown topic ids and those of live topics. */

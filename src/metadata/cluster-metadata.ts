@@ -71,6 +71,10 @@ export interface HiddenState {
 /** A hidden copy of a topic. Its only purpose is to keep records for `weir topic undelete`. It has the original's name, and no leaders. */
 export interface HiddenTopic extends TopicView {
   readonly hidden: HiddenState;
+  /** The topics that this one was cloned from, with its direct source last. */
+  readonly fork?: {
+    readonly sources: readonly { readonly topicId: string; readonly objectNumber: number; readonly endOffsets: readonly number[] }[];
+  };
   readonly partitions: readonly {
     readonly logStartOffset: number;
     readonly committedEndOffset: number;
@@ -215,6 +219,8 @@ export interface NewTopic {
    */
   readonly assignments?: readonly (readonly number[])[];
   readonly fork?: TopicFork;
+  /** True if no client has asked for the topic, and `auto.create.topics.enable` creates it. */
+  readonly isAutomatic?: boolean;
 }
 
 /**
@@ -239,6 +245,17 @@ export interface TopicFork {
    * table, if there is one. If the table is not taken over, the hidden copy is kept.
    */
   readonly takesTable?: boolean;
+  /** Applies when a deleted topic is restored. If true, the restored topic takes over the groups' offsets. */
+  readonly takesOffsets?: boolean;
+  /** The live topic that has the restored topic's name. It is deleted in the same metadata log entry, and can be undeleted itself. */
+  readonly replaced?: ReplacedTopic;
+}
+
+export interface ReplacedTopic {
+  readonly topicId: string;
+  readonly hiddenAtMs: number;
+  /** The mark that has stopped the topic's writes (`undelete/stopped-writes.ts`). */
+  readonly stopMark?: string | undefined;
 }
 
 export interface TopicGrowth {
@@ -320,8 +337,16 @@ export interface ClusterMetadata {
    * within the deadline. The topics may or may not have been created in that case.
    */
   createTopics(topics: readonly NewTopic[], deadlineMs: number): Promise<readonly TopicOutcome[]>;
-  /** Deletes topics. A hidden copy of each is kept for undeletion, unless `isPurged` is set or the cluster keeps no such copies. */
-  deleteTopics(topicIds: readonly string[], deadlineMs: number, isPurged?: boolean): Promise<readonly TopicOutcome[]>;
+  /**
+   * Deletes topics. A hidden copy of each is kept for undeletion, unless `isPurged` is set or the cluster keeps no such copies. A topic in
+   * `stopMarks` is deleted only if it still has that mark (`undelete/stopped-writes.ts`). Otherwise the call rejects.
+   */
+  deleteTopics(
+    topicIds: readonly string[],
+    deadlineMs: number,
+    isPurged?: boolean,
+    stopMarks?: ReadonlyMap<string, string>,
+  ): Promise<readonly TopicOutcome[]>;
   /**
    * Removes the copies of topics that were kept for undeletion, so those topics cannot be undeleted. A copy that is already gone is
    * skipped.

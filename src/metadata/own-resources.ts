@@ -64,7 +64,7 @@ export const OwnResourceType = {
   TABLE_BINDING: 232,
   /** Stores the folders of dropped Iceberg tables until they are emptied (`table/catalog/dropped-tables.ts`). */
   DROPPED_TABLE: 233,
-  /** Stores for each topic which topics it was cloned from, and when it last gained partitions (`maps/topic-history.ts`). */
+  /** Stores facts about each topic's past, such as the topics that it was cloned from (`maps/topic-history.ts`). */
   TOPIC_HISTORY: 237,
   /**
    * Expired records are kept until they have been copied to the topic's Iceberg table. This stores, for each partition, when the records
@@ -78,4 +78,10 @@ export const OwnResourceType = {
    * (`maps/cluster-defaults.ts`).
    */
   CLUSTER_DEFAULT: 245,
+  /** Stores which topics reject records, because they are about to be deleted (`undelete/stopped-writes.ts`). */
+  STOPPED_WRITES: 246,
+  /** Stores the topics whose retention a restore of the cluster has paused (`maps/paused-retention.ts`). */
+  PAUSED_RETENTION: 248,
+  /** Stores the console sessions that have logged out and not yet expired, by user name (`console/access/ended-sessions.ts`). */
+  ENDED_SESSION: 251,
 } as const;

@@ -34,22 +34,26 @@ const MAX_REPLICATION_FACTOR = 0x7fff;
 
 /**
  * Validates one topic, and returns what to create or Kafka's error. `mayAdopt` says whether the client may create the `_schemas` of Weir's
- * registry.
+ * registry. `replacedId` is the id of a live topic that may have the name, because the new topic replaces it.
  */
 export function planTopic(
   services: PlanSources,
   request: TopicRequest,
   { isVisible = () => true, mayRead = () => false, mayAdopt = () => false }: Partial<TopicPermissions & { mayAdopt(): boolean }> = {},
+  replacedId?: string,
 ): NewTopic | ApiError {
   const { tenants } = services;
   const { image } = services.metadata;
   const namePrefix = tenants.findNamePrefix(request.name);
   const nameError = findTopicNameError(request.name) ?? findTopicNameError(request.name.slice(namePrefix.length));
   if (nameError !== undefined) return { code: ErrorCodes.INVALID_TOPIC_EXCEPTION, message: nameError };
-  if (image.getTopic(request.name) !== undefined) return topicExists(request.name);
+  const holder = image.getTopic(request.name);
+  if (holder !== undefined && holder.topicId !== replacedId) return topicExists(request.name);
   // In Kafka, topic names collide if they differ only in '.' and '_'. Here that applies only within one tenant. Otherwise, creating
   // `shop.a` would tell the tenant's user whether `shop_a` exists outside the tenant.
-  const colliding = image.listCollidingTopics(request.name).find((other) => tenants.findNamePrefix(other) === namePrefix);
+  const colliding = image
+    .listCollidingTopics(request.name)
+    .find((other) => other !== request.name && tenants.findNamePrefix(other) === namePrefix);
   if (colliding !== undefined) {
     const what = isVisible(colliding) ? `existing topic: ${colliding}` : "an existing topic";
     return { code: ErrorCodes.INVALID_TOPIC_EXCEPTION, message: `Topic '${request.name}' collides with ${what}` };
@@ -62,7 +66,7 @@ export function planTopic(
   return (
     findRegistryTopicError(topic, new Map(), mayAdopt) ??
     findTableChangeError(image, topic, new Map(), { isVisible, mayRead }) ??
-    findTenantLimitError(tenants, topic.name, topic.partitionCount) ??
+    findTenantLimitError(tenants, topic.name, topic.partitionCount - (holder?.partitionCount ?? 0)) ??
     topic
   );
 }

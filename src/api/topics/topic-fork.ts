@@ -13,7 +13,14 @@
 
 import { messageOf } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
-import { FORK_AT, FORK_COMPLETE_FROM, FORK_SOURCE, FORK_UNCLEANED, UNDELETE_PAST_RETENTION } from "../../config/fork-settings.ts";
+import {
+  FORK_AT,
+  FORK_COMPLETE_FROM,
+  FORK_SOURCE,
+  FORK_UNCLEANED,
+  UNDELETE_PAST_RETENTION,
+  UNDELETE_REPLACED,
+} from "../../config/fork-settings.ts";
 import { isTableSetting, readTableMode, TABLE_SETTING } from "../../config/tables/topic-table.ts";
 import type { ImageView, TopicFork, TopicView } from "../../metadata/cluster-metadata.ts";
 import { REGISTRY_SETTING } from "../../metadata/registry-notes.ts";
@@ -138,11 +145,15 @@ export function inheritSettings(
 /** Describes a fork as configs for the response. `created` is undefined in a dry run. */
 export function describeFork(
   image: ImageView,
-  { endOffsets, isUncleaned, hiddenSource }: TopicFork,
+  { endOffsets, isUncleaned, hiddenSource, replaced }: TopicFork,
   created: TopicView | undefined,
 ): ReadonlyMap<string, string> {
   // A fork that undeletes a topic does not report its end offsets. With many partitions, they might not fit into a protocol string.
-  if (hiddenSource !== undefined) return new Map(hiddenSource === "kept" ? [[UNDELETE_PAST_RETENTION, "true"]] : []);
+  if (hiddenSource !== undefined) {
+    const notes = new Map<string, string>(hiddenSource === "kept" ? [[UNDELETE_PAST_RETENTION, "true"]] : []);
+    const aside = replaced && Iterator.from(image.hiddenTopics()).find(({ topicId }) => topicId === replaced.topicId);
+    return aside?.hidden.sizeBytes ? notes.set(UNDELETE_REPLACED, aside.topicId) : notes;
+  }
   const settings = new Map([[FORK_AT, endOffsets.join(",")]]);
   if (isUncleaned !== true || created === undefined) return settings;
   const firstOffsets = endOffsets.map((endOffset, partition) => {

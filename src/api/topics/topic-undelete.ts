@@ -2,27 +2,34 @@
  * Restores a deleted topic. Deleting a topic keeps its records in a hidden fork, a copy-on-write clone that clients cannot see. An undelete
  * is a CreateTopics request with the configs of `config/fork-settings.ts`. The new topic is a fork of the hidden one, with all its records.
  * Permissions and configs follow the rules of `topic-fork.ts`, with the old name as the source. The topic's Iceberg table is restored too
- * (`undeleted-table.ts`).
+ * (`undeleted-table.ts`), and so are the groups' offsets (`group/offsets/kept-offsets.ts`).
+ *
+ * A running client may have made the broker create a new topic of the same name. The undeletion replaces that topic in one step, so the
+ * name is never free. The replaced topic becomes a deleted one, and keeps its records.
  *
  * The hidden fork is removed in the same metadata change, with two exceptions. It stays if the new topic's retention is about to delete
  * records, so that the client can try again with other configs. It also stays if the client may not delete the original topic. A user with
  * only read access could otherwise destroy the records, by restoring them under a name that it owns and purging that topic.
  */
-import { FORK_AT, UNDELETE_ID, UNDELETE_SOURCE } from "../../config/fork-settings.ts";
+import { FORK_AT, UNDELETE_ID, UNDELETE_REPLACE, UNDELETE_SOURCE } from "../../config/fork-settings.ts";
 import { isMemoryMode, MEMORY_UNDELETE_RULE } from "../../config/memory-mode.ts";
 import { allows, describeFormatNeed } from "../../metadata/cluster-format.ts";
-import type { HiddenTopic, ImageView, TopicRetention } from "../../metadata/cluster-metadata.ts";
+import { HiddenCause, type HiddenTopic, type ImageView, type ReplacedTopic } from "../../metadata/cluster-metadata.ts";
+import { dropPausedLimits } from "../../metadata/maps/paused-retention.ts";
+import { RECREATED } from "../../metadata/maps/topic-history.ts";
+import { describeRestoring, isRestoring } from "../../metadata/topics/restoring-topics.ts";
 import { getRetention, toLimits } from "../../metadata/undelete/topic-retention.ts";
 import { getUndeleteMs } from "../../metadata/undelete/undelete-time.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { explainMissingTopic } from "../../protocol/topics/deleted-topics.ts";
 import type { ApiError } from "../answers.ts";
 import type { ApiServices } from "../services.ts";
+import { findChangeError } from "./registry-topic.ts";
 import type { TopicRequest } from "./topic-creation.ts";
 import { type ForkOptions, findSetting, inheritSettings, isFork, type PlannedFork } from "./topic-fork.ts";
 import { inheritTable } from "./undeleted-table.ts";
 
-const UNDELETE_SETTINGS: ReadonlySet<string> = new Set([UNDELETE_SOURCE, UNDELETE_ID]);
+const UNDELETE_SETTINGS: ReadonlySet<string> = new Set([UNDELETE_SOURCE, UNDELETE_ID, UNDELETE_REPLACE]);
 
 export function isUndelete({ configs }: Pick<TopicRequest, "configs">): boolean {
   return configs.some(({ name }) => UNDELETE_SETTINGS.has(name));
@@ -69,19 +76,49 @@ export async function planUndelete(
     const why = explainMissingTopic(findUndeleteBlocker(services), findUndeleteLimit(services), advice);
     return { code: ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, message: `${missing} ${why}` };
   }
+  const replaced = planReplacement(services, request, source, options);
+  if (replaced !== undefined && "code" in replaced) return replaced;
   const wanted = { ...request, configs: request.configs.filter(({ name }) => !UNDELETE_SETTINGS.has(name)) };
   const withoutTable = inheritSettings(metadata.image, source, wanted, options);
   const withTable = inheritTable(metadata.image, source, withoutTable, options);
   const planned = withTable ?? withoutTable;
   const configs = new Map(planned.request.configs.flatMap(({ name, value }) => (value === null ? [] : [[name, value] as const])));
-  const isKept = isPastRetention(source, getRetention(config, configs), clock.latestWallMs());
+  const limits = dropPausedLimits(metadata.image, { topicId: source.topicId, configs }, toLimits(getRetention(config, configs)));
+  const isKept = isPastRetention(source, limits, clock.latestWallMs());
   const hiddenSource = isKept ? "kept" : options.mayDelete(sourceName) ? "removed" : "protected";
   const endOffsets = source.partitions.map(({ committedEndOffset }) => committedEndOffset);
-  return { ...planned, fork: { sourceTopicId: source.topicId, endOffsets, hiddenSource, ...(withTable && { takesTable: true }) } };
+  // A client that may only read the deleted topic must not move the groups' offsets to a name of its own.
+  const takesOffsets = source.hidden.cause === HiddenCause.DELETION && (request.name === sourceName || options.mayDelete(sourceName));
+  const takeover = { takesOffsets, ...(withTable && { takesTable: true }), ...(replaced && { replaced }) };
+  return { ...planned, fork: { sourceTopicId: source.topicId, endOffsets, hiddenSource, ...takeover } };
 }
 
-function isPastRetention({ hidden, partitions }: HiddenTopic, retention: TopicRetention, nowMs: number): boolean {
-  const { retentionMs, retentionBytes } = toLimits(retention);
+/** Returns the live topic that the undeletion replaces. If a live topic has the name and is not returned, the name is taken. */
+function planReplacement(
+  services: Pick<ApiServices, "clock" | "config" | "metadata">,
+  request: TopicRequest,
+  source: HiddenTopic,
+  { mayDelete }: ForkOptions,
+): ReplacedTopic | ApiError | undefined {
+  const { metadata, config, clock } = services;
+  const live = metadata.image.getTopic(request.name);
+  if (live === undefined) return undefined;
+  const isRecreated =
+    live.name === source.name && source.hidden.cause === HiddenCause.DELETION && RECREATED.get(metadata.image, live.topicId) === true;
+  if (!isRecreated && findSetting(request, UNDELETE_REPLACE) !== "true") return undefined;
+  const hasName = `A new topic has the name ${live.name}, and cannot be replaced.`;
+  // The live topic would lose its newer records, its groups' offsets and its table.
+  if (source.hidden.cause === HiddenCause.RETENTION)
+    return refuse(`A state from before a shorter retention cannot replace the live topic ${live.name}. Choose another name.`);
+  if (!mayDelete(live.name)) return refuse(`${hasName} That needs the permission DELETE on it. Another name does not.`);
+  const blocker = config.getBoolean("delete.topic.enable") ? findUndeleteBlocker(services) : "Topic deletion is disabled.";
+  if (blocker !== undefined) return refuse(`${hasName} ${blocker}`);
+  if (isRestoring(live)) return refuse(describeRestoring(live.name));
+  return findChangeError(metadata, live, "delete") ?? { topicId: live.topicId, hiddenAtMs: clock.latestWallMs() };
+}
+
+function isPastRetention({ hidden, partitions }: HiddenTopic, limits: ReturnType<typeof toLimits>, nowMs: number): boolean {
+  const { retentionMs, retentionBytes } = limits;
   if (retentionMs >= 0 && nowMs - (hidden.oldestMs ?? nowMs) > retentionMs) return true;
   if (retentionBytes < 0) return false;
   // Checks `retention.bytes`. Retention deletes a partition's oldest range of stored records if the remaining ranges together still reach

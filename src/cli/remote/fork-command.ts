@@ -10,7 +10,7 @@ import { alterShareStarts, readShareStarts } from "../../client/admin/groups/sha
 import { expectNone } from "../../client/client-troubles.ts";
 import { LATEST, readOffsets } from "../../client/consumer.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
-import { findCopyWarnings } from "../../client/registry/topic-subjects.ts";
+import { findCopyWarnings, refuseLostSchemas } from "../../client/registry/topic-subjects.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
   newOffsetCommitRequest,
@@ -19,9 +19,9 @@ import {
   offsetCommitApi,
 } from "../../protocol/messages/offset-commit.ts";
 import { renderJson, renderLines, renderTable } from "../output.ts";
+import { parseSettings } from "../setting-arguments.ts";
 import type { BrokerSession } from "./broker-session.ts";
 import { type Place, parsePlace, refuseTimeAsOffset, showTimeOf } from "./records/positions.ts";
-import { parseTopicConfig } from "./topic-command.ts";
 
 export interface ForkArguments {
   readonly source: string;
@@ -32,12 +32,14 @@ export interface ForkArguments {
   readonly config: readonly string[];
   /** Whether the fork includes the records that log compaction has removed. */
   readonly isUncleaned: boolean;
+  readonly withoutSchemas?: boolean;
 }
 
 export async function forkTopic({ client, output, print, warn }: BrokerSession, args: ForkArguments): Promise<void> {
   const { source, name, withGroup: groups, isUncleaned } = args;
   const point = parsePlace("--at", args.at, client.options.clock.wallMs());
   const time = showTimeOf(point);
+  await refuseLostSchemas(client, args, args.withoutSchemas);
   const fork = await client.retrying(() => forkAsAsked(client, args, point));
   if (fork.lacksSettings) {
     warn(
@@ -64,7 +66,7 @@ export async function forkTopic({ client, output, print, warn }: BrokerSession, 
 }
 
 async function forkAsAsked(client: KafkaClient, { source, name, at, config, isUncleaned }: ForkArguments, point: Place): Promise<Fork> {
-  const settings = config.map(parseTopicConfig);
+  const settings = parseSettings("--config", config);
   const [topic] = await client.topics([source]);
   if (topic === undefined) throw nonRetryable("unknown-topic", `there is no topic ${source}`);
   if (point.kind === "offset") {

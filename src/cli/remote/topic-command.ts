@@ -1,14 +1,13 @@
 /** `weir topic list|create|describe|delete|add-partitions`. */
 
 import { showElapsed } from "../../base/text/elapsed.ts";
-import { codeOf, ignoreTrouble, invalidValue, keepTrouble, Trouble, unlessTrouble } from "../../base/trouble.ts";
+import { codeOf, ignoreTrouble, keepTrouble, Trouble, unlessTrouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
-import { askBrokersById } from "../../client/admin/ask-brokers.ts";
-import { findUndo, type Undo } from "../../client/admin/deleted-topics.ts";
+import { askBrokersById, tryInTime } from "../../client/admin/ask-brokers.ts";
+import { findLiveIds, findUndo, listDeleted, type Undo } from "../../client/admin/deleted-topics.ts";
 import { readKnownFindings } from "../../client/admin/findings/known-findings.ts";
 import { keyOf } from "../../client/admin/groups/group-view.ts";
 import { readPlaces } from "../../client/admin/groups/partition-bounds.ts";
-import { findUnitDoubt } from "../../client/admin/setting-values.ts";
 import { findSettingsWithoutEffect } from "../../client/admin/settings-without-effect.ts";
 import { describeTableFates } from "../../client/admin/table-fates.ts";
 import { findDeletionLosses } from "../../client/admin/table-loss.ts";
@@ -23,6 +22,7 @@ import { startListing } from "../../client/start-listing.ts";
 import { describeRestoring } from "../../metadata/topics/restoring-topics.ts";
 import { joinParts, renderFields, renderJson, renderTable } from "../output.ts";
 import { showWait } from "../progress.ts";
+import { parseSettings } from "../setting-arguments.ts";
 import { writeLine } from "../terminal.ts";
 import type { BrokerSession } from "./broker-session.ts";
 import { readWriters, renderWriters } from "./clients/client-notes.ts";
@@ -68,8 +68,7 @@ export interface CreateTopicArguments {
 }
 
 export async function createTopic({ client, output, print, warn }: BrokerSession, args: CreateTopicArguments): Promise<void> {
-  const configs = args.configs.map(parseTopicConfig);
-  for (const doubt of configs.flatMap(([key, value]) => findUnitDoubt(key, value) ?? [])) warn(doubt);
+  const configs = parseSettings("--config", args.configs);
   if (args.wait !== undefined) await awaitBroker(client, args.wait);
   const creating = client.retrying(() => changes.createTopic(client, { ...args, settings: configs }));
   const result = await (args.ifNotExists ? unlessTrouble(creating, "topic-already-exists") : creating);
@@ -105,12 +104,6 @@ async function awaitBroker(client: KafkaClient, waitMs: number): Promise<void> {
     if (!outcome.retryable) throw outcome;
     await clock.sleep(ASK_EVERY_MS);
   }
-}
-
-export function parseTopicConfig(text: string): readonly [string, string] {
-  const equals = text.indexOf("=");
-  if (equals > 0) return [text.slice(0, equals).trim(), text.slice(equals + 1)];
-  throw invalidValue("--config", text, "write KEY=VALUE");
 }
 
 export async function describeTopics(session: BrokerSession, names: readonly string[]): Promise<number> {
@@ -190,8 +183,9 @@ export async function deleteTopics(
   let open = [...new Set(names)];
   const fates = await describeTableFates(client, open);
   if (purge || fates.size > 0) checkRowLosses(session, await findDeletionLosses(client, open, purge), acceptDataLoss);
+  const ids = await findLiveIds(client, purge ? open : []);
   const tryOpen = async (): Promise<void> => {
-    const troubles = await changes.deleteTopics(client, open, purge);
+    const troubles = await changes.deleteTopics(client, open, purge, ids);
     deleted.push(...open.filter((name) => !troubles.has(name)));
     for (const name of open) failures.delete(name);
     for (const [name, trouble] of troubles) if (!ifExists || trouble.code !== "unknown-topic-or-partition") failures.set(name, trouble);
@@ -206,12 +200,19 @@ export async function deleteTopics(
   const undeleteMs = Object.fromEntries(deleted.map((name) => [name, getUndo?.(name).undeleteMs ?? null]));
   const exitCode = await reportDeletions(session, "topic", deleted, failures, purge ? "purged" : "deleted", { undeleteMs });
   for (const name of deleted) reportUndo(session, name, getUndo?.(name));
-  for (const [name, fate] of fates) if (deleted.includes(name)) session.warn(fate);
+  if (purge) await reportNamesakes(session, deleted);
+  else for (const [name, fate] of fates) if (deleted.includes(name)) session.warn(fate);
   for (const warning of await findKeptSubjects(client, deleted)) session.warn(warning);
   return exitCode;
 }
 
-const PURGED: Undo = { undeleteMs: 0, obstacle: "A purge keeps nothing, and removes earlier deleted topics of that name too." };
+const PURGED: Undo = { undeleteMs: 0, obstacle: "A purge keeps nothing." };
+
+async function reportNamesakes({ client, warn }: BrokerSession, purged: readonly string[]): Promise<void> {
+  const kept = await tryInTime(client.options.clock, listDeleted(client));
+  for (const { name, topicId } of kept?.topics.filter((topic) => purged.includes(topic.name)) ?? [])
+    warn(`an earlier topic ${name} can still be undeleted; \`weir topic delete ${name} --purge --id ${topicId}\` removes it`);
+}
 
 /** Says whether and for how long a topic's deletion can be undone. It writes to stderr, because scripts read stdout. */
 function reportUndo({ warn, output }: BrokerSession, name: string, undo: Undo | undefined): void {

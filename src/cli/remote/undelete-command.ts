@@ -1,17 +1,19 @@
 /** `weir topic undelete`, `weir topic list --deleted` and `weir topic delete --purge --id`. */
 
 import { renderBytes } from "../../base/text/render-bytes.ts";
-import { findDeleted, listDeleted, purgeDeleted, undeleteTopic } from "../../client/admin/deleted-topics.ts";
+import { chooseNewest, findDeleted, listDeleted, purgeDeleted, undeleteTopic } from "../../client/admin/deleted-topics.ts";
 import { findPurgeLoss } from "../../client/admin/table-loss.ts";
-import { findCopyWarnings } from "../../client/registry/topic-subjects.ts";
-import type { DeletedTopic } from "../../protocol/topics/deleted-topics.ts";
+import { findCopyWarnings, refuseLostSchemas } from "../../client/registry/topic-subjects.ts";
+import { type DeletedTopic, NEVER_EXPIRES_MS } from "../../protocol/topics/deleted-topics.ts";
 import { renderJson, renderTable } from "../output.ts";
+import { parseSettings } from "../setting-arguments.ts";
 import type { BrokerSession } from "./broker-session.ts";
 import { checkRowLosses, reportDeletions } from "./outcomes.ts";
-import { parseTopicConfig } from "./topic-command.ts";
 
 export interface UndeleteFlags {
   readonly as?: string;
+  readonly replace?: boolean;
+  readonly withoutSchemas?: boolean;
   /** The id of the deleted topic. If it is absent, the newest deleted topic of that name is chosen. */
   readonly id?: string;
   /** The settings of the new topic, each as "KEY=VALUE". */
@@ -20,6 +22,9 @@ export interface UndeleteFlags {
 
 const showTime = (timeMs: number): string => new Date(timeMs).toISOString().replace(/\.\d+Z$/, "Z");
 
+const showEnd = ({ expiresAtMs, holdsTableRows }: DeletedTopic): string =>
+  holdsTableRows ? "table drop" : expiresAtMs === NEVER_EXPIRES_MS ? "purge" : showTime(expiresAtMs);
+
 function toRow({ name, topicId, cause, partitions, sizeBytes, deletedAtMs, expiresAtMs }: DeletedTopic) {
   return { name, partitions, sizeBytes, cause, deletedAt: showTime(deletedAtMs), keptUntil: showTime(expiresAtMs), topicId };
 }
@@ -27,7 +32,9 @@ function toRow({ name, topicId, cause, partitions, sizeBytes, deletedAtMs, expir
 export async function listDeletedTopics({ client, output, print, warn }: BrokerSession): Promise<void> {
   const { topics, obstacle } = await client.retrying(() => listDeleted(client));
   const rows = topics.map(toRow);
-  const cells = rows.map((row) => Object.values({ ...row, sizeBytes: renderBytes(row.sizeBytes) }));
+  const cells = topics.map((topic) =>
+    Object.values({ ...toRow(topic), sizeBytes: renderBytes(topic.sizeBytes), keptUntil: showEnd(topic) }),
+  );
   const titles = ["topic", "partitions", "size", "cause", "deleted at", "kept until", "id"];
   await print(output === "json" ? renderJson(rows) : renderTable(titles, cells));
   if (obstacle !== null) warn(obstacle);
@@ -35,17 +42,17 @@ export async function listDeletedTopics({ client, output, print, warn }: BrokerS
 
 export async function undelete({ client, output, print, warn }: BrokerSession, oldName: string, flags: UndeleteFlags): Promise<void> {
   const name = flags.as ?? oldName;
-  const settings = flags.config.map(parseTopicConfig);
+  const settings = parseSettings("--config", flags.config);
   const found = await client.retrying(() => findDeleted(client, { name: oldName, topicId: flags.id }));
-  const source = found[0]!;
-  const { topicId, warning } = await client.retrying(() => undeleteTopic(client, source, { name, settings }));
+  const source = chooseNewest(found);
+  await refuseLostSchemas(client, { source: source.name, name }, flags.withoutSchemas);
+  const { topicId, warning } = await client.retrying(() => undeleteTopic(client, source, { name, settings, replaces: flags.replace }));
   const { cause, partitions, deletedAt } = toRow(source);
   const lines = [
     `undeleted topic ${source.name}${name === source.name ? "" : ` as ${name}`}, as it was at ${deletedAt}`,
     cause === "retention"
       ? "it has the retention from before the change, and no record that was uploaded after that time"
-      : "records that were not uploaded at the deletion are lost",
-    "it has a new topic id, and the offsets of groups are not restored",
+      : "groups continue at the offsets that they had committed",
     ...(found.length > 1 ? [`this was the newest of ${found.length}; \`weir topic list --deleted\` shows the others for --id`] : []),
   ];
   const fields = { topic: name, topicId, partitions, source: source.name, sourceId: source.topicId, cause, deletedAt };

@@ -58,6 +58,7 @@ function listChecks(writer: EventWriter, request: Request): readonly Check[] {
     case "suspect":
       return [watchSuspicion(writer, request.accusation.nodeId)];
     case "repair-pages":
+    case "pause-retention":
       return [];
     case "changes": {
       const asker = draft.getBroker(request.nodeId);

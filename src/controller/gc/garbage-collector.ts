@@ -36,6 +36,7 @@ import { ParcelSweep } from "./parcel-sweep.ts";
 import type { OtherBuckets } from "./removed-buckets.ts";
 import { chooseReplaced, REPLACED_PER_PAGE } from "./replaced-paging.ts";
 import { sweepRescued } from "./rescued-sweep.ts";
+import { expireStops } from "./stop-expiry.ts";
 import type { SweepDependencies } from "./sweep-times.ts";
 import { UncleanedExpiry } from "./uncleaned-expiry.ts";
 import { WalSweep } from "./wal-sweep.ts";
@@ -125,7 +126,7 @@ export class GarbageCollector {
       const sweeping = { ...dependencies, openSideStore, isInCharge: isStandingIn };
       this.#sweeps.push(new WalSweep(sweeping).start(), new ParcelSweep(sweeping).start(), sweepRescued(sweeping));
     }
-    this.#sweeps.push(new UncleanedExpiry(dependencies), new HiddenExpiry(dependencies));
+    this.#sweeps.push(new UncleanedExpiry(dependencies), new HiddenExpiry(dependencies), expireStops(dependencies));
   }
 
   close(): void {

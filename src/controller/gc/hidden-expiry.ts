@@ -11,6 +11,7 @@ import { PeriodicTasks } from "../../base/periodic.ts";
 import { Trouble } from "../../base/trouble.ts";
 import { MEMORY_UNDELETE_LIMITS, MEMORY_UNDELETE_RULE } from "../../config/memory-mode.ts";
 import type { HiddenTopic } from "../../metadata/cluster-metadata.ts";
+import { getKeptMs } from "../../metadata/undelete/deleted-topics.ts";
 import { listKeepingTables } from "../../metadata/undelete/kept-tables.ts";
 import type { Metrics } from "../../telemetry/telemetry.ts";
 import { listOldestSurplus } from "./memory-surplus.ts";
@@ -98,11 +99,14 @@ export class HiddenExpiry {
     const nowMs = clock.monotonicMs();
     this.#firstSeenMs = new Map(Array.from(log.image.hiddenTopics(), ({ topicId }) => [topicId, this.#firstSeenMs.get(topicId) ?? nowMs]));
     if (!isActiveController()) return;
-    const sinceMs = undeleteMs === 0 ? Number.POSITIVE_INFINITY : clock.earliestWallMs() - undeleteMs;
-    const { expired = [], kept = [] } = Object.groupBy(log.image.hiddenTopics(), ({ topicId, hidden }) =>
-      hidden.hiddenAtMs > sinceMs && nowMs - this.#firstSeenMs.get(topicId)! < undeleteMs ? "kept" : "expired",
-    );
-    const surplus = isInMemory ? listOldestSurplus(kept, MEMORY_UNDELETE_LIMITS) : listSurplus(kept, listKeepingTables(log.image));
+    const { image } = log;
+    const { expired = [], kept = [] } = Object.groupBy(image.hiddenTopics(), (topic) => {
+      const ageMs = Math.max(clock.earliestWallMs() - topic.hidden.hiddenAtMs, nowMs - this.#firstSeenMs.get(topic.topicId)!);
+      return ageMs < getKeptMs(image, topic, undeleteMs) ? "kept" : "expired";
+    });
+    // A topic that is kept beyond the usual time has data that nobody has asked to delete, so it does not make room for others.
+    const usual = kept.filter((topic) => getKeptMs(image, topic, 0) === 0);
+    const surplus = isInMemory ? listOldestSurplus(kept, MEMORY_UNDELETE_LIMITS) : listSurplus(usual, listKeepingTables(image));
     if (await this.#remove(expired)) {
       logger.info("topic.undelete-expired", "deleted topics have expired, and can no longer be undeleted", describe(expired));
     }

@@ -8,11 +8,11 @@
  */
 import { readTableName } from "../../config/tables/topic-table.ts";
 import { allows } from "../cluster-format.ts";
-import type { ImageView, TopicView } from "../cluster-metadata.ts";
+import type { HiddenTopic, ImageView, TopicView } from "../cluster-metadata.ts";
 import type { ClusterImage } from "../image.ts";
-import type { ResourceSource } from "../maps/metadata-map.ts";
+import type { ConfigSource, ResourceSource } from "../maps/metadata-map.ts";
 import { TABLE_BINDINGS } from "../maps/table-bindings.ts";
-import { TABLE_POINTERS, type TablePointer } from "../maps/table-pointers.ts";
+import { BUILT_IN_IDENTITY, TABLE_POINTERS, type TablePointer } from "../maps/table-pointers.ts";
 import type { MetadataRecord } from "../records.ts";
 
 type NewTopic = Pick<TopicView, "topicId" | "name" | "configs">;
@@ -62,6 +62,40 @@ export function findKeptTable(source: ResourceSource, topicId: string): string |
 /** Returns the ids of the deleted topics whose Iceberg table the built-in catalog still keeps. */
 export function listKeepingTables(image: ResourceSource): ReadonlySet<string> {
   return new Set(TABLE_POINTERS.resources(image).flatMap((name) => name.split("@").slice(1)));
+}
+
+/** Returns whether the deleted topic has a table in the built-in catalog that may have rows whose records the topic has lost. */
+export function holdsTableRows(image: ConfigSource, { topicId, partitions }: HiddenTopic): boolean {
+  const binding = TABLE_BINDINGS.get(image, topicId);
+  if (binding?.catalog !== BUILT_IN_IDENTITY) return false;
+  const isAppend = binding.mode === "append";
+  return partitions.some(({ logStartOffset, compactedEndOffset = 0 }) => logStartOffset > 0 || (isAppend && compactedEndOffset > 0));
+}
+
+/** A deleted topic's table that stays until `weir table drop`. */
+export interface LastingTable {
+  readonly pointer: TablePointer;
+  readonly topic: string;
+}
+
+const LASTING_TABLES = new WeakMap<ImageView, ReadonlyMap<string, LastingTable>>();
+
+/**
+ * Returns the tables of deleted topics that have the only copy of rows, by the name under which readers find them. That is the table's
+ * own name, or `NAME@TOPIC_ID` if a newer table has taken it.
+ */
+export function getLastingTables(image: ImageView): ReadonlyMap<string, LastingTable> {
+  return LASTING_TABLES.getOrInsertComputed(image, () => {
+    const tables = new Map<string, LastingTable>();
+    const holders = [...image.hiddenTopics()].filter((topic) => holdsTableRows(image, topic));
+    for (const { topicId, name: topic } of holders.sort((left, right) => right.hidden.slot - left.hidden.slot)) {
+      const { name } = TABLE_BINDINGS.get(image, topicId)!;
+      const pointer = TABLE_POINTERS.get(image, toKeptName(name, topicId));
+      const isTaken = tables.has(name) || TABLE_POINTERS.getText(image, name) !== undefined;
+      if (pointer !== undefined) tables.set(isTaken ? toKeptName(name, topicId) : name, { pointer, topic });
+    }
+    return tables;
+  });
 }
 
 /** Lists the Iceberg tables in the built-in catalog whose topic was deleted and can no longer be restored with that table. */

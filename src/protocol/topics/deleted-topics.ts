@@ -1,6 +1,9 @@
 /** What Weir adds to Kafka's protocol for `weir topic undelete`. The undeletion itself is a CreateTopics (`config/fork-settings.ts`). */
 import { EMPTY, json, ownCall, ownField } from "../own-tags.ts";
 
+/** The latest expiry date of a deleted topic. It stands for a topic that never expires. */
+export const NEVER_EXPIRES_MS = Date.UTC(9999, 0);
+
 export interface DeletedTopic {
   readonly name: string;
   /** The id that the topic had before its deletion. */
@@ -14,8 +17,10 @@ export interface DeletedTopic {
   readonly sizeBytes: number;
   readonly deletedAtMs: number;
   readonly expiresAtMs: number;
-  /** Whether the deleted topic's Iceberg table is retained with it, and may have rows that cannot be rebuilt from the topic's records. */
+  /** Whether the topic's Iceberg table may have rows that cannot be rebuilt from its records. Both then stay until `weir table drop`. */
   readonly holdsTableRows?: boolean;
+  /** Whether the topic was created automatically after an earlier one of its name was deleted. */
+  readonly isRecreated?: boolean;
 }
 
 export interface DeletedTopics {
@@ -41,9 +46,8 @@ export function explainMissingTopic(obstacle: string | null | undefined, limit: 
 export const DELETED_TOPICS_CALL = ownCall(10_120, EMPTY, json<DeletedTopics>());
 
 /**
- * A tagged field of DeleteTopics that deletes permanently, so that nothing can be undeleted. A topic name in the request then also purges
- * the earlier deleted topics of that name, and a topic id may be that of an already deleted topic. A server that ignores the tag has no
- * undeletion anyway.
+ * A tagged field of DeleteTopics that deletes permanently, so that nothing can be undeleted. A name or an id in the request may then be
+ * that of an already deleted topic. A server that ignores the tag has no undeletion anyway.
  */
 export const PURGE = ownField(10_121, EMPTY);
 

@@ -17,6 +17,8 @@ export interface RestorePiece {
 }
 
 export type RestoreRequest =
+  /** Ends the pause of retention that the restore of a whole cluster has begun. */
+  | { readonly verb: "apply-retention" }
   | { readonly verb: "describe"; readonly name: string }
   /** Creates the topic, unless an unfinished restore from the same `source` has already done so. The settings are only validated here. */
   | {
@@ -53,9 +55,13 @@ export interface RestoreAnswer {
   readonly retention?: { readonly ms: number; readonly bytes: number };
   /** In the response to "append", this has the log end offset of each piece's partition. */
   readonly endOffsets?: readonly number[];
+  /** In the response to "apply-retention", this is the number of topics whose retention was paused. */
+  readonly topics?: number;
 }
 
 const LENGTH_BYTES = 4;
+/** The longest JSON header. It is enough for the end offsets of 100,000 partitions. */
+const MAX_HEADER_BYTES = 4 * 1024 * 1024;
 const MAX_SOURCE_LENGTH = 500;
 /** The maximum leader epoch of a restored topic. It leaves room for the epochs of later leaders. */
 const MAX_LEADER_EPOCH = 2 ** 31 - 2 ** 20;
@@ -74,6 +80,8 @@ const isSettings = (value: unknown): boolean => typeof value === "object" && val
 
 function isValid(request: RestoreRequest): boolean {
   switch (request.verb) {
+    case "apply-retention":
+      return true;
     case "describe":
       return isText(request.name);
     case "begin": {
@@ -99,6 +107,7 @@ function decode(data: Uint8Array): RestoreRequest | undefined {
   try {
     const all = Buffer.from(data.buffer, data.byteOffset, data.length);
     let at = LENGTH_BYTES + all.readUInt32BE();
+    if (at > MAX_HEADER_BYTES) return undefined;
     const fields = JSON.parse(all.toString("utf8", LENGTH_BYTES, at)) as { pieces: { bytes: number }[] };
     if (!fields.pieces.every(({ bytes }) => isCount(bytes))) return undefined;
     const pieces = fields.pieces.map((piece) => {

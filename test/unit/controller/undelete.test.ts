@@ -4,6 +4,7 @@ import type { BrokerMetadata } from "../../../src/controller/broker-metadata.ts"
 import { listSurplus, MAX_HIDDEN_PARTITIONS, MAX_HIDDEN_TOPICS } from "../../../src/controller/gc/hidden-expiry.ts";
 import type { HiddenTopic } from "../../../src/metadata/cluster-metadata.ts";
 import { findSourceId } from "../../../src/metadata/edits/topic-fork.ts";
+import { TABLE_BINDINGS, type TableBinding } from "../../../src/metadata/maps/table-bindings.ts";
 import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 import {
@@ -111,6 +112,35 @@ test("a topic that a broker with a fast clock has deleted is not kept longer for
   expect(listHidden(broker)).toHaveLength(1);
   await drive(clock, clock.sleep(0.2 * HOUR_MS), 1_000);
   expect(listHidden(broker)).toEqual([]);
+});
+
+test.each([
+  ["stays with a table that has rows whose records the topic has lost, until the table is dropped", 10, 1],
+  ["expires with a table whose rows can all be rebuilt", 0, 0],
+])("a deleted topic %s", async (_, logStartOffset, keptCount) => {
+  const { clock, broker, topicId, remove } = await startWorld({ undelete: { ...undelete, keptMs: 60_000 } });
+  const bind = (binding: TableBinding | undefined) =>
+    drive(clock, broker.alterConfigs([TABLE_BINDINGS.change(broker.image, topicId, [[topicId, binding]])], DEADLINE_MS));
+  const countLater = async (): Promise<number> => {
+    await drive(clock, clock.sleep(600_000), 1_000);
+    return listHidden(broker).length;
+  };
+  await bind({ name: "source", mode: "append", catalog: "built-in", boundAtMs: 0, wholeFrom: 0, uncompactedFrom: 0 });
+  await drive(
+    clock,
+    broker.advanceLogStarts([{ topicId, partition: 0, leaderEpoch: 0, offset: logStartOffset, releaseBelow: 0 }], DEADLINE_MS),
+  );
+  await remove(topicId);
+  expect(await countLater()).toBe(keptCount);
+  await bind(undefined);
+  expect(await countLater()).toBe(0);
+});
+
+test("a deletion is rejected if the topic has accepted records again since its last upload", async () => {
+  const { clock, broker, topicId } = await startWorld();
+  const deletion = broker.deleteTopics([topicId], DEADLINE_MS, false, new Map([[topicId, "7"]]));
+  await expect(drive(clock, deletion)).rejects.toMatchObject({ code: "topic-not-stopped", retryable: true });
+  expect(broker.image.getTopic("source")).toBeDefined();
 });
 
 test("above a limit the smallest go, the oldest of them first, and never the newest", () => {

@@ -70,7 +70,7 @@ test("a deleted topic comes back with its settings, a new id and the record that
     expect(await read(broker, "again")).toEqual(["one", "two", "three"]);
   }));
 
-test("of several with one name the newest comes back, unless an id chooses another, and a purge removes one or all", () =>
+test("of several with one name the newest comes back, unless an id chooses another, and a purge removes one", () =>
   AgingBroker.run([], async (broker) => {
     for (const label of ["a", "b", "c", "d", "live"]) {
       await broker.createTopic("t");
@@ -88,6 +88,8 @@ test("of several with one name the newest comes back, unless an id chooses anoth
     expect(await purge(broker, { topicId: b!.topicId })).toBe(0);
     expect((await listDeleted(broker)).topics).toHaveLength(1);
     expect(await read(broker, "t")).toEqual(["live"]);
+    expect(await purge(broker, { name: "t" })).toBe(0);
+    expect((await listDeleted(broker)).topics).toHaveLength(1);
     expect(await purge(broker, { name: "t" })).toBe(0);
     expect(await purge(broker, { name: "t" })).toBe(ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION);
     await broker.clock.sleep(PASS_MS);

@@ -1,5 +1,6 @@
 /** The strings in this file are a stored format. Earlier releases write and read exactly these. */
 import { expect, test } from "bun:test";
+import { ENDED_SESSIONS } from "../../../src/console/access/ended-sessions.ts";
 import { BROKER_MARKS, markRemovals, readMarkEnd } from "../../../src/metadata/balance/marks.ts";
 import { isPinned, PINS } from "../../../src/metadata/balance/pins.ts";
 import { QUARANTINES } from "../../../src/metadata/balance/quarantines.ts";
@@ -20,6 +21,7 @@ import { ENDED_EPOCHS, electionNotes, isAwaitingSweep } from "../../../src/metad
 import { EVENTS, FAILURES } from "../../../src/metadata/maps/event-maps.ts";
 import { MetadataMap, NUMBER } from "../../../src/metadata/maps/metadata-map.ts";
 import { PARCEL_BUCKETS, PARCEL_SWEEPS } from "../../../src/metadata/maps/parcel-buckets.ts";
+import { PAUSED_RETENTION } from "../../../src/metadata/maps/paused-retention.ts";
 import { PRODUCER_ID_FLOOR } from "../../../src/metadata/maps/producer-id-floor.ts";
 import { isRebootOf, REBOOTS } from "../../../src/metadata/maps/reboots.ts";
 import { SETTLED_COUNTS } from "../../../src/metadata/maps/settled-counts.ts";
@@ -27,7 +29,7 @@ import { TABLE_BINDINGS } from "../../../src/metadata/maps/table-bindings.ts";
 import { TABLE_HOLDS } from "../../../src/metadata/maps/table-holds.ts";
 import { TABLE_POINTERS } from "../../../src/metadata/maps/table-pointers.ts";
 import { TENANTS } from "../../../src/metadata/maps/tenants.ts";
-import { GROWTHS, SOURCE_NAMES } from "../../../src/metadata/maps/topic-history.ts";
+import { FORMER_IDS, GROWTHS, RECREATED, REPLACED, SOURCE_NAMES } from "../../../src/metadata/maps/topic-history.ts";
 import { FORMER_WAL_PLACES } from "../../../src/metadata/maps/wal-places.ts";
 import { OwnResourceType } from "../../../src/metadata/own-resources.ts";
 import type { MetadataRecord, RecordBodies } from "../../../src/metadata/records.ts";
@@ -36,6 +38,7 @@ import { ASSIGNMENTS, getAssignment } from "../../../src/metadata/replica-assign
 import { changeResource, type ResourceConfigs } from "../../../src/metadata/resource-configs.ts";
 import { SWEEP_NOTES } from "../../../src/metadata/takeovers/sweep-notes.ts";
 import { LINKED_TOPICS } from "../../../src/metadata/topics/copied-topics.ts";
+import { STOPPED_WRITES } from "../../../src/metadata/undelete/stopped-writes.ts";
 import { ACLS } from "../../../src/security/acl-store.ts";
 import { CREDENTIALS } from "../../../src/security/credential-store.ts";
 import { QUOTAS } from "../../../src/security/quota-entity.ts";
@@ -144,9 +147,15 @@ const ROWS = [
   row(DROPPED_TABLES, "s3://b/t", { cause: "dropped", notedAtMs: 99 }, 233, "s3://b/t", "note", '{"cause":"dropped","notedAtMs":99}'),
   row(SOURCE_NAMES, "t", ["orders"], 237, "t", "sources", '["orders"]'),
   row(GROWTHS, "t", { partitionCount: 2, endOffsets: [7] }, 237, "t", "growth", '{"partitionCount":2,"endOffsets":[7]}'),
+  row(FORMER_IDS, "t", ["s"], 237, "t", "former", '["s"]'),
+  row(RECREATED, "t", true, 237, "t", "recreated", "true"),
+  row(REPLACED, "t", true, 237, "t", "replaced", "true"),
   row(TABLE_HOLDS, ["t", 3, "retention"], [[40, 99]], 239, "t:0", "3-retention", "[[40,99]]"),
   row(TENANTS, "shop", JSON.parse(TENANT_TEXT), 240, "shop", "entry", TENANT_TEXT),
   row(CLUSTER_DEFAULTS, "rest.proxy.mode", "weir-0.2", 245, "", "rest.proxy.mode", "weir-0.2"),
+  row(STOPPED_WRITES, "topic-id", "mark", 246, "", "topic-id", "mark"),
+  row(PAUSED_RETENTION, "topic-id", '["1000",null]', 248, "", "topic-id", '["1000",null]'),
+  row(ENDED_SESSIONS, "ann", { floorMs: 9, sessions: [["id", 99]] }, 251, "ann", "entry", '{"floorMs":9,"sessions":[["id",99]]}'),
 ];
 
 test.each(ROWS.map((each) => [each.stored.join(" "), each] as const))("a map writes and reads %s", (_, { table, key, value, stored }) => {

@@ -106,14 +106,28 @@ test("a drop names the permanent deletion of a schema, if the table has typed co
     expect([await mayLackSchemas("typed"), await mayLackSchemas("plain"), await mayLackSchemas("later")]).toEqual([true, false, false]);
   }));
 
-test("the table ends with the time for an undeletion, and its files a day later", () =>
+test("a table with the only copy of rows outlasts the time for an undeletion, and its files go a day after a drop", () =>
   run({}, async (broker) => {
     const count = () => [TABLE_POINTERS, TABLE_BINDINGS].map((table) => table.resources(broker.running.metadata.image).toArray().length);
     await deleteTopicRaw(broker.connection, "t");
-    await broker.clock.sleep(HOUR_MS - 5 * MINUTE_MS);
+    await broker.clock.sleep(3 * HOUR_MS);
     expect(count()).toEqual([1, 1]);
+    await broker.ask(DROP_TABLE_CALL, { topic: "t", isDryRun: false });
     await broker.clock.sleep(30 * MINUTE_MS);
+    expect([...broker.running.metadata.image.hiddenTopics()]).toEqual([]);
     expect(count()).toEqual([0, 0]);
     await broker.clock.sleep(DAY_MS);
     expect((await broker.tableStore.list("")).objects).toEqual([]);
+  }));
+
+test("a table whose topic had all its records ends with the time for an undeletion", () =>
+  TableBroker.runTables(SETTINGS, async (broker) => {
+    const count = () => TABLE_POINTERS.resources(broker.running.metadata.image).toArray().length;
+    await broker.createTopic("t", TABLE);
+    await broker.put("a", "1");
+    await deleteTopicRaw(broker.connection, "t");
+    await broker.clock.sleep(HOUR_MS - 5 * MINUTE_MS);
+    expect(count()).toBe(1);
+    await broker.clock.sleep(30 * MINUTE_MS);
+    expect(count()).toBe(0);
   }));
