@@ -9,8 +9,11 @@
  * release would ignore a DENY for a group.
  */
 import type { AuthorizerSettings } from "../config/security/authorizer-settings.ts";
+import { MAX_TOPIC_NAME_LENGTH, tryReadResyncedName } from "../config/topics/topic-names.ts";
 import { allows, type FormatSource } from "../metadata/cluster-format.ts";
+import type { ImageView } from "../metadata/cluster-metadata.ts";
 import type { MapSource } from "../metadata/maps/metadata-map.ts";
+import { SOURCE_NAMES } from "../metadata/maps/topic-history.ts";
 import type { Counter, Gauge, Logger, Metrics } from "../telemetry/telemetry.ts";
 import { type Acl, Permission } from "./acl.ts";
 import { AclIndex } from "./acl-index.ts";
@@ -63,7 +66,7 @@ export interface BoundaryPort extends Pick<Authorizer, "findTenant" | "listAdmin
 export interface AclAuthorizerDependencies {
   readonly boundary: BoundaryPort;
   readonly settings: AuthorizerSettings;
-  readonly metadata: { readonly image: MapSource & FormatSource };
+  readonly metadata: { readonly image: MapSource & FormatSource & Pick<ImageView, "getTopic"> };
   readonly logger: Logger;
   readonly metrics: Metrics;
 }
@@ -108,9 +111,27 @@ export class AclAuthorizer implements Authorizer {
 
   isAllowed(who: Who, operation: Operation, type: AclResource, name: string, isQuiet = false, request?: string): boolean {
     const verdict = this.#boundary.judge(who, type, name);
-    if (verdict === "administered" || (verdict === "undecided" && this.#decide(who, operation, type, name, isQuiet))) return true;
-    if (verdict === "outside" && this.#isShared(who, operation, type, name)) return true;
+    if (this.#permits(verdict, who, operation, type, name, isQuiet) && !this.#isDeniedByOriginal(who, operation, type, name)) return true;
     return this.#refuse(who, operation, type, name, isQuiet, request, verdict === "outside");
+  }
+
+  #permits(verdict: BoundaryVerdict, who: Who, operation: Operation, type: AclResource, name: string, isQuiet: boolean): boolean {
+    if (verdict === "outside") return this.#isShared(who, operation, type, name);
+    return verdict === "administered" || this.#decide(who, operation, type, name, isQuiet);
+  }
+
+  /**
+   * Weir makes the fork of a resync by itself, so that fork must not be more open than its original. An operation on
+   * `__orders.before-resync` must also be allowed on `orders`, unless an ACL allows it for exactly that fork.
+   */
+  #isDeniedByOriginal(who: Who, operation: Operation, type: AclResource, name: string): boolean {
+    const named = type === AclResource.TOPIC ? tryReadResyncedName(name) : undefined;
+    if (named === undefined || this.#current().findStated(this.#toCounted(who), operation, type, name, true) === "allowed") return false;
+    const { image } = this.#deps.metadata;
+    // The longest names have only the beginning of the original's name.
+    const stored = name.length < MAX_TOPIC_NAME_LENGTH ? undefined : SOURCE_NAMES.get(image, image.getTopic(name)?.topicId ?? "")?.[0];
+    const original = stored ?? named;
+    return !this.#permits(this.#boundary.judge(who, type, original), who, operation, type, original, true);
   }
 
   isAllowedOnAny(who: Who, operation: Operation, type: AclResource, isQuiet = false): boolean {

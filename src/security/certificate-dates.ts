@@ -26,12 +26,13 @@ export interface ChainDates {
   readonly expiresMs: number;
 }
 
+export function parseChain(chain: string): readonly X509Certificate[] {
+  return (chain.match(/-----BEGIN [\s\S]*?-----END [A-Z ]+-----/g) ?? []).map((text) => new X509Certificate(text));
+}
+
 /** Returns the validity dates of a certificate chain in PEM format. */
 export function findChainDates(chain: string): ChainDates {
-  const spans = (chain.match(/-----BEGIN [\s\S]*?-----END [A-Z ]+-----/g) ?? []).map((text) => {
-    const { validFrom, validTo } = new X509Certificate(text);
-    return { fromMs: Date.parse(validFrom), toMs: Date.parse(validTo) };
-  });
+  const spans = parseChain(chain).map(({ validFrom, validTo }) => ({ fromMs: Date.parse(validFrom), toMs: Date.parse(validTo) }));
   return {
     startsMs: Math.max(...spans.map(({ fromMs }) => fromMs)),
     dueMs: Math.min(...spans.map(({ fromMs, toMs }) => toMs - Math.min(RENEWAL_DAYS * DAY_MS, RENEWAL_SHARE * (toMs - fromMs)))),

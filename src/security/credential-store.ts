@@ -5,13 +5,16 @@
  *   user            SCRAM-SHA-512   ITERATIONS,SALT,STORED-KEY,SERVER-KEY   (the last three in base64)
  *   "" (nobody)     decoy-key       key of the salts that unknown users are shown, in base64
  *   "" (nobody)     MECHANISM:user  a credential of the user's password-file as it was last seen (`password-files.ts`). Nobody logs in with it
+ *   "" (nobody)     first:user      1: a broker has started with this first user, so no start creates it again (`first-users.ts`)
+ *   "" (nobody)     first-recorded  1: the brokers write the entries above. Releases up to 0.7.0 do not
+ *   "" (nobody)     first-due:ID    1: broker ID ran such a release, and has not recorded its first users yet
  *
  * A user without any credential does not exist. Other brokers see a change when they next read the metadata log.
  */
 import { createHmac } from "node:crypto";
 import type { Random } from "../base/random.ts";
 import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
-import { MetadataMap } from "../metadata/maps/metadata-map.ts";
+import { type MapEdit, MetadataMap, PRESENT } from "../metadata/maps/metadata-map.ts";
 import { OwnResourceType } from "../metadata/own-resources.ts";
 import { MIN_ITERATIONS, SCRAM_MECHANISMS, type ScramCredential, type ScramMechanism, toRandomText } from "./scram.ts";
 
@@ -37,6 +40,16 @@ const FILE_CREDENTIALS = new MetadataMap<readonly [user: string, mechanism: Scra
   resource: () => NOBODY,
   name: ([user, mechanism]) => `${mechanism}:${user}`,
   codec: CREDENTIALS.layout.codec,
+});
+
+const RECORDED = "first-recorded";
+type FirstUserMark = `first:${string}` | typeof RECORDED | `first-due:${number}`;
+
+const FIRST_USER_MARKS = new MetadataMap<FirstUserMark, true>({
+  type: OwnResourceType.USER,
+  resource: () => NOBODY,
+  name: String,
+  codec: PRESENT,
 });
 
 /** An undefined `credential` removes the credential. */
@@ -109,9 +122,53 @@ export class CredentialStore {
     const { image } = this.#metadata;
     const edits = changes.map(({ mechanism, credential }) => [[user, mechanism], credential] as const);
     const alterations = [CREDENTIALS.change(image, user, edits)];
-    if (DECOY_KEYS.get(image, NOBODY) === undefined) alterations.push(DECOY_KEYS.change(image, NOBODY, [[NOBODY, this.#getOwnDecoyKey()]]));
+    if (DECOY_KEYS.get(image, NOBODY) === undefined) {
+      // Both are written atomically, because a decoy key without the mark means that an earlier release has had users.
+      const key = DECOY_KEYS.change(image, NOBODY, [[NOBODY, this.#getOwnDecoyKey()]]);
+      alterations.push({ ...key, sets: [...key.sets, ...FIRST_USER_MARKS.change(image, NOBODY, [[RECORDED, true]]).sets] });
+    }
     const [outcome] = await this.#metadata.alterConfigs(alterations, deadlineMs);
     return outcome === "done" ? "done" : "conflict";
+  }
+
+  /** Whether any broker has started with `user` among its first users. */
+  wasFirstUser(user: string): boolean {
+    return this.#hasMark(`first:${user}`);
+  }
+
+  /** Whether broker `nodeId` may have created first users with an earlier release, which has left no record of them. */
+  hasUnrecordedFirstUsers(nodeId: number): boolean {
+    return this.#isUnrecorded() || this.#hasMark(`first-due:${nodeId}`);
+  }
+
+  /** Whether the cluster has followed password-files, but never one of `user`. Earlier releases keep that record too, also after a deletion. */
+  hasFollowedOnlyOthers(user: string): boolean {
+    const names = [...FILE_CREDENTIALS.getTexts(this.#metadata.image, NOBODY).keys()];
+    const hasFollowed = names.some((name) => SCRAM_MECHANISMS.some((mechanism) => name.startsWith(`${mechanism}:`)));
+    return hasFollowed && SCRAM_MECHANISMS.every((mechanism) => this.findOfFile(user, mechanism) === undefined);
+  }
+
+  /** Records the first users of broker `nodeId`. Rejects with a Trouble. */
+  async recordFirstUsers(nodeId: number, users: readonly string[], deadlineMs: number): Promise<void> {
+    // Each write is a change of its own. It conflicts only if another broker has just written the same, so conflicts are ignored.
+    const write = async (edits: readonly MapEdit<FirstUserMark, true>[]): Promise<void> => {
+      const changes = FIRST_USER_MARKS.planChanges(this.#metadata.image, edits);
+      if (changes.length > 0) await this.#metadata.alterConfigs(changes, deadlineMs);
+    };
+    await Promise.all(users.map((user) => write([[`first:${user}`, true]])));
+    if (this.#isUnrecorded()) {
+      const due = this.#metadata.image.brokers().map((broker) => [`first-due:${broker.nodeId}`, true] as const);
+      await write([[RECORDED, true], ...due]);
+    }
+    await write([[`first-due:${nodeId}`, undefined]]);
+  }
+
+  #isUnrecorded(): boolean {
+    return DECOY_KEYS.getText(this.#metadata.image, NOBODY) !== undefined && !this.#hasMark(RECORDED);
+  }
+
+  #hasMark(mark: FirstUserMark): boolean {
+    return FIRST_USER_MARKS.get(this.#metadata.image, mark) === true;
   }
 
   findOfFile(user: string, mechanism: ScramMechanism): ScramCredential | undefined {

@@ -1,7 +1,7 @@
 /**
  * Creates the first SCRAM users of a cluster, from `weir start --add-scram 'SCRAM-SHA-512=[name=alice,password-file=/path]'`. Kafka's form,
- * with a salted password instead of the file, is accepted too. A user that already exists is not changed here, so the same command line can
- * be used for every start. With `scram.password.files.follow`, `password-files.ts` applies changes of the file.
+ * with a salted password instead of the file, is accepted too. Each user is created once in a cluster's life, and is not changed here. So the
+ * same command line can be used for every start. With `scram.password.files.follow`, `password-files.ts` applies changes of the file.
  */
 import { readFileSync } from "node:fs";
 import { assert } from "../base/assert.ts";
@@ -122,9 +122,27 @@ function refuse(reason: string, remedy: string): Trouble {
   return mistake("usage", `invalid --add-scram: ${reason}`, remedy);
 }
 
-/** Creates those users of `--add-scram` that do not exist yet. Rejects with a Trouble if the cluster's metadata cannot be changed. */
-export async function createMissingUsers(firstUsers: readonly FirstUser[], { credentials, logger, deadlineMs }: UserParts): Promise<void> {
-  for (const [user, ofUser] of Map.groupBy(firstUsers, ({ user }) => user)) {
+/**
+ * Creates those first users that the cluster has never had as such. Rejects with a Trouble if the cluster's metadata cannot be changed.
+ *
+ * Releases up to 0.7.0 create every missing user at each start. So if a user is missing at a broker's first start after such a release, it
+ * counts as deleted. From that broker's second start on, a new name is created, which lets an operator in after a lock-out. Those releases
+ * do record the users whose files they follow, as with the Helm chart. So a new name among the `followed` is created at once.
+ */
+export async function createMissingUsers(
+  firstUsers: readonly FirstUser[],
+  parts: UserParts & { readonly nodeId: number; readonly followed?: readonly FirstUser[] },
+): Promise<void> {
+  const { credentials, logger, deadlineMs, nodeId, followed = [] } = parts;
+  const isUpgrade = credentials.hasUnrecordedFirstUsers(nodeId);
+  const byName = Map.groupBy(firstUsers, ({ user }) => user);
+  for (const [user, ofUser] of byName) {
+    const isNewName = ofUser.every((each) => followed.includes(each)) && credentials.hasFollowedOnlyOthers(user);
+    if (!credentials.has(user) && ((isUpgrade && !isNewName) || credentials.wasFirstUser(user))) {
+      const remedy = "remove it from --add-scram or KAFKA_CLIENT_USERS, or run `weir user create`; after a lock-out, start with a new name";
+      logger.warn("user.stays-deleted", "the first user counts as deleted, and is not created again", { user, remedy });
+      continue;
+    }
     // If `change` returns "conflict", another broker has just created the user, so it counts as existing.
     const isNew = !credentials.has(user) && (await credentials.change(user, ofUser, deadlineMs)) === "done";
     const message = isNew
@@ -132,6 +150,8 @@ export async function createMissingUsers(firstUsers: readonly FirstUser[], { cre
       : "the SCRAM user of --add-scram already exists and was not changed";
     logger.info(isNew ? "user.created" : "user.exists", message, { user });
   }
+  // The record comes last. Otherwise a crash in between would leave a new cluster without its administrator for good.
+  await credentials.recordFirstUsers(nodeId, [...byName.keys()], deadlineMs);
 }
 
 /**

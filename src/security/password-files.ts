@@ -30,7 +30,8 @@ export class PasswordFiles {
    */
   async follow(users: readonly FirstUser[]): Promise<void> {
     for (const first of users) {
-      if (first.file === undefined) continue;
+      // A changed file must not bring a deleted user back.
+      if (first.file === undefined || !this.#parts.credentials.has(first.user)) continue;
       try {
         const password = readPassword(first.file, first.user);
         if (password !== this.#applied.get(first) && (await this.#apply(first, password))) this.#applied.set(first, password);

@@ -1,6 +1,7 @@
 /**
  * Reloads the TLS certificates of listeners. The files are read every few seconds, and a change applies to new connections. If the new
- * files are invalid, the old certificate stays in use. A metric shows that, and an error is logged once for each version of the files.
+ * files are invalid, or clients would reject their certificate, the old certificate stays in use. A metric shows that, and an error is
+ * logged once for each version of the files.
  */
 
 import { readFileSync } from "node:fs";
@@ -12,6 +13,7 @@ import { messageOf, Trouble } from "../base/trouble.ts";
 import type { TlsConfig } from "../config/security/listener-security.ts";
 import { listStoreFiles } from "../config/security/store-settings.ts";
 import { type ChainDates, findChainDates } from "../security/certificate-dates.ts";
+import { findRenewalFlaw } from "../security/certificate-flaws.ts";
 import { loadTls } from "../security/certificates.ts";
 import type { Logger, Metrics } from "../telemetry/telemetry.ts";
 
@@ -33,6 +35,9 @@ interface Watched {
   readonly listener: Renewable;
   /** A digest of the listener's certificate and key files at the last check, whether or not they were valid. */
   content: string;
+  inUse: TlsSettings;
+  /** What the files hold, while its certificate is worse than the one in use. It is judged at every check, because time can change that. */
+  waiting: TlsSettings | undefined;
   dates: ChainDates;
   hasFailed: boolean;
 }
@@ -41,6 +46,8 @@ export interface CertificateWatchOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: Pick<Metrics, "observedSeries">;
+  /** Lists the hosts at which clients reach a listener. A renewed certificate must keep naming them. */
+  readonly listClientHosts?: (listenerName: string) => readonly string[];
   readonly onBug: (error: unknown) => void;
 }
 
@@ -102,7 +109,16 @@ export class CertificateWatch {
   }
 
   watch(listenerName: string, { config, tls, content }: LoadedTls, listener: Renewable): void {
-    const one = { listenerName, config, listener, content, dates: findChainDates(tls.cert), hasFailed: false };
+    const one = {
+      listenerName,
+      config,
+      listener,
+      content,
+      inUse: tls,
+      waiting: undefined,
+      dates: findChainDates(tls.cert),
+      hasFailed: false,
+    };
     this.watched.push(one);
     this.warnOfExpiry(one);
     this.#checks.wake();
@@ -131,38 +147,55 @@ export class CertificateWatch {
   }
 
   private async checkOne(one: Watched): Promise<void> {
-    const { logger } = this.options;
-    const { listenerName: listener, config } = one;
-    const files = await readAll(listStoreFiles(config));
+    const files = await readAll(listStoreFiles(one.config));
+    if (!this.watched.includes(one)) return;
     const content = digest(files);
-    if (content === one.content || !this.watched.includes(one)) return;
+    const isChanged = content !== one.content;
     one.content = content;
     const getFile = (path: string): Uint8Array => {
       const bytes = files.get(path);
       if (bytes instanceof Uint8Array) return bytes;
       throw bytes;
     };
+    const { clock, listClientHosts } = this.options;
     try {
-      const tls = loadTls(config, getFile, this.options.clock.wallMs());
-      one.hasFailed = false;
-      one.listener.renewTls?.(tls);
-      one.dates = findChainDates(tls.cert);
-      logger.info("certificate.renewed", "the listener's TLS certificate was reloaded, and new connections use it", {
-        listener,
-        expires: dateOf(one.dates.expiresMs),
-      });
-      this.warnOfExpiry(one);
+      const tls = isChanged ? loadTls(one.config, getFile, clock.wallMs()) : one.waiting;
+      if (tls === undefined) return;
+      const flaw = findRenewalFlaw(one.inUse.cert, tls.cert, listClientHosts?.(one.listenerName) ?? [], clock.wallMs());
+      if (flaw === undefined) this.renew(one, tls);
+      else if (isChanged) {
+        // The trust store applies all the same, because removing an authority from it revokes the access of clients.
+        one.listener.renewTls?.({ ...tls, cert: one.inUse.cert, key: one.inUse.key });
+        one.waiting = tls;
+        this.reportFailure(one, `clients would reject it: ${flaw}`, "replace the files; if this certificate is meant, restart the broker");
+      }
     } catch (error) {
-      one.hasFailed = true;
-      const remedy = error instanceof Trouble ? error.remedy : undefined;
-      const message = "the listener's new TLS certificate cannot be used; the old one stays in use";
-      logger.error("certificate.renewal-failed", message, {
-        listener,
-        error: messageOf(error),
-        remedy,
-        expires: dateOf(one.dates.expiresMs),
-      });
+      one.waiting = undefined;
+      this.reportFailure(one, messageOf(error), error instanceof Trouble ? error.remedy : undefined);
     }
+  }
+
+  private renew(one: Watched, tls: TlsSettings): void {
+    one.listener.renewTls?.(tls);
+    one.inUse = tls;
+    one.waiting = undefined;
+    one.dates = findChainDates(tls.cert);
+    one.hasFailed = false;
+    this.options.logger.info("certificate.renewed", "the listener's TLS certificate was reloaded, and new connections use it", {
+      listener: one.listenerName,
+      expires: dateOf(one.dates.expiresMs),
+    });
+    this.warnOfExpiry(one);
+  }
+
+  private reportFailure(one: Watched, error: string, remedy: string | undefined): void {
+    one.hasFailed = true;
+    this.options.logger.error("certificate.renewal-failed", "the listener's new TLS certificate cannot be used; the old one stays in use", {
+      listener: one.listenerName,
+      error,
+      remedy,
+      expires: dateOf(one.dates.expiresMs),
+    });
   }
 
   private warnOfExpiry({ listenerName: listener, dates: { dueMs, expiresMs } }: Watched): void {

@@ -16,6 +16,9 @@ export interface IssueOptions {
   readonly organization?: string;
   /** Further IP addresses for which it is valid. */
   readonly addresses?: readonly string[];
+  /** The only host name for which it is valid. */
+  readonly host?: string;
+  readonly isOnlyForClients?: boolean;
 }
 
 const DAY_MS = 86_400_000;
@@ -26,20 +29,25 @@ export class TestAuthority {
   private readonly subject: forge.pki.CertificateField[];
   private serial = 1;
 
-  constructor(name = "Test Authority", days = 30) {
+  /** With `parent`, it is an intermediate authority. */
+  constructor(name = "Test Authority", days = 30, parent?: TestAuthority) {
     this.subject = [{ name: "commonName", value: name }];
     const pair = makeKeyPair();
     this.key = forge.pki.privateKeyFromPem(pair.privateKey);
-    this.cert = this.sign(pair.publicKey, this.subject, { days }, [{ name: "basicConstraints", cA: true }]);
+    this.cert = (parent ?? this).sign(pair.publicKey, this.subject, { days }, [{ name: "basicConstraints", cA: true }]);
   }
 
   /** For localhost and 127.0.0.1. */
-  issue(commonName: string, { organization, addresses = [], ...validity }: IssueOptions = {}): Identity {
+  issue(commonName: string, { organization, addresses = [], host, isOnlyForClients, ...validity }: IssueOptions = {}): Identity {
     const subject = [{ name: "commonName", value: commonName }];
     if (organization !== undefined) subject.unshift({ name: "organizationName", value: organization });
     const names = [{ type: 2, value: "localhost" }, ...["127.0.0.1", ...addresses].map((ip) => ({ type: 7, ip }))];
     const pair = makeKeyPair();
-    return { cert: this.sign(pair.publicKey, subject, validity, [{ name: "subjectAltName", altNames: names }]), key: pair.privateKey };
+    const extensions = [
+      { name: "subjectAltName", altNames: host === undefined ? names : [{ type: 2, value: host }] },
+      ...(isOnlyForClients ? [{ name: "extKeyUsage", clientAuth: true }] : []),
+    ];
+    return { cert: this.sign(pair.publicKey, subject, validity, extensions), key: pair.privateKey };
   }
 
   private sign(

@@ -161,7 +161,9 @@ testKerberos("the replay cache of KRB5RCACHENAME outlives a broker, and refuses 
 });
 
 testKerberos("a Kerberos user gets a delegation token in the mapped name, and the logins are counted", async () => {
-  const broker = await startBroker({ settings: { "delegation.token.secret.key": "a key that only this test uses, for its tokens" } });
+  const broker = await startBroker({
+    settings: { "delegation.token.secret.key": "a key that only this test uses, for its tokens", "console.access": "open" },
+  });
   expect((await run(broker, ["token", "create"], asAlice())).stdout).toMatch(/ User:alice /);
   expect(await broker.metrics()).toMatch(/weir_logins_total\{result="succeeded"\} [1-9]/);
 });

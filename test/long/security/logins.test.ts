@@ -68,6 +68,7 @@ beforeAll(async () => {
       "sasl.enabled.mechanisms": MECHANISMS.join(","),
       "ssl.keystore.type": "PEM",
       "ssl.keystore.location": storeFile,
+      "console.access": "open",
     },
   });
 }, 300_000);

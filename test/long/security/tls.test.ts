@@ -29,6 +29,7 @@ async function startWithTls(folder: string) {
       "ssl.keystore.type": "PEM",
       "ssl.keystore.location": file("broker.pem"),
       "listener.name.guarded.ssl.client.auth": "required",
+      "console.access": "open",
       "listener.name.guarded.ssl.truststore.location": file("ca.pem"),
     },
   });

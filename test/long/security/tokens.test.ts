@@ -231,6 +231,7 @@ testIf(hasWeir, weirMissing)(
       settings: {
         listeners: `TOKENS://127.0.0.1:${tokens},PLAINTEXT://127.0.0.1:${plain}`,
         "listener.security.protocol.map": "TOKENS:SASL_PLAINTEXT,PLAINTEXT:PLAINTEXT",
+        "console.access": "open",
         "listener.name.tokens.sasl.enabled.mechanisms": "OAUTHBEARER",
         "listener.name.tokens.oauthbearer.sasl.oauthbearer.jwks.endpoint.url": late.keysUrl,
         "listener.name.tokens.oauthbearer.sasl.oauthbearer.expected.issuer": late.name,

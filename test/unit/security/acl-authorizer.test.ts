@@ -40,6 +40,7 @@ function imageOf(acls: readonly Acl[]) {
   }
   return {
     formatLevel: NEWEST_FORMAT,
+    getTopic: () => undefined,
     getConfigsToken: () => resources,
     getConfigs: (type: number, name: string) => (type === OwnResourceType.ACL && resources.get(name)) || new Map<string, string>(),
     configuredResources: (type: number) => (type === OwnResourceType.ACL ? resources.keys() : []),
@@ -62,6 +63,19 @@ function mayRead(acls: readonly Acl[], who = ALICE, name = "t"): boolean {
 }
 
 describe("who is allowed", () => {
+  test("on the fork of a resync, only those who are allowed on its original or by an ACL for that fork", () => {
+    const fork = "__t.before-resync-2";
+    const [onAll, denied] = [acl({ resourceName: "*" }), acl({ permission: Permission.DENY })];
+    const open = authorizerOf([acl({})], { isAllowedWithoutAcl: true }).authorizer;
+    expect({
+      onAll: mayRead([onAll], ALICE, fork),
+      onlyOnOriginal: mayRead([acl({})], ALICE, fork),
+      deniedOnOriginal: mayRead([onAll, denied], ALICE, fork),
+      withoutAcl: open.isAllowed(BOB, Operation.READ, TOPIC, fork),
+      named: mayRead([acl({ resourceName: fork })], ALICE, fork),
+    }).toEqual({ onAll: true, onlyOnOriginal: false, deniedOnOriginal: false, withoutAcl: false, named: true });
+  });
+
   test("nobody without an ACL, and everybody with allow.everyone.if.no.acl.found", () => {
     expect(mayRead([])).toBe(false);
     const { authorizer } = authorizerOf([], { isAllowedWithoutAcl: true });

@@ -17,6 +17,7 @@ class Cluster {
   readonly credentials = new CredentialStore({ metadata: this.metadata, random: new SeededRandom(3) });
   readonly logger = new RecordingLogger();
   readonly deadlineMs = 1000;
+  readonly nodeId = 1;
   readonly #folder = new TemporaryFolder("password-files");
 
   [Symbol.dispose](): void {
@@ -91,4 +92,14 @@ test("a missing file or a failed write is logged once, and the change is made la
   cluster.metadata.failure = undefined;
   await read();
   expect(await cluster.accepts("new")).toBe(true);
+});
+
+test("a changed file does not bring a deleted user back", async () => {
+  using cluster = new Cluster();
+  const { file, read } = await cluster.start("first");
+  await cluster.credentials.change("alice", [{ mechanism: "SCRAM-SHA-512", credential: undefined }], 1000);
+  writeFileSync(file, "new");
+  await read();
+  await cluster.start("newer");
+  expect(cluster.credentials.users()).toEqual([]);
 });
