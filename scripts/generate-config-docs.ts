@@ -38,14 +38,24 @@ A broker takes its configuration from these sources. A later one overrides an ea
 [security.md](security.md#jaas) describes placeholders for secrets (\`config.providers\`), JAAS files, and the security
 variables of container images.
 
+### Where the data is
+
+Without \`wal\` or \`object.store\`, their files are in a folder \`weir-data\`. It is in the first of these places:
+
+1. where it exists already, in the working folder or in \`log.dirs\`. If it exists in two places, the broker does not start.
+2. in the first folder of \`log.dirs\`. A missing folder directly in \`/tmp\` does not count, and neither does a \`KAFKA_LOG_DIRS\` that has no volume. If the folder holds Kafka's data, the broker does not start. [Copy the topics](migration.md) instead.
+3. in the working folder
+
+Brokers form a cluster only through a shared \`object.store\`. So a broker does not start without it if its settings are those of a Kafka cluster. These name several controllers or ZooKeeper servers, or one of them and a replication factor above 1.
+
 ### Unknown keys and variables
 
-A \`server.properties\` of an older Kafka version, or one with the keys of plug-ins, works as it is. Keys that Weir does not use are listed in one
+A \`server.properties\` may be of an older Kafka version, or have the keys of plug-ins. Keys that Weir does not use are listed in one
 \`config.warning\` line when the broker starts. Only a mistyped key is an error: one that differs from a known key by a letter, or by two in a long key. The error
 names the known key.
 
 Other programs write \`KAFKA_*\` and \`WEIR_*\` variables too, so a variable that is not a setting stops a start only if it is a mistyped security
-setting. The others are listed in
+setting, \`wal\`, \`object.store\`, retention time or cleanup policy. The others are listed in
 one more \`config.warning\` line, which also says what a mistyped one should be. These are ignored silently:
 
 - the variables that Kubernetes sets for services, such as \`KAFKA_UI_PORT\` and \`KAFKA_SERVICE_HOST\`

@@ -10,7 +10,7 @@ export const FIRST_SETTINGS: readonly (readonly [SettingName, string])[] = [
   ["broker.rack", "If the machines are in several availability zones."],
   ["advertised.listeners", "If clients connect through NAT, a proxy or a load balancer."],
   ["zone.buckets", "If `wal` has `express:`, or it has `auto:` and `weir cluster cost` says that they pay."],
-  ["cluster.brokers", "If several brokers each have their WAL only on a device or in a file."],
+  ["cluster.brokers", "If several brokers have the default WAL, or one that is only on a device or in a file."],
   ["num.partitions", "If new topics should have more than one partition by default."],
   ["log.retention.hours", "If records should stay for more or less than a week by default."],
   ["ssl.keystore.location", "For [TLS](security.md#tls)."],

@@ -12,16 +12,17 @@ export interface AdvertisedHostInput {
   readonly text: string | null;
   readonly source: string;
   readonly hostName: string;
-  readonly hasRemoteSide: boolean;
+  /** Whether the operator has set a WAL with a remote replica. The default WAL's replica does not change the host, which certificates name. */
+  readonly namesRemoteSide: boolean;
 }
 
 /**
- * Parses `advertised.host`. The default is `route` if the WAL has a remote replica, and otherwise `hostname`. Throws the error
+ * Parses `advertised.host`. The default is `route` if `wal` is set to a kind with a remote replica, and otherwise `hostname`. Throws the error
  * "config-bad-value".
  */
-export function parseAdvertisedHost({ text, source, hostName, hasRemoteSide }: AdvertisedHostInput): AdvertisedHost {
+export function parseAdvertisedHost({ text, source, hostName, namesRemoteSide }: AdvertisedHostInput): AdvertisedHost {
   const value = text?.trim() ?? "";
-  if (value === "") return { method: hasRemoteSide ? "route" : "hostname", host: hostName, isSet: false };
+  if (value === "") return { method: namesRemoteSide ? "route" : "hostname", host: hostName, isSet: false };
   const method = KEYWORDS.find((keyword) => keyword === value.toLowerCase());
   if (method !== undefined) return { method, host: hostName, isSet: true };
   const host = canonicalAddress(value) ?? (HOST_NAME.test(value) ? value : undefined);

@@ -17,7 +17,8 @@ import type {
   WalWriteMethod,
   ZoneBucket,
 } from "./config.ts";
-import { deriveMemoryDefaults, deriveQuickStartWalBytes, deriveSizeLimits, PAGE_BYTES, type SizeLimits } from "./limits.ts";
+import { getDefaultStore, getDefaultWal } from "./default-places.ts";
+import { deriveMemoryDefaults, deriveSizeLimits, PAGE_BYTES, type SizeLimits } from "./limits.ts";
 import { parseHttpListener, parseListeners, parsePeerListener } from "./listeners.ts";
 import { readConnectSettings } from "./security/connect-settings.ts";
 import { checkConsoleHosts } from "./security/console-access.ts";
@@ -124,7 +125,7 @@ export class BrokerConfig implements Config {
       text: this.find("advertised.host"),
       source: this.sourceOf("advertised.host"),
       hostName,
-      hasRemoteSide: remote !== undefined,
+      namesRemoteSide: remote !== undefined && this.sourceOf("wal") !== "default",
     });
     const { method, host } = this.advertisedHost;
     this.advertisedListeners = fillEmptyHosts(parsed.advertisedListeners, method === "route" ? "" : host);
@@ -249,10 +250,8 @@ export class BrokerConfig implements Config {
     if (set !== undefined) return set.value;
     const setting = SETTINGS.get(name);
     assert(setting !== undefined, "no setting has this name", name);
-    if (name === "wal" && !this.isSet("object.store")) {
-      const sizes = { ringCapacityBytes: this.getNumber("ring.capacity.bytes"), maxFrameBytes: this.getNumber("socket.request.max.bytes") };
-      return `file:./weir-data/wal?size=${deriveQuickStartWalBytes(sizes) / 1024 ** 2}MiB`;
-    }
+    if (name === "wal") return getDefaultWal(this);
+    if (name === "object.store") return getDefaultStore(this);
     if (name === "cluster.brokers" && parseWalSides(this.get("wal"), this.sourceOf("wal")).remote !== undefined) return "many";
     if (name === "deleted.records.removal.ms") return String(Math.max(Number(setting.default), getNeededRemovalMs(this)));
     const value = setting.default;

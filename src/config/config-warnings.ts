@@ -6,8 +6,7 @@
 import type { BrokerConfig } from "./broker-config.ts";
 import type { HttpListenerConfig } from "./config.ts";
 import { findReplacedKeys, REPLACED_KEY_REMEDY } from "./replaced-keys.ts";
-import { listUnusedAuthorizerSettings, readAuthorizerSettings } from "./security/authorizer-settings.ts";
-import { readConsoleAccess } from "./security/console-access.ts";
+import { readConsoleAccess, readMetricsAccess } from "./security/console-access.ts";
 import type { ListenerSecurity } from "./security/listener-security.ts";
 import { SETTINGS } from "./settings.ts";
 import { isSupervised } from "./several-brokers.ts";
@@ -21,7 +20,7 @@ export interface ConfigWarning {
 }
 
 /**
- * Lists the warnings about insecure listener and authorizer settings. A warning that does not apply has empty `names`, and the caller drops
+ * Lists the warnings about insecure listener settings. A warning that does not apply has empty `names`, and the caller drops
  * it.
  */
 export function listSecurityWarnings(config: BrokerConfig): readonly ConfigWarning[] {
@@ -45,7 +44,7 @@ export function listSecurityWarnings(config: BrokerConfig): readonly ConfigWarni
     },
     {
       message: "/metrics requires authentication, but this listener has no TLS: passwords can be read on the network (use https://)",
-      names: isUnprotected(config.httpListener) && readAuthorizerSettings(config) !== undefined ? ["http.listener"] : [],
+      names: isUnprotected(config.httpListener) && readMetricsAccess(config) !== "open" ? ["http.listener"] : [],
     },
     {
       message:
@@ -64,7 +63,6 @@ export function listSecurityWarnings(config: BrokerConfig): readonly ConfigWarni
           ? []
           : config.listeners.filter(isWithoutCertificates).map(({ name }) => name),
     },
-    { message: "authorizer.class.name is not set, so these settings have no effect", names: listUnusedAuthorizerSettings(config) },
   ];
 }
 

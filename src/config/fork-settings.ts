@@ -37,6 +37,12 @@ export const UNDELETE_SOURCE = "weir.undelete.source";
 /** The topic id, which chooses among several deleted topics of that name. The default is the newest. */
 export const UNDELETE_ID = "weir.undelete.id";
 
+/** If this is "true", the undeletion replaces a live topic of the same name, even if that topic was not created automatically. */
+export const UNDELETE_REPLACE = "weir.undelete.replace";
+
+/** Appears in the CreateTopics response if the undeletion has replaced a topic that has records. Its value is the id of that topic. */
+export const UNDELETE_REPLACED = "weir.undelete.replaced";
+
 /**
  * Appears in the CreateTopics response with the value "true" if the new topic's `retention.ms` is about to delete the restored records. The
  * deleted topic is then still kept.

@@ -196,6 +196,11 @@ export function deriveFetchPartitionLimit(limitBytes: number): number {
   return Math.floor(limitBytes / 4_096);
 }
 
+/** Returns the memory that the decoded items and the response of one request may take (`api/work-memory.ts`). */
+export function deriveWorkLimit(config: { readonly memoryBytes: number; getNumber(name: "memory.overcommit.factor"): number }): number {
+  return Math.floor((config.memoryBytes * config.getNumber("memory.overcommit.factor")) / 8);
+}
+
 /**
  * Normally client connections may use only 90 % of the process's file descriptors. If the process has fewer descriptors than this, that
  * limit is not applied, because the broker's own files could use up the remaining tenth.

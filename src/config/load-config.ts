@@ -6,9 +6,10 @@
  */
 
 import type { Environment } from "../base/system/process-environment.ts";
-import { Trouble } from "../base/trouble.ts";
+import { mistake, Trouble } from "../base/trouble.ts";
 import { BrokerConfig } from "./broker-config.ts";
 import { warnOfShortUndelete } from "./checks/deletion-times.ts";
+import { refuseSeparateClusters } from "./checks/separate-clusters.ts";
 import {
   type ConfigWarning,
   listEncryptionWarnings,
@@ -16,9 +17,10 @@ import {
   listSecurityWarnings,
   warnOfForwardedPorts,
 } from "./config-warnings.ts";
-import { listLocalDefaults } from "./local-mode.ts";
+import { settleLogDirs } from "./default-places.ts";
+import { listLocalDefaults, OPEN_CONSOLE, opensConsole } from "./local-mode.ts";
 import { listMemoryDefaults, MEMORY_SOURCE } from "./memory-mode.ts";
-import { readAuthorizerSettings } from "./security/authorizer-settings.ts";
+import { readAuthorizerSettings, refuseMissingAuthorizer } from "./security/authorizer-settings.ts";
 import { type CompletedSecurity, completeSecurity } from "./security/complete-security.ts";
 import type { ImageUser } from "./security/image-variables.ts";
 import { checkJaasEntries, IDLE_JAAS_WARNING } from "./security/jaas-settings.ts";
@@ -80,7 +82,10 @@ export function loadConfig(input: ConfigInput): LoadedConfig {
   const local = input.isPublished === true ? listLocalDefaults(stronger, (set) => providers.resolve(set.key, set).value) : [];
   const ofUser = [...ofFile, ...local, ...stronger];
   const settings = input.inMemory ? [...listMemoryDefaults(ofUser), ...ofUser] : ofUser;
-  return providers.hidingValues(() => build(input, { settings, environment, providers, world }));
+  const buildWith = (...more: GivenValue[]): LoadedConfig =>
+    providers.hidingValues(() => build(input, { settings: [...settings, ...more], environment, providers, world }));
+  const loaded = buildWith();
+  return input.isPublished === true && opensConsole(loaded.config) ? buildWith(OPEN_CONSOLE) : loaded;
 }
 
 /**
@@ -94,7 +99,9 @@ export function overrideConfig(
   const changed = readCommandLine({ overrides, inMemory: false }).map(({ key, value, source }) => {
     const setting = findSetting(key);
     if (setting === undefined) throw badValue(key, value, "a setting of Weir", source);
-    return [key, { value: normaliseValue(setting, value, source), source }] as const;
+    // With `brokers=N`, each broker's WAL is derived from the machine's. If that is the default, so is the broker's.
+    const isDefault = key === "wal" && !values.has(key);
+    return [key, { value: normaliseValue(setting, value, source), source: isDefault ? "default" : source }] as const;
   });
   return new BrokerConfig(new Map([...values, ...changed]), memoryLimitBytes, hostName, cores);
 }
@@ -157,12 +164,16 @@ function build(input: ConfigInput, sources: Sources): LoadedConfig {
   const ignored = environment.ignored.filter(({ variable }) => completed?.usedVariables.has(variable) !== true);
 
   const { values, withoutEffect } = normaliseAll(given, plan);
+  withoutEffect.push(...settleLogDirs(values, world.files));
   const config = new BrokerConfig(values, input.memoryLimitBytes, input.hostName, input.cores);
   const idleEntries = forListeners(() => {
     refuseSecurityVariables(ignored, plan);
     if (plan.hasTls || plan.hasSasl) for (const each of unknown) refuseUnknownSecurityKey(each, plan);
     refuseIgnoredSecurity(given, plan);
     readAuthorizerSettings(config);
+    refuseMissingAuthorizer(config);
+    refuseLiteralSecrets(providers.literalKeys);
+    refuseSeparateClusters(config, [...ignored, ...settings]);
     return checkJaasEntries(values, plan.listSaslListeners(values));
   });
   const isVisible = ({ key, value, source }: GivenValue): boolean =>
@@ -202,7 +213,7 @@ function listUnknownKeys(given: Given): readonly UnknownKey[] {
     });
 }
 
-function normaliseAll(given: Given, plan: ListenerPlan): { values: ReadonlyMap<string, SetValue>; withoutEffect: string[] } {
+function normaliseAll(given: Given, plan: ListenerPlan): { values: Map<string, SetValue>; withoutEffect: string[] } {
   const values = new Map<string, SetValue>();
   const withoutEffect: string[] = [];
   for (const [key, { value: raw, source, shownKey = key, isIndirect = false }] of given) {
@@ -239,6 +250,17 @@ function refuseSecurityVariables(ignored: readonly EnvironmentSetting[], plan: L
       if (isGuarded && /^(KAFKA_CFG|WEIR)_/.test(variable)) refuseUnknownSecurityKey(unknown, plan);
     }
   }
+}
+
+/**
+ * Rejects a placeholder that nothing has replaced in a secret. Its text would become the password, and everybody who has seen the template
+ * knows it. `keys` are names of settings or of variables.
+ */
+function refuseLiteralSecrets(keys: readonly string[]): void {
+  const key = keys.find((each) => findSetting(each)?.type === "password" || /_PASSWORDS?$/.test(each));
+  if (key === undefined) return;
+  const remedy = "name its provider in config.providers; if the secret really has this text, let a provider read it from a file";
+  throw mistake("config-provider-failed", `${key} has "\${...}", and this text would be the secret`, remedy);
 }
 
 /**

@@ -24,7 +24,6 @@ const reported: Meaning = { meaning: "reported", note: "Reported as the default 
  * a warning at the start.
  */
 const replaced = (note: string): Meaning => ({ meaning: "none", note });
-const DATA_PLACES = replaced("Records are stored where `wal` and `object.store` say.");
 const kraft: Meaning = { meaning: "kraft", note: "Part of Kafka's KRaft quorum. Weir has none: its metadata lives in the object store." };
 
 /** What Weir does with Kafka's settings. */
@@ -283,8 +282,8 @@ export const KAFKA_MEANINGS: Readonly<Record<string, Meaning>> = {
   "log.segment.bytes": used("The default of segment.bytes."),
   "log.segment.delete.delay.ms": reported,
   "unclean.leader.election.enable": reported,
-  "log.dir": DATA_PLACES,
-  "log.dirs": DATA_PLACES,
+  "log.dir": used("Like `log.dirs`, if that is not set. Its default is not used."),
+  "log.dirs": used("The defaults of `wal` and `object.store` lie in its first folder. See [Where the data is](#where-the-data-is)."),
   "cordoned.log.dirs": replaced("`weir cluster drain ID --keep-empty` keeps partitions away from a broker."),
   "log.cleaner.io.max.bytes.per.second": replaced("`merge.bytes.per.second` limits log compaction."),
   "queued.max.request.bytes": replaced("`request.memory.bytes` limits the memory of requests."),

@@ -75,7 +75,7 @@ tls:
   # Whether port 8080 uses that certificate too. It has the console, the HTTP API, the probes and the metrics.
   http: false
 users:
-  # SCRAM users that a start creates if they are missing. The Secret has a key with the password for each name.
+  # SCRAM users that a start creates, each of them once. The Secret has a key with the password for each name.
   # A changed password applies without a restart. A name that you remove stays a user until `weir user delete`.
   secretName: ""
   names: []
@@ -114,7 +114,7 @@ autoscaling:
 serviceMonitor:
   enabled: false
   labels: {}
-  # Fields of its endpoint, such as basicAuth.
+  # Fields of its endpoint. If Kafka's clients must log in, Prometheus must too, as by basicAuth.
   endpoint:
     interval: 15s
 

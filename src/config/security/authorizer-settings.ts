@@ -46,9 +46,17 @@ export function readAuthorizerSettings(config: Pick<Config, "get" | "getBoolean"
 /** Returns the names of the OAuth token claims that list the user's groups, from `authorizer.groups.claims`. */
 export const listGroupClaims = (config: Pick<Config, "getList">): readonly string[] => config.getList(GROUP_CLAIMS);
 
-/** Lists the settings that are set but have no effect, because there is no authorizer. */
-export function listUnusedAuthorizerSettings(config: Pick<Config, "get" | "isSet">): readonly string[] {
-  return config.get(CLASS_NAME) === "" ? ([SUPER_USERS, ALLOW_EVERYONE, LOG_ONLY] as const).filter((name) => config.isSet(name)) : [];
+/**
+ * Throws Trouble "config-bad-value" if the settings ask for restrictions, but no authorizer would apply them. An empty
+ * `authorizer.class.name` says that this is meant, unless a config provider has returned it.
+ */
+export function refuseMissingAuthorizer(config: Pick<Config, "get" | "getStatic" | "isIndirect">): void {
+  const className = config.getStatic(CLASS_NAME);
+  const remedy = `set ${CLASS_NAME}=${STANDARD_AUTHORIZER}; if every client is meant to have full access, write ${CLASS_NAME}= without a value`;
+  if (className === "" && config.isIndirect(CLASS_NAME)) throw refuse(`a config provider returned an empty ${CLASS_NAME}`, remedy);
+  const asking = config.get(SUPER_USERS) !== "" ? SUPER_USERS : config.getStatic(ALLOW_EVERYONE) === "false" ? ALLOW_EVERYONE : undefined;
+  if (className === undefined && asking !== undefined)
+    throw refuse(`${asking} is set without an authorizer, so every client could do everything`, remedy);
 }
 
 /** Parses `super.users`. Its entries are separated by semicolons, because distinguished names contain commas. */

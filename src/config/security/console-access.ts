@@ -1,4 +1,7 @@
-/** Who may use the console, the HTTP API and the schema registry: `console.access`, and what `auto` means for a configuration. */
+/**
+ * Who may use the HTTP listeners: `console.access`, and what `auto` means for a configuration. If a Kafka listener demands a login, so does
+ * everything over HTTP but the probes. Only `console.access=open` changes that.
+ */
 import { formatHostAndPort } from "../../base/ip-address.ts";
 import type { Config, ListenerConfig } from "../config.ts";
 import { badValue, isLoopbackHost } from "../values.ts";
@@ -29,12 +32,30 @@ export function readConsoleAccess(config: Config, name: HttpListenerName = "http
   if (mode !== "auto") return { mode, reason: given };
   const login = (cause: string): ConsoleAccess => ({ mode: "login", reason: `${given}, and ${cause}` });
   if (readAuthorizerSettings(config) !== undefined) return login("the broker has an authorizer");
-  if (config.listeners.some(needsLogin)) return login("Kafka's clients must authenticate");
+  const demand = findLoginDemand(config, name);
+  if (demand !== undefined) return login(demand);
   if (!isLoopbackHost(listener.host)) return login(`${setting} is not on loopback`);
-  if (name === "http" && config.get("console.oidc.issuer") !== "") return login("console.oidc.issuer is set");
-  const url = name === "http" ? readConsoleUrl(config) : undefined;
-  if (url !== undefined && !isLoopbackHost(new URL(url.origin).hostname)) return login("console.url is not on loopback");
   return { mode: "open", reason: `${given}, and ${setting} is on loopback` };
+}
+
+/** Returns why not everybody who reaches an HTTP listener is welcome, wherever it listens. Returns undefined if no setting says so. */
+export function findLoginDemand(config: Config, name: HttpListenerName = "http"): string | undefined {
+  if (config.listeners.some(needsLogin)) return "Kafka's clients must authenticate";
+  if (name !== "http") return undefined;
+  if (config.get("console.oidc.issuer") !== "") return "console.oidc.issuer is set";
+  const url = readConsoleUrl(config);
+  return url === undefined || isLoopbackHost(new URL(url.origin).hostname) ? undefined : "console.url is not on loopback";
+}
+
+/**
+ * Returns who may read /metrics, the scrape targets and the details of /readyz, which name topics, groups and machines.
+ * - "open": everybody.
+ * - "acls": those whom the ACLs allow it, which may include anonymous callers.
+ * - "login": users who have logged in, if the ACLs allow it. Anonymous callers need an ACL that names `User:ANONYMOUS`.
+ */
+export function readMetricsAccess(config: Config): "open" | "acls" | "login" {
+  if (config.get("console.access") !== "open" && findLoginDemand(config) !== undefined) return "login";
+  return readAuthorizerSettings(config) === undefined ? "open" : "acls";
 }
 
 /** Returns null if the text is neither HOST nor HOST:PORT. */
@@ -72,10 +93,10 @@ export function listLastPasswordListeners(config: Config): readonly string[] {
   const hasOnlyOthers =
     (hasCertificates || mechanisms.length > 0) && mechanisms.every((name) => name === "OAUTHBEARER" || name === "GSSAPI");
   if (!hasOnlyOthers || config.isSet("http.passwords.enable")) return [];
-  // With an authorizer, a listener accepts passwords even if its console is open, because the console and /metrics then also allow a login.
-  const hasAuthorizer = readAuthorizerSettings(config) !== undefined;
+  // A listener can accept passwords although its console is open or off, because /metrics and an authorizer also allow a login.
+  const isGuarded = readMetricsAccess(config) !== "open";
   return (["http", "registry"] as const)
-    .filter((name) => getHttpListener(config, name) !== undefined && (hasAuthorizer || readConsoleAccess(config, name).mode === "login"))
+    .filter((name) => getHttpListener(config, name) !== undefined && (isGuarded || readConsoleAccess(config, name).mode === "login"))
     .map((name) => HTTP_LISTENER_SETTINGS[name]);
 }
 

@@ -129,8 +129,9 @@ export class ImageVariables {
   }
 
   /**
-   * Adds the users from the variables of Bitnami's image. For PLAIN they are written into a JAAS entry for each listener that has none. The
-   * SCRAM users are returned, to be created at the start.
+   * Adds the users from the variables of Bitnami's image. The SCRAM users are returned, to be created at the start. PLAIN accepts those
+   * too. Only the others are written into a JAAS entry for each listener that has none, because the entry would keep a password valid after
+   * its user's deletion.
    */
   addUsers(listeners: readonly SaslListener[]): readonly ImageUser[] {
     const lacksUsers = ({ name, mechanisms }: SaslListener): boolean =>
@@ -141,22 +142,23 @@ export class ImageVariables {
     const brokerListener = (this.#given.get(BROKER_LOGIN.listener)?.value ?? "INTERNAL").trim().toLowerCase();
     const password = listeners.some(({ name }) => name === brokerListener) ? this.#take("KAFKA_INTER_BROKER_PASSWORD") : undefined;
     const broker = password === undefined ? [] : [[this.#take("KAFKA_INTER_BROKER_USER")?.value ?? "user", password.value] as const];
-    for (const { name } of listeners.filter(({ mechanisms }) => mechanisms.includes("plain"))) {
-      const options = [...clients, ...(name === brokerListener ? broker : [])].map(
-        ([user, secret]) => [USER_OPTION + user, secret] as const,
-      );
-      const entry = { value: renderJaasEntry(PLAIN_MODULE, options), source: sourceOfVariable("KAFKA_CLIENT_USERS") };
-      if (options.length > 0) this.#fill(jaasKeyOf(name, "plain"), () => entry);
-    }
     const brokerMechanism = this.#given.get(BROKER_LOGIN.mechanism)?.value.trim().toLowerCase();
     const scram = [...new Set(listeners.flatMap(({ mechanisms }) => mechanisms))].filter((mechanism) => mechanism.startsWith("scram"));
-    return scram.flatMap((mechanism) =>
+    const stored = scram.flatMap((mechanism) =>
       [...new Map([...(mechanism === brokerMechanism ? broker : []), ...clients])].map(([user, secret]) => ({
         user,
         password: secret,
         mechanism: mechanism.toUpperCase(),
       })),
     );
+    for (const { name } of listeners.filter(({ mechanisms }) => mechanisms.includes("plain"))) {
+      const options = [...clients, ...(name === brokerListener ? broker : [])]
+        .filter(([user]) => !stored.some((each) => each.user === user))
+        .map(([user, secret]) => [USER_OPTION + user, secret] as const);
+      const entry = { value: renderJaasEntry(PLAIN_MODULE, options), source: sourceOfVariable("KAFKA_CLIENT_USERS") };
+      if (options.length > 0) this.#fill(jaasKeyOf(name, "plain"), () => entry);
+    }
+    return stored;
   }
 
   #addSecretsDirectory(): void {

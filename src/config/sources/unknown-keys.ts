@@ -1,7 +1,7 @@
 /**
  * Decides which unknown configuration keys stop the broker from starting. Most do not, because Kafka's properties files contain keys of
  * plug-ins and of older versions, and other programs set variables with the same prefixes. A typo of a known key stops the start if it is
- * in a file. A typo of a security setting does so in any source.
+ * in a file. A typo of a setting that protects access or records does so in any source.
  */
 import { mistake, type Trouble } from "../../base/trouble.ts";
 import type { ListenerPlan } from "../security/listener-plan.ts";
@@ -35,6 +35,9 @@ const HARMLESS_KEY = [
   /^ssl\..*\.(filename|credentials)$/,
 ];
 
+/** Matches the settings whose defaults would put records on a local disk, or delete them sooner than the operator wants. */
+const KEEPS_RECORDS = /^(wal|object\.store|log\.retention\.(ms|minutes|hours)|log\.cleanup\.policy|offsets\.retention\.minutes)$/;
+
 const SWITCHED_OFF = /^(|false|no|none|off|0)$/i;
 
 export interface UnknownKey {
@@ -48,12 +51,15 @@ export interface UnknownKey {
 
 /**
  * Throws Trouble "config-unknown-key" if an unknown key looks like a typo of a known setting. For an environment variable, only typos of
- * security settings count.
+ * settings that protect access or records count.
  */
 export function refuseMistypedKey({ key, value, subject, isVariable }: UnknownKey): void {
   const near = findMistypedKey(key, SETTINGS.keys());
-  if (near !== undefined && (!isVariable || (isGuardVariable(near) && value.trim() !== "")))
-    throw unknownKey(subject, `did you mean ${near}?`);
+  if (near !== undefined && (!isVariable || (isGuardVariable(near) && value.trim() !== ""))) {
+    // "mins" and "hrs" are nearest to "ms", with which the same number would delete all records.
+    const hasOtherUnit = near === "log.retention.ms" && !/ms$/i.test(key);
+    throw unknownKey(subject, `did you mean ${hasOtherUnit ? "log.retention.hours, log.retention.minutes or " : ""}${near}?`);
+  }
   if (SWITCHED_OFF.test(value.trim()) && !/^allow/i.test(key)) return;
   // A shell line such as `export KAFKA_X=value` in a properties file is read as the key "export". Take the variable's name from the value.
   const name = key === "export" ? (value.split("=")[0] ?? "") : key;
@@ -75,11 +81,11 @@ export function refuseUnknownSecurityKey({ key, value, subject }: UnknownKey, { 
 const isGuard = (key: string): boolean => isSecurityKey(key) && SECURITY_SETTINGS[key] !== "harmless";
 
 /**
- * Returns whether the broker must refuse to start if an environment variable looks like a typo of this setting. That applies to security
- * settings other than passwords. A missing password leaves nothing unprotected, and config providers often read variables with similar
+ * Returns whether the broker must refuse to start if an environment variable looks like a typo of this setting. That applies to
+ * `KEEPS_RECORDS`, and to security settings other than passwords. A missing password leaves nothing unprotected, and config providers often read variables with similar
  * names.
  */
-const isGuardVariable = (key: string): boolean => isGuard(key) && !key.endsWith(".password");
+const isGuardVariable = (key: string): boolean => KEEPS_RECORDS.test(key) || (isGuard(key) && !key.endsWith(".password"));
 
 function findMeantGuard(key: string): string | undefined {
   const ofListener = WRONG_LISTENER_PREFIX.exec(key)?.[1]?.toLowerCase();

@@ -53,3 +53,10 @@ export function findTopicNameError(name: string): string | undefined {
   if (hasLegalCharacters(name)) return undefined;
   return `Topic name is invalid: '${name}' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'`;
 }
+
+const RESYNC_FORK = /^__(.+)\.before-resync(?:-\d+)?$/;
+
+/** Returns `orders` for `__orders.before-resync`, the fork in which `weir link resync` keeps its former records. */
+export function tryReadResyncedName(name: string): string | undefined {
+  return name.startsWith("__") ? RESYNC_FORK.exec(name)?.[1] : undefined;
+}

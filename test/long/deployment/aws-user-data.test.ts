@@ -13,7 +13,7 @@ import { TemporaryFolder } from "../../support/temporary.ts";
 import { hasTool, mustRunTool, repositoryRoot, testIf } from "../../support/tools.ts";
 
 const TIMEOUT_MS = 280_000;
-const PACKAGE = "weir-0.7.0-linux-x64";
+const PACKAGE = "weir-0.8.0-linux-x64";
 /** In place of the launch template's /dev/sdf and /dev/sdg, because the machines share /dev with the real one. */
 const VOLUMES = ["/run/sdf", "/run/sdg"];
 const ZONE_BUCKETS = {

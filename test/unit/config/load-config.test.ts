@@ -274,8 +274,9 @@ describe("files of other versions and with plug-ins", () => {
     const text = `
       broker.id=5
       log.dirs=/var/lib/kafka
+      queued.max.request.bytes=1000000
       num.partitions=6
-      zookeeper.connect=zk1:2181,zk2:2181/kafka
+      zookeeper.connect=zk1:2181/kafka
       inter.broker.protocol.version=3.9
       log.message.format.version=3.0
       metric.reporters=com.linkedin.kafka.cruisecontrol.metricsreporter.CruiseControlMetricsReporter
@@ -290,13 +291,13 @@ describe("files of other versions and with plug-ins", () => {
           "confluent.support.metrics.enable",
           "cruise.control.metrics.topic",
           "inter.broker.protocol.version",
-          "log.dirs",
           "log.message.format.version",
           "metric.reporters",
+          "queued.max.request.bytes",
           "zookeeper.connect",
         ],
       },
-      { message: "Records are stored where `wal` and `object.store` say. This setting has no effect", names: ["log.dirs"] },
+      { message: "`request.memory.bytes` limits the memory of requests. This setting has no effect", names: ["queued.max.request.bytes"] },
     ]);
   });
 
@@ -585,9 +586,14 @@ describe("authorizer.class.name", () => {
     expect(() => load(overrides(standard, "super.users=admin"))).toThrow('super.users names "admin"');
   });
 
-  test("is missed when only its settings are there", () => {
-    const { warnings } = load(overrides("super.users=User:admin"));
-    expect(warnings).toEqual([{ message: "authorizer.class.name is not set, so these settings have no effect", names: ["super.users"] }]);
+  test.each(["super.users=User:admin", "allow.everyone.if.no.acl.found=false"])("is needed with %s, or must be turned off", (setting) => {
+    expect(() => load(overrides(setting))).toThrow("is set without an authorizer");
+    expect(load(overrides(setting, "authorizer.class.name=")).warnings).toEqual([]);
+  });
+
+  test("is not turned off by a provider's empty value", () => {
+    const input = overrides("config.providers=env", `authorizer.class.name=\${env:CLASS}`);
+    expect(() => load({ ...input, environment: { CLASS: "" } })).toThrow("returned an empty authorizer.class.name");
   });
 });
 

@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import type { ListenerConfig } from "../../../src/config/config.ts";
 import { deriveSizeLimits } from "../../../src/config/limits.ts";
+import { readConsoleAccess } from "../../../src/config/security/console-access.ts";
 import { getWalKind } from "../../../src/config/wal-kinds.ts";
 import { load, type Setup, warningsOf } from "./config-rig.ts";
 
@@ -34,6 +35,12 @@ test("local opens the console, unless a variable says otherwise", () => {
   const { config } = load({ isPublished: true });
   expect([config.httpListener, config.get("console.access")]).toEqual([{ host: "", port: 8080 }, "open"]);
   expect(load({ isPublished: true, environment: { KAFKA_CONSOLE_ACCESS: "login" } }).config.get("console.access")).toBe("login");
+});
+
+test("local does not open the console beside a listener that demands a login", () => {
+  const environment = { KAFKA_LISTENERS: "SASL_PLAINTEXT://:9092", KAFKA_SASL_ENABLED_MECHANISMS: "SCRAM-SHA-512" };
+  const readMode = (more = {}) => readConsoleAccess(load({ isPublished: true, environment: { ...environment, ...more } }).config).mode;
+  expect({ unset: readMode(), named: readMode({ WEIR_CONSOLE_ACCESS: "open" }) }).toEqual({ unset: "login", named: "open" });
 });
 
 test("the image's own variable causes no warning", () => {

@@ -421,6 +421,8 @@ describe("refusals", () => {
     ["must contain {pod}", { tls, external: { enabled: true, host: "kafka.example.com" } }],
     ["ports for 10 brokers", { tls, replicas: 11, external: { ...external, type: "NodePort" } }],
     ["greater than autoscaling.maxReplicas", { autoscaling: { minReplicas: 11 } }],
+    ["also for /metrics", { protocol: "SASL_PLAINTEXT", serviceMonitor: { enabled: true } }],
+    ["demand a login", { settings: { "console.url": "https://weir.example.com" }, serviceMonitor: { enabled: true } }],
     ["prometheusUrl is required", { autoscaling: { kind: "keda" } }],
     ["/backup/keep", { backup: { url: "s3://vault", keep: "30" } }],
     ["is that of the brokers", { backup: { url: "s3://vault", serviceAccount: { name: "weir" } } }],

@@ -58,9 +58,15 @@ describe("Bitnami's users", () => {
     KAFKA_INTER_BROKER_PASSWORD: "w",
   };
 
-  test("log in with PLAIN and SCRAM, and the brokers' account only on their listener", () => {
-    expect(plainOptionsOf({ environment })).toEqual({ user_a: 'x"y', user_b: "z" });
-    expect(plainOptionsOf({ environment }, 1)).toEqual({ user_a: 'x"y', user_b: "z", user_broker: "w" });
+  const onlyPlain = { ...environment, KAFKA_CFG_SASL_ENABLED_MECHANISMS: "PLAIN" };
+
+  test("log in with PLAIN, and the brokers' account only on their listener", () => {
+    expect(plainOptionsOf({ environment: onlyPlain })).toEqual({ user_a: 'x"y', user_b: "z" });
+    expect(plainOptionsOf({ environment: onlyPlain }, 1)).toEqual({ user_a: 'x"y', user_b: "z", user_broker: "w" });
+  });
+
+  test("are only stored in the cluster if a listener has SCRAM, so that PLAIN rejects them after their deletion", () => {
+    expect(plainOptionsOf({ environment }, 1)).toEqual({ user_broker: "w" });
     expect(load({ environment }).users.map(({ user, mechanism }) => `${user} ${mechanism}`)).toEqual([
       "a SCRAM-SHA-256",
       "b SCRAM-SHA-256",
@@ -81,7 +87,7 @@ describe("Bitnami's users", () => {
 
   test("can have placeholders", () => {
     const more = { KAFKA_CFG_CONFIG_PROVIDERS: "env", KAFKA_CLIENT_PASSWORDS: `x,\${env:SECRET}`, SECRET: "s3cret" };
-    expect(plainOptionsOf({ environment: { ...environment, ...more } })).toEqual({ user_a: "x", user_b: "s3cret" });
+    expect(plainOptionsOf({ environment: { ...onlyPlain, ...more } })).toEqual({ user_a: "x", user_b: "s3cret" });
   });
 
   test("give way to a mounted JAAS file", () => {

@@ -76,10 +76,16 @@ test.each([
   expect(refusal).not.toContain("s3cret");
 });
 
-test.each(["s3cret", "other:s3cret"])("text of no declared provider stays, with a warning that names only the key: %s", (text) => {
-  expect(plainOptionsOf(withPassword(at(text)))).toEqual({ user_admin: at(text) });
-  expect(warningsOf(withPassword(at(text)))).toContain(`names no such provider: ${JAAS_KEY}`);
-  expect(warningsOf(withPassword(at(text)))).not.toContain("s3cret");
+test.each(["s3cret", "other:s3cret"])("text of no declared provider does not become a password: %s", (text) => {
+  const refusal = refusalOf(withPassword(at(text)));
+  expect(refusal).toContain(`${JAAS_KEY} has "${at("...")}"`);
+  expect(refusal).not.toContain("s3cret");
+  const environment = { KAFKA_CLIENT_USERS: "admin", KAFKA_CLIENT_PASSWORDS: at(text) };
+  expect(refusalOf({ lines: SASL, environment })).toContain("KAFKA_CLIENT_PASSWORDS has");
+});
+
+test("in another setting, such text stays with a warning", () => {
+  expect(warningsOf({ lines: [`broker.rack=${at("ZONE")}`] })).toContain("names no such provider: broker.rack");
 });
 
 test("an empty secret gives a warning", () => {

@@ -5,6 +5,15 @@ import { messageOf } from "../../../../src/base/trouble.ts";
 import { hideSecretArguments } from "../../../../src/cli/secret-arguments.ts";
 import { JAAS_KEY, load, PLAIN, refusalOf, SASL, type Setup, warningsOf } from "../config-rig.ts";
 
+test.each([
+  ["WEIR_OBJECTSTORE", "object.store"],
+  ["KAFKA_LOG_RETENTION_HOUR", "log.retention.hours"],
+  ["KAFKA_LOG_RETENTION_MINS", "log.retention.hours, log.retention.minutes or log.retention.ms"],
+  ["KAFKA_CFG_LOG_CLEANUP_POLICIY", "log.cleanup.policy"],
+])("the mistyped variable %s stops the start, because the default would lose records", (variable, meant) => {
+  expect(refusalOf({ environment: { [variable]: "1" } })).toContain(`did you mean ${meant}?`);
+});
+
 describe("a security setting under a wrong name stops the start", () => {
   test.each([
     ["authorizer.classname", "authorizer.class.name"],
