@@ -81,6 +81,37 @@ function findDoubt(word: string, isSize: boolean): string | undefined {
   return /^(mo|months?|y|yrs?|years?)$/i.test(word) ? "months and years differ in length, so write a number of days" : undefined;
 }
 
+/**
+ * Returns the remedy if `text` is a number with the unit "m" alone. It is for times that say how long data is kept, where other tools read
+ * "6m" as six months.
+ */
+export function findMonthDoubt(text: string): string | undefined {
+  const number = /^\s*([\d.]+)\s*m\s*$/.exec(text)?.[1];
+  return number && `write ${number}min for minutes, and a number of days for months`;
+}
+
+/**
+ * Returns the remedy if `text` is a number without a unit that was probably meant in a larger one. Those are the numbers from 1 to 999, and
+ * durations that are round only as seconds: 604800 seconds are a week, but 604800 ms are 10.08 minutes.
+ */
+export function findNumberDoubt(text: string, unit: "ms" | "bytes"): string | undefined {
+  const number = /^\s*\d{1,15}\s*$/.test(text) ? Number(text) : 0;
+  if (number === 0) return undefined;
+  if (unit === "bytes") return number < 1000 ? `add a unit, as in ${number}GB, or ${number}B if bytes are meant` : undefined;
+  const isSeconds = (number % 3600 === 0 && number % 1000 !== 0) || (number % 86_400 === 0 && number % 60_000 !== 0);
+  const examples = isSeconds ? `${number}s` : number < 1000 ? `${number}s or ${number}d` : undefined;
+  return examples && `add a unit, as in ${examples}, or ${number}ms if milliseconds are meant`;
+}
+
+/** Matches the settings that say how long data is kept. */
+const KEEPING_SETTING = /(?:^|\.)(?:retention|history|hold|removal|expiration|compaction\.lag)\.ms$/;
+
+/** Returns the remedy if a value that a person has typed for a setting has two readings, of which one deletes data too early. */
+export function findSettingDoubt(setting: string, text: string): string | undefined {
+  const unit = /(?:^|\.)retention\.(ms|bytes)$/.exec(setting)?.[1] as "ms" | "bytes" | undefined;
+  return (KEEPING_SETTING.test(setting) ? findMonthDoubt(text) : undefined) ?? (unit && findNumberDoubt(text, unit));
+}
+
 /** Formats an amount exactly, in the largest unit that divides it: "3 days", "1 GiB", "1500 ms". `parseAmount` reads it back. */
 export function showAmount(value: bigint, unit: Unit): string {
   const scale = unit === "bytes" ? SIZES : DURATIONS;
@@ -96,6 +127,8 @@ export function showAmount(value: bigint, unit: Unit): string {
 export function parseSettingValue(setting: string, text: string): { readonly text: string } | { readonly problem: string } {
   const unit = findUnit(setting);
   if (unit === undefined || !/^\s*\d+\s*[^\d\s]/.test(text)) return { text };
+  const doubt = findSettingDoubt(setting, text);
+  if (doubt !== undefined) return { problem: doubt };
   const amount = parseAmount(text, unit);
   return "problem" in amount ? amount : { text: String(amount.value) };
 }

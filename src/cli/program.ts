@@ -40,7 +40,7 @@ import {
 } from "./remote/subcommand-options.ts";
 import { addTableSubcommands } from "./remote/tables/table-subcommands.ts";
 import { addTenantSubcommands } from "./remote/tenants/tenant-subcommands.ts";
-import { warnOfRepeatedOptions } from "./repeated-options.ts";
+import { refuseRepeatedOptions } from "./repeated-options.ts";
 import { hideSecretArguments } from "./secret-arguments.ts";
 import { eraseStatusLine } from "./status-line.ts";
 import { getOutputTrouble, printNow } from "./stdout.ts";
@@ -96,7 +96,7 @@ function addLocal(program: Command, finish: Finish): void {
   const local = program.command("local").description("run a broker for a laptop or CI; outside the container image, the same as start");
   makeStart(local, finish).option(
     "--all-interfaces",
-    "open Kafka's ports and the console, without a login, to everybody who reaches this machine. The container image adds it",
+    "open Kafka's ports and the console to everybody who reaches this machine. The console needs a login only if Kafka's ports do. The container image adds it",
   );
 }
 
@@ -121,7 +121,7 @@ function makeStart(command: Command, finish: Finish): Command {
     .option("--memory", "keep the write-ahead log and the objects in memory; all data is lost when the process ends", false)
     .option(
       "--add-scram <user>",
-      "create a user if it is missing: SCRAM-SHA-512=[name=USER,password-file=FILE]; can be repeated. An existing user is changed only with scram.password.files.follow=true",
+      "create a user once in the cluster's life: SCRAM-SHA-512=[name=USER,password-file=FILE]; can be repeated. An existing user is changed only with scram.password.files.follow=true",
       collect,
       [],
     )
@@ -216,7 +216,9 @@ export function buildProgram(finish: (exitCode: number) => void, args: readonly 
   addGroup("Security and tenants", run, [addUserSubcommands, addAclSubcommands, addTokenSubcommands, addTenantSubcommands]);
   addGroup("General", finish, [addGeneral]);
   addGroup("Storage, backup and recovery", finish, [addBucketSubcommands, addWalSubcommands, addBackupSubcommands]);
-  warnOfRepeatedOptions(program);
+  // Otherwise `weir schema delete orders-value --version 1` would print Weir's version, and succeed. Subcommands must not inherit this.
+  program.enablePositionalOptions();
+  refuseRepeatedOptions(program);
   program.hook("preAction", (_, command) => warnOfDoubtfulNames(command));
   return program;
 }

@@ -1,15 +1,15 @@
-/** Warns when an option that takes one value is repeated. The last value wins, and scripts rely on that, so it is no error. */
+/** Rejects an option that takes one value and is given two different ones. The library commander would silently use the last. */
 import type { Command } from "commander";
-import { warn } from "./terminal.ts";
+import { usage } from "../base/trouble.ts";
 
-export function warnOfRepeatedOptions(command: Command): void {
+export function refuseRepeatedOptions(command: Command): void {
   for (const option of command.options) {
-    if (!option.required || Array.isArray(option.defaultValue)) continue;
-    const values = new Set<string>();
+    if (!option.required || option.variadic || Array.isArray(option.defaultValue)) continue;
+    let first: string | undefined;
     command.on(`option:${option.name()}`, (value: string) => {
-      if (values.size === 1 && !values.has(value)) warn(`${option.long} takes one value, and only the last one counts`);
-      values.add(value);
+      first ??= value;
+      if (value !== first) throw usage(`${option.long} takes one value, but has several`, "give it once, or run the command once for each");
     });
   }
-  for (const each of command.commands) warnOfRepeatedOptions(each);
+  for (const each of command.commands) refuseRepeatedOptions(each);
 }

@@ -14,6 +14,7 @@ export type ConnectionFault =
   | "speaks-tls"
   | "speaks-other"
   | "request-too-large"
+  | "work-too-large"
   | "login-too-large"
   | "address-connections"
   | "connection-rate";
@@ -44,6 +45,8 @@ const REMEDIES: Readonly<Record<ConnectionFault, string | undefined>> = {
   "untrusted-certificate": "Give the client another certificate, or add its authority to the listener's trust store.",
   "expired-certificate": "Renew the client's certificate.",
   "request-too-large": "Lower the producer's `max.request.size`, or raise `socket.request.max.bytes`.",
+  "work-too-large":
+    "Ask for fewer items in one request, or give the broker more memory. An operator can raise `memory.overcommit.factor`, at the risk that the broker runs out of memory.",
   "login-too-large": "Give the client SASL credentials. If its token or ticket is that large, raise `sasl.server.max.receive.size`.",
   "address-connections": "Share clients within the application, or raise `max.connections.per.ip`.",
   "tenant-connections": "Share clients within the application, or ask an operator for more connections.",

@@ -26,6 +26,7 @@ import { STATS_SERVICE } from "./stats-report.ts";
 import { DROP_TABLE_SERVICE, RESUME_TABLE_SERVICE, TABLES_SERVICE } from "./table-request.ts";
 import { TENANT_COSTS_SERVICE } from "./tenant-costs.ts";
 import { TENANT_SERVICE } from "./tenant-request.ts";
+import { WRITE_FACTS_SERVICE } from "./write-facts.ts";
 
 // biome-ignore lint/suspicious/noExplicitAny: the list holds calls of every request type; each is checked where it is declared.
 export const OWN_SERVICES: readonly OwnService<ApiServices, any, object>[] = [
@@ -52,6 +53,7 @@ export const OWN_SERVICES: readonly OwnService<ApiServices, any, object>[] = [
   CLIENTS_SERVICE,
   CLIENT_FINDINGS_SERVICE,
   GAPS_SERVICE,
+  WRITE_FACTS_SERVICE,
   RESTORE_SERVICE,
   GROUP_HISTORY_SERVICE,
   LAST_COMMITS_SERVICE,

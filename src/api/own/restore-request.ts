@@ -1,5 +1,6 @@
 /**
- * Serves `weir restore --topic` (decision 0055). It needs ALTER on the cluster, and CREATE and WRITE on the topic.
+ * Serves `weir restore --topic` (decision 0055). It needs ALTER on the cluster, and CREATE and WRITE on the topic. It also serves
+ * `weir restore --apply-retention` (decision 0085), which needs only the first.
  *
  * The topic is created with a flag that says it is being restored (`metadata/topics/restoring-topics.ts`). Its leaders append the batches
  * in the same way as batches that a cluster link copies. The end offset of each log is the only record of progress. Finally, one metadata
@@ -12,6 +13,7 @@ import { isInternalTopicName, SCHEMAS_TOPIC } from "../../config/topics/topic-na
 import { allows, describeFormatNeed } from "../../metadata/cluster-format.ts";
 import type { NewTopic, TopicView } from "../../metadata/cluster-metadata.ts";
 import { nameLink } from "../../metadata/links/copy-refusals.ts";
+import { listPausedTopics, planEndOfPause } from "../../metadata/maps/paused-retention.ts";
 import { REGISTRY_SETTING } from "../../metadata/registry-notes.ts";
 import { findRestoreMark, isRestoring, toRestoringConfigs } from "../../metadata/topics/restoring-topics.ts";
 import { appendRestored, storeCheckpoints } from "../../partition/copies/restored-log.ts";
@@ -52,7 +54,7 @@ export const RESTORE_SERVICE: OwnService<Services, RestoreRequest, RestoreAnswer
   async answer(services, request, context) {
     if (!isAllowedOnCluster(services, context, RESTORE_TOPICS)) return refusalOf(RESTORE_TOPICS);
     try {
-      return await serve(services, request, context);
+      return await (request.verb === "apply-retention" ? applyRetention(services, context) : serve(services, request, context));
     } catch (error) {
       if (!(error instanceof Trouble)) throw error;
       const code = codeOf(error) === "restore-refused" ? ErrorCodes.INVALID_REQUEST : TIMED_OUT.code;
@@ -61,7 +63,20 @@ export const RESTORE_SERVICE: OwnService<Services, RestoreRequest, RestoreAnswer
   },
 };
 
-async function serve(services: Services, request: RestoreRequest, context: RequestContext): Promise<Outcome> {
+async function applyRetention({ metadata, logger }: Services, context: RequestContext): Promise<Outcome> {
+  await metadata.readOn();
+  const topics = listPausedTopics(metadata.image).filter((topicId) => metadata.image.getTopicById(topicId) !== undefined).length;
+  const outcomes = await metadata.alterConfigs(planEndOfPause(metadata.image), WITHIN_MS);
+  if (outcomes.some((outcome) => outcome !== "done")) return TIMED_OUT;
+  logAction(logger, context.connection, "the restored topics", { api: "restore apply-retention", count: topics, result: "NONE" });
+  return { topics };
+}
+
+async function serve(
+  services: Services,
+  request: Exclude<RestoreRequest, Verb<"apply-retention">>,
+  context: RequestContext,
+): Promise<Outcome> {
   const { metadata, logger } = services;
   if (request.verb === "finish" || ("topicId" in request && metadata.image.getTopicById(request.topicId) === undefined))
     await metadata.readOn();

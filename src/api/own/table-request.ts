@@ -13,6 +13,8 @@ import { readTableMode } from "../../config/tables/topic-table.ts";
 import { allows, describeFormatNeed } from "../../metadata/cluster-format.ts";
 import type { ImageView, TopicView } from "../../metadata/cluster-metadata.ts";
 import type { ConfigSource } from "../../metadata/maps/metadata-map.ts";
+import { TABLE_BINDINGS } from "../../metadata/maps/table-bindings.ts";
+import { holdsTableRows } from "../../metadata/undelete/kept-tables.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
   type CatalogLogin,
@@ -32,6 +34,7 @@ import { logAction } from "../audit.ts";
 import type { RequestContext } from "../handler.ts";
 import { DESCRIBE_UNSHARED, isAllowed, isAllowedOnCluster, PERMISSIONS, READ_TABLE, refusalOf } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
+import { listNewestFirst } from "../topics/topic-undelete.ts";
 import { getVisibility, type OwnService, startReport } from "./own-service.ts";
 
 type Services = Pick<ApiServices, "authorizer" | "clock" | "config" | "logger" | "metadata" | "tables">;
@@ -80,14 +83,22 @@ export const DROP_TABLE_SERVICE: OwnService<Services, DropRequest, DropAnswer> =
     const mayDelete = isAllowedOnCluster(services, context, permissions.any, true) || isAllowed(services, context, permissions.topic, name);
     if (!mayDelete) return refusalOf(permissions.topic);
     await metadata.readOn();
-    const topic = metadata.image.getTopic(name);
+    const { image } = metadata;
+    const live = image.getTopic(name);
+    // A deleted topic's table is dropped only if no live topic of that name has one, and only if the table would otherwise stay for good.
+    const hasOwn = live !== undefined && (isOn(live) || TABLE_BINDINGS.getText(image, live.topicId) !== undefined);
+    const held = hasOwn ? [] : listNewestFirst(image, (each) => each.name === name && holdsTableRows(image, each));
+    if (held.length > 1) return { problem: SEVERAL_TABLES };
+    const [deleted] = held;
+    const topic = deleted ?? live;
     if (topic === undefined) return { code: ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, message: null };
     const stored = (await tables.drop(topic, isDryRun).catch(keepTrouble)) ?? NO_TABLE;
     if (!isDryRun) audit(services, context, name, "code" in stored ? stored.code : "NONE");
     if ("code" in stored) return { problem: toProblem(stored) };
     const table = `${config.table.namespace}.${stored.name}`;
-    const isRebuilt = isOn(topic);
-    const losses = { ...findLosses(metadata.image, topic, stored.mode), ...(stored.mayLackSchemas && { mayLackSchemas: true }) };
+    const isRebuilt = deleted === undefined && isOn(topic);
+    const partitions = deleted?.partitions ?? listPartitions(image, topic);
+    const losses = { ...findLosses(partitions, stored.mode), ...(stored.mayLackSchemas && { mayLackSchemas: true }) };
     return { dropped: { topic: name, table, isOutside: stored.isOutside, isRebuilt, ...losses } };
   },
 };
@@ -121,13 +132,25 @@ export const RESUME_TABLE_SERVICE: OwnService<Services, { readonly topic: string
 
 const NO_TABLE: TableProblem = { code: "no-table", message: "it has none", remedy: "`weir table list` shows the topics with a table" };
 
+const SEVERAL_TABLES: TableProblem = {
+  code: "several-tables",
+  message: "several deleted topics of this name have a table",
+  remedy: "remove one with its table by `weir topic delete NAME --purge --id ID`",
+};
+
 const toProblem = ({ code, message, remedy }: Trouble | TableProblem): TableProblem => ({ code, message, remedy: remedy ?? null });
 
-function findLosses(image: ImageView, { topicId, partitionCount }: TopicView, mode: string) {
-  const partitions = Array.from({ length: partitionCount }, (_, partition) => image.getPartition(topicId, partition));
+function listPartitions(image: ImageView, { topicId, partitionCount }: TopicView) {
+  return Array.from({ length: partitionCount }, (_, partition) => {
+    const view = image.getPartition(topicId, partition);
+    return { logStartOffset: view?.logStartOffset ?? 0, compactedEndOffset: view?.compaction?.completeFromOffset ?? 0 };
+  });
+}
+
+function findLosses(partitions: readonly { readonly logStartOffset: number; readonly compactedEndOffset?: number }[], mode: string) {
   return {
-    deletedOffsets: partitions.reduce((sum, view) => sum + (view?.logStartOffset ?? 0), 0),
-    isCompacted: mode === "append" && partitions.some((view) => (view?.compaction?.completeFromOffset ?? 0) > 0),
+    deletedOffsets: partitions.reduce((sum, { logStartOffset }) => sum + logStartOffset, 0),
+    isCompacted: mode === "append" && partitions.some(({ compactedEndOffset = 0 }) => compactedEndOffset > 0),
   };
 }
 

@@ -4,6 +4,7 @@ import type { Config, ListenerConfig } from "../../config/config.ts";
 import { listHttpListeners } from "../../config/security/http-listeners.ts";
 import type { TlsConfig } from "../../config/security/listener-security.ts";
 import { findChainDates } from "../../security/certificate-dates.ts";
+import { namesHost } from "../../security/certificate-flaws.ts";
 import { loadTls } from "../../security/certificates.ts";
 import { type Check, failed, failedBy, ok, warning } from "./doctor-rows.ts";
 
@@ -38,7 +39,7 @@ export function checkCertificate({ name: listener, host }: Advertised, tls: TlsC
   }
   const certificate = new X509Certificate(chain);
   const names = certificate.subjectAltName ?? "no name at all";
-  if (host !== undefined && (/^[\d.]+$|:/.test(host) ? certificate.checkIP(host) : certificate.checkHost(host)) === undefined) {
+  if (host !== undefined && !namesHost(certificate, host)) {
     const remedy = "clients reject it; use a certificate whose subjectAltName has every advertised name, or advertise a name that it has";
     return failed(name, `advertised.listeners has ${host}, and the certificate is for ${names}`, remedy);
   }

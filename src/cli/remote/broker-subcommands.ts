@@ -22,6 +22,8 @@ import {
 import type { CreateTopicArguments, DeleteOptions } from "./topic-command.ts";
 import type { UndeleteFlags } from "./undelete-command.ts";
 
+const WITHOUT_SCHEMAS = "allow a name in another tenant, although the schemas of the records stay behind";
+
 const TOPIC_EXAMPLES = `
 Examples:
   weir topic list
@@ -82,12 +84,14 @@ export function addTopicSubcommands(program: Command, run: Run): void {
     .option("--at <place>", "the fork point: latest, an offset, a time such as 2026-05-01T12:00:00Z or 03:00, or @MILLISECONDS", "latest")
     .option("--with-group <group>", "copy this group's committed offsets or start offsets of the source; can be repeated", collect, [])
     .option("--config <key=value>", "a setting of the new topic, instead of the source's; can be repeated", collect, [])
+    .option("--without-schemas", WITHOUT_SCHEMAS)
     .action((source: string, name: string, flags: ForkFlags) =>
       run(flags, async (session) => (await import("./fork-command.ts")).forkTopic(session, { ...flags, source, name, isUncleaned: false })),
     );
   addRemote(topic, "restore-uncleaned <source> <name>", "fork a topic with the records that log compaction has removed recently")
     .option("--with-group <group>", "copy this group's committed offsets or start offsets of the source; can be repeated", collect, [])
     .option("--config <key=value>", "a setting of the new topic, which otherwise keeps all records; can be repeated", collect, [])
+    .option("--without-schemas", WITHOUT_SCHEMAS)
     .action((source: string, name: string, flags: Omit<ForkFlags, "at">) =>
       run(flags, async (session) =>
         (await import("./fork-command.ts")).forkTopic(session, { ...flags, source, name, at: "latest", isUncleaned: true }),
@@ -107,9 +111,9 @@ interface DeleteFlags extends BrokerFlags, DeleteOptions {
 }
 
 function addDeletionSubcommands(topic: Command, run: Run): void {
-  addRemote(topic, "delete <names...>", "delete topics with all their records and their tables")
+  addRemote(topic, "delete <names...>", "delete topics with all their records")
     .option("--if-exists", "do not fail if a topic does not exist", false)
-    .option("--purge", "delete permanently: remove the topic, if it exists, and all deleted topics with its name", false)
+    .option("--purge", "delete permanently; if no live topic has the name, remove the deleted one", false)
     .option("--accept-data-loss", "continue even if rows that exist only in an Iceberg table are lost for good", false)
     .addOption(new Option("--id <id>", "with --purge: remove only this deleted topic, and no live one").conflicts("ifExists"))
     .action((names: readonly string[], flags: DeleteFlags) => {
@@ -120,8 +124,10 @@ function addDeletionSubcommands(topic: Command, run: Run): void {
     });
   addRemote(topic, "undelete <name>", "restore a deleted topic, or the records that a shortened retention has deleted")
     .option("--as <name>", "name of the new topic (default: the old name)")
+    .option("--replace", "delete a live topic of that name, even if it was not created automatically; it can be undeleted too")
     .option("--id <id>", "the topic id from `weir topic list --deleted` (default: the newest with that name)")
     .option("--config <key=value>", "a setting of the new topic, instead of the old one's; can be repeated", collect, [])
+    .option("--without-schemas", WITHOUT_SCHEMAS)
     .action((source: string, flags: BrokerFlags & UndeleteFlags) =>
       run(flags, async (session) => (await import("./undelete-command.ts")).undelete(session, source, flags)),
     );

@@ -4,7 +4,7 @@ import { ignoreTrouble, invalidValue, usage } from "../../base/trouble.ts";
 import { tryInTime } from "../../client/admin/ask-brokers.ts";
 import { type ConfigResource, changeConfigs, isNonDefault, readConfigs, type SettingChanges } from "../../client/admin/configs.ts";
 import { findLossOfDefaults, findRecordLoss, type RecordLoss } from "../../client/admin/record-loss.ts";
-import { findUnitDoubt, toKafkaValue } from "../../client/admin/setting-values.ts";
+import { toKafkaValue } from "../../client/admin/setting-values.ts";
 import { findSettingsWithoutEffect } from "../../client/admin/settings-without-effect.ts";
 import { findRetentionLoss } from "../../client/admin/table-loss.ts";
 import { findZoneWarning } from "../../client/admin/topic-zones.ts";
@@ -14,6 +14,7 @@ import { TOPIC_SETTINGS } from "../../config/topic-settings.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
 import { confirm, isInteractive } from "../confirm.ts";
 import { lossNotAccepted, renderJson, renderLines, renderTable } from "../output.ts";
+import { parseSettings } from "../setting-arguments.ts";
 import { writeLine } from "../terminal.ts";
 import type { BrokerSession } from "./broker-session.ts";
 import { checkRowLosses } from "./outcomes.ts";
@@ -57,15 +58,7 @@ export async function describeConfig(session: BrokerSession, kind: string, name:
 }
 
 export async function setConfigs(session: BrokerSession, request: ChangeRequest, settings: readonly string[]): Promise<void> {
-  const changes = settings.map((setting) => {
-    const equals = setting.indexOf("=");
-    if (equals <= 0) throw usage(`invalid setting: "${hideSecrets(setting)}"`, "write KEY=VALUE");
-    const key = setting.slice(0, equals).trim();
-    const value = setting.slice(equals + 1);
-    const doubt = findUnitDoubt(key, value);
-    if (doubt !== undefined) session.warn(doubt);
-    return [key, toKafkaValue(key, value)] as const;
-  });
+  const changes = parseSettings("setting", settings).map(([key, value]) => [key, toKafkaValue(key, value)] as const);
   return alter(session, request, changes);
 }
 

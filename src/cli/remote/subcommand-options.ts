@@ -1,7 +1,7 @@
 /** Options and value parsers that several subcommands share. */
 import { type Command, Option } from "commander";
 import { invalidValue } from "../../base/trouble.ts";
-import { parseAmount } from "../../base/units.ts";
+import { findNumberDoubt, parseAmount } from "../../base/units.ts";
 import type { BrokerFlags, RegistryUse, Subcommand } from "./broker-session.ts";
 
 export type Finish = (exitCode: number) => void;
@@ -69,9 +69,11 @@ export function parseOneOf<const Word extends string>(name: string, words: reado
   };
 }
 
-/** Parses a duration such as "1500" or "10min" into milliseconds. */
+/** Parses a duration such as "1500" or "10min" into milliseconds. A small number needs a unit, unless the option's name has one. */
 export function parseDuration(name: string, leastMs: number): (text: string) => number {
   return (text) => {
+    const doubt = name.endsWith("-ms") ? undefined : findNumberDoubt(text, "ms");
+    if (doubt !== undefined) throw invalidValue(name, text, doubt);
     const amount = parseAmount(text, "ms");
     if ("problem" in amount) throw invalidValue(name, text, amount.problem);
     if (amount.value < leastMs || amount.value > LONGEST_MS) throw invalidValue(name, text, `use ${leastMs} to ${LONGEST_MS} ms`);

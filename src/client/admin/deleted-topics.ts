@@ -1,7 +1,15 @@
 /** Lists, undeletes and purges deleted topics. Each function tries once, and rejects with a Trouble. The broker's part is in `api/topics/topic-undelete.ts`. */
 
-import { nonRetryable, Trouble } from "../../base/trouble.ts";
-import { FORK_INHERITED, UNDELETE_ID, UNDELETE_PAST_RETENTION, UNDELETE_SOURCE } from "../../config/fork-settings.ts";
+import { nonRetryable, Trouble, unlessTrouble, usage } from "../../base/trouble.ts";
+import {
+  FORK_INHERITED,
+  UNDELETE_ID,
+  UNDELETE_PAST_RETENTION,
+  UNDELETE_REPLACE,
+  UNDELETE_REPLACED,
+  UNDELETE_SOURCE,
+} from "../../config/fork-settings.ts";
+import { ZERO_UUID } from "../../protocol/reader.ts";
 import { DELETED_TOPICS_CALL, type DeletedTopic, type DeletedTopics, explainMissingTopic } from "../../protocol/topics/deleted-topics.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 import { askBroker } from "../own-calls.ts";
@@ -39,6 +47,14 @@ export async function findUndo(client: KafkaClient): Promise<((name: string) => 
   return (name) => (kept.obstacle === null && isInternal(name) ? { undeleteMs: 0, obstacle: "Internal topics are not kept." } : kept);
 }
 
+/** Returns the ids of the live topics with these names. A topic that this user may not describe is left out. */
+export async function findLiveIds(client: KafkaClient, names: readonly string[]): Promise<ReadonlyMap<string, string>> {
+  const all = names.length === 0 ? [] : await client.retrying(() => client.topics(null));
+  return new Map(
+    all.filter(({ name, topicId }) => names.includes(name) && topicId !== ZERO_UUID).map(({ name, topicId }) => [name, topicId]),
+  );
+}
+
 export interface DeletedChoice {
   readonly name: string;
   /** The id of the deleted topic. Undefined selects all deleted topics of that name. */
@@ -60,41 +76,58 @@ export async function findDeleted(client: KafkaClient, { name, topicId }: Delete
   throw nonRetryable("unknown-topic-or-partition", `there is no deleted topic ${what}`, remedy);
 }
 
+/** Returns the newest of `found`. Throws if a running client has only recreated it, because the one before it may then be meant. */
+export function chooseNewest(found: readonly DeletedTopic[]): DeletedTopic {
+  const [newest, original] = [found[0]!, found.slice(1).find(({ cause, isRecreated }) => cause === "deletion" && !isRecreated)];
+  if (!newest.isRecreated || original === undefined) return newest;
+  throw usage(
+    `several deleted topics have the name ${newest.name}, and the newest was created automatically after a deletion`,
+    `add --id ${original.topicId} for the original, or --id ${newest.topicId} for the newest`,
+  );
+}
+
 export interface Undeleted {
   readonly topicId: string;
   /** A warning that the topic was undeleted, but may differ from what the user expects. */
   readonly warning: string | undefined;
 }
 
+export interface WantedUndeletion extends Pick<WantedTopic, "name" | "settings"> {
+  /** If true, a live topic of that name is replaced, even if it was not created automatically. */
+  readonly replaces?: boolean | undefined;
+}
+
 export async function undeleteTopic(
   client: KafkaClient,
   source: DeletedTopic,
-  { name, settings }: Pick<WantedTopic, "name" | "settings">,
+  { name, settings, replaces }: WantedUndeletion,
 ): Promise<Undeleted> {
-  const wanted = { name, settings: [...settings, [UNDELETE_SOURCE, source.name], [UNDELETE_ID, source.topicId]] } as const;
-  const created = await requestTopic(
-    await client.controller(),
-    wanted,
-    task(
-      `topic ${source.name} was not undeleted`,
-      `undelete topic ${source.name}`,
-      ["READ", "topic", source.name],
-      ["CREATE", "topic", wanted.name],
-    ),
-  ).catch(replaceRemedy);
-  const has = (setting: string): boolean => created.configs?.some((each) => each.name === setting) === true;
-  const { topicId } = created;
-  if (has(FORK_INHERITED)) {
-    const warning = `topic ${name} has none of the settings of ${source.name}, because this user may not describe them; it keeps all records`;
-    return { topicId, warning };
-  }
-  const ofTable = findTableWarning(created);
-  if (!has(UNDELETE_PAST_RETENTION)) return { topicId, warning: ofTable };
-  const again = `to keep them, undelete ${source.name} again under another name with retention.ms=-1 and retention.bytes=-1`;
-  return {
-    topicId,
-    warning: `retention will soon delete the oldest records of ${name}; ${again}${ofTable === undefined ? "" : `; ${ofTable}`}`,
-  };
+  const own: [string, string][] = [
+    [UNDELETE_SOURCE, source.name],
+    [UNDELETE_ID, source.topicId],
+  ];
+  if (replaces) own.push([UNDELETE_REPLACE, "true"]);
+  const failure = task(
+    `topic ${source.name} was not undeleted`,
+    `undelete topic ${source.name}`,
+    ["READ", "topic", source.name],
+    ["CREATE", "topic", name],
+  );
+  const request = async () => requestTopic(await client.controller(), { name, settings: [...settings, ...own] }, failure);
+  // A running client may have recreated the topic during the first request. The second one then replaces that topic.
+  const created = (await unlessTrouble(request(), "topic-already-exists")) ?? (await request().catch(replaceRemedy));
+  const get = (setting: string) => created.configs?.find((each) => each.name === setting)?.value ?? undefined;
+  const replacedId = get(UNDELETE_REPLACED);
+  const warnings = [
+    replacedId &&
+      `the topic that had the name ${name} meanwhile has records, which stay for its retention time; \`weir topic undelete ${name} --id ${replacedId} --as NEW\` makes them readable`,
+    get(FORK_INHERITED) &&
+      `topic ${name} has none of the settings of ${source.name}, because this user may not describe them; it keeps all records`,
+    get(UNDELETE_PAST_RETENTION) &&
+      `retention will soon delete the oldest records of ${name}; to keep them, undelete ${source.name} again under another name with retention.ms=-1 and retention.bytes=-1`,
+    findTableWarning(created),
+  ];
+  return { topicId: created.topicId, warning: warnings.filter(Boolean).join("; ") || undefined };
 }
 
 /** Removes a deleted topic permanently. A live topic of the same name is not affected. */
@@ -103,10 +136,14 @@ export function purgeDeleted(client: KafkaClient, { name, topicId }: DeletedTopi
 }
 
 /**
- * Rethrows an error of an undelete. If a topic of that name exists, the advice becomes to choose another name. The usual advice, to delete
+ * Rethrows an error of an undelete. If a topic of that name exists, the advice becomes to choose another name, or to replace it. The usual advice, to delete
  * the existing topic, would be wrong here, because the next undelete would then restore that topic.
  */
 function replaceRemedy(error: unknown): never {
   if (!(error instanceof Trouble) || error.code !== "topic-already-exists") throw error;
-  throw nonRetryable(error.code, error.message, "choose another name, with --as on the command line");
+  throw nonRetryable(
+    error.code,
+    error.message,
+    "choose another name with --as, or take its place with --replace (`name` and `replace` in the HTTP API)",
+  );
 }

@@ -1,7 +1,7 @@
 /** Converts setting values with units to the plain numbers that Kafka's protocol needs. For example, "3 days" becomes 259200000. */
 
 import { Trouble } from "../../base/trouble.ts";
-import { parseSettingValue } from "../../base/units.ts";
+import { findSettingDoubt, parseSettingValue } from "../../base/units.ts";
 import { refuseValue } from "../plain-errors.ts";
 
 /** The error for a setting's value that the client cannot parse, and so rejects before it sends a request. */
@@ -22,11 +22,12 @@ export function toKafkaValue(name: string, text: string): string {
 }
 
 /**
- * Returns a warning for a `retention.ms` below 1,000 without a unit, such as 30. The user has probably meant days or hours. `text` is the
- * value as it was typed.
+ * Throws InvalidSetting for a value that has two readings, such as `retention.ms=30`. The command line and the HTTP API call it with the
+ * values as they were typed. Values that are copied from another topic are not checked.
  */
-export function findUnitDoubt(name: string, text: string): string | undefined {
-  const number = text.trim();
-  if (!/(?:^|\.)retention\.ms$/.test(name) || !/^[1-9]\d{0,2}$/.test(number)) return undefined;
-  return `${name}=${number} is in milliseconds; for days write ${number}d, or ${number}ms to hide this warning`;
+export function refuseAmbiguous(settings: readonly (readonly [string, string | null])[]): void {
+  for (const [name, text] of settings) {
+    const doubt = findSettingDoubt(name, text ?? "");
+    if (doubt !== undefined) throw new InvalidSetting(refuseValue(name, text!, doubt));
+  }
 }

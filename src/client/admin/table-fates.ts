@@ -50,12 +50,13 @@ export async function findTableRisk(client: KafkaClient): Promise<TableRisk | un
 export async function describeTableFates(client: KafkaClient, topics: readonly string[]): Promise<ReadonlyMap<string, string>> {
   const answer = await tryInTime(client.options.clock, listTables(client, { topics, hasDetail: true }));
   if (answer === undefined || answer.tables.length === 0) return new Map();
-  const fate = answer.reading?.outside ? "stays in the outside catalog." : `goes with it. ${describeKeeping(await findTableRisk(client))}`;
+  const fate = answer.reading?.outside ? "stays in the outside catalog." : describeKeeping(await findTableRisk(client));
   return new Map(answer.tables.map(({ topic, namespace, name }) => [topic, `Table ${namespace}.${name} of topic ${topic} ${fate}`]));
 }
 
 function describeKeeping(risk: TableRisk | undefined): string {
-  if (risk?.isPresent) return `It can be lost at once, also if the topic is undeleted. ${risk.reason}`;
-  const kept = "It is kept as long as the topic can be undeleted, and an undeletion brings it back";
+  if (risk?.isPresent) return `can be lost at once, also if the topic is undeleted. ${risk.reason}`;
+  const kept =
+    "stays until `weir table drop` if it has rows that the topic has lost. Otherwise it is kept as long as the topic can be undeleted, and an undeletion brings it back";
   return risk === undefined ? `${kept}.` : `${kept}, unless an older broker starts. ${risk.reason}`;
 }

@@ -9,7 +9,7 @@ import type { DeletedTopic } from "../../protocol/topics/deleted-topics.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 import { tryInTime } from "./ask-brokers.ts";
 import { readConfigs, type SettingChanges, topicResource } from "./configs.ts";
-import { listDeleted } from "./deleted-topics.ts";
+import { findLiveIds, listDeleted } from "./deleted-topics.ts";
 import { toKafkaValue } from "./setting-values.ts";
 import { findTableRisk } from "./table-fates.ts";
 import { dropTable, listTables, losesRows } from "./tables.ts";
@@ -22,7 +22,7 @@ const HARMLESS: ReadonlySet<string> = new Set(["no-table", "unknown-topic-or-par
 
 /**
  * Describes the table rows that deleting these topics would lose. Nothing is lost if the deletion can be undone and all brokers keep the
- * tables of deleted topics. A purge also removes any topics of the same names that were deleted earlier.
+ * tables of deleted topics. If no live topic has a name, a purge takes the deleted one.
  */
 export async function findDeletionLosses(client: KafkaClient, names: readonly string[], isPurged: boolean): Promise<string[]> {
   const deleted = await (isPurged ? client.retrying(() => listDeleted(client)) : tryInTime(client.options.clock, listDeleted(client)));
@@ -31,7 +31,12 @@ export async function findDeletionLosses(client: KafkaClient, names: readonly st
   const risk = isKept ? await findTableRisk(client) : undefined;
   if (isKept && !risk?.isPresent) return [];
   const ending = risk === undefined ? "this deletion cannot be undone." : `an undeletion may not restore it. ${risk.reason}`;
-  const losses = isPurged ? deleted.topics.filter(({ name }) => names.includes(name)).flatMap((topic) => findPurgeLoss(topic) ?? []) : [];
+  const holders = isPurged ? deleted.topics.filter(({ name, holdsTableRows }) => holdsTableRows && names.includes(name)) : [];
+  const live = await findLiveIds(
+    client,
+    holders.map(({ name }) => name),
+  );
+  const losses = holders.filter(({ name }) => !live.has(name)).flatMap((topic) => findPurgeLoss(topic) ?? []);
   const { tables } = await client.retrying(() => listTables(client, { topics: names }));
   for (const { topic } of tables.filter(({ rows }) => rows !== 0)) {
     const dropped = await client.retrying(() => dropTable(client, topic, { isDryRun: true })).catch(ignoreHarmless);

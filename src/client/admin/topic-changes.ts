@@ -109,23 +109,32 @@ export async function createTopic(client: KafkaClient, wanted: WantedTopic): Pro
 }
 
 /**
- * Deletes each topic independently, and resolves with an error for each topic that was not deleted. With `isPurged`, it also permanently
- * removes previously deleted topics with the same names.
+ * Deletes each topic independently, and resolves with an error for each topic that was not deleted. With `isPurged`, nothing is kept
+ * for an undeletion. A topic in `ids` is addressed by that id. Otherwise the retry of a purge could take an earlier topic of the same name.
  */
-export async function deleteTopics(client: KafkaClient, names: readonly string[], isPurged = false): Promise<ReadonlyMap<string, Trouble>> {
+export async function deleteTopics(
+  client: KafkaClient,
+  names: readonly string[],
+  isPurged = false,
+  ids: ReadonlyMap<string, string> = new Map(),
+): Promise<ReadonlyMap<string, Trouble>> {
+  const toState = (name: string) => newDeleteTopicState(ids.has(name) ? { name: null, topicId: ids.get(name)! } : { name });
   const controller = await client.controller();
   const answer = await controller.request(deleteTopicsApi, (version) =>
     newDeleteTopicsRequest(
       version >= DELETE_TOPICS_NAMED_STATES
-        ? { topics: names.map((name) => newDeleteTopicState({ name })), timeoutMs: TIMEOUT_MS, ...(isPurged && PURGING) }
+        ? { topics: names.map(toState), timeoutMs: TIMEOUT_MS, ...(isPurged && PURGING) }
         : { topicNames: [...names], timeoutMs: TIMEOUT_MS },
     ),
   );
-  const results = new Map(answer.responses.map((each) => [each.name, each]));
+  const results = new Map(answer.responses.map((each) => [each.name ?? each.topicId, each]));
   const failures = new Map<string, Trouble>();
   for (const name of names) {
+    const result = results.get(name) ?? results.get(ids.get(name) ?? "");
+    // An earlier attempt whose response was lost may have purged the topic.
+    if (result?.errorCode === ErrorCodes.UNKNOWN_TOPIC_ID) continue;
     const trouble = findTrouble(
-      results.get(name),
+      result,
       task(`topic ${name} was not deleted`, `delete topic ${name}`, ["DELETE", "topic", name]),
       answer.throttleTimeMs,
     );
@@ -134,8 +143,8 @@ export async function deleteTopics(client: KafkaClient, names: readonly string[]
   return failures;
 }
 
-export async function deleteTopic(client: KafkaClient, name: string, isPurged = false): Promise<void> {
-  const [trouble] = (await deleteTopics(client, [name], isPurged)).values();
+export async function deleteTopic(client: KafkaClient, name: string, isPurged = false, ids?: ReadonlyMap<string, string>): Promise<void> {
+  const [trouble] = (await deleteTopics(client, [name], isPurged, ids)).values();
   if (trouble !== undefined) throw trouble;
 }
 

@@ -2,27 +2,29 @@
  * Infers which partitioner a topic's producers use, from a sample of its oldest and newest keys. It cannot be assumed, because clients have
  * different defaults, producers can choose partitions, and partitions can be added.
  *
- * A search for a key trusts a partitioner only if it matches every sampled key. Producing uses one that matches nearly all of them, so that
- * a single misplaced key does not send all new records to the wrong partitions.
+ * A search for a key trusts a partitioner only if chance cannot explain the sample, because it can read all partitions instead. A write
+ * takes any partitioner that matches all sampled keys.
  */
-import { crc32 } from "node:zlib";
-import { partitionOfKey } from "../partitioner.ts";
+import {
+  choosePartition,
+  type KeyFits,
+  keepTelling,
+  PARTITIONER_NAMES,
+  type PartitionerName,
+  type SampledKey,
+} from "../../protocol/writes/key-fits.ts";
 import type { KeyForm } from "./key-filter.ts";
-import { guessDecoder, tryGuessCommonDecoder } from "./plain-decoders.ts";
-import type { WriteWarning } from "./write-warnings.ts";
+import { guessDecoder } from "./plain-decoders.ts";
 
 /**
  * A partitioner is trusted only if the odds that the sample fits it by chance are at most 1 in this number. With 10 partitions, that takes
  * 4 distinct keys.
  */
 const MIN_ODDS = 10_000;
-/**
- * A partitioner is used for new records only if it matches at least this fraction of the topic's sampled keys. Otherwise Java's default,
- * murmur2, is used.
- */
+/** A partitioner that misses some sampled keys is likely if it explains at least this fraction of them. */
 const MIN_SHARE = 0.9;
-/** The maximum size of a sampled key. Longer keys would take too long to hash. */
-const MAX_KEY_BYTES = 1024;
+/** With fewer sampled keys, only the default partitioner can be likely. Some earlier partition count explains a few keys by chance. */
+const MIN_KEYS = 20;
 const NAMED_KEYS = 300;
 /**
  * An import of records tries to find the partition count of the topic that they were exported from. It tries counts up to this many above
@@ -30,49 +32,21 @@ const NAMED_KEYS = 300;
  */
 const MAX_UNSEEN_PARTITIONS = 256;
 
-function fnv1a(bytes: Uint8Array): number {
-  let hash = 0x811c9dc5 | 0;
-  for (const byte of bytes) hash = Math.imul(hash ^ byte, 0x01000193);
-  return hash;
-}
-
-/** The default partitioners of the Java client, librdkafka and Sarama, in that order. */
-export const PARTITIONER_NAMES = ["murmur2", "crc32", "fnv1a"] as const;
-export type PartitionerName = (typeof PARTITIONER_NAMES)[number];
-
-export const PARTITIONERS: Readonly<Record<PartitionerName, (key: Uint8Array, count: number) => number>> = {
-  murmur2: partitionOfKey,
-  crc32: (key, count) => crc32(key) % count,
-  fnv1a: (key, count) => Math.abs(fnv1a(key) % count),
-};
-
-export interface SampledKey {
-  readonly key: Uint8Array;
-  readonly partition: number;
-}
-
 export type KeyPlace =
   | { readonly partitioner: PartitionerName; readonly partitions: number[] }
   | { readonly whyAll: "few-keys" | "other-placement" };
 
-const CLIENTS: Readonly<Record<PartitionerName, string>> = { murmur2: "Java", crc32: "librdkafka", fnv1a: "Sarama" };
-
-/**
- * Returns whether a sampled key can reveal which partitioner was used. An empty key cannot, because librdkafka sends it to any partition.
- */
-const isTelling = ({ key }: SampledKey): boolean => key.length > 0 && key.length <= MAX_KEY_BYTES;
-
 const listFitting = (sample: readonly SampledKey[], count: number): PartitionerName[] =>
-  PARTITIONER_NAMES.filter((name) => sample.every(({ key, partition }) => PARTITIONERS[name](key, count) === partition));
+  PARTITIONER_NAMES.filter((name) => sample.every(({ key, partition }) => choosePartition(name, key, count) === partition));
 
 export function placeKey(forms: readonly KeyForm[], sampled: readonly SampledKey[], partitionCount: number): KeyPlace {
-  const sample = sampled.filter(isTelling);
+  const sample = keepTelling(sampled);
   const fitting = listFitting(sample, partitionCount);
   const [partitioner] = fitting;
   if (partitioner === undefined || forms.some(({ bytes }) => bytes.length === 0)) return { whyAll: "other-placement" };
   const keys = [...new Map(sample.map(({ key }) => [key.toBase64(), key])).values()];
   if (fitting.length > 1 || partitionCount ** keys.length < MIN_ODDS) return { whyAll: "few-keys" };
-  const partitions = keepLikely(forms, keys).map(({ bytes }) => PARTITIONERS[partitioner](bytes, partitionCount));
+  const partitions = keepLikely(forms, keys).map(({ bytes }) => choosePartition(partitioner, bytes, partitionCount));
   return { partitioner, partitions: [...new Set(partitions)].sort((left, right) => left - right) };
 }
 
@@ -89,71 +63,47 @@ function keepLikely(forms: readonly KeyForm[], keys: readonly Uint8Array[]): rea
   return likely.length === 0 ? forms : likely;
 }
 
-/** What a producer has learned from a sample of a topic's existing keys. It does not refer to the sampled bytes, so they can be freed. */
-export interface TopicKeys {
+export interface KeyJudgement {
   readonly partitioner: PartitionerName;
-  /** A warning that a key may go to another partition than its earlier records, although `partitioner` is the best guess. */
-  readonly doubt?: WriteWarning | undefined;
-  /** The type of the topic's keys, such as "int64" or "uuid", if all sampled keys are binary values of that type. */
-  readonly binary?: string | undefined;
+  /** Describes the keys that the partitioner misses, if there are any. */
+  readonly doubt?: string;
+  /** Whether the topic's producers probably use the partitioner in spite of the doubt, as after partitions were added. */
+  readonly isLikely?: boolean;
+}
+
+/** Chooses the partitioner for writing to a topic. If several explain its keys equally well, the first one wins. */
+export function judgeKeys(fits: KeyFits): KeyJudgement {
+  const exact = PARTITIONER_NAMES.find((name) => fits[name].now === fits.keys);
+  if (exact !== undefined) return { partitioner: exact };
+  const best = PARTITIONER_NAMES.reduce((most, name) => (fits[name].ever > fits[most].ever ? name : most));
+  const partitioner = fits.keys < MIN_KEYS ? "murmur2" : best;
+  const { now, ever } = fits[partitioner];
+  const doubt = `${fits.keys - now} of ${fits.keys} sampled keys in another partition than the partitioner ${partitioner} chooses`;
+  return { partitioner, doubt, isLikely: ever >= MIN_SHARE * fits.keys };
+}
+
+/** The partition count of the topic that records were exported from. `partitioner` is set if chance cannot explain the fit. */
+export interface KeySource {
+  readonly count: number;
+  readonly partitioner?: PartitionerName;
 }
 
 /**
- * Chooses the partitioner for producing to a topic, from a sample of its keys and their partitions. `sampled` is undefined if the sample
- * could not be read in time.
+ * Infers the topic that imported records come from, by their keys and the partitions that they name. `partitionCount` is that of the topic
+ * that gets them. Returns undefined if there is no evidence. A program may choose its partitions freely, so a fit that chance can explain
+ * counts only for an export.
  */
-export function judgeKeys(topic: string, sampled: readonly SampledKey[] | undefined, partitionCount: number): TopicKeys {
-  const doubt = (reason: string): WriteWarning => ({
-    code: "key-placement",
-    message: `${reason}, so an update or a tombstone may miss its key`,
-  });
-  if (sampled === undefined)
-    return { partitioner: "murmur2", doubt: partitionCount === 1 ? undefined : doubt(`the keys of topic ${topic} could not be sampled`) };
-  const sample = [...new Map(sampled.filter(isTelling).map((each) => [`${each.partition} ${each.key.toBase64()}`, each])).values()];
-  const keys = sample.map(({ key }) => key);
-  const binary = keys.some((key) => guessDecoder(key) === "text") ? undefined : tryGuessCommonDecoder(keys);
-  const scores = PARTITIONER_NAMES.map((name) => {
-    const fits = sample.filter(({ key, partition }) => PARTITIONERS[name](key, partitionCount) === partition).length;
-    return { name, fits, strays: sample.length - fits };
-  });
-  const best = scores.reduce((most, each) => (each.fits > most.fits ? each : most));
-  const isLikely = best.fits >= MIN_SHARE * sample.length;
-  const { name: partitioner, strays } = isLikely && partitionCount ** (best.fits - best.strays) >= MIN_ODDS ? best : scores[0]!;
-  if (strays === 0) return { partitioner, binary };
-  const hint = isLikely && best.name !== partitioner ? ` (they fit ${best.name}, the default of ${CLIENTS[best.name]})` : "";
-  const reason = `topic ${topic} has ${strays} of ${sample.length} sampled keys in another partition than the partitioner ${partitioner} chooses`;
-  return { partitioner, binary, doubt: doubt(reason + hint) };
-}
-
-/**
- * Returns the warnings for producing records with these `keys` and no explicit partition. They say that the topic's partitioner is
- * uncertain, or that a text key is written to a topic with binary keys.
- */
-export function listKeyWarnings(topic: string, { doubt, binary }: TopicKeys, keys: readonly Uint8Array[]): WriteWarning[] {
-  const warnings = doubt === undefined ? [] : [doubt];
-  if (binary === undefined || !keys.some((key) => key.length > 0 && key.length <= MAX_KEY_BYTES && guessDecoder(key) === "text"))
-    return warnings;
-  return [
-    ...warnings,
-    { code: "key-type", message: `the keys of topic ${topic} look like ${binary}, and a key in text matches none of them` },
-  ];
-}
-
-/**
- * Checks imported records that name their partitions. Their keys may have been partitioned for a topic with fewer partitions than this one.
- * Later records with the same keys would then go to other partitions, so a warning is returned. Returns undefined if the partitioning fits
- * this topic, or fits no known partitioner at all.
- */
-export function findSplitKeys(topic: string, named: readonly SampledKey[], partitionCount: number): WriteWarning | undefined {
-  const sample = named.slice(0, NAMED_KEYS).filter(isTelling);
-  if (listFitting(sample, partitionCount).length > 0) return undefined;
+export function findSource(named: readonly SampledKey[], partitionCount: number, isExported: boolean): KeySource | undefined {
+  const sample = keepTelling(named.slice(0, NAMED_KEYS));
   const least = named.reduce((most, { partition }) => Math.max(most, partition + 1), 1);
-  for (let count = least; count < Math.min(partitionCount, least + MAX_UNSEEN_PARTITIONS); count++) {
-    const [name] = listFitting(sample, count);
-    if (name === undefined) continue;
-    const source = count === 1 ? "a topic with 1 partition" : `${count} partitions and the partitioner ${name}`;
-    const message = `the partitions of these keys fit ${source}. Topic ${topic} has ${partitionCount}, so later records of a key can go to another partition`;
-    return { code: "keys-split", message };
+  const counts = [partitionCount, ...Array.from({ length: MAX_UNSEEN_PARTITIONS }, (_, more) => least + more)];
+  let byChance: KeySource | undefined;
+  for (const count of counts) {
+    const [partitioner] = listFitting(sample, count);
+    if (partitioner === undefined) continue;
+    if (count ** sample.length >= MIN_ODDS && (count <= partitionCount || sample.length >= MIN_KEYS)) return { count, partitioner };
+    if (count === partitionCount) return undefined;
+    if (count < partitionCount) byChance ??= { count };
   }
-  return undefined;
+  return isExported ? byChance : undefined;
 }

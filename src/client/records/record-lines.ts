@@ -20,7 +20,7 @@ import { findMember, trimJson } from "../../base/text/json-pieces.ts";
 import { escapeControls, messageOf, nonRetryable, type Trouble } from "../../base/trouble.ts";
 import { findMistypedKey } from "../../config/sources/nearest-key.ts";
 import type { RecordHeader } from "../../protocol/records.ts";
-import type { RecordPart } from "../../schema/wire-format.ts";
+import { type RecordPart, splitSchemaId } from "../../schema/wire-format.ts";
 import type { ConsumedRecord } from "../consumer.ts";
 import type { Decoded } from "../registry/record-codec.ts";
 import { fromKcatLine, isKcatLine, tryParseBinaryLine } from "./kcat-lines.ts";
@@ -49,6 +49,10 @@ export interface GivenRecord {
   readonly headers?: readonly RecordHeader[] | undefined;
   readonly partition?: number | undefined;
   readonly timestamp?: bigint | undefined;
+  /** Whether the line says at which offset the record was read. */
+  readonly isExported?: boolean | undefined;
+  /** The parts that the export has decoded by a schema, so that they are JSON instead of their bytes. */
+  readonly decoded?: readonly RecordPart[] | undefined;
 }
 
 const NAMES = {
@@ -143,10 +147,11 @@ export function trimLine(line: Uint8Array): Buffer {
 
 /**
  * Parses one line of the JSON export format, which `trimLine` must have trimmed. `encoded` says whether the key or the value will be
- * encoded with a schema. If such a key or value is a JSON string, it keeps its quotes. Throws the Trouble "invalid-record", whose message
- * is meant to follow the line number.
+ * encoded with a schema. If such a key or value is a JSON string, it keeps its quotes. The parts in `byDefault` are encoded only if they
+ * have no schema id, and a string of theirs may also hold the text of a JSON object. Throws the Trouble "invalid-record", whose message is
+ * meant to follow the line number.
  */
-export function parseRecordLine(json: Buffer, encoded: readonly RecordPart[] = []): GivenRecord {
+export function parseRecordLine(json: Buffer, encoded: readonly RecordPart[] = [], byDefault: readonly RecordPart[] = []): GivenRecord {
   const isBinary = !isUtf8(json);
   const parsed = isBinary ? tryParseBinaryLine(json) : parseObject(json);
   if (parsed === undefined) throw invalid("it is not UTF-8");
@@ -155,8 +160,14 @@ export function parseRecordLine(json: Buffer, encoded: readonly RecordPart[] = [
   const fields = isKcatLine(parsed) ? fromKcatLine(parsed, isBinary) : parsed.headerCount === undefined ? parsed : fromTopicRecord(parsed);
   if (typeof fields === "string") throw invalid(fields);
   checkNames(fields, FIELDS, "");
+  const headers = readHeaders(fields.headers);
+  const isExported = parsed.offset !== undefined;
+  const needsEncoding = (name: RecordPart, text: unknown): boolean =>
+    typeof text !== "string" ||
+    fields[NAMES[name].schema] !== undefined ||
+    (!isExported && !/^[[{]/.test(text) && splitSchemaId(name, Buffer.from(text), headers ?? []) === undefined);
   const readPart = (name: RecordPart): Uint8Array | null | undefined => {
-    const isEncoded = encoded.includes(name);
+    const isEncoded = encoded.includes(name) || (byDefault.includes(name) && needsEncoding(name, fields[name]));
     if (fields[NAMES[name].decoder] !== undefined || (fields[NAMES[name].schema] !== undefined && !isEncoded)) throw decodedOnly(name);
     const plain = fields[name];
     const isJson = plain !== undefined && plain !== null && (typeof plain !== "string" || isEncoded);
@@ -168,9 +179,10 @@ export function parseRecordLine(json: Buffer, encoded: readonly RecordPart[] = [
   return {
     key,
     value,
-    headers: readHeaders(fields.headers),
+    headers,
     partition: readPartition(fields.partition),
     timestamp: readTimestamp(fields.timestamp),
+    ...(isExported && { isExported, decoded: byDefault.filter((name) => fields[NAMES[name].schema] !== undefined) }),
   };
 }
 

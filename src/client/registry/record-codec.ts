@@ -7,7 +7,7 @@ import type { Clock } from "../../base/clock.ts";
 import { tryParseJson } from "../../base/text/json.ts";
 import { escapeControls, keepTrouble, mistake, nonRetryable, Trouble } from "../../base/trouble.ts";
 import { describeAmbiguity, isLikelyId, pickMessage } from "../../schema/chosen-schema.ts";
-import type { SchemaSource, SchemaType } from "../../schema/schema.ts";
+import { type SchemaSource, type SchemaType, UNKNOWN_FIELDS_MARK } from "../../schema/schema.ts";
 import type { Converted, SchemaDecoder } from "../../schema/schema-decoder.ts";
 import {
   type Header,
@@ -37,6 +37,8 @@ export type Decoded =
   | {
       readonly kind: "decoded";
       readonly json: string;
+      /** Set if the bytes have Protobuf fields that the schema lacks. `json` leaves them out. */
+      readonly hasUnknownFields?: true;
       readonly id: SchemaId | undefined;
       readonly type: SchemaType | "INTERNAL";
       readonly chosen?: ChosenSchema;
@@ -147,6 +149,10 @@ function toChosenProblem(chosen: ChosenSchema, problem: string, outage?: Trouble
   return { kind: "problem", id: undefined, chosen, problem: `${nameVersion(chosen)}: ${problem}`, ...(outage && { outage }) };
 }
 
+function toJson(text: string): { json: string; hasUnknownFields?: true } {
+  return text.endsWith(UNKNOWN_FIELDS_MARK) ? { json: text.trimEnd(), hasUnknownFields: true } : { json: text };
+}
+
 function fromInternal(result: Converted<string> | undefined): Decoded {
   if (result === undefined) return PLAIN;
   return "value" in result
@@ -227,7 +233,7 @@ export class RecordCodec {
           return [index, toChosenProblem(chosen, converted.message, isOutage(converted) ? converted : undefined)];
         const result = converted[at]!;
         if ("problem" in result) return [index, toChosenProblem(chosen, result.problem)];
-        return [index, { kind: "decoded", json: result.value, id: chosen.id, type: chosen.source.type, chosen }];
+        return [index, { kind: "decoded", ...toJson(result.value), id: chosen.id, type: chosen.source.type, chosen }];
       }),
     );
     const needsLookup = (record: CodedRecord, index: number) =>
@@ -313,7 +319,7 @@ export class RecordCodec {
     const { source, id = named } = schema;
     return (await this.#convert(source, payloads)).map((result) =>
       "value" in result
-        ? { kind: "decoded", json: result.value, id, type: source.type }
+        ? { kind: "decoded", ...toJson(result.value), id, type: source.type }
         : { kind: "problem", id, problem: `schema ${id}: ${result.problem}` },
     );
   }

@@ -1,12 +1,13 @@
 /**
- * Warns about the schema registry's subjects after a topic is forked, undeleted or deleted, or a tenant is created. Subjects such as
- * `orders-value` are tied to a topic's name, and none of these commands copies or deletes them. Each function returns no warnings if the
+ * Checks the schema registry's subjects when a topic is forked, undeleted or deleted, or a tenant is created. Subjects such as
+ * `orders-value` are tied to a topic's name, and none of these commands copies or deletes them. Each function finds nothing if the
  * registry is disabled, is slow, or denies this user access.
  */
-import { ignoreTrouble } from "../../base/trouble.ts";
+import { ignoreTrouble, mistake } from "../../base/trouble.ts";
 import { findDescribedValue } from "../../config/topic-settings.ts";
 import { RECORD_PARTS } from "../../config/topics/record-parts.ts";
 import { tryReadTenantName } from "../../config/topics/tenant-names.ts";
+import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { RecordPart } from "../../schema/wire-format.ts";
 import { tryInTime } from "../admin/ask-brokers.ts";
 import { readConfigs, topicResource } from "../admin/configs.ts";
@@ -36,32 +37,39 @@ async function exists(registry: RegistryClient, subject: string): Promise<boolea
 export async function findCopyWarnings(client: KafkaClient, copy: Copy): Promise<string[]> {
   if (copy.source === copy.name) return findLostSubjects(client, copy.name);
   return tryWarn(client, async (registry) => {
-    const parts: RecordPart[] = [];
-    for (const part of RECORD_PARTS) if (await exists(registry, `${copy.source}-${part}`)) parts.push(part);
-    const crossing = await describeCrossing(client, registry, copy, parts.length > 0);
-    if (crossing !== undefined) return [crossing];
-    return (await Array.fromAsync(parts, (part) => describeSubject(client, registry, copy, part))).flatMap((text) => text ?? []);
+    const warnings: string[] = [];
+    for (const part of RECORD_PARTS) {
+      const text = (await exists(registry, `${copy.source}-${part}`)) ? await describeSubject(client, registry, copy, part) : undefined;
+      if (text !== undefined) warnings.push(text);
+    }
+    return warnings;
   });
 }
 
 /**
- * Returns a warning if a topic was copied from one tenant to another, or into or out of a tenant. Each tenant has its own schemas, so the
- * schema ids in the copied records are not valid in the new place.
+ * Rejects a copy from one tenant to another, or into or out of a tenant, unless it is meant. Each tenant has its own schemas, so the schema
+ * ids in the copied records are unknown in the new place, or stand for other schemas.
  */
-async function describeCrossing(client: KafkaClient, registry: RegistryClient, { source, name }: Copy, hasSubjects: boolean) {
+export async function refuseLostSchemas(client: KafkaClient, { source, name }: Copy, isMeant = false): Promise<void> {
   const prefixes = [source, name].map(tryReadTenantName);
-  if (prefixes[0] === prefixes[1]) return undefined;
+  if (isMeant || prefixes[0] === prefixes[1]) return;
   const tenants = (await askTenants(client, { verb: "list" }).catch(ignoreTrouble)) ?? [];
   const [from, to] = prefixes.map((prefix) => tenants.find((tenant) => tenant.name === prefix)?.name);
-  if (from === to) return undefined;
-  // Warn if the source topic's tenant has any subject at all, even without TOPIC-key or TOPIC-value. The topic may use another subject name
-  // strategy, and then the subjects' names do not show which of them it needs.
-  if (!hasSubjects && (await registry.listSubjects({ prefix: from === undefined ? "" : `:.${from}:` })).length === 0) return undefined;
+  if (from === to) return;
+  // Any subject of the source's tenant counts. With another subject name strategy, the names do not show which subjects the topic needs.
+  const subjects = await tryWarn(client, async (registry) => [
+    ...(await registry.listSubjects({ prefix: from === undefined ? "" : `:.${from}:` })),
+  ]);
+  if (subjects.length === 0) return;
+  // A user who may not see the new name gets the broker's denial instead.
+  if ((await client.metadata([name])).topics[0]?.errorCode === ErrorCodes.TOPIC_AUTHORIZATION_FAILED) return;
   const place = (tenant: string | undefined): string => (tenant === undefined ? "outside the tenants" : `in the tenant ${tenant}`);
   const remedy = from !== undefined && to !== undefined ? `share ${source} instead, or write` : "write";
-  return (
-    `the schemas of ${source} stay ${place(from)}, with their settings. Records of ${name} that have a schema id cannot be decoded ` +
-    `${place(to)}, or get another schema with that id; ${remedy} the decoded records to a topic with subjects of its own`
+  throw mistake(
+    "schemas-stay-behind",
+    `the schemas of ${source} would stay ${place(from)}. Records of ${name} that have a schema id could not be decoded ${place(to)}, or ` +
+      `would get another schema with that id; ${remedy} the decoded records to a topic with subjects of its own. If the records need no ` +
+      "schemas, add --without-schemas, or withoutSchemas over HTTP",
   );
 }
 

@@ -80,8 +80,8 @@ check("--last counts records and not markers, and read_committed hides aborted r
   await (await send(0, "aborted")).abort();
   await send(1, "open");
   await producer.disconnect();
-  expect(await succeed("weir consume paid --last 3")).toBe("d\naborted\nopen\n");
-  expect(await shell("weir consume paid --last 3 --isolation read_committed")).toMatchObject({
+  expect(await succeed("weir consume paid --last 3 --isolation read_uncommitted")).toBe("d\naborted\nopen\n");
+  expect(await shell("weir consume paid --last 3")).toMatchObject({
     ...ending(0, "open transaction are left out: partition 1 from offset 4"),
     stdout: "b\nc\nd\n",
   });
@@ -113,24 +113,25 @@ check("times ago, filters and decoders choose and show records", async () => {
 });
 
 check("a file is checked before any of it is imported, from where the shell has left it", async () => {
-  await succeed(`weir topic create narrow; printf '%s\\n' title '{"value":"a","timestamp":5}' '{"value":"b","partition":1}' >wide`);
+  await succeed(`weir topic create narrow; printf '%s\\n' title '{"value":"a","timestamp":-1}' '{"value":"b","partition":1}' >wide`);
   const produce = (more: string) => `{ read title; weir produce narrow --format json ${more}; } <wide`;
   expect(await shell(produce(""))).toMatchObject(ending(2, "line 2: topic narrow has only the partition 0, not 1; no record was stored"));
   expect(await succeed(`${produce("--no-keep-partitions --no-keep-timestamps")}; weir consume narrow --from -1h --until-end`)).toBe(
     "a\nb\n",
   );
   expect(await shell("weir produce narrow --format json </dev/null")).toMatchObject(ending(0, "no records"));
-  expect(await shell("weir consume narrow --last 1 --format json | weir produce plain")).toMatchObject(ending(0, "add --format json"));
+  expect(await shell("weir consume narrow --last 1 --format json | weir produce plain")).toMatchObject(ending(2, "add --format json"));
 });
 
-check("a topic's schema is used where the topic demands it or a person types, and piped lines otherwise keep their bytes", async () => {
+check("a topic's schema is used for typed and piped lines, and bytes with a schema id stay as they are", async () => {
   await succeed(`echo '{"type":"record","name":"R","fields":[{"name":"id","type":"int"}]}' >r.avsc
     for topic in free strict; do weir schema register $topic-value r.avsc; done
     weir topic create strict --config confluent.value.schema.validation=true`);
-  expect(await shell(`echo '{"id":1}' | weir produce free`)).toMatchObject(ending(0, "add --schema"));
-  await succeed(`echo '{"id":2}' | weir produce free --no-schema; echo '{"id":3}' | weir produce free --schema`);
+  await succeed(
+    `echo '{"id":1}' | weir produce free; echo '{"id":2}' | weir produce free --no-schema; echo '{"id":3}' | weir produce free --schema`,
+  );
   await onTerminal("weir produce free", '{"id":4}\n\x04');
-  expect(await succeed("weir consume free --last 4")).toBe('{"id":1}\n{"id":2}\n\0\0\0\0\x01\x06\n\0\0\0\0\x01\x08\n');
+  expect(await succeed("weir consume free --last 4")).toBe('\0\0\0\0\x01\x02\n{"id":2}\n\0\0\0\0\x01\x06\n\0\0\0\0\x01\x08\n');
   await succeed(String.raw`printf '{"id":6}\n\0\0\0\0\1\16\n' | weir produce strict`);
   expect(await succeed("weir consume strict --last 2 --decode")).toBe('{"id":6}\n{"id":7}\n');
   expect(await succeed("weir consume strict --last 2 --field id=6")).toBe("\0\0\0\0\x01\x0c\n");
@@ -175,8 +176,9 @@ check("records that each fit a small max.message.bytes are written, and the line
   await succeed("weir consume tight --to end | cmp - <(seq 1000)");
 });
 
-check("a tombstone that may miss the partition of its key gets a warning", async () => {
+check("a tombstone that may miss the partition of its key is refused", async () => {
   await succeed("weir topic create keyed --partitions 2; seq 20 | sed 's/$/:v/' | weir produce keyed --key-separator :");
   await succeed("echo 1 | weir produce keyed --tombstone; weir topic add-partitions keyed --total 3");
-  expect(await shell("echo 2 | weir produce keyed --tombstone")).toMatchObject(ending(0, "a tombstone may miss its key"));
+  expect(await shell("echo 2 | weir produce keyed --tombstone")).toMatchObject(ending(2, "--partitioner"));
+  await succeed("echo 2 | weir produce keyed --tombstone --partitioner murmur2; echo 2:w | weir produce keyed --key-separator :");
 });

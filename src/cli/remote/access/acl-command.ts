@@ -1,7 +1,8 @@
 /** `weir acl add|list|remove`, with the flags of kafka-acls.sh (CreateAcls, DescribeAcls, DeleteAcls). */
 
-import { ignoreTrouble, invalidValue, usage } from "../../../base/trouble.ts";
+import { ignoreTrouble, invalidValue, mistake, usage } from "../../../base/trouble.ts";
 import { createAcls, deleteAcls, findAcls } from "../../../client/admin/acl-requests.ts";
+import { findAclMistake } from "../../../client/admin/mistyped-acls.ts";
 import { ROLES } from "../../../client/admin/roles.ts";
 import { askBroker } from "../../../client/own-calls.ts";
 import { allows } from "../../../metadata/cluster-format.ts";
@@ -41,10 +42,11 @@ interface Resource {
 const { IDEMPOTENT_WRITE, ALL } = Operation;
 const { TOPIC, GROUP, CLUSTER, TRANSACTIONAL_ID, DELEGATION_TOKEN, USER } = AclResource;
 
-export async function addAcls(session: BrokerSession, words: AclWords): Promise<void> {
+export async function addAcls(session: BrokerSession, words: AclWords & { readonly asTyped: boolean }): Promise<void> {
   const acls = listAcls(words);
+  const cause = words.asTyped ? undefined : findAclMistake(acls);
+  if (cause !== undefined) throw mistake("acl-mistyped", `no ACL was added; ${cause}`, "correct it, or add --as-typed if it is meant");
   await addAndReport(session, acls);
-  warnOfHosts(acls, session.warn);
   warnOfUnusedWords(words, acls, session.warn);
 }
 

@@ -81,9 +81,11 @@ export function addAclSubcommands(program: Command, run: Run): void {
     .action((flags: BrokerFlags & RoleWords) =>
       run(flags, async (session) => (await import("./role-command.ts")).showRoles(session, flags)),
     );
-  withRuleOptions(acl.command("add").description("allow or deny operations on resources")).action((flags: BrokerFlags & AclWords) =>
-    run(flags, async (session) => (await import("./acl-command.ts")).addAcls(session, flags)),
-  );
+  withRuleOptions(acl.command("add").description("allow or deny operations on resources"))
+    .option("--as-typed", "add it although its host, or a name in a DENY, looks mistyped", false)
+    .action((flags: BrokerFlags & AclWords & { readonly asTyped: boolean }) =>
+      run(flags, async (session) => (await import("./acl-command.ts")).addAcls(session, flags)),
+    );
   withResourceOptions(acl.command("list").description("list ACLs (default: all)"))
     .option("--principal <principal>", "only the ACLs of this user or group; can be repeated", collect, [])
     .action((flags: BrokerFlags & AclWords & { readonly principal: readonly string[] }) =>

@@ -6,6 +6,7 @@ import { parseAmount } from "../../../base/units.ts";
 import type { BenchLoad } from "../../../bench/bench-options.ts";
 import { LEAST_RECORD_BYTES } from "../../../bench/check/record-values.ts";
 import { includesCompact } from "../../../config/topics/cleanup-policy.ts";
+import { parseSettings } from "../../setting-arguments.ts";
 import type { BrokerFlags } from "../broker-session.ts";
 import { addRemote, collect, parseDuration, parseOneOf, type Run } from "../subcommand-options.ts";
 import { PRODUCER_PROPERTIES } from "./producer-properties.ts";
@@ -80,13 +81,9 @@ function parseBetween(name: string, least: number, most: number): (text: string)
 export function toLoad(flags: BenchFlags): BenchLoad {
   const { rate = 1_000, partitions = 12, producers = 1, groups = 1, keys = 0, values = "json", compression = "none" } = flags;
   const { duration: durationMs = 60_000, recordSize: recordBytes = 1_000, transactions = false, replicationFactor } = flags;
-  const topicConfigs = flags.topicConfig.map((text): [string, string] => {
-    const [, name, value] = /^([^=]+)=(.*)$/s.exec(text) ?? [];
-    if (name === undefined) throw invalidValue("--topic-config", text, "write KEY=VALUE");
-    if (name.trim() === "cleanup.policy" && includesCompact(value))
-      throw usage("the bench cannot check a compacted topic, which drops records by design", "leave out cleanup.policy");
-    return [name.trim(), value!];
-  });
+  const topicConfigs = parseSettings("--topic-config", flags.topicConfig);
+  if (topicConfigs.some(([name, value]) => name === "cleanup.policy" && includesCompact(value)))
+    throw usage("the bench cannot check a compacted topic, which drops records by design", "leave out cleanup.policy");
   const stallMs = flags.stall ?? (transactions ? TRANSACTION_STALL_MS : STALL_MS);
   const records = { recordBytes, values, keys, compression, transactions };
   return { durationMs, rate, ...records, partitions, replicationFactor, producers, groups, stallMs, topicConfigs };
@@ -117,7 +114,7 @@ export function addBenchSubcommand(program: Command, run: Run): void {
     .option(
       "--stall <time>",
       "list each stall in which records wait at least this long (default: 500ms, or 1500ms with transactions)",
-      parseDuration("--stall", 1),
+      (text) => parseDuration("--stall", 1)(text.replace(/^\d+$/, "$&ms")),
     )
     .option("--report <file>", "also write the result as one HTML file, with charts and without secrets")
     .addHelpText("after", EXAMPLES)

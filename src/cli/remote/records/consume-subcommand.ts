@@ -32,7 +32,7 @@ Examples:
   weir consume orders --from -1h --to -10min --format json | jq .value
   weir consume orders --last 10 --format '%p:%o %k %s\\n'
   weir consume orders --until-end --key order-1234
-  weir consume orders --last 5 --field customer.city=Basel --isolation read_committed
+  weir consume orders --last 5 --field customer.city=Basel
   weir consume orders --partition 0 --from 1000 --max-messages 10 --format key-value --key-decoder int64
   weir consume orders                                     new records, until Ctrl-C
   weir consume orders --group export --until-end          what is new since the last run
@@ -262,7 +262,7 @@ export function addConsumeSubcommand(program: Command, run: Run): void {
     .option("--max-messages <count>", "exit after this number of records", parseCount("--max-messages"))
     .option("--until-end", "exit at the offsets where the topic ends now; a filter or a new group then starts at the beginning", false)
     .option("--timeout-ms <ms>", "exit when no record arrives for this time, such as 30s", parseDuration("--timeout-ms", 1))
-    .option("--isolation <level>", "read_committed hides aborted and open transactions (default: read_uncommitted)", parseIsolation)
+    .option("--isolation <level>", "read_uncommitted also prints aborted and open transactions (default: read_committed)", parseIsolation)
     .option("--key <key>", "only records with exactly this key")
     .option("--field <path=value>", "only records with this JSON field; a record must match all filters", collect, [])
     .option("--header <name=value>", "only records with this header", collect, [])
@@ -311,7 +311,7 @@ export function addConsumeSubcommand(program: Command, run: Run): void {
         untilEnd: flags.untilEnd || (isBounded && !flags.follow),
         group: flags.group,
         hasFrom: flags.from !== undefined,
-        isCommitted: flags.isolation === "read_committed",
+        isCommitted: flags.isolation !== "read_uncommitted",
       };
       const consume = async (session: BrokerSession, decodeBySchema?: Rendering["decodeBySchema"]) =>
         group === undefined

@@ -3,16 +3,22 @@
  * Bytes that are not text pass unchanged.
  */
 import { isUtf8 } from "node:buffer";
+import type { Clock } from "../../../base/clock.ts";
 import { tryParseJson } from "../../../base/text/json.ts";
-import { trySplitArray } from "../../../base/text/json-pieces.ts";
+import { NestingScanner, trySplitArray } from "../../../base/text/json-pieces.ts";
 import { messageOf, nonRetryable, usage } from "../../../base/trouble.ts";
-import { trimLine } from "../../../client/records/record-lines.ts";
+import { withDeadline } from "../../../base/waits/deadline.ts";
+import { asBuffer, trimLine } from "../../../client/records/record-lines.ts";
 
 export type Chunks = AsyncIterable<Uint8Array>;
+/** Consecutive lines of the input. A line is undefined if it has become part of a later one. */
+export type Lines = readonly (Uint8Array | undefined)[];
 type Encoding = "bytes" | "utf-16le" | "utf-16be";
 
 const LINE_FEED = 0x0a;
 const CARRIAGE_RETURN = 0x0d;
+const OPEN_OBJECT = 0x7b;
+const LINE_END = Uint8Array.of(LINE_FEED);
 const UTF8_MARK = Buffer.from("\uFEFF");
 /**
  * The maximum size of an input line of `weir produce`. It equals Kafka's default of `socket.request.max.bytes`, so a longer line would not
@@ -21,6 +27,8 @@ const UTF8_MARK = Buffer.from("\uFEFF");
 const MAX_LINE_BYTES = 100 * 1024 * 1024;
 /** The most bytes at the start of the input that are examined to detect its encoding. */
 const HEAD_BYTES = 64 * 1024;
+/** How much of a pipe `readAhead` collects, and how long it waits for that. */
+const AHEAD = { bytes: 32 * 1024 * 1024, ms: 2000 };
 
 /** Yields the chunks of the input, and converts a read error to the Trouble "input-failed". */
 export async function* readInput(open: () => Chunks): AsyncGenerator<Uint8Array> {
@@ -29,6 +37,64 @@ export async function* readInput(open: () => Chunks): AsyncGenerator<Uint8Array>
   } catch (error) {
     throw nonRetryable("input-failed", `cannot read stdin: ${messageOf(error).replace(/, \w+$/, "")}`);
   }
+}
+
+/** Yields the start of a pipe as one chunk, so that it is checked as a whole. A pipe may never end, so the rest passes as it arrives. */
+export async function* readAhead(chunks: AsyncGenerator<Uint8Array>, clock: Pick<Clock, "monotonicMs" | "schedule">): Chunks {
+  const head: Uint8Array[] = [];
+  let next = chunks.next();
+  let step: IteratorResult<Uint8Array> | undefined = await next;
+  const endMs = clock.monotonicMs() + AHEAD.ms;
+  for (let bytes = 0; step?.done === false; ) {
+    head.push(step.value);
+    bytes += step.value.length;
+    next = chunks.next();
+    // A failure is thrown below, after the head.
+    const settled = next.catch(() => undefined);
+    step = bytes >= AHEAD.bytes ? undefined : await withDeadline(clock, Math.max(0, endMs - clock.monotonicMs()), settled);
+  }
+  yield Buffer.concat(head);
+  for (step = await next; step.done !== true; step = await chunks.next()) yield step.value;
+}
+
+/** Returns whether a line looks like the start of multi-line JSON. Examples are `{`, `[`, `[{` and `[{"id": 1},`. */
+function beginsIndentedJson(line: Uint8Array): boolean {
+  const text = asBuffer(line).toString("latin1").trim();
+  return /^(?:\[\s*)?(?:[[{]$|\{\s*")/.test(text) && /[,[{]/.test(text.at(-1)!);
+}
+
+/**
+ * If the input begins with indented JSON, joins the lines of each of its objects. Other input passes unchanged. Throws the Trouble "usage"
+ * for an array, which may be one record or many, and for an object that is not JSON.
+ */
+export async function* joinDocuments(input: AsyncIterable<readonly Uint8Array[]>): AsyncGenerator<Lines> {
+  const remedy = "add --split none for one record, --split array for one for each item, or --split lines for one for each line";
+  const scanner = new NestingScanner();
+  let isIndented: boolean | undefined;
+  let [open, openBytes] = [[] as Uint8Array[], 0];
+  const take = (line: Uint8Array): Uint8Array | undefined => {
+    const json = trimLine(line);
+    if (open.length === 0 && json.length === 0) return undefined;
+    if (open.length === 0 && json[0] !== OPEN_OBJECT) throw usage("the input is indented JSON, and this line begins no object", remedy);
+    for (let at = 0; at < json.length; ) at = scanner.findDelimiter(json, at) + 1;
+    open.push(line, LINE_END);
+    openBytes += line.length;
+    if (scanner.depth > 0 && openBytes <= MAX_LINE_BYTES) return undefined;
+    const document = Buffer.concat(open.slice(0, -1));
+    [open, openBytes] = [[], 0];
+    if (tryParseJson(document.toString()) === undefined) throw usage("the indented JSON that ends here is invalid", remedy);
+    return document;
+  };
+  for await (const lines of input) {
+    isIndented ??= beginsIndentedJson(lines.find((line) => trimLine(line).length > 0) ?? lines[0]!);
+    const joined: (Uint8Array | undefined)[] = [];
+    try {
+      if (isIndented) for (const line of lines) joined.push(take(line));
+    } finally {
+      yield isIndented ? joined : lines;
+    }
+  }
+  if (open.length > 0) throw usage("the input ends within indented JSON", remedy);
 }
 
 /**

@@ -90,13 +90,14 @@ export class LineSender {
     return this.#explain(trouble, `${this.#noun} ${line}`, line, 0, "");
   }
 
-  #explain({ code, message, remedy, exitCode }: Trouble, where: string, line: number, later: number, doubt: string): Trouble {
+  describeTotal(): string {
     const { total } = this;
+    return `${total === 0 ? "no record was" : total === 1 ? "1 record was" : `${total} records were`} ${this.#stored}`;
+  }
+
+  #explain({ code, message, remedy, exitCode }: Trouble, where: string, line: number, later: number, doubt: string): Trouble {
     const which = `those before ${this.#noun} ${line}${later === 0 ? "" : `, and ${later} of later ${this.#noun}s in other partitions`}`;
-    const count =
-      total === 0
-        ? `no record was ${this.#stored}`
-        : `${total === 1 ? "1 record was" : `${total} records were`} ${this.#stored} (${which})`;
+    const count = `${this.describeTotal()}${this.total === 0 ? "" : ` (${which})`}`;
     return new Trouble({ code, message: `${where}: ${message}; ${count}${doubt}`, ...(remedy && { remedy }), retryable: false, exitCode });
   }
 }

@@ -6,6 +6,7 @@
 import type { Command } from "commander";
 import { findNameDoubt, spellName } from "../../../base/text/name-doubt.ts";
 import { invalidValue, usage } from "../../../base/trouble.ts";
+import { ALLOWABLE_CODES } from "../../../client/records/write-refusal.ts";
 import type { RecordHeader } from "../../../protocol/records.ts";
 import { warn } from "../../terminal.ts";
 import type { BrokerFlags } from "../broker-session.ts";
@@ -22,7 +23,7 @@ Examples:
   weir produce orders --split none < order.json           one record for the file; --split array: one for each item
   weir produce orders --output json < records.txt         print the number of records when all are acknowledged
   echo remind | weir produce jobs --delay-ms 10min        for a share group with weir.delayed.delivery=true
-  echo '{"id":1}' | weir produce orders --schema          encode by the schema of orders-value
+  echo '{"id":1}' | weir produce orders                   encoded by the schema of orders-value, if that exists
 
 The flags of kafka-console-producer.sh work too.`;
 
@@ -39,6 +40,7 @@ interface ProduceFlags extends BrokerFlags, RecordSchemaFlags {
   readonly tombstone?: true;
   readonly partition?: number;
   readonly partitioner?: string;
+  readonly allow: readonly string[];
   readonly keepPartitions: boolean;
   readonly keepTimestamps: boolean;
   readonly acks: string;
@@ -110,20 +112,25 @@ function readHeaders({ header, nullMarker }: ProduceFlags): readonly RecordHeade
   });
 }
 
-/**
- * Chooses the schemas that encode the records. With `--format json` or `--raw`, the bytes stay unchanged unless an option asks for a
- * schema.
- */
 function readSchemas(flags: ProduceFlags): InputArguments["schemas"] {
   const { schema, format, tombstone, raw } = flags;
-  const named = readRecordSchemas(flags, format === "json" || tombstone === true || flags.keySeparator !== undefined);
-  if (named !== undefined && schema !== undefined)
+  const hasKeys = format === "json" || tombstone === true || flags.keySeparator !== undefined;
+  const named = readRecordSchemas(flags, hasKeys);
+  const hasOtherPart = hasKeys && !tombstone && (named?.key && named.value) === undefined;
+  if (named !== undefined && (schema === true || (schema === false && !hasOtherPart)))
     throw usage(`--${schema ? "" : "no-"}schema cannot be combined with a schema that is named`, "use one of them");
   if (named?.value !== undefined && tombstone)
     throw usage("a tombstone has no value that a schema could encode", "leave out the value's schema");
-  if (named !== undefined || schema) return named ?? "latest";
-  if (flags.schemaRegistry !== undefined) throw usage("--schema-registry has no effect without a schema", "add --schema or --value-schema");
-  return schema === undefined && format === "text" && !raw ? "default" : undefined;
+  const others = schema ? "forced" : schema === false || raw ? "raw" : "default";
+  if (flags.schemaRegistry !== undefined && named === undefined && others === "raw")
+    throw usage("--schema-registry has no effect without a schema", "add --schema or --value-schema");
+  return { named, others };
+}
+
+function readAllowed({ allow }: ProduceFlags): readonly string[] {
+  const unknown = allow.find((code) => !ALLOWABLE_CODES.some((known) => known === code));
+  if (unknown !== undefined) throw invalidValue("--allow", unknown, `use one of ${ALLOWABLE_CODES.join(", ")}`);
+  return allow;
 }
 
 export function addProduceSubcommand(program: Command, run: Run): void {
@@ -131,7 +138,7 @@ export function addProduceSubcommand(program: Command, run: Run): void {
     .option("--format <form>", "text, or json for the lines of weir consume --format json and of the console's export", "text")
     .option(
       "--split <how>",
-      "lines, array for a record from each item of a JSON array, or none for one record from all of stdin (default: lines)",
+      "lines, array for a record from each item of a JSON array, or none for one record from all of stdin (default: lines, or indented objects)",
     )
     .option("--key-separator <text>", "text between key and value of a line (default: lines have no key)")
     .option("--header <name=value>", "a header for each record; can be repeated", collect, [])
@@ -143,6 +150,7 @@ export function addProduceSubcommand(program: Command, run: Run): void {
     .option("--tombstone", "each line is a key, and its value is null")
     .option("--partition <number>", "write to this partition (default: chosen by key, or at random)", parseNumber("--partition"))
     .option("--partitioner <name>", "murmur2 (Java), crc32 (librdkafka) or fnv1a (Sarama) (default: as the topic's keys, or murmur2)")
+    .option("--allow <code>", `write in spite of a refusal: ${ALLOWABLE_CODES.join(", ")}; can be repeated`, collect, [])
     .option("--no-keep-partitions", "with --format json: ignore the partitions of the lines")
     .option("--no-keep-timestamps", "with --format json: give each record the current time")
     .option("--acks <which>", "acknowledgements to wait for: all, 1 or 0", "all")
@@ -151,8 +159,8 @@ export function addProduceSubcommand(program: Command, run: Run): void {
     .option("--deliver-at <time>", "set the header weir.deliver-at: a time such as 2026-05-01T12:00:00Z or 03:00, or @MILLISECONDS")
     .option("--delay-ms <ms>", "set weir.deliver-at to this long after each line is read", parseDuration("--delay-ms", 0))
     .option("--raw", "keep all bytes of each line: a byte order mark, UTF-16 and a carriage return at its end")
-    .option("--schema", "encode JSON by the schemas of TOPIC-value and TOPIC-key (default: if lines are typed, or the topic demands it)")
-    .option("--no-schema", "write lines as they are, without a warning");
+    .option("--schema", "encode JSON by the schemas of TOPIC-value and TOPIC-key (default: unless the topic's records have no schema ids)")
+    .option("--no-schema", "write raw bytes, also if the topic has a schema");
   withRecordSchemaOptions(command)
     .addHelpText("after", EXAMPLES)
     .action(async (topic: string, flags: ProduceFlags) => {
@@ -170,11 +178,13 @@ export function addProduceSubcommand(program: Command, run: Run): void {
         schemas: readSchemas(flags),
         isTyped: (await import("node:tty")).isatty(0),
       };
-      const args = { ...input, partition, partitioner, acks, compression, isIdempotent, deliverAt, delayMs };
+      const args = { ...input, partition, partitioner, allowed: readAllowed(flags), acks, compression, isIdempotent, deliverAt, delayMs };
+      const { named, others } = input.schemas;
+      const needsRegistry = named !== undefined || others === "forced" || flags.schemaRegistry !== undefined;
       return run(
         flags,
         async (session) => (await import("./produce-command.ts")).produce(session, args, () => Bun.stdin.stream()),
-        input.schemas && (input.schemas === "default" ? "optional" : "needed"),
+        needsRegistry ? "needed" : others === "raw" ? undefined : "optional",
       );
     });
 }

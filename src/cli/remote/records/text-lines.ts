@@ -4,6 +4,7 @@ import { keepTrouble, usage } from "../../../base/trouble.ts";
 import { asBuffer } from "../../../client/records/record-lines.ts";
 import type { RecordHeader } from "../../../protocol/records.ts";
 import { readSchemaId } from "../../../schema/wire-format.ts";
+import type { Lines } from "./input-lines.ts";
 import type { LineRecord, ReadRecords } from "./line-sender.ts";
 
 export interface HeaderLayout {
@@ -43,7 +44,7 @@ function findAfterJson(line: Buffer, separator: Uint8Array): number {
 
 /** Parses each line with `parse`, which returns undefined for a line without a record. Parsing stops at the first Trouble. */
 export function parseEachLine(
-  lines: readonly Uint8Array[],
+  lines: Lines,
   firstLine: number,
   parse: (bytes: Buffer, line: number) => LineRecord | undefined,
 ): ReadRecords {
@@ -51,7 +52,7 @@ export function parseEachLine(
   for (const [index, bytes] of lines.entries()) {
     const line = firstLine + index;
     try {
-      const record = parse(asBuffer(bytes), line);
+      const record = bytes && parse(asBuffer(bytes), line);
       if (record !== undefined) records.push(record);
     } catch (error) {
       return { records, bad: { line, trouble: keepTrouble(error) } };
@@ -64,7 +65,7 @@ export function parseEachLine(
  * Splits lines into headers, key and value. Blank lines are skipped, unless lines consist only of a value. `hasJsonKey` is true if the key
  * is JSON that a schema will encode.
  */
-export function splitLines(lines: readonly Uint8Array[], firstLine: number, layout: LineLayout, hasJsonKey = false): ReadRecords {
+export function splitLines(lines: Lines, firstLine: number, layout: LineLayout, hasJsonKey = false): ReadRecords {
   const [separator, marker] = [layout.keySeparator, layout.nullMarker].map((text) => (text === undefined ? undefined : Buffer.from(text)));
   const orNull = (bytes: Buffer): Buffer | null => (marker?.equals(bytes) ? null : bytes);
   const isBlank = (bytes: Buffer): boolean => bytes.every((byte) => byte === SPACE || byte === TAB);

@@ -5,23 +5,14 @@ import { asBuffer } from "../../../client/records/record-lines.ts";
 import type { RecordEncoder } from "../../../client/registry/record-codec.ts";
 import { RECORD_PARTS } from "../../../config/topics/record-parts.ts";
 import type { Converted } from "../../../schema/schema-decoder.ts";
-import { type Header, type RecordPart, splitSchemaId } from "../../../schema/wire-format.ts";
+import type { RecordPart } from "../../../schema/wire-format.ts";
 import type { LineRecord, ReadRecords } from "../records/line-sender.ts";
 
-type Encoders = Readonly<Record<RecordPart, RecordEncoder | undefined>>;
+export type Encoders = Readonly<Record<RecordPart, RecordEncoder | undefined>>;
 /** A record's key or value. A string is JSON text that still has to be encoded with its schema. Bytes and null are written as they are. */
 type Field = Uint8Array | string | null;
-/** Returns whether a record's key or value is encoded already, and so stays unchanged. */
+/** Returns whether a record's key or value stays unchanged, although it has an encoder. */
 export type KeepsPart = (record: LineRecord, part: RecordPart) => boolean;
-
-/**
- * Returns whether a record's key or value already has a schema id, in its bytes or in a header. `shared` are the headers that each record
- * gets.
- */
-export function namesSchema(record: LineRecord, part: RecordPart, shared: readonly Header[]): boolean {
-  const bytes = record[part];
-  return bytes !== null && splitSchemaId(part, bytes, [...shared, ...(record.headers ?? [])]) !== undefined;
-}
 
 /**
  * Encodes JSON keys and values by their schemas. An empty key or value that has a schema becomes null, because `weir consume` prints a
@@ -30,11 +21,14 @@ export function namesSchema(record: LineRecord, part: RecordPart, shared: readon
 export class LineEncoder {
   readonly parts: readonly RecordPart[];
   readonly #encoders: Encoders;
+  readonly #byDefault: readonly RecordPart[];
   readonly #isKept: KeepsPart;
 
-  constructor(encoders: Encoders, isKept: KeepsPart = () => false) {
+  /** `byDefault` are the parts whose encoder no option has asked for. */
+  constructor(encoders: Encoders, byDefault: readonly RecordPart[] = [], isKept: KeepsPart = () => false) {
     this.parts = RECORD_PARTS.filter((part) => encoders[part] !== undefined);
     this.#encoders = encoders;
+    this.#byDefault = byDefault;
     this.#isKept = isKept;
   }
 
@@ -44,7 +38,7 @@ export class LineEncoder {
     for (const record of read.records) {
       const [key, value] = [this.#toField(record, "key"), this.#toField(record, "value")];
       if (key === undefined || value === undefined) {
-        bad = { line: record.line, trouble: invalidRecord("it is not UTF-8") };
+        bad = { line: record.line, trouble: invalidRecord("it is not UTF-8", this.#findRemedy(key === undefined ? "key" : "value")) };
         break;
       }
       if (key !== null || value !== null || record.value === null) rows.push({ record, key, value });
@@ -61,13 +55,22 @@ export class LineEncoder {
       const [key, value] = [keys[at]!, values[at]!];
       const refuse = (part: RecordPart, problem: string): ReadRecords => ({
         records,
-        bad: { line: record.line, trouble: invalidRecord(`the ${part} does not fit schema ${this.#encoders[part]?.id}: ${problem}`) },
+        bad: {
+          line: record.line,
+          trouble: invalidRecord(`the ${part} does not fit schema ${this.#encoders[part]?.id}: ${problem}`, this.#findRemedy(part)),
+        },
       });
       if ("problem" in key) return refuse("key", key.problem);
       if ("problem" in value) return refuse("value", value.problem);
       records.push({ ...record, key: key.value, value: value.value });
     }
     return bad === undefined ? { records } : { records, bad };
+  }
+
+  #findRemedy(part: RecordPart): string | undefined {
+    return this.#byDefault.includes(part)
+      ? `write the ${part} as JSON of the topic's schema, or add --no-schema to write raw bytes`
+      : undefined;
   }
 
   /**

@@ -3,6 +3,8 @@ import { formatHostAndPort } from "../../../base/ip-address.ts";
 import { showElapsed } from "../../../base/text/elapsed.ts";
 import { renderBytes } from "../../../base/text/render-bytes.ts";
 import { escapeControls } from "../../../base/trouble.ts";
+import { tryInTime } from "../../../client/admin/ask-brokers.ts";
+import { listDeleted } from "../../../client/admin/deleted-topics.ts";
 import { writeReaderLines } from "../../../client/admin/table-lines.ts";
 import { describeDrop, describeTable, dropTable, listTables, losesRows, resumeTable } from "../../../client/admin/tables.ts";
 import type { CatalogEndpoint } from "../../../protocol/tables/table-calls.ts";
@@ -26,6 +28,9 @@ export async function showTables({ client, output, print, warn }: BrokerSession)
   const { tables, obstacle } = await client.retrying(() => listTables(client));
   await print(output === "json" ? toJson(tables) : renderTables(tables));
   if (obstacle !== null) warn(obstacle);
+  const deleted = output === "json" ? undefined : await tryInTime(client.options.clock, listDeleted(client));
+  for (const { name } of deleted?.topics.filter(({ holdsTableRows }) => holdsTableRows) ?? [])
+    await print(`the table of the deleted topic ${name} stays until \`weir table drop ${name}\`\n`);
 }
 
 export function renderTables(tables: readonly TableFields[]): string {

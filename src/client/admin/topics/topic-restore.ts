@@ -36,6 +36,15 @@ export async function listRestoring(client: KafkaClient, topics: readonly TopicI
   return marked.map(({ resourceName }) => resourceName);
 }
 
+/** Ends the pause of retention in a restored cluster. Resolves with the number of topics whose retention was paused. */
+export function applyRetention(client: KafkaClient): Promise<number> {
+  return client.retrying(async () => {
+    const answer = await askBroker(await client.controller(), RESTORE_CALL, { verb: "apply-retention" }, "the retention was not applied");
+    if (answer?.topics !== undefined) return answer.topics;
+    throw nonRetryable("unsupported-version", "the broker cannot pause retention", "it must be Weir 0.8.0 or later");
+  });
+}
+
 export class TopicRestore {
   readonly name: string;
   readonly #client: KafkaClient;

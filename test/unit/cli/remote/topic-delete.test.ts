@@ -22,7 +22,11 @@ async function remove(name: string, kept: DeletedTopics | undefined, purge = fal
   };
   const options: Partial<KafkaClientOptions> = { clock: new ManualClock(), random: new SeededRandom(1), retries: 1, retryBackoffMs: 1 };
   const connect = async () => ({ request, place: { host: "broker-1" } });
-  const client = Object.assign(new KafkaClient(options as KafkaClientOptions), { any: connect, controller: connect });
+  const client = Object.assign(new KafkaClient(options as KafkaClientOptions), {
+    any: connect,
+    controller: connect,
+    topics: async () => [],
+  });
   const said: unknown[] = [];
   const print = async (text: string | Uint8Array) => said.push(JSON.parse(String(text)).undeleteMs[name]) > 0;
   const session = { client, registry: undefined, output: "json" as const, print, warn: (text: string) => void said.push(text) };

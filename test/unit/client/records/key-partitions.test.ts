@@ -1,14 +1,8 @@
 import { expect, test } from "bun:test";
-import { partitionOfKey } from "../../../../src/client/partitioner.ts";
 import { type KeyForm, listKeyForms } from "../../../../src/client/records/key-filter.ts";
-import {
-  findSplitKeys,
-  judgeKeys,
-  listKeyWarnings,
-  PARTITIONERS,
-  type PartitionerName,
-  placeKey,
-} from "../../../../src/client/records/key-partitions.ts";
+import { findSource, judgeKeys, placeKey } from "../../../../src/client/records/key-partitions.ts";
+import { partitionOfKey } from "../../../../src/protocol/partitioner.ts";
+import { choosePartition, countFits, type PartitionerName, type SampledKey } from "../../../../src/protocol/writes/key-fits.ts";
 
 const formsOf = (text: string) => listKeyForms(text, "auto") as KeyForm[];
 const WORDS = Array.from({ length: 40 }, (_, index) => Buffer.from(`order-${index}`));
@@ -44,33 +38,41 @@ test("a number is placed in the forms that the other keys have", () => {
 const placed = (name: PartitionerName, keys: number, count: number, prefix = "user") =>
   Array.from({ length: keys }, (_, index) => Buffer.from(`${prefix}-${index}`)).map((key) => ({
     key,
-    partition: PARTITIONERS[name](key, count),
+    partition: choosePartition(name, key, count),
   }));
 
-test("a write follows the partitioner of the topic's keys, also after a few strays, and warns of those", () => {
+const judge = (sample: readonly SampledKey[], count: number) => judgeKeys(countFits(sample, count));
+
+test("a write follows the partitioner that explains all keys, however few they are", () => {
   for (const partitioner of ["murmur2", "crc32", "fnv1a"] as const)
-    expect(judgeKeys("t", placed(partitioner, 60, 6), 6)).toEqual({ partitioner });
-  expect(judgeKeys("t", [], 6)).toEqual({ partitioner: "murmur2" });
-  const warned = (partitioner: string, words: string) => ({ partitioner, doubt: { message: expect.stringContaining(words) } });
-  expect(judgeKeys("t", [...placed("crc32", 60, 6), ...placed("murmur2", 4, 6)], 6)).toMatchObject(warned("crc32", "of 6"));
-  expect(judgeKeys("t", placed("crc32", 3, 6), 6)).toMatchObject(warned("murmur2", "they fit crc32"));
-  expect(judgeKeys("t", placed("crc32", 60, 3), 6)).toMatchObject(warned("murmur2", "may miss its key"));
-  expect(judgeKeys("t", undefined, 6)).toMatchObject(warned("murmur2", "could not be sampled"));
+    for (const keys of [3, 60]) expect(judge(placed(partitioner, keys, 6), 6)).toEqual({ partitioner });
+  expect(judge([], 6)).toEqual({ partitioner: "murmur2" });
 });
 
-test("a key in text among binary numbers gets a warning", () => {
-  const numbers = [1, 2, 3].map((number) => Buffer.from([0, 0, 0, 0, 0, 0, 0, number]));
-  const warn = (keys: readonly Uint8Array[], key: Uint8Array) => listKeyWarnings("t", judgeKeys("t", byJava(keys, 1), 1), [key]);
-  expect(warn(numbers, Buffer.from("2"))).toMatchObject([{ code: "key-type", message: expect.stringContaining("int64") }]);
-  expect(warn(numbers, numbers[0]!)).toEqual([]);
-  expect(warn([...numbers, Buffer.from("8 letter")], Buffer.from("2"))).toEqual([]);
+test("a partitioner is likely after a few strays or added partitions, and not beside a second one", () => {
+  const doubted = (partitioner: string, isLikely: boolean) => ({ partitioner, isLikely, doubt: expect.stringContaining("sampled keys") });
+  expect<unknown>(judge([...placed("crc32", 60, 6), ...placed("murmur2", 4, 6)], 6)).toEqual(doubted("crc32", true));
+  expect<unknown>(judge([...placed("crc32", 60, 3), ...placed("crc32", 60, 8, "later")], 8)).toEqual(doubted("crc32", true));
+  expect<unknown>(judge(placed("murmur2", 5, 1), 6)).toEqual(doubted("murmur2", true));
+  expect(judge([...placed("crc32", 60, 6), ...placed("murmur2", 60, 6, "other")], 6).isLikely).toBe(false);
 });
 
-test("an import is warned of if its keys were placed for fewer partitions", () => {
-  expect(findSplitKeys("t", placed("crc32", 50, 3), 4)?.message).toContain("3 partitions and the partitioner crc32");
+test("a partitioner stays likely after partitions were added several times", () => {
+  for (const partitioner of ["murmur2", "crc32"] as const) {
+    const sample = [2, 3, 5].flatMap((count) => placed(partitioner, 60, count, `of-${count}`));
+    expect(judge(sample, 8)).toMatchObject({ partitioner, isLikely: true });
+  }
+  for (const count of [2, 3, 6, 48]) {
+    const byHand = placed("crc32", 300, count).map(({ key }, index) => ({ key, partition: (index >> 2) % count }));
+    expect(judge(byHand, count).isLikely).toBe(false);
+  }
+});
+
+test("the partitions of imported keys show their topic, unless a program may have chosen them", () => {
+  for (const count of [3, 4, 12]) expect(findSource(placed("crc32", 50, count), 4, false)).toEqual({ count, partitioner: "crc32" });
   const ofOnePartition = placed("murmur2", 200, 3).filter(({ partition }) => partition === 0);
-  expect(findSplitKeys("t", ofOnePartition, 4)?.code).toBe("keys-split");
-  for (const name of ["murmur2", "crc32"] as const) expect(findSplitKeys("t", placed(name, 50, 3), 3)).toBeUndefined();
+  expect(findSource(ofOnePartition, 4, false)).toEqual({ count: 3, partitioner: "murmur2" });
+  expect([true, false].map((isExported) => findSource(placed("crc32", 50, 1), 4, isExported))).toEqual([{ count: 1 }, undefined]);
   const byHand = placed("crc32", 50, 3).map(({ key }, index) => ({ key, partition: index % 3 }));
-  expect(findSplitKeys("t", byHand, 3)).toBeUndefined();
+  expect(findSource(byHand, 3, true)).toBeUndefined();
 });

@@ -47,7 +47,7 @@ test("JSON in a line is stored as it was written", () => {
 test("a download of an earlier console is read, unless it was cut", () => {
   const record = { ...PLAIN, key: hex("ff00"), headers: [{ key: "h", value: null }] };
   const { offset: _, ...expected } = record;
-  expect(parse(JSON.stringify(showRecord(record, false)))).toEqual(expected);
+  expect(parse(JSON.stringify(showRecord(record, false)))).toEqual({ ...expected, isExported: true, decoded: [] });
   expect(() => parse(JSON.stringify(showRecord({ ...record, value: Buffer.alloc(70_000) }, true)))).toThrow("only a part");
 });
 

@@ -1,6 +1,11 @@
 /** What forks, undeletions, deletions and new tenants say about schemas. */
 import { expect, test } from "bun:test";
-import { findCopyWarnings, findInheritedSettings, findKeptSubjects } from "../../../../src/client/registry/topic-subjects.ts";
+import {
+  findCopyWarnings,
+  findInheritedSettings,
+  findKeptSubjects,
+  refuseLostSchemas,
+} from "../../../../src/client/registry/topic-subjects.ts";
 import { addTenant } from "../../support/add-tenant.ts";
 import { openHarnessClient } from "../../support/harness-client.ts";
 import { avroRecord, GuardedApi, SECURED } from "../../support/registry-guards.ts";
@@ -20,13 +25,15 @@ async function start() {
   return { api, client, copy };
 }
 
-test("a copy in another tenant, or outside all, says that its records cannot be decoded there", async () => {
-  const { copy } = await start();
-  expect(await copy("shop.orders", "bank.orders")).toEqual(says(/cannot be decoded in the tenant bank.*share shop.orders instead/));
-  expect(await copy("shop.orders", "no.tenant")).toEqual(says(/cannot be decoded outside the tenants/));
+test("a copy in another tenant, or outside all, is refused because its records could not be decoded there", async () => {
+  const { client } = await start();
+  const check = (source: string, name: string, isMeant = false) => refuseLostSchemas(client, { source, name }, isMeant);
+  await expect(check("shop.orders", "bank.orders")).rejects.toThrow(/not be decoded in the tenant bank.*share shop.orders instead/);
+  await expect(check("shop.orders", "no.tenant")).rejects.toThrow(/not be decoded outside the tenants.*--without-schemas/);
   // Its records may have the subjects of RecordNameStrategy.
-  expect(await copy("shop.other", "bank.other")).toEqual(says(/cannot be decoded/));
-  expect(await copy("lab.runs", "bank.runs")).toEqual([]);
+  await expect(check("shop.other", "bank.other")).rejects.toThrow("not be decoded");
+  const allowed = [check("lab.runs", "bank.runs"), check("shop.orders", "shop.copy"), check("shop.orders", "bank.orders", true)];
+  expect(await Promise.all(allowed)).toEqual([undefined, undefined, undefined]);
 });
 
 test("a copy under another name says that it lacks the subject, or gets one of a stranger", async () => {

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { murmur2, partitionOfKey } from "../../../src/client/partitioner.ts";
+import { murmur2, partitionOfKey } from "../../../src/protocol/partitioner.ts";
 
 test("murmur2 is Kafka's (values of its own UtilsTest)", () => {
   const cases = { "21": -973932308, foobar: -790332482, "a-little-bit-long-string": -985981536, "a-little-bit-longer-string": -1486304829 };
