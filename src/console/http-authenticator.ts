@@ -1,7 +1,7 @@
 /**
  * Authenticates HTTP requests by a user's password (HTTP Basic), by an OAuth token that a Kafka listener accepts (Bearer), or by a client
- * certificate. Metrics contain the names of topics and consumer groups, so reading them also needs DESCRIBE on the cluster. Without that
- * permission, a tenant's users get only the tenant's own metrics.
+ * certificate. Metrics contain the names of topics and consumer groups, so with an authorizer reading them also needs DESCRIBE on the
+ * cluster. Without that permission, a tenant's users get only the tenant's own metrics.
  *
  * A scraper sends its password with each request, and hashing a password costs milliseconds. So a verified login is cached for five
  * minutes, as a keyed hash. Passwords are hashed off the event loop (`security/sasl/password-hasher.ts`).
@@ -14,6 +14,7 @@ import type { Random } from "../base/random.ts";
 import { AclResource, type Authorizer, CLUSTER_NAME, Operation } from "../security/authorizer.ts";
 import type { PrincipalMapping } from "../security/principal-mapping.ts";
 import type { SaslExchange, SaslStep } from "../security/sasl/exchange.ts";
+import type { RequestMemory } from "./access/http-memory.ts";
 import type { TenantView } from "./tenant-scrape.ts";
 
 const REMEMBERED_MS = 5 * 60_000;
@@ -23,7 +24,7 @@ const MAX_PENDING = 20;
 const LISTENER = "http";
 export const ANONYMOUS = "User:ANONYMOUS";
 
-export interface HttpCaller {
+export interface HttpCredentials {
   /** The caller's address and port, such as "127.0.0.1:51234". */
   readonly remote: string;
   /** The Authorization header. */
@@ -32,6 +33,10 @@ export interface HttpCaller {
   readonly peerSubject?: string | undefined;
   /** Whether the caller presents credentials, valid or not. */
   readonly isNamed: boolean;
+}
+
+export interface HttpCaller extends HttpCredentials {
+  readonly memory: RequestMemory;
 }
 
 export type Refused = { readonly kind: "refused"; readonly status: number; readonly message: string; readonly code?: "keys-unavailable" };
@@ -84,7 +89,7 @@ export interface HttpAuthenticatorOptions {
 export interface HttpAccessRules {
   readonly authorizer: Authorizer;
   /** If false, requests without a login are rejected, even if the ACLs allow the anonymous user something. */
-  readonly takesAnonymous: boolean;
+  takesAnonymous(): boolean;
   /** Starts a SASL PLAIN exchange, which also takes a name and a password. */
   startLogin(): SaslExchange;
   /** Starts one OAUTHBEARER exchange for each listener that accepts tokens. */
@@ -122,7 +127,7 @@ export class HttpAuthenticator {
     this.#rules = rules;
   }
 
-  async check(caller: HttpCaller): Promise<Access> {
+  async check(caller: HttpCredentials): Promise<Access> {
     const rules = this.#rules;
     if (rules === undefined) return STARTING;
     const identity = await this.identify(caller);
@@ -134,7 +139,7 @@ export class HttpAuthenticator {
     const own = authorizer.findTenant(who);
     const tenants = (own === undefined ? authorizer.listAdministered(who) : [own]).map(({ name }) => name);
     const isAllowed = (): boolean => authorizer.isAllowed(who, Operation.DESCRIBE, AclResource.CLUSTER, CLUSTER_NAME, tenants.length > 0);
-    if ((!isAnonymous || rules.takesAnonymous) && isAllowed()) return { kind: "allowed" };
+    if ((!isAnonymous || rules.takesAnonymous()) && isAllowed()) return { kind: "allowed" };
     if (isAnonymous)
       return refuse(
         401,
@@ -147,7 +152,7 @@ export class HttpAuthenticator {
     return refuse(403, `${name} may not describe the cluster. An administrator can allow it: weir acl grant viewer --user ${name}`);
   }
 
-  async identify(caller: HttpCaller): Promise<Identity | Refused> {
+  async identify(caller: HttpCredentials): Promise<Identity | Refused> {
     return this.#admit(await this.#identify(caller));
   }
 
@@ -160,7 +165,7 @@ export class HttpAuthenticator {
     return objection === undefined ? identity : refuse(401, objection);
   }
 
-  async #identify({ remote, authorization, peerSubject }: HttpCaller): Promise<Identity | Refused> {
+  async #identify({ remote, authorization, peerSubject }: HttpCredentials): Promise<Identity | Refused> {
     if (this.#rules === undefined) return STARTING;
     if (authorization === undefined) {
       const name = peerSubject === undefined ? undefined : this.#options.toName(peerSubject);

@@ -39,7 +39,10 @@ export function isForRestProxy({ url, method, headers }: Request): boolean {
   return PROXY_PATHS.test(path) || (SHARED_PATHS.test(path) && !isPage);
 }
 
-/** The request's body is a stream, and its signal aborts when the client disconnects. The response's body is read with backpressure. */
+/**
+ * The request's body is a stream, and its signal aborts when the client disconnects. The response's body is read whole, unless it
+ * is an event stream or has `X-Accel-Buffering: no`. Then it is read with backpressure.
+ */
 export type HttpHandler = (request: Request, caller: HttpCaller) => Response | Promise<Response>;
 
 /** Serves a request of a plain HTTP or an HTTPS listener. It never rejects. */

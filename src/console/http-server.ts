@@ -15,7 +15,8 @@
  *
  * `schema.registry.listener` gives all paths to the registry.
  *
- * Metrics and the reasons of /readyz name topics and groups. Where ACLs protect these, `http-authenticator.ts` says who may read them.
+ * Metrics and the reasons of /readyz name topics and groups. Unless they are open (`readMetricsAccess`), `http-authenticator.ts`
+ * says who may read them.
  */
 
 import { formatRemote, hostOf } from "../base/ip-address.ts";
@@ -23,7 +24,9 @@ import { listenOn } from "../base/listen-on.ts";
 import { Trouble } from "../base/trouble.ts";
 import { noteWork } from "../base/work/loop-work.ts";
 import { HTTP_LISTENER_SETTINGS, type HttpListenerName } from "../config/security/http-listeners.ts";
-import { answerCatalogRefusal, answerRefusal, answerRegistryRefusal, type Refusal } from "./access/refusal.ts";
+import { type HttpMemory, MemoryFull, RequestMemory } from "./access/http-memory.ts";
+import { answerCatalogRefusal, answerRefusal, answerRegistryRefusal, type Refusal, type Refuse } from "./access/refusal.ts";
+import { sendResponse } from "./access/send-response.ts";
 import type { Access, HttpCaller, Refused } from "./http-authenticator.ts";
 import {
   type HttpHandler,
@@ -40,6 +43,8 @@ import type { ScrapeTarget } from "./scrape-targets.ts";
 import type { TenantView } from "./tenant-scrape.ts";
 
 export interface HttpSources {
+  /** All listeners of a broker share it. */
+  readonly memory: HttpMemory;
   /** Returns the reasons why this broker cannot serve Kafka clients now. The list is empty when the broker is ready. */
   getReadinessProblems(): readonly string[];
   /** Returns the failures during which clients are still served, such as failing uploads. */
@@ -154,9 +159,11 @@ function answer(request: Request, caller: HttpCaller, sources: HttpSources, name
   if (!URL.canParse(request.url)) return answerFailure(request, name, 400, "the Host header is missing or malformed");
   const handle = sources.getConsole();
   if (handle !== undefined) return handle(request, caller);
-  const refuse = isForRegistry(request, name) ? answerRegistryRefusal : isForCatalog(request, name) ? answerCatalogRefusal : answerRefusal;
-  return refuse(request, describeStart(sources));
+  return chooseRefuse(request, name)(request, describeStart(sources));
 }
+
+const chooseRefuse = (request: Request, name: HttpListenerName): Refuse =>
+  isForRegistry(request, name) ? answerRegistryRefusal : isForCatalog(request, name) ? answerCatalogRefusal : answerRefusal;
 
 function makeServe(sources: HttpSources, name: HttpListenerName, prefix: string): ServeHttp {
   return async (asked, peer) => {
@@ -164,10 +171,17 @@ function makeServe(sources: HttpSources, name: HttpListenerName, prefix: string)
     const request = removePrefix(asked, prefix);
     if (request instanceof Response) return request;
     const authorization = request.headers.get("authorization") ?? undefined;
+    const memory = new RequestMemory(sources.memory, hostOf(peer.remote));
+    const caller = { ...peer, authorization, isNamed: (authorization ?? peer.peerSubject) !== undefined, memory };
     try {
-      return await answer(request, { ...peer, authorization, isNamed: (authorization ?? peer.peerSubject) !== undefined }, sources, name);
-    } catch {
-      return answerFailure(request, name, 500, "this request failed");
+      const { headers } = request;
+      memory.announceBody(headers.has("transfer-encoding") ? MAX_BODY_BYTES : Number(headers.get("content-length")));
+      return await sendResponse(request, await answer(request, caller, sources, name), memory);
+    } catch (error) {
+      memory.close();
+      if (!(error instanceof MemoryFull)) return answerFailure(request, name, 500, "this request failed");
+      const { status, code, message } = error;
+      return chooseRefuse(request, name)(request, { status, code, message, title: "The broker is busy", remedy: "try again" });
     }
   };
 }

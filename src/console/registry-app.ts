@@ -22,7 +22,6 @@ import { type HttpHandler, REGISTRY_ROOTS } from "./http-listener.ts";
  * this stays below the 30 s after which Confluent's clients give up.
  */
 const MAX_QUEUE_WAIT_MS = 9000;
-const BODIES_BYTES = 32 * MAX_REGISTRY_REQUEST_BYTES;
 
 /**
  * Adds `maps=short` to the query of Go clients. Go's Protobuf compiler rejects a schema that spells out a map's entry as a message, and
@@ -38,7 +37,6 @@ export function makeRegistryApp(services: ConsoleServices, parts: LoginParts): H
   const logins = new Logins(services, parts);
   const foreignPages = new ForeignPages(config, parts.listener, "the schema registry");
   const open = new UserLimiter("open requests to the schema registry", { each: 8192, all: 16_384 });
-  const bodies = new UserLimiter("bytes of request bodies", { each: BODIES_BYTES, all: 1.25 * BODIES_BYTES });
   // Reads and changes have separate concurrency limits. The registry applies changes one after the other, so waiting changes could
   // otherwise use up the limit and block reads.
   const reads = new UserLimiter("running reads of the schema registry", { each: 128, all: 512 });
@@ -54,8 +52,7 @@ export function makeRegistryApp(services: ConsoleServices, parts: LoginParts): H
     const target = pathname.slice(REGISTRY_ROOTS[parts.listener].length) + addMapsParameter(search, request);
     using taken = new DisposableStack();
     taken.defer(open.take(who));
-    const charge = (bytes: number): void => taken.defer(bodies.take(who, bytes));
-    const body = (await readBody(request, { clock, maxBytes: MAX_REGISTRY_REQUEST_BYTES, charge })) ?? new Uint8Array();
+    const body = (await readBody(request, { clock, maxBytes: MAX_REGISTRY_REQUEST_BYTES, memory: login.memory })) ?? new Uint8Array();
     taken.defer(await (method === "GET" ? reads : others).wait(who, clock, MAX_QUEUE_WAIT_MS));
     await waitBeforeStep(clock, body.length);
     // A request with a session cookie comes from the console's pages. Unlike a tenant's applications, those pages use the full stored names

@@ -5,9 +5,10 @@ import { LinkedController } from "../../base/waits/linked-controller.ts";
 import { API_PATH } from "../api/api.ts";
 import type { ApiEnv } from "../api/api-router.ts";
 import type { ConsoleServices } from "../console-services.ts";
+import { getRecordsBodyBytes } from "./http-memory.ts";
 import type { Logins } from "./logins.ts";
 import { waitBeforeStep } from "./long-steps.ts";
-import { getRecordsBodyBytes, readBody } from "./request-body.ts";
+import { readBody } from "./request-body.ts";
 import { UserLimiter } from "./user-limiter.ts";
 import { watchStream } from "./watched-stream.ts";
 
@@ -16,6 +17,16 @@ const LOGIN_BODY_BYTES = 16 * 1024;
 /** The only paths that need no login. */
 const SESSION_PATHS = ["/session", "/session/sso", "/session/sso/finish"].map((path) => API_PATH + path);
 const RECORDS_PATH = new RegExp(`^${API_PATH}/topics/[^/]+/records$`);
+/** These routes may wait long, and charge their own memory. */
+const READS_OF_RECORDS = new RegExp(`^${API_PATH}/topics/[^/]+/(?:records|export)`);
+const LISTED_BYTES = { topic: 500, partition: 100 };
+
+/** Estimates the memory of a read that sorts or adds up all topics. Any read may, and it takes them from the image, not from a response. */
+function estimateListing(image: ConsoleServices["metadata"]["image"]): number {
+  let bytes = 0;
+  for (const { partitionCount } of image.topics()) bytes += LISTED_BYTES.topic + LISTED_BYTES.partition * partitionCount;
+  return bytes;
+}
 
 /**
  * Creates the middleware that authenticates and limits API requests. `closed` aborts when the broker drains or is fenced, which ends the
@@ -24,10 +35,8 @@ const RECORDS_PATH = new RegExp(`^${API_PATH}/topics/[^/]+/records$`);
 export function admit(services: ConsoleServices, logins: Logins, closed: AbortSignal): MiddlewareHandler<ApiEnv> {
   const { config, clock } = services;
   const recordsBytes = getRecordsBodyBytes(config);
-  const bodiesBytes = Math.max(recordsBytes, config.requestMemoryBytes);
   const requests = new UserLimiter("open requests", { each: 128, all: 512 });
   const streams = new UserLimiter("event streams", { each: 32, all: 256 });
-  const bodies = new UserLimiter("bytes of request bodies", { each: bodiesBytes, all: bodiesBytes + 16 * BODY_BYTES });
   // Requests to the login routes (/session) need no authentication. They have their own limit, so that they cannot crowd out the requests
   // of logged-in users.
   const sessionRequests = new UserLimiter("open requests to /session", { each: 32, all: 256 });
@@ -43,18 +52,19 @@ export function admit(services: ConsoleServices, logins: Logins, closed: AbortSi
     context.set("user", login);
 
     const who = login.by === "nothing" ? hostOf(login.remoteAddress) : login.principal;
-    const taken = [(isSession ? sessionRequests : requests).take(who)];
+    const leave = (isSession ? sessionRequests : requests).take(who);
     const ended = new LinkedController(request.signal);
     try {
       const maxBytes = isSession ? LOGIN_BODY_BYTES : RECORDS_PATH.test(path) ? recordsBytes : BODY_BYTES;
-      const charge = (bytes: number): void => void (isSession || taken.push(bodies.take(who, bytes)));
-      const body = await readBody(request, { clock, maxBytes, charge });
+      const body = await readBody(request, { clock, maxBytes, memory: isSession ? undefined : login.memory });
+      if (request.method === "GET" && !isSession && !READS_OF_RECORDS.test(path))
+        await login.memory.reserve("listing", estimateListing(services.metadata.image));
       await waitBeforeStep(clock, body?.length ?? 0);
       const { url, method, headers } = request;
       context.req.raw = new Request(url, { method, headers, body, signal: ended.signal });
       await next();
     } finally {
-      for (const giveBack of taken) giveBack();
+      leave();
     }
 
     const { body, headers } = context.res;

@@ -16,20 +16,26 @@ import type { ConsoleServices } from "../console-services.ts";
 import { ANONYMOUS, type HttpAuthenticator, type HttpCaller, type Refused } from "../http-authenticator.ts";
 import { ATTEMPT_MS, SingleSignOn } from "../sso/single-sign-on.ts";
 import type { HttpUser } from "../users/http-user.ts";
-import type { EndedSessions } from "./ended-sessions.ts";
+import { EndedSessions } from "./ended-sessions.ts";
 import { type Session, SessionCookies } from "./session-cookies.ts";
 
 export interface LoginParts {
   readonly authenticator: Pick<HttpAuthenticator, "identify" | "checkPassword">;
   readonly credentials: CredentialStore;
   readonly listener: HttpListenerName;
-  /** The sessions that were logged out. The HTTP listeners share this set, so that a logout applies to all of them. */
-  readonly endedSessions: EndedSessions;
 }
 
 export interface Login extends HttpUser {
   readonly by: "nothing" | "cookie" | "password" | "token" | "certificate";
   readonly session?: Session;
+}
+
+type Identified = Omit<Login, "memory">;
+
+/** Completes a login with the memory of its request, which is charged to the user from now on. */
+export function withMemory(login: Identified, { memory }: HttpCaller): Login {
+  memory.logIn(login.by === "nothing" ? memory.user : login.principal);
+  return { ...login, memory };
 }
 
 const ADD_USER = "weir start --add-scram 'SCRAM-SHA-512=[name=admin,password-file=FILE]'";
@@ -64,17 +70,11 @@ export class Logins {
     this.takesLogins = this.access.mode === "login" || authorizer.isEnabled;
     this.takesPasswords = config.getBoolean("http.passwords.enable");
     this.cookieName = `weir-${Bun.hash.crc32(metadata.image.clusterId).toString(16)}`;
-    this.#cookies = new SessionCookies({
-      clock,
-      random,
-      credentials: parts.credentials,
-      hasher: new PasswordHasher(),
-      ended: parts.endedSessions,
-    });
+    const [{ credentials }, ended] = [parts, new EndedSessions(metadata, clock)];
+    this.#cookies = new SessionCookies({ clock, random, credentials, hasher: new PasswordHasher(), ended, purpose: "console" });
     const oidc = this.takesLogins && parts.listener === "http" ? readOidcSettings(config) : undefined;
     const { clusterId } = metadata.image;
-    this.singleSignOn =
-      oidc && new SingleSignOn(oidc, { ...services, clusterId, credentials: parts.credentials, ended: parts.endedSessions });
+    this.singleSignOn = oidc && new SingleSignOn(oidc, { ...services, clusterId, credentials, ended });
     this.#takesCertificates = takesCertificates(config, parts.listener);
   }
 
@@ -104,7 +104,7 @@ export class Logins {
   /** Returns who has sent the request. Throws an ApiProblem for a wrong password or token. */
   async identify(request: Request, caller: HttpCaller): Promise<Login> {
     const login = await this.#identify(request, caller);
-    return { ...login, isValid: () => login.isValid() && this.findObjection(login.principal) === undefined };
+    return withMemory({ ...login, isValid: () => login.isValid() && this.findObjection(login.principal) === undefined }, caller);
   }
 
   /**
@@ -115,9 +115,9 @@ export class Logins {
     return findLoginObjection(this.#services.metadata.image, this.#services.authorizer.isEnabled, principal)?.reason;
   }
 
-  async #identify(request: Request, caller: HttpCaller): Promise<Login> {
+  async #identify(request: Request, caller: HttpCaller): Promise<Identified> {
     const remoteAddress = caller.remote;
-    const nobody: Login = { by: "nothing", principal: ANONYMOUS, remoteAddress, isValid: () => this.access.mode === "open" };
+    const nobody: Identified = { by: "nothing", principal: ANONYMOUS, remoteAddress, isValid: () => this.access.mode === "open" };
     if (!this.takesLogins) return nobody;
     const cookie = this.#readCookie(request);
     const session = this.singleSignOn?.tryOpen(cookie) ?? (this.takesPasswords ? this.#cookies.tryOpen(cookie) : undefined);
@@ -174,14 +174,17 @@ export class Logins {
     return { login, cookie: this.#formatCookie(request, value, lastsMs) };
   }
 
-  /** Ends the session. Returns the value for Set-Cookie that deletes the browser's cookie. */
+  /**
+   * Ends the session. Returns the value for Set-Cookie that deletes the browser's cookie. If the logout cannot be stored, this rejects, and
+   * the browser keeps the cookie for another attempt.
+   */
   async logOut(request: Request, { session, principal, remoteAddress }: Login): Promise<string> {
     if (session !== undefined) {
+      await session.end();
       this.#services.logger.info("console.logout", `${JSON.stringify(principal)} logged out of the console`, {
         principal,
         host: hostOf(remoteAddress),
       });
-      await session.end();
     }
     return this.#formatCookie(request, "", 0);
   }
@@ -225,8 +228,9 @@ export class Logins {
   }
 }
 
-function toLogin(session: Session, { remote }: HttpCaller): Login {
+function toLogin(session: Session, { remote, memory }: HttpCaller): Login {
   return {
+    memory,
     by: "cookie",
     principal: `User:${session.user}`,
     groups: session.groups,

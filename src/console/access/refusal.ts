@@ -56,7 +56,7 @@ export function toProxyType({ url, headers }: Request): string {
 }
 
 export function answerRefusal(request: Request, { status, code, title, message, remedy }: Refusal): Response {
-  const headers = status === 503 ? { "retry-after": "2" } : {};
+  const headers = status === 503 || status === 429 ? { "retry-after": "2" } : {};
   if (isForRestProxy(request)) {
     const error = { error_code: toProxyCode(status), message: `${message}: ${remedy}` };
     return protect(Response.json(error, { status, headers: { ...headers, "content-type": toProxyType(request) } }));

@@ -1,31 +1,57 @@
 /** Reads the body of an HTTP request, with limits on size and time. */
 import type { Clock } from "../../base/clock.ts";
-import type { Config } from "../../config/config.ts";
 import { ApiProblem } from "../api/problems.ts";
 import { GrowingBytes } from "./growing-bytes.ts";
+import { MemoryFull, type RequestMemory } from "./http-memory.ts";
 
 /** The time that a request body may take to arrive. The limit grows by one second for each BYTES_PER_SECOND bytes that have arrived. */
 const GRACE_MS = 10_000;
 const BYTES_PER_SECOND = 64 * 1024;
 export const READS_PER_ITERATION = 256;
 
-/** Returns the maximum size of a request body with records. It allows for base64 in JSON, which makes the records a third larger. */
-export const getRecordsBodyBytes = ({ sizeLimits }: Config): number => Math.ceil((sizeLimits.largestBatchBytes * 4) / 3) + 1024 ** 2;
+/** The copies of a body on its way to a Kafka handler: its text, its values, the batch, and the request at both ends of the pipe. */
+const BODY_COPIES = 5;
+/** The memory of the JavaScript objects for one JSON object of a body, such as a record and its delivery report. */
+const OBJECT_BYTES = 600;
+const MAX_COUNTED_OBJECTS = 100_000;
+const OBJECT_START = 0x7b;
+
+/** Estimates the memory that the work on a body takes. Each of its JSON objects may repeat `sharedBytes`. */
+export const estimateWork = (bodyBytes: number, objects: number, sharedBytes: number): number =>
+  BODY_COPIES * bodyBytes + objects * (OBJECT_BYTES + sharedBytes);
+
+/** It also counts braces in strings, which only makes the estimate higher. */
+function countObjects(body: Buffer): number {
+  let count = 0;
+  for (let at = body.indexOf(OBJECT_START); at >= 0 && count < MAX_COUNTED_OBJECTS; at = body.indexOf(OBJECT_START, at + 1)) count++;
+  return count;
+}
+
+/** Returns the size of the query and of Weir's headers, from which each record of a body may get a key and headers. */
+function measureShared({ url, headers }: Request): number {
+  let bytes = new URL(url).search.length;
+  for (const [name, value] of headers) if (name.startsWith("weir-")) bytes += name.length + value.length;
+  return bytes;
+}
 
 export interface BodyBounds {
   readonly clock: Clock;
   readonly maxBytes: number;
-  /** Is called before `bytes` more bytes are kept in memory. It may throw. */
-  charge(bytes: number): void;
+  /** Is charged with the body and the work on it. It is undefined for the small bodies of logins, so that strangers take nobody's memory. */
+  readonly memory: RequestMemory | undefined;
 }
 
-/** Reads the whole body. Rejects with an ApiProblem if the body is too large, too slow or incomplete. */
-export async function readBody({ body, headers }: Request, { clock, maxBytes, charge }: BodyBounds): Promise<Uint8Array | null> {
+/** Reads the whole body. Rejects with an ApiProblem if the body is too large, too slow or incomplete, or with MemoryFull. */
+export async function readBody(request: Request, { clock, maxBytes, memory }: BodyBounds): Promise<Uint8Array | null> {
+  const { body, headers } = request;
   if (body === null) return null;
   let charged = 0;
   const admit = (bytes: number): void => {
-    if (bytes > maxBytes) throw new ApiProblem(413, "body-too-large", `the request body may have at most ${maxBytes} bytes`);
-    if (bytes > charged) charge(bytes - charged);
+    if (bytes > maxBytes) {
+      const remedy = maxBytes === memory?.shared.largestTextBytes ? "send less at once, or raise request.memory.bytes" : undefined;
+      throw new ApiProblem(413, "body-too-large", `the request body may have at most ${maxBytes} bytes`, { remedy });
+    }
+    if (bytes > charged) memory?.addBody(bytes - charged);
     charged = Math.max(charged, bytes);
   };
   // The whole Content-Length counts against the memory limit at once. Otherwise several large bodies could each get a part of the memory,
@@ -57,12 +83,14 @@ export async function readBody({ body, headers }: Request, { clock, maxBytes, ch
     }
   } catch (error) {
     stop();
-    throw error instanceof ApiProblem
+    throw error instanceof ApiProblem || error instanceof MemoryFull
       ? error
       : new ApiProblem(400, "body-incomplete", "the connection closed before the request body was complete");
   } finally {
     timer.cancel();
   }
   if (isLate) throw new ApiProblem(408, "body-too-slow", `the request body arrived at less than ${BYTES_PER_SECOND} bytes per second`);
-  return bytes.take();
+  const whole = bytes.take();
+  await memory?.reserve("body", estimateWork(whole.length, countObjects(whole), measureShared(request)));
+  return whole;
 }

@@ -8,8 +8,8 @@
  * Someone who can read the bucket knows that key, but still cannot forge a cookie, because the bucket has only the hash of the ClientKey.
  * Someone who has only a cookie can neither decrypt it nor extend its lifetime.
  *
- * The tokens of the Iceberg catalog have the same format. Their purpose is the cipher's associated data, so a token is not accepted as a
- * cookie, nor a cookie as a token.
+ * The tokens of the Iceberg catalog have the same format. The purpose is the cipher's associated data, so a token is not accepted as a
+ * cookie, nor a cookie as a token. Cookies of 0.7.0 and earlier have no purpose. They are rejected, because their logouts were not stored.
  */
 import { createCipheriv, createDecipheriv } from "node:crypto";
 import type { Clock } from "../../base/clock.ts";
@@ -30,7 +30,7 @@ export interface Session {
   readonly groups?: readonly string[] | undefined;
   readonly endsAtMs: number;
   isValid(): boolean;
-  /** Logs the session out on all brokers that are currently running. */
+  /** Logs the session out on all brokers. Rejects if that could not be stored. */
   end(): Promise<void>;
   /**
    * Returns the page at which the browser ends its session at the identity provider, if there is one. Only sessions from single sign-on have
@@ -44,10 +44,10 @@ export interface SessionCookiesOptions {
   readonly random: Random;
   readonly credentials: Pick<CredentialStore, "find" | "deriveKey">;
   readonly hasher: PasswordHasher;
-  /** The sessions that were logged out. A session's id is the nonce of its cookie. */
-  readonly ended: Pick<EndedSessions, "has" | "end">;
-  /** What the value is for, such as a token of the Iceberg catalog. It is valid only for that purpose. The console's cookies have none. */
-  readonly purpose?: string;
+  /** The sessions that were logged out. A session's id is the nonce of its cookie. Tokens have no logout. */
+  readonly ended?: EndedSessions;
+  /** A value is valid only for the purpose for which it was made. */
+  readonly purpose: "console" | "iceberg";
 }
 
 interface Proof {
@@ -86,12 +86,12 @@ export class SessionCookies {
   }
 
   #encrypt({ user, key, clientKey }: Proof, endsAtMs: number): string {
-    const { random, purpose } = this.#options;
+    const { random, purpose, ended } = this.#options;
     const end = Buffer.alloc(END_BYTES);
-    end.writeDoubleBE(endsAtMs);
+    end.writeDoubleBE(ended?.chooseEndMs(user, endsAtMs) ?? endsAtMs);
     const nonce = random.fillBytes(new Uint8Array(NONCE_BYTES));
     const cipher = createCipheriv(CIPHER, key, nonce);
-    if (purpose !== undefined) cipher.setAAD(Buffer.from(purpose));
+    cipher.setAAD(Buffer.from(purpose));
     const sealed = Buffer.concat([nonce, cipher.update(end), cipher.update(clientKey), cipher.final(), cipher.getAuthTag()]);
     return `${Buffer.from(user).toString("base64url")}.${sealed.toString("base64url")}`;
   }
@@ -107,10 +107,11 @@ export class SessionCookies {
     const clientKey = content.subarray(END_BYTES);
     if (!isSameSecret(hash(stored.mechanism, clientKey), stored.storedKey)) return undefined;
     const endsAtMs = content.readDoubleBE();
-    const nonce = sealed.toString("base64", 0, NONCE_BYTES);
+    const session = { user, endsAtMs, id: sealed.toString("base64", 0, NONCE_BYTES) };
     const isValid = (): boolean =>
-      clock.wallMs() < endsAtMs && !ended.has(nonce) && isSameSecret(key, credentials.deriveKey(user) ?? new Uint8Array());
-    return isValid() ? { session: { user, endsAtMs, isValid, end: () => ended.end(nonce) }, proof: { user, key, clientKey } } : undefined;
+      clock.wallMs() < endsAtMs && ended?.has(session) !== true && isSameSecret(key, credentials.deriveKey(user) ?? new Uint8Array());
+    const end = async (): Promise<void> => ended?.end(session);
+    return isValid() ? { session: { user, endsAtMs, isValid, end }, proof: { user, key, clientKey } } : undefined;
   }
 
   /**
@@ -124,10 +125,10 @@ export class SessionCookies {
   }
 }
 
-export function tryDecrypt(key: Uint8Array, sealed: Buffer, purpose?: string): Buffer | undefined {
+export function tryDecrypt(key: Uint8Array, sealed: Buffer, purpose: string): Buffer | undefined {
   if (sealed.length < NONCE_BYTES + END_BYTES + TAG_BYTES) return undefined;
   const decipher = createDecipheriv(CIPHER, key, sealed.subarray(0, NONCE_BYTES)).setAuthTag(sealed.subarray(-TAG_BYTES));
-  if (purpose !== undefined) decipher.setAAD(Buffer.from(purpose));
+  decipher.setAAD(Buffer.from(purpose));
   const content = decipher.update(sealed.subarray(NONCE_BYTES, -TAG_BYTES));
   try {
     return Buffer.concat([content, decipher.final()]);

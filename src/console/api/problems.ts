@@ -7,6 +7,7 @@ import { stackOf, Trouble } from "../../base/trouble.ts";
 import { CUT_OFF, CutOff, hasCause, hasTimedOut, KafkaTrouble } from "../../client/client-troubles.ts";
 import { findMemberRemedy } from "../../client/member-remedies.ts";
 import type { User } from "../../security/authorizer.ts";
+import { MemoryFull } from "../access/http-memory.ts";
 import type { ConsoleServices } from "../console-services.ts";
 
 export class ApiProblem extends Error {
@@ -75,6 +76,7 @@ export function toProblem(error: unknown, services: Services, user?: User): ApiP
 
 function toUsualProblem(error: unknown, { logger, onBug }: Pick<ConsoleServices, "logger" | "onBug">): ApiProblem {
   if (error instanceof ApiProblem) return error;
+  if (error instanceof MemoryFull) return new ApiProblem(error.status, error.code, error.message, { headers: { "retry-after": "1" } });
   if (error instanceof HTTPException) {
     const remedy = error.status === 415 ? { remedy: "send the header Content-Type: application/json" } : {};
     return new ApiProblem(error.status, "invalid-request", error.message, remedy);

@@ -50,7 +50,7 @@ export function makeCatalogApp(services: ConsoleServices, parts: LoginParts): Ht
       throw new ApiProblem(405, "method-not-allowed", "this path takes only POST", { headers: { allow: "POST" } });
     using taken = new DisposableStack();
     taken.defer(forms.take(hostOf(caller.remote)));
-    const body = await readBody(request, { clock, maxBytes: FORM_BYTES, charge: () => {} });
+    const body = await readBody(request, { clock, maxBytes: FORM_BYTES, memory: undefined });
     return await logins.issueToken(request, caller, new URLSearchParams(Buffer.from(body ?? []).toString()));
   }
 
@@ -62,8 +62,8 @@ export function makeCatalogApp(services: ConsoleServices, parts: LoginParts): Ht
     const user = by === "nothing" ? who.host : principal;
     using taken = new DisposableStack();
     taken.defer(open.take(user));
+    await readBody(request, { clock, maxBytes: BODY_BYTES, memory: caller.memory });
     taken.defer(await running.wait(user, clock, MAX_QUEUE_WAIT_MS));
-    await readBody(request, { clock, maxBytes: BODY_BYTES, charge: () => {} });
     return await answerRoute(services, who, request, path);
   }
 

@@ -7,7 +7,7 @@
  */
 import { hostOf } from "../../base/ip-address.ts";
 import { PasswordHasher } from "../../security/sasl/password-hasher.ts";
-import { type Login, type LoginParts, Logins } from "../access/logins.ts";
+import { type Login, type LoginParts, Logins, withMemory } from "../access/logins.ts";
 import { SessionCookies } from "../access/session-cookies.ts";
 import { ApiProblem } from "../api/problems.ts";
 import type { ConsoleServices } from "../console-services.ts";
@@ -28,8 +28,8 @@ export class CatalogLogins {
     const { clock, random } = services;
     this.#services = services;
     this.#logins = new Logins(services, parts);
-    const { credentials, endedSessions: ended } = parts;
-    this.#tokens = new SessionCookies({ clock, random, credentials, ended, hasher: new PasswordHasher(), purpose: "iceberg" });
+    const { credentials } = parts;
+    this.#tokens = new SessionCookies({ clock, random, credentials, hasher: new PasswordHasher(), purpose: "iceberg" });
   }
 
   /** Returns who has sent the request. Throws an ApiProblem if the login is missing or invalid. */
@@ -44,7 +44,7 @@ export class CatalogLogins {
     const session = this.#tokens.tryOpen(value);
     const objection = session && logins.findObjection(`User:${session.user}`);
     if (session !== undefined && objection === undefined)
-      return { by: "token", principal: `User:${session.user}`, remoteAddress: caller.remote, isValid: session.isValid };
+      return withMemory({ by: "token", principal: `User:${session.user}`, remoteAddress: caller.remote, isValid: session.isValid }, caller);
     const headers = { "www-authenticate": 'Bearer realm="weir", error="invalid_token"' };
     throw new ApiProblem(401, "login-failed", objection ?? ENDED, { remedy: "log in again", headers });
   }

@@ -9,6 +9,7 @@ import { filterInSlices, sortInSlices } from "../../base/collections/in-slices.t
 import { Trouble } from "../../base/trouble.ts";
 import { startListing } from "../../client/start-listing.ts";
 import { TABLE_POINTERS, type TablePointer } from "../../metadata/maps/table-pointers.ts";
+import { getLastingTables } from "../../metadata/undelete/kept-tables.ts";
 import { AclResource, isOutsideTenant, Operation, type Who } from "../../security/authorizer.ts";
 import { ApiProblem } from "../api/problems.ts";
 import type { ConsoleServices } from "../console-services.ts";
@@ -124,7 +125,8 @@ async function listTables({ services, who, query }: Call): Promise<Response> {
     return found !== undefined && services.authorizer.isAllowed(who, Operation.DESCRIBE, AclResource.TOPIC, found.topic, true);
   };
   const slices = startListing(services);
-  const shown = await filterInSlices(slices, TABLE_POINTERS.resources(services.metadata.image), isShown);
+  const { image } = services.metadata;
+  const shown = await filterInSlices(slices, new Set([...TABLE_POINTERS.resources(image), ...getLastingTables(image).keys()]), isShown);
   const names = await sortInSlices(slices, shown, (left, right) => (left < right ? -1 : 1));
   const page = size === null ? names : names.slice(0, Number(size));
   const identifiers = page.map((name) => ({ namespace: [services.config.table.namespace], name }));
@@ -185,8 +187,8 @@ async function findTable({ services, who, table }: Call, needs: readonly Operati
 }
 
 /**
- * Returns an Iceberg table's metadata pointer and the name of its topic. Returns undefined if the topic is deleted, although the pointer
- * outlives the topic for a moment. A tenant's member also gets undefined for a topic outside the tenant, even for a shared one.
+ * Returns an Iceberg table's metadata pointer and the name of its topic. Returns undefined if the topic is deleted, unless the table has
+ * the only copy of rows. A tenant's member also gets undefined for a topic outside the tenant, even for a shared one.
  */
 function getTable(
   { metadata: { image }, authorizer }: ConsoleServices,
@@ -195,7 +197,8 @@ function getTable(
 ): { pointer: TablePointer; topic: string } | undefined {
   const pointer = TABLE_POINTERS.get(image, name);
   const topic = pointer && image.getTopicById(pointer.topicId);
-  return pointer && topic && !isOutsideTenant(authorizer, who, topic.name) ? { pointer, topic: topic.name } : undefined;
+  const found = pointer && topic ? { pointer, topic: topic.name } : getLastingTables(image).get(name);
+  return found && !isOutsideTenant(authorizer, who, found.topic) ? found : undefined;
 }
 
 /** Catches up with the metadata log, because another broker may have just created a table or committed a snapshot to it. */

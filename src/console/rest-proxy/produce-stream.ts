@@ -6,7 +6,7 @@ import type { Clock } from "../../base/clock.ts";
 import { GrowingBytes } from "../access/growing-bytes.ts";
 import { waitBeforeStep } from "../access/long-steps.ts";
 import { STOPPING } from "../access/refusal.ts";
-import { READS_PER_ITERATION } from "../access/request-body.ts";
+import { estimateWork, READS_PER_ITERATION } from "../access/request-body.ts";
 import { ApiProblem } from "../api/problems.ts";
 import { ObjectCutter } from "./object-cutter.ts";
 import { printReports, produceObjects, type Target } from "./produce-v3.ts";
@@ -20,8 +20,6 @@ export interface StreamBounds {
   readonly maxRecordBytes: number;
   /** Aborts when the client has disconnected, or the broker stops. */
   readonly signal: AbortSignal;
-  /** Releases all memory that the stream has counted against the limit for request bodies. */
-  release(): void;
   /** Called when the stream ends. It may be called more than once. */
   onEnd(): void;
 }
@@ -112,6 +110,8 @@ async function* listReports(call: ProxyCall, target: Target, input: ReadAhead, b
   const write = async (objects: readonly Buffer[]): Promise<string> => {
     const throttleMs = limits.getThrottleMs(user.principal);
     if (throttleMs > 0) await services.clock.sleep(throttleMs);
+    const sizeBytes = objects.reduce((sum, { length }) => sum + length, 0);
+    await user.memory.reserve("body", estimateWork(sizeBytes, objects.length, target.clusterId.length));
     expectOpen();
     return printReports(await produceObjects(call, target, objects));
   };
@@ -119,7 +119,7 @@ async function* listReports(call: ProxyCall, target: Target, input: ReadAhead, b
   try {
     expectOpen();
     for (let bytes = await input.take(); bytes !== undefined; bytes = await input.take()) {
-      call.charge(bytes.length);
+      user.memory.addBody(bytes.length);
       try {
         await waitBeforeStep(services.clock, bytes.length);
         for (const object of cutter.cutInSteps(bytes)) {
@@ -132,8 +132,8 @@ async function* listReports(call: ProxyCall, target: Target, input: ReadAhead, b
       }
       if (cutter.heldBytes > bounds.maxRecordBytes)
         throw new ProxyError(ProxyCodes.TOO_LARGE, `a record may have at most ${bounds.maxRecordBytes} bytes of JSON`);
-      bounds.release();
-      call.charge(cutter.heldBytes);
+      user.memory.releaseBody();
+      user.memory.addBody(cutter.heldBytes);
     }
     expectOpen();
     cutter.expectEnd();

@@ -8,9 +8,10 @@ import { type Context, Hono } from "hono";
 import { hostOf } from "../../base/ip-address.ts";
 import { LinkedController } from "../../base/waits/linked-controller.ts";
 import { ForeignPages } from "../access/foreign-pages.ts";
+import { getRecordsBodyBytes } from "../access/http-memory.ts";
 import { type LoginParts, Logins } from "../access/logins.ts";
 import { answerRefusal, protect, toProxyType } from "../access/refusal.ts";
-import { getRecordsBodyBytes, readBody } from "../access/request-body.ts";
+import { readBody } from "../access/request-body.ts";
 import type { StopGate } from "../access/stop-gate.ts";
 import { UserLimiter } from "../access/user-limiter.ts";
 import { RecordLimits, throttled } from "../api/records/record-limits.ts";
@@ -50,13 +51,11 @@ export function makeProxyApp(services: ConsoleServices, parts: LoginParts, stopG
   const logins = new Logins(services, parts);
   const foreignPages = new ForeignPages(config, parts.listener, "the REST Proxy API");
   const userClients = new UserClients({ ...services, nodeId: config.nodeId });
-  const limits = new RecordLimits(clock, config.requestMemoryBytes);
+  const limits = new RecordLimits(clock);
   const maxBytes = getRecordsBodyBytes(config);
-  const bodiesBytes = Math.max(maxBytes, config.requestMemoryBytes);
   const open = new UserLimiter("open requests to the REST Proxy API", { each: 2048, all: 4096 });
   const running = new UserLimiter("running requests to the REST Proxy API", { each: 128, all: 512 });
   const streams = new UserLimiter("produce streams", { each: 128, all: 256 });
-  const bodies = new UserLimiter("bytes of request bodies", { each: bodiesBytes, all: 1.25 * bodiesBytes });
   const routes = makeRoutes(services);
 
   async function respond(request: Request, caller: HttpCaller): Promise<Response> {
@@ -64,18 +63,12 @@ export function makeProxyApp(services: ConsoleServices, parts: LoginParts, stopG
     if (!user.isValid()) throw logins.askForLogin(request, "the REST Proxy API needs");
     const who = user.by === "nothing" ? hostOf(user.remoteAddress) : user.principal;
     const mode = getProxyMode(config);
-    const [places, charges] = [[open.take(who)], [] as (() => void)[]];
+    const places = [open.take(who)];
     const ended = new AbortController();
-    const release = (): void => {
-      for (const giveBack of charges.splice(0)) giveBack();
-    };
     const onEnd = (): void => {
       ended.abort();
-      release();
       for (const giveBack of places.splice(0)) giveBack();
     };
-    // Nothing is reserved after the request has ended. A cancelled stream may still finish a write, and nobody would release that memory.
-    const charge = (bytes: number): void => void (ended.signal.aborted || charges.push(bodies.take(who, bytes)));
     const takeTurn = async (): Promise<void> => void places.push(await running.wait(who, clock, MAX_QUEUE_WAIT_MS));
     let isStream = false;
     const call: ProxyCall & Admission = {
@@ -84,9 +77,8 @@ export function makeProxyApp(services: ConsoleServices, parts: LoginParts, stopG
       user,
       mode,
       kafka: userClients.openClient(user, new LinkedController(ended.signal, request.signal).signal),
-      charge,
       async readBody() {
-        const body = (await readBody(request, { clock, maxBytes, charge })) ?? new Uint8Array();
+        const body = (await readBody(request, { clock, maxBytes, memory: user.memory })) ?? new Uint8Array();
         await takeTurn();
         const throttleMs = limits.getThrottleMs(user.principal);
         if (throttleMs > 0) throw throttled(throttleMs);
@@ -99,7 +91,7 @@ export function makeProxyApp(services: ConsoleServices, parts: LoginParts, stopG
         isStream = true;
         request.signal.addEventListener("abort", onEnd, { signal: ended.signal });
         if (request.signal.aborted) onEnd();
-        return { maxRecordBytes: maxBytes, signal: new LinkedController(stopGate.closed, ended.signal).signal, release, onEnd };
+        return { maxRecordBytes: maxBytes, signal: new LinkedController(stopGate.closed, ended.signal).signal, onEnd };
       },
     };
     try {

@@ -1,7 +1,7 @@
 /** The context of a REST Proxy request, and the function that produces its records. */
 import type { KafkaClient, TopicInfo } from "../../client/kafka-client.ts";
-import { partitionOfKey } from "../../client/partitioner.ts";
 import { describeMissingPartition } from "../../client/records/record-lines.ts";
+import { partitionOfKey } from "../../protocol/partitioner.ts";
 import type { RecordHeader } from "../../protocol/records.ts";
 import { waitBeforeStep } from "../access/long-steps.ts";
 import type { RecordLimits } from "../api/records/record-limits.ts";
@@ -19,8 +19,6 @@ export interface ProxyCall {
   readonly mode: ProxyMode;
   /** A Kafka client that acts as the user. */
   readonly kafka: KafkaClient;
-  /** Counts `bytes` against the memory limit until the request ends. Throws an ApiProblem if that exceeds the limit. */
-  charge(bytes: number): void;
 }
 
 export interface NewRecord {
@@ -47,10 +45,10 @@ const BYTES_OF_A_RECORD = 400;
 
 /**
  * Counts the JavaScript objects of a request's records against the memory limit, because small records take far more memory than their JSON
- * text. The first MAX_RECORDS records are not counted. Each record's delivery report repeats some names, and `reportBytes` is their size.
+ * text. Those of the first MAX_RECORDS records are not counted. Each record's delivery report repeats some names, and `reportBytes` is their size.
  */
 export function chargeRecords(call: ProxyCall, count: number, reportBytes = 0): void {
-  if (count > MAX_RECORDS) call.charge((count - MAX_RECORDS) * (BYTES_OF_A_RECORD + reportBytes));
+  call.user.memory.addBody(Math.max(0, count - MAX_RECORDS) * BYTES_OF_A_RECORD + count * reportBytes);
 }
 
 /**

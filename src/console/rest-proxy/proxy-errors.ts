@@ -3,6 +3,7 @@
  * 40401.
  */
 import { Trouble } from "../../base/trouble.ts";
+import { MemoryFull } from "../access/http-memory.ts";
 import { toProxyCode } from "../access/refusal.ts";
 import { ApiProblem, toProblem } from "../api/problems.ts";
 import type { ConsoleServices } from "../console-services.ts";
@@ -46,7 +47,7 @@ export const invalid = (message: string): ProxyError => new ProxyError(ProxyCode
 export function toProxyError(error: unknown, services: Pick<ConsoleServices, "authorizer" | "logger" | "onBug">): ProxyError {
   if (error instanceof ProxyError) return error;
   const { status, code, message, remedy, headers } = toProblem(error, services);
-  const isRetriable = error instanceof Trouble && (status === 503 || code === "outcome-unknown");
+  const isRetriable = error instanceof Trouble && !(error instanceof MemoryFull) && (status === 503 || code === "outcome-unknown");
   const errorCode = code.startsWith("unknown-topic")
     ? ProxyCodes.TOPIC_NOT_FOUND
     : isRetriable

@@ -114,7 +114,7 @@ export class ProxySchemas {
       }
       // Count the bytes that encoding has added against the memory limit. A schema's default values can make a record far larger than its
       // JSON text.
-      if (growthBytes > 0) this.#call.charge(growthBytes);
+      if (growthBytes > 0) this.#call.user.memory.addBody(growthBytes);
     }
     return outputs;
   }

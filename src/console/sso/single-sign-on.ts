@@ -24,7 +24,7 @@ export interface SingleSignOnParts extends Pick<ConsoleServices, "config" | "clo
   readonly clusterId: string;
   readonly metadata: { readonly image: MapSource };
   readonly credentials: Pick<CredentialStore, "has">;
-  readonly ended: Pick<EndedSessions, "has" | "end">;
+  readonly ended: Pick<EndedSessions, "has" | "end" | "chooseEndMs">;
 }
 
 export class SingleSignOn {
@@ -60,7 +60,7 @@ export class SingleSignOn {
   }
 
   /** Returns the cookie of the session. Throws an ApiProblem. `query` is the query string of the provider's redirect. */
-  finish(host: string, cookie: string, query: string, endsAtMs: number): Promise<string> {
+  finish(host: string, cookie: string, query: string, wantedEndMs: number): Promise<string> {
     return this.#logRefusal(host, async () => {
       const attempt = this.#cookies.tryOpen(cookie)?.attempt;
       if (attempt === undefined || new URLSearchParams(query).get("state") !== attempt.state) {
@@ -70,7 +70,8 @@ export class SingleSignOn {
       const { claims, sources, idToken } = await (await this.#loadProvider()).finish(attempt, query);
       const user = this.#readUser(claims);
       const { groupClaims, listedGroups, logsOutAtProvider } = this.settings;
-      const { metadata, logger } = this.#parts;
+      const { metadata, logger, ended } = this.#parts;
+      const endsAtMs = ended.chooseEndMs(user, wantedEndMs);
       const fitted = fitGroups(user, readGroups(sources, groupClaims), metadata.image, [...listedGroups, ...this.#superUsers]);
       const objection = this.#findObjection(user, admitGroups(`User:${user}`, fitted, logger));
       const groups = fitted.known.map((group) => group.slice(GROUP_PREFIX.length));
@@ -88,13 +89,13 @@ export class SingleSignOn {
     const { clock, ended } = this.#parts;
     const content = this.#cookies.tryOpen(cookie);
     if (content?.user === undefined) return undefined;
-    // A cookie of an earlier release has no groups, so they count as unknown.
-    const { user, endsAtMs, id, groups: names = [], hasUnknownGroups = true, idToken } = content;
+    const { user, endsAtMs, id, groups: names = [], hasUnknownGroups, idToken } = content;
     const all = [...names.map((name) => GROUP_PREFIX + name), ...(hasUnknownGroups ? [UNKNOWN_GROUPS] : [])];
     const groups = all.length === 0 ? undefined : all;
-    const isValid = (): boolean => clock.wallMs() < endsAtMs && !ended.has(id) && this.#findObjection(user, groups) === undefined;
+    const name = { user, id, endsAtMs };
+    const isValid = (): boolean => clock.wallMs() < endsAtMs && !ended.has(name) && this.#findObjection(user, groups) === undefined;
     const findProviderLogout = (host: string) => this.#findLogoutPage(host, idToken);
-    return isValid() ? { user, groups, endsAtMs, isValid, end: () => ended.end(id), findProviderLogout } : undefined;
+    return isValid() ? { user, groups, endsAtMs, isValid, end: () => ended.end(name), findProviderLogout } : undefined;
   }
 
   async #findLogoutPage(host: string, idToken: string | undefined): Promise<string | undefined> {

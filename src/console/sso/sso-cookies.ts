@@ -12,11 +12,14 @@ import type { OidcSettings } from "../../config/security/oidc-settings.ts";
 import { CIPHER, NONCE_BYTES, tryDecrypt } from "../access/session-cookies.ts";
 import type { Attempt } from "./openid-provider.ts";
 
+/** The cipher's associated data. Cookies of 0.7.0 and earlier lack it. They are rejected, because their logouts were not stored. */
+const PURPOSE = "console";
+
 export interface SsoCookie {
   readonly endsAtMs: number;
   readonly attempt?: Attempt;
   readonly user?: string;
-  /** The group names without "Group:". Absent in the cookies of releases before 0.2.0. */
+  /** The group names without "Group:". */
   readonly groups?: readonly string[];
   readonly hasUnknownGroups?: boolean;
   /** The provider's ID token, for the logout there. It is absent if it does not fit beside the groups. */
@@ -40,6 +43,7 @@ export class SsoCookies {
   seal(content: SsoCookie): string {
     const nonce = this.#world.random.fillBytes(new Uint8Array(NONCE_BYTES));
     const cipher = createCipheriv(CIPHER, this.#key, nonce);
+    cipher.setAAD(Buffer.from(PURPOSE));
     return `~${Buffer.concat([nonce, cipher.update(JSON.stringify(content)), cipher.final(), cipher.getAuthTag()]).toString("base64url")}`;
   }
 
@@ -47,7 +51,7 @@ export class SsoCookies {
   tryOpen(value: string): (SsoCookie & { readonly id: string }) | undefined {
     if (!value.startsWith("~")) return undefined;
     const sealed = Buffer.from(value.slice(1), "base64url");
-    const text = tryDecrypt(this.#key, sealed)?.toString();
+    const text = tryDecrypt(this.#key, sealed, PURPOSE)?.toString();
     const content: SsoCookie | undefined = text === undefined ? undefined : JSON.parse(text);
     if (content === undefined || content.endsAtMs <= this.#world.clock.wallMs()) return undefined;
     return { ...content, id: sealed.toString("base64", 0, NONCE_BYTES) };

@@ -2,6 +2,7 @@
 import { hostOf } from "../../base/ip-address.ts";
 import type { ConnectionEvents, TransportConnection } from "../../base/transport.ts";
 import type { Who } from "../../security/authorizer.ts";
+import type { RequestMemory } from "../access/http-memory.ts";
 
 /**
  * The first byte ("V") of a connection between brokers that carries the Kafka requests of HTTP users. It tells the receiving broker what
@@ -17,10 +18,16 @@ export interface HttpUser {
   readonly remoteAddress: string;
   /** Returns false once the login has expired, or its user account has changed. Long-running requests check it repeatedly. */
   isValid(): boolean;
+  /** The memory of the user's current request. */
+  readonly memory: RequestMemory;
 }
 
 /** Converts an HTTP user to the identity that the authorizer checks ACLs against: principal, user groups and host. */
-export const toWho = ({ principal, groups, remoteAddress }: HttpUser): Who => ({ principal, groups, host: hostOf(remoteAddress) });
+export const toWho = ({ principal, groups, remoteAddress }: Omit<HttpUser, "memory">): Who => ({
+  principal,
+  groups,
+  host: hostOf(remoteAddress),
+});
 
 /** Serves Kafka's protocol on a connection for `principal`, whom an HTTP listener has already authenticated. */
 export type AcceptHttpUser = (connection: TransportConnection, principal: string, groups: Who["groups"]) => ConnectionEvents;

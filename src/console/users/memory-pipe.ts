@@ -2,8 +2,7 @@
  * An in-memory connection between an HTTP user's Kafka client and this broker. Written bytes are copied, and delivered in a later
  * event-loop iteration.
  *
- * A write is always accepted in full, so there is no backpressure. The pipe suits only protocols in which each end limits what it sends
- * before it gets a response.
+ * A write is accepted in full, unless the pipe is opened with a window. So the writer must limit what it sends before it gets a response.
  */
 import { BufferPool } from "../../base/buffer-pool.ts";
 import type { Clock } from "../../base/clock.ts";
@@ -15,6 +14,8 @@ import type { ConnectionEvents, TransportConnection } from "../../base/transport
  * delays Kafka producers.
  */
 const ITERATION_BYTES = 128 * 1024;
+/** The window for a broker's responses. The broker keeps the rest of a response, as it does for a slow client. */
+export const RESPONSE_WINDOW_BYTES = ITERATION_BYTES;
 const MIN_POOLED_BYTES = 16 * 1024;
 /** The settings of the buffer pool for the pipe's chunks. It retains enough memory for one Fetch response. */
 const POOL = { retainedBytes: 2 * 1024 * 1024, idleMs: 500 };
@@ -32,8 +33,13 @@ class PipeEnd implements TransportConnection {
   #state: "open" | "closing" | "ended" = "open";
   #isPaused = false;
   #isScheduled = false;
+  #arrivedBytes = 0;
+  /** This end takes no writes while the other has so many undelivered bytes. */
+  readonly #windowBytes: number;
+  #isFull = false;
 
-  constructor(clock: Clock, remoteAddress: string) {
+  constructor(clock: Clock, remoteAddress: string, windowBytes = Number.POSITIVE_INFINITY) {
+    this.#windowBytes = windowBytes;
     this.#clock = clock;
     this.#pool = new BufferPool({ clock, ...POOL });
     this.remoteAddress = remoteAddress;
@@ -41,10 +47,16 @@ class PipeEnd implements TransportConnection {
 
   write(bytes: Uint8Array): number {
     if (this.#state !== "open") return 0;
-    for (let at = 0; at < bytes.length; at += ITERATION_BYTES)
-      this.other.#arrived.push(this.other.#copy(bytes.subarray(at, at + ITERATION_BYTES)));
-    this.other.#schedule();
-    return bytes.length;
+    const { other } = this;
+    let at = 0;
+    for (; at < bytes.length && other.#arrivedBytes < this.#windowBytes; at += ITERATION_BYTES) {
+      const chunk = other.#copy(bytes.subarray(at, at + ITERATION_BYTES));
+      other.#arrived.push(chunk);
+      other.#arrivedBytes += chunk.length;
+    }
+    other.#schedule();
+    this.#isFull ||= at < bytes.length;
+    return Math.min(at, bytes.length);
   }
 
   recycle(chunk: Uint8Array): void {
@@ -100,11 +112,16 @@ class PipeEnd implements TransportConnection {
     for (let roomBytes = ITERATION_BYTES; !this.#isPaused && this.#arrived.length > 0; ) {
       if (roomBytes <= 0) {
         this.#schedule();
-        return;
+        break;
       }
       const chunk = this.#arrived.shift()!;
       roomBytes -= chunk.length;
+      this.#arrivedBytes -= chunk.length;
       this.events.data(chunk);
+    }
+    if (this.other.#isFull && this.#state === "open" && !this.#isPaused) {
+      this.other.#isFull = false;
+      this.other.events.drained();
     }
     if (this.#state !== "closing" || this.#arrived.length > 0) return;
     this.#state = "ended";
@@ -115,16 +132,17 @@ class PipeEnd implements TransportConnection {
 
 /**
  * Opens an in-memory connection, and returns the client's end, which reports to `events`. `accept` receives the server's end, on which the
- * client's address appears as `fromAddress`.
+ * client's address appears as `fromAddress`. With `windowBytes`, that end behaves like a socket with a buffer of this size.
  */
 export function openPipe(
   clock: Clock,
   fromAddress: string,
   events: ConnectionEvents,
   accept: (connection: TransportConnection) => ConnectionEvents,
+  windowBytes?: number,
 ): TransportConnection {
   const near = new PipeEnd(clock, "memory");
-  const far = new PipeEnd(clock, fromAddress);
+  const far = new PipeEnd(clock, fromAddress, windowBytes);
   near.other = far;
   far.other = near;
   near.events = events;

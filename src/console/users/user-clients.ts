@@ -7,10 +7,12 @@ import { readAddressedNode, toHttpUserAddress } from "../../api/http-user-addres
 import type { Clock } from "../../base/clock.ts";
 import type { Random } from "../../base/random.ts";
 import type { ConnectionEvents, TransportConnection } from "../../base/transport.ts";
+import { keepTrouble, type Trouble } from "../../base/trouble.ts";
 import { KafkaClient } from "../../client/kafka-client.ts";
 import { type PeerNetwork, unreachable } from "../../peer/peer-network.ts";
 import type { AcceptHttpUser, HttpUser } from "./http-user.ts";
-import { openPipe } from "./memory-pipe.ts";
+import { openPipe, RESPONSE_WINDOW_BYTES } from "./memory-pipe.ts";
+import { type AdmitResponse, gateResponses } from "./response-gate.ts";
 import { UserStream } from "./user-stream.ts";
 
 /** The Kafka client id of the requests that the HTTP API sends for its users. Quotas and the audit log see this id. */
@@ -18,6 +20,8 @@ export const CLIENT_ID = "weir-http";
 const CONNECT_MS = 3_000;
 const REQUEST_MS = 15_000;
 const TAKEOVER_MS = 10_000;
+/** The memory that a byte of a Kafka response takes until it is part of the HTTP response: the frame, its objects, and their JSON. */
+const BYTES_OF_A_RESPONSE_BYTE = 8;
 
 export interface UserClientsOptions {
   readonly nodeId: number;
@@ -39,11 +43,23 @@ export class UserClients {
   /** Returns a client that connects at its first request. When `signal` aborts, it closes its connections, and opens no more. */
   openClient(user: HttpUser, signal: AbortSignal): KafkaClient {
     const { nodeId, version, clock, random } = this.#options;
+    let refusal: Trouble | undefined;
+    // Only the latest response is charged. A route that keeps records of earlier ones charges those itself.
+    const admit: AdmitResponse = (sizeBytes) =>
+      user.memory
+        .reserve("kafka", sizeBytes <= RESPONSE_WINDOW_BYTES ? 0 : BYTES_OF_A_RESPONSE_BYTE * sizeBytes)
+        ?.catch((error: unknown) => {
+          refusal = keepTrouble(error);
+          throw refusal;
+        });
     return new KafkaClient({
+      // The refusal replaces the error of the connection that it has ended. An export goes on later, with a new connection.
+      reword: (trouble) => refusal ?? trouble,
       transport: {
         connect: async (host, _port, events) => {
           signal.throwIfAborted();
-          return await this.#connect(readAddressedNode(host), user, events);
+          refusal = undefined;
+          return await this.#connect(readAddressedNode(host), user, events, admit);
         },
       },
       clock,
@@ -61,15 +77,17 @@ export class UserClients {
     });
   }
 
-  async #connect(nodeId: number, user: HttpUser, events: ConnectionEvents): Promise<TransportConnection> {
+  async #connect(nodeId: number, user: HttpUser, events: ConnectionEvents, admit: AdmitResponse): Promise<TransportConnection> {
     const { clock, accept, nodeId: ownId } = this.#options;
-    if (nodeId === ownId)
-      return openPipe(clock, user.remoteAddress, events, (connection) => accept(connection, user.principal, user.groups));
+    if (nodeId === ownId) {
+      const serve = (connection: TransportConnection) => accept(connection, user.principal, user.groups);
+      return gateResponses(events, admit, (gated) => openPipe(clock, user.remoteAddress, gated, serve, RESPONSE_WINDOW_BYTES));
+    }
     if (this.#streams.get(nodeId)?.stream.isClosed !== false) this.#openStream(nodeId);
     const { stream, opened } = this.#streams.get(nodeId)!;
     await opened;
     if (stream.isClosed) throw unreachable(nodeId, "the connection was closed");
-    return stream.open(user, events);
+    return stream.open(user, events, admit);
   }
 
   #openStream(nodeId: number): void {

@@ -3,28 +3,35 @@
  * USER_STREAM_BYTE. That broker has authenticated the user, and the other checks the ACLs. A frame has these fields, sizes in bytes:
  *
  *   4  length of the rest, big-endian
- *   1  type: 0 open, 1 data, 2 end
+ *   1  type: 0 open, 1 data, 2 end, 3 offer, 4 take
  *   4  number of the connection
- *      open: JSON of [principal, remote address, groups if any]; data: bytes of Kafka's protocol; end: nothing
+ *      open: JSON of [principal, remote address, groups if any]; data: bytes of Kafka's protocol; offer: a size, 4 bytes; others: nothing
+ *
+ * A large response is first offered with its size, and is sent when the HTTP request has the memory to take it. Brokers of 0.7.0 and
+ * earlier know neither frame. So offers are made only on a connection that has begun with empty data, which those brokers ignore.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { ConnectionEvents, TransportConnection } from "../../base/transport.ts";
 import { type FramedProtocol, FramedStream } from "../../peer/framed-stream.ts";
 import { type AcceptHttpUser, type HttpUser, USER_STREAM_BYTE } from "./http-user.ts";
-import { openPipe } from "./memory-pipe.ts";
+import { openPipe, RESPONSE_WINDOW_BYTES } from "./memory-pipe.ts";
+import { type AdmitResponse, gateResponses } from "./response-gate.ts";
 
 const OPEN = 0;
 const DATA = 1;
 const END = 2;
+const OFFER = 3;
+const TAKE = 4;
 const HEADER_BYTES = 5;
 const DATA_BYTES_MAX = 256 * 1024;
 /** The most frames that a peer may leave unread before its stream is closed. */
 const WAITING_FRAMES_MAX = 4_000;
 const NOTHING = new Uint8Array();
 
+type UserName = Omit<HttpUser, "isValid" | "memory">;
 type UserStreamMessage =
-  | ({ readonly type: typeof OPEN; readonly number: number } & Omit<HttpUser, "isValid">)
-  | { readonly type: typeof DATA | typeof END; readonly number: number; readonly bytes: Uint8Array };
+  | ({ readonly type: typeof OPEN; readonly number: number } & UserName)
+  | { readonly type: typeof DATA | typeof END | typeof OFFER | typeof TAKE; readonly number: number; readonly bytes: Uint8Array };
 
 const PROTOCOL: FramedProtocol<UserStreamMessage> = {
   firstByte: USER_STREAM_BYTE,
@@ -33,7 +40,8 @@ const PROTOCOL: FramedProtocol<UserStreamMessage> = {
   decode(bytes) {
     const frame = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
     const [type, number] = [frame[0], frame.readUInt32BE(1)];
-    if (type === DATA || type === END) return { type, number, bytes: frame.subarray(HEADER_BYTES) };
+    if (type === OFFER && frame.length !== HEADER_BYTES + 4) throw new RangeError("an offer has no size");
+    if (type === DATA || type === END || type === OFFER || type === TAKE) return { type, number, bytes: frame.subarray(HEADER_BYTES) };
     if (type !== OPEN) throw new RangeError(`a frame of type ${type}`);
     const [principal, remoteAddress, groups]: unknown[] = JSON.parse(frame.toString("utf8", HEADER_BYTES));
     if (typeof principal !== "string" || typeof remoteAddress !== "string") throw new TypeError("a user has no name");
@@ -42,6 +50,16 @@ const PROTOCOL: FramedProtocol<UserStreamMessage> = {
   },
 };
 
+interface Channel {
+  readonly pipe: TransportConnection;
+  /** At the opening broker, decides when an offered response is taken. */
+  readonly admit?: AdmitResponse;
+  /** At the accepting broker, whether the other one understands offers. */
+  takesOffers?: boolean;
+  /** At the accepting broker, sends the response that was offered. */
+  sendOffered?: () => void;
+}
+
 export class UserStream extends FramedStream<UserStreamMessage> {
   readonly #clock: Clock;
   readonly #accept: AcceptHttpUser | undefined;
@@ -49,7 +67,7 @@ export class UserStream extends FramedStream<UserStreamMessage> {
    * Each multiplexed Kafka connection is attached to this stream by an in-memory pipe. This maps the connection's number to the stream's
    * end of that pipe.
    */
-  readonly #pipes = new Map<number, TransportConnection>();
+  readonly #pipes = new Map<number, Channel>();
   #lastNumber = 0;
 
   /**
@@ -62,34 +80,57 @@ export class UserStream extends FramedStream<UserStreamMessage> {
     this.#accept = accept;
   }
 
-  open({ principal, remoteAddress, groups }: HttpUser, events: ConnectionEvents): TransportConnection {
+  open({ principal, remoteAddress, groups }: UserName, events: ConnectionEvents, admit: AdmitResponse): TransportConnection {
     this.#lastNumber = (this.#lastNumber + 1) >>> 0;
     const number = this.#lastNumber;
     this.#send(OPEN, number, Buffer.from(JSON.stringify([principal, remoteAddress, ...(groups === undefined ? [] : [groups])])));
+    this.#send(DATA, number, NOTHING);
     return openPipe(this.#clock, remoteAddress, events, (pipe) => {
       if (this.isClosed) pipe.terminate();
-      else this.#pipes.set(number, pipe);
+      else this.#pipes.set(number, { pipe, admit });
       return this.#forward(number);
     });
   }
 
   #endPipes(): void {
-    for (const pipe of this.#pipes.values()) pipe.terminate();
+    for (const { pipe } of this.#pipes.values()) pipe.terminate();
     this.#pipes.clear();
   }
 
   #receive(message: UserStreamMessage): void {
     const { number } = message;
-    const accept = this.#accept;
-    if (message.type === DATA) this.#pipes.get(number)?.write(message.bytes);
-    else if (message.type !== OPEN) this.#pipes.get(number)?.close();
-    else if (accept === undefined || this.#pipes.has(number)) this.close(`the peer may not open user connection ${number}`);
-    else {
-      const pipe = openPipe(this.#clock, message.remoteAddress, this.#forward(number), (connection) =>
-        accept(connection, message.principal, message.groups),
+    const channel = this.#pipes.get(number);
+    if (message.type === OPEN) this.#acceptUser(number, message);
+    else if (channel === undefined) return;
+    else if (message.type === END) channel.pipe.close();
+    else if (message.type === TAKE) channel.sendOffered?.();
+    else if (message.type === OFFER) {
+      Promise.resolve(channel.admit?.(Buffer.from(message.bytes).readUInt32BE())).then(
+        () => this.#send(TAKE, number, NOTHING),
+        () => channel.pipe.terminate(),
       );
-      this.#pipes.set(number, pipe);
+    } else if (message.bytes.length === 0) channel.takesOffers = true;
+    else channel.pipe.write(message.bytes);
+  }
+
+  #acceptUser(number: number, { principal, remoteAddress, groups }: UserName): void {
+    const accept = this.#accept;
+    if (accept === undefined || this.#pipes.has(number)) {
+      this.close(`the peer may not open user connection ${number}`);
+      return;
     }
+    const offer: AdmitResponse = (sizeBytes) => {
+      const channel = this.#pipes.get(number);
+      if (channel?.takesOffers !== true || sizeBytes <= RESPONSE_WINDOW_BYTES) return undefined;
+      const size = Buffer.alloc(4);
+      size.writeUInt32BE(sizeBytes);
+      this.#send(OFFER, number, size);
+      return new Promise((resolve) => (channel.sendOffered = resolve));
+    };
+    const pipe = gateResponses(this.#forward(number), offer, (events) =>
+      openPipe(this.#clock, remoteAddress, events, (connection) => accept(connection, principal, groups), RESPONSE_WINDOW_BYTES),
+    );
+    this.#pipes.set(number, { pipe });
   }
 
   #forward(number: number): ConnectionEvents {

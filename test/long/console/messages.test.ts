@@ -187,9 +187,9 @@ check("a topic's schemas encode what the user produces, and an edited record kee
   ]);
 });
 
-check("the dialogs propose the kind of the topic's keys, and wait after a warning", async () => {
+check("the dialogs propose the kind of the topic's keys, and store a refused record only if it is meant", async () => {
   await http.postLines("counted", [{ keyBase64: "AAAAAAAAACo=", value: "old" }]);
-  await using tab = await Tab.open(browser, origin);
+  await using tab = await Tab.open(browser, origin, { expectedStatuses: [400] });
   const { page } = tab;
   const click = (name: string) => page.getByRole("button", { name, exact: true }).last().click();
   const listKeys = async () => (await http.read("counted")).records.map(({ key }) => key?.bytes);
@@ -200,7 +200,9 @@ check("the dialogs propose the kind of the topic's keys, and wait after a warnin
     await page.getByLabel("Key", { exact: true }).fill("42");
     if (kind === "text") await page.getByLabel("Kind of key").selectOption(kind);
     await click("Produce");
-    await (kind === "text" ? page.getByText("counted look like int64").waitFor() : page.getByRole("dialog").waitFor({ state: "detached" }));
+    await (kind === "text"
+      ? page.getByText("counted are binary numbers").waitFor()
+      : page.getByRole("dialog").waitFor({ state: "detached" }));
     expect(await listKeys()).toEqual([8, 8]);
   }
   await click("Produce anyway");
@@ -209,11 +211,32 @@ check("the dialogs propose the kind of the topic's keys, and wait after a warnin
   const line = JSON.stringify({ value: "v", timestamp: Date.now() - 8 * 86_400_000 });
   await page.getByLabel("File").setInputFiles({ name: "old.ndjson", mimeType: "text/plain", buffer: Buffer.from(line) });
   await click("Import");
-  await page.getByText("retention soon deletes").waitFor();
+  await page.getByText("deletes records that are older than 7 days").waitFor();
   expect(await listKeys()).toEqual([8, 8, 2]);
   expect(await tab.findAxeViolations()).toEqual([]);
   await click("Import anyway");
   await page.getByText("Imported 1 record").waitFor();
+});
+
+check("a key that could miss its partition is produced only with a chosen partitioner", async () => {
+  const body = JSON.stringify({ name: "strays", partitions: 2, settings: { "cleanup.policy": "compact" } });
+  await http.fetch("/topics", { "content-type": "application/json" }, { method: "POST", body });
+  await http.postLines(
+    "strays",
+    [0, 1].map((partition) => ({ key: "k", value: "old", partition })),
+  );
+  await using tab = await Tab.open(browser, origin, { expectedStatuses: [400] });
+  const { page } = tab;
+  const click = (name: string) => page.getByRole("button", { name, exact: true }).last().click();
+  await page.goto("/topics/strays/messages");
+  await click("Produce a record");
+  await page.getByLabel("Key", { exact: true }).fill("k");
+  await click("Produce");
+  await page.getByText("could miss its key").waitFor();
+  expect(await tab.findAxeViolations()).toEqual([]);
+  await page.getByLabel("Partitioner").selectOption("crc32");
+  await click("Produce");
+  await page.getByText(`partition ${Bun.hash.crc32("k") % 2}, at offset 1`).waitFor();
 });
 
 check("the first screen of a desktop and of a phone has the position, the search and several whole records", async () => {

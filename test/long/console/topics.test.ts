@@ -130,14 +130,14 @@ check("a retention takes units, and one that deletes records is confirmed with t
   };
   await change("3 days");
   await page.getByText("259200000", { exact: true }).waitFor();
-  await change("30");
+  await change("30ms");
   await page.getByText("Retention deletes about 1,200 of 1,200 records").waitFor();
   await page.getByText("changes from 3 days to 30 ms").waitFor();
   await inspect(tab, "topics-setting-loss");
   await page.keyboard.press("Enter");
   await page.getByRole("dialog").waitFor({ state: "detached" });
   expect(await readSettings("kept")).toEqual({ "retention.ms": "259200000" });
-  await change("30");
+  await change("30ms");
   await button(page, "Change and delete records").click();
   await page.getByText("30 ms", { exact: true }).first().waitFor();
   await page.getByRole("dialog").waitFor({ state: "detached" });
@@ -181,7 +181,7 @@ check("a topic grows, loses records, is forked, and is deleted only after its na
   expect(await button(page, "Delete topic").isDisabled()).toBe(true);
   await page.getByText("4 partitions with 2 records").waitFor();
   await page.getByText("It can be undeleted for 1 d.").waitFor();
-  await page.getByText("The table kafka.replay goes with it.").waitFor();
+  await page.getByText("The table kafka.replay stays if it has rows").waitFor();
   await inspect(tab, "topics-delete");
   await page.getByLabel("Type replay to confirm").fill("replay");
   await button(page, "Delete topic").click();

@@ -83,7 +83,8 @@ check("100,000 records with binary keys, repeated headers and tombstones are equ
   await producer.disconnect();
   await shell(String.raw`echo odd | kcat -b $BROKER -P -t source -p 0 -H null -H $'\xff\xfe=name is not UTF-8'`);
 
-  await using tab = await Tab.open(browser, cluster.originOf(2));
+  // The first piece has only partition 0, so the check refuses it as "keys-split" until the later pieces refute that.
+  await using tab = await Tab.open(browser, cluster.originOf(2), { expectedStatuses: [400] });
   const { page } = tab;
   await page.goto("/topics/source/messages");
   await Promise.all([
@@ -103,7 +104,7 @@ check("100,000 records with binary keys, repeated headers and tombstones are equ
   expect(copies.map((copy) => copy.equals(source!))).toEqual([true, true]);
 });
 
-check("an import refuses a bad line and a missing partition, and says what it has stored when the topic refuses a record", async () => {
+check("an import refuses a bad line and a missing partition, and stores nothing if the topic would reject a record", async () => {
   await createTopic("small", 1, { "max.message.bytes": "1000" });
   const lines = ["a", "b", "c".repeat(2000), "d"].map((value, partition) => JSON.stringify({ partition, value }));
   await Bun.write(join(folder, "bad.ndjson"), `${lines[0]}\n\n{"vaule":1}\n`);
@@ -117,13 +118,12 @@ check("an import refuses a bad line and a missing partition, and says what it ha
   await page.getByText("Nothing was stored").waitFor();
   await page.getByLabel("Keep the partitions").uncheck();
   await page.getByRole("dialog").getByRole("button", { name: "Import" }).click();
-  await page.getByText("Line 3 is larger than the topic allows").waitFor();
-  await page.getByText("Stored 2 of 4 records").waitFor();
-  await page.getByText("all before line 3").waitFor();
+  await page.getByText(/Line 3: the record takes \d+ bytes/).waitFor();
+  await page.getByText("Nothing was stored").waitFor();
   expect([await tab.findAxeViolations(), await tab.overflows()]).toEqual([[], false]);
   await tab.screenshot("import-narrow");
   await shell("weir config set topic small max.message.bytes=10000");
-  await page.getByRole("button", { name: "Continue" }).click();
+  await page.getByRole("dialog").getByRole("button", { name: "Import" }).click();
   await page.getByText("Imported 4 records").waitFor();
   expect(await shell("weir consume small --from beginning --until-end | cut -c1")).toBe("a\nb\nc\nd\n");
 });

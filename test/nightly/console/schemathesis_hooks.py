@@ -8,6 +8,7 @@ from schemathesis.openapi.checks import IgnoredAuth, RejectedPositiveData
 
 # A request can fit its schema and still be wrong. Only these codes may refuse it.
 BEYOND_SCHEMA = {
+    "acl-mistyped": "a host must be an address, and the names of a DENY have no star, list or outer space",
     "invalid-acl": "the name of the cluster is fixed, and a host with a slash must be a network",
     "invalid-scope": "each role needs and takes other resources",
     "invalid-quota": "an address has other quotas than a client, and must be an IP address",

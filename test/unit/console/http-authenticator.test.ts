@@ -1,6 +1,6 @@
 /** Who may read /metrics where ACLs protect names. */
 import { beforeEach, expect, test } from "bun:test";
-import { HttpAuthenticator, type HttpCaller } from "../../../src/console/http-authenticator.ts";
+import { HttpAuthenticator, type HttpCredentials } from "../../../src/console/http-authenticator.ts";
 import type { Who } from "../../../src/security/authorizer.ts";
 import { ALLOW_ALL } from "../../../src/security/authorizer.ts";
 import type { SaslStep } from "../../../src/security/sasl/exchange.ts";
@@ -10,7 +10,7 @@ import { ManualClock } from "../support/manual-clock.ts";
 import { SeededRandom } from "../support/seeded-random.ts";
 
 const LOGIN = { remote: "10.0.0.9:1", isNamed: true };
-const basic = (text: string): HttpCaller => ({ ...LOGIN, authorization: `Basic ${Buffer.from(text).toString("base64")}` });
+const basic = (text: string): HttpCredentials => ({ ...LOGIN, authorization: `Basic ${Buffer.from(text).toString("base64")}` });
 
 let clock: ManualClock;
 let authenticator: HttpAuthenticator;
@@ -38,7 +38,7 @@ beforeEach(() => {
 const serve = (mayDescribe = (who: Who): boolean => who.principal === "User:vera"): void =>
   authenticator.follow({
     authorizer: { ...ALLOW_ALL, isEnabled: true, isAllowed: mayDescribe, isAllowedOnAny: () => false },
-    takesAnonymous,
+    takesAnonymous: () => takesAnonymous,
     getUsersToken: () => usersToken,
     startTokenLogins: () => issuers.map((issuer) => new OAuthExchange({ check: async (token) => issuer(token) })),
     startLogin: () => ({
@@ -52,7 +52,7 @@ const serve = (mayDescribe = (who: Who): boolean => who.principal === "User:vera
     }),
   });
 
-const statusOf = async (caller: HttpCaller): Promise<number> => {
+const statusOf = async (caller: HttpCredentials): Promise<number> => {
   const access = await authenticator.check(caller);
   if (access.kind === "tenant") throw new Error("this cluster has no tenants");
   return access.kind === "allowed" ? 200 : access.status;
@@ -104,7 +104,7 @@ test("failures are noted, and an address that fails too often is not hashed for"
 });
 
 test("a token is good when one of the listeners takes it, and is checked each time", async () => {
-  const bearer = (token: string): HttpCaller => ({ ...LOGIN, authorization: `Bearer ${token}` });
+  const bearer = (token: string): HttpCredentials => ({ ...LOGIN, authorization: `Bearer ${token}` });
   serve();
   expect(await authenticator.check(bearer("a.b.c"))).toMatchObject({
     status: 401,

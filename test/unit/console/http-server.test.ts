@@ -8,6 +8,7 @@ import type { HttpServer } from "../../../src/console/http-listener.ts";
 import { type HttpSources, startHttpServer } from "../../../src/console/http-server.ts";
 import { BunTransport } from "../../../src/server/bun-transport.ts";
 import { TestAuthority } from "../../support/certificates.ts";
+import { makeHttpMemory } from "../support/http-memory.ts";
 
 const world = { transport: new BunTransport(fail), clock: new SystemClock() };
 let server: HttpServer | undefined;
@@ -21,6 +22,7 @@ function fail(error: unknown): never {
 }
 
 const SOURCES: HttpSources = {
+  memory: makeHttpMemory(new SystemClock()),
   getReadinessProblems: () => [],
   getImpairments: () => [],
   getWarnings: () => [],

@@ -5,6 +5,7 @@ import type { HttpHandler, HttpServer } from "../../../src/console/http-listener
 import { type HttpSources, startHttpServer } from "../../../src/console/http-server.ts";
 import { BunTransport } from "../../../src/server/bun-transport.ts";
 import { TestAuthority } from "../../support/certificates.ts";
+import { makeHttpMemory } from "../support/http-memory.ts";
 
 const transport = new BunTransport((error) => {
   throw error;
@@ -18,7 +19,7 @@ afterEach(() => server.close());
 describe.each(["http", "https"])("%s", (scheme) => {
   const isTls = scheme === "https";
   function start(app: HttpHandler | undefined, more: Partial<HttpSources> = {}): void {
-    const sources = { getConsole: () => app, ...more } as HttpSources;
+    const sources = { getConsole: () => app, memory: makeHttpMemory(new SystemClock()), ...more } as HttpSources;
     const place = { host: "127.0.0.1", port: 0, tls: isTls ? TLS : undefined };
     server = startHttpServer(place, sources, { transport, clock: new SystemClock() });
   }

@@ -6,7 +6,7 @@ import { deleteGroup } from "../../../client/admin/groups/group-listing.ts";
 import { AclResource, Operation } from "../../../security/authorizer.ts";
 import type { ConsoleServices } from "../../console-services.ts";
 import { type ApiRouter, answers, body, PageQuery, PROBLEMS } from "../api-router.ts";
-import { busy, Claim, RecordLimits, throttled } from "../records/record-limits.ts";
+import { RecordLimits, throttled } from "../records/record-limits.ts";
 import { mayOnAny, mayOnGroup, type Scope } from "../scope.ts";
 import { readLagHistory } from "../stats/read-stats.ts";
 import { HistoryRange, LagHistory } from "../stats/stats-schemas.ts";
@@ -38,8 +38,6 @@ import {
 } from "./group-schemas.ts";
 import { addTransactionRoutes } from "./transaction-routes.ts";
 
-const STEPS_AT_ONCE = 8;
-
 /**
  * Returns the group id from the path. URLs drop the segments "." and "..", even if percent-encoded, so such ids arrive with a leading "~".
  */
@@ -55,7 +53,7 @@ export function addGroupRoutes(api: ApiRouter, { clock }: ConsoleServices): void
   addPlans(api);
   addChanges(api);
   addTransactionRoutes(api);
-  addDeadLetters(api, new RecordLimits(clock, STEPS_AT_ONCE * STEP_BYTES_MAX));
+  addDeadLetters(api, new RecordLimits(clock));
 }
 
 function addViews(api: ApiRouter): void {
@@ -283,8 +281,8 @@ function addDeadLetters(api: ApiRouter, limits: RecordLimits): void {
       const { principal } = context.var.user;
       const throttleMs = limits.getThrottleMs(principal);
       if (throttleMs > 0) throw throttled(throttleMs);
-      using claim = new Claim(limits.reads);
-      if (!claim.tryGrow(STEP_BYTES_MAX)) throw busy("too many requests are reading dead letters");
+      // A step holds the dead letters, their originals, and the batches that are made of them.
+      await context.var.user.memory.reserve("records", 3 * STEP_BYTES_MAX);
       // These Kafka clients stay open even if the user disconnects. The request resends dead letters, and must still commit its progress.
       const ended = new AbortController();
       const scope = {

@@ -7,7 +7,6 @@ import { readAuthorizerSettings } from "../../../config/security/authorizer-sett
 import { allows } from "../../../metadata/cluster-format.ts";
 import { toTenantPrefix } from "../../../metadata/maps/tenants.ts";
 import { type Acl, matchesAcl } from "../../../security/acl.ts";
-import { parseAclHost } from "../../../security/acl-host.ts";
 import { rowOf } from "../../../security/acl-text.ts";
 import type { TenantView } from "../../../security/authorizer.ts";
 import { Operation } from "../../../security/authorizer.ts";
@@ -59,11 +58,8 @@ export async function changeAcls(
   // no ACL can take a permission from an administrator.
   const ownLoss =
     settings === undefined || tenants.length > 0 ? "none" : findOwnLoss(toWho(scope.user), settings, { before, after, changed });
-  const warnings = (kind === "add" ? changed : [])
-    .filter(({ host }) => parseAclHost(host) === "none")
-    .map(({ host }) => `The host ${JSON.stringify(host)} matches no client. Use an IP address or a network such as 10.0.0.0/8.`);
   const addsGroup = kind === "add" && changed.some(({ principal }) => isGroup(principal));
-  if (addsGroup && !allows(scope.services.metadata.image, "groupAcls")) warnings.push(GROUPS_IGNORED);
+  const warnings = addsGroup && !allows(scope.services.metadata.image, "groupAcls") ? [GROUPS_IGNORED] : [];
   if (!dryRun && changed.length > 0) await (kind === "add" ? createAcls : deleteAcls)(scope.kafka, changed);
   return { acls: changed.map(toRow), ownLoss, warnings };
 }

@@ -2,6 +2,7 @@
 
 import { createRoute, type z } from "@hono/zod-openapi";
 import { findAcls } from "../../../client/admin/acl-requests.ts";
+import { findAclMistake } from "../../../client/admin/mistyped-acls.ts";
 import { startListing } from "../../../client/start-listing.ts";
 import { type Acl, matchesAcl, PatternType, Permission } from "../../../security/acl.ts";
 import { findAclHostError } from "../../../security/acl-host.ts";
@@ -11,7 +12,9 @@ import { type ApiRouter, answers, body, PROBLEMS, pageOf } from "../api-router.t
 import { searchPage } from "../paging.ts";
 import { ApiProblem } from "../problems.ts";
 import { changeAcls, toRow } from "./acl-changes.ts";
-import { AclChange, AclEdit, AclQuery, AclRow } from "./permission-schemas.ts";
+import { AclChange, AclEdit, AclQuery, AclRow, NewAcl } from "./permission-schemas.ts";
+
+const MISTYPED_REMEDY = "correct it; if it is meant, send asTyped, or use `weir acl add --as-typed`";
 
 export function addAclRoutes(api: ApiRouter): void {
   api.openapi(
@@ -52,7 +55,7 @@ export function addAclRoutes(api: ApiRouter): void {
       path: "/access/acls",
       operationId: "addAcl",
       summary: "Add an ACL",
-      request: { body: body(AclEdit, "The ACL to add. It is no error if it already exists.") },
+      request: { body: body(NewAcl, "The ACL to add. It is no error if it already exists.") },
       responses: { 200: answers(AclChange, "The ACL is stored, unless this is a dry run."), ...PROBLEMS },
     }),
     async (context) => {
@@ -61,7 +64,10 @@ export function addAclRoutes(api: ApiRouter): void {
       const isMisnamed = edit.resource === "CLUSTER" && edit.name !== CLUSTER_NAME;
       const error = isMisnamed ? `the name of the cluster is ${CLUSTER_NAME}` : findAclHostError(edit.host);
       if (error !== undefined) throw new ApiProblem(400, "invalid-acl", error);
-      return context.json(await changeAcls(context.var, { kind: "add", dryRun: edit.dryRun }, () => [toAcl(edit)]), 200);
+      const acls = [toAcl(edit)];
+      const mistake = edit.asTyped ? undefined : findAclMistake(acls);
+      if (mistake !== undefined) throw new ApiProblem(400, "acl-mistyped", mistake, { remedy: MISTYPED_REMEDY });
+      return context.json(await changeAcls(context.var, { kind: "add", dryRun: edit.dryRun }, () => acls), 200);
     },
   );
 

@@ -102,6 +102,13 @@ export const AclEdit = z
   })
   .openapi("AclEdit");
 
+export const NewAcl = z
+  .strictObject({
+    ...AclEdit.shape,
+    asTyped: z.boolean().default(false).describe("Adds the ACL although its host, or a name in a DENY, looks mistyped."),
+  })
+  .openapi("NewAcl");
+
 export const AclQuery = PageQuery.extend({
   resource: Resource.optional(),
   name: Name.optional().describe("Lists only the ACLs that apply to the resource of this name, including prefixed and wildcard ACLs."),

@@ -30,6 +30,8 @@ const DECODED_WITHIN_MS = 5000;
 const SCHEMAS_KEPT_MS = 10_000;
 /** The maximum characters of JSON that one call of `decode` produces. A few bytes can decode to megabytes. */
 const MAX_CHARACTERS = 32 * 1024 ** 2;
+/** What is charged while the decoder works. It is one process, so only a few results can arrive before their true size is charged. */
+const RESERVED_BYTES = MAX_CHARACTERS / 2;
 
 export interface DecodedParts {
   readonly key: Decoded;
@@ -105,6 +107,9 @@ export class RecordDecoding {
    */
   async decode(records: readonly CodedRecord[]): Promise<DecodedParts[]> {
     const { clock } = this.#scope.services;
+    const { memory } = this.#scope.user;
+    const refusal = records.length === 0 ? undefined : await memory.reserve("decoded", RESERVED_BYTES)?.catch(keepTrouble);
+    if (refusal !== undefined) return records.map((record) => giveUp(record, refusal, this.#choices));
     const { codec, chosen } = this.#open();
     const decodePart = async (part: RecordPart, some: readonly CodedRecord[]): Promise<Decoded[]> => {
       const schema = (await chosen)[part];
@@ -126,6 +131,7 @@ export class RecordDecoding {
         results.push(parts);
       }
     }
+    memory.hold("decoded", 2 * characters);
     const outage = new Trouble({ code: "not-decoded", message: characters > MAX_CHARACTERS ? FULL : LATE, retryable: true });
     return records.map((record, index) => results[index] ?? giveUp(record, outage, this.#choices));
   }

@@ -1,17 +1,19 @@
 /**
- * Encodes the keys or values of an HTTP produce request with the schema of a subject. They arrive as JSON text. If one does not fit its
- * schema, no record is written.
+ * Encodes the keys or values of an HTTP produce request with the schema of a named subject, or with the topic's. They arrive as JSON
+ * text. If one does not fit its schema, no record is written.
  */
 
 import { isUtf8 } from "node:buffer";
-import type { GivenRecord } from "../../../client/records/record-lines.ts";
-import { RecordCodec } from "../../../client/registry/record-codec.ts";
+import { TopicSchemas, type WrittenTopic } from "../../../client/records/topic-schemas.ts";
+import { RecordCodec, type RecordEncoder } from "../../../client/registry/record-codec.ts";
 import { RegistryClient } from "../../../client/registry/registry-client.ts";
+import { RECORD_PARTS } from "../../../config/topics/record-parts.ts";
 import type { RecordPart } from "../../../schema/wire-format.ts";
 import { ApiProblem } from "../problems.ts";
 import { askAsUser } from "../schemas/user-registry.ts";
 import type { UserScope } from "../scope.ts";
 import { RECORDS_AT_ONCE } from "./decode-records.ts";
+import type { NamedRecord } from "./parse-records.ts";
 import type { ProduceQuery } from "./produce-schemas.ts";
 
 /**
@@ -25,51 +27,59 @@ export function openCodec(scope: UserScope): RecordCodec {
   return new RecordCodec(new RegistryClient(askAsUser(scope)), () => services.getSchemaDecoder(), services.clock);
 }
 
-/**
- * Encodes the keys and values of the records with the schemas that the query names. `sharedKey` is the key for the records that have no key
- * of their own.
- */
-export async function encodeRecords(
-  scope: UserScope,
-  query: ProduceQuery,
-  records: readonly GivenRecord[],
-  sharedKey: GivenRecord["key"],
-): Promise<readonly GivenRecord[]> {
-  const encode = (part: RecordPart, pick: (record: GivenRecord) => GivenRecord["key"]) => encodePart(scope, query, part, records.map(pick));
-  const keys = await encode("key", ({ key }) => (key === undefined ? sharedKey : key));
-  const values = await encode("value", ({ value }) => value);
-  if (keys === undefined && values === undefined) return records;
-  return records.map((record, index) => ({ ...record, key: keys?.[index] ?? record.key, value: values?.[index] ?? record.value }));
+export interface PartEncoder {
+  readonly part: RecordPart;
+  readonly encoder: RecordEncoder;
+  /** Whether the request names no subject for the part. `schemas` then says which bytes stay unchanged. */
+  readonly isDefault: boolean;
+  readonly schemas: TopicSchemas;
 }
 
-/**
- * Encodes either all keys or all values (`part`) of a produce request. Returns undefined if the query names no schema registry subject for
- * them. A null key or value is not encoded, and stays null.
- */
-async function encodePart(scope: UserScope, query: ProduceQuery, part: RecordPart, given: readonly GivenRecord["key"][]) {
-  const [subject, version, messageName] = [query[`${part}Subject`], query[`${part}Version`], query[`${part}Message`]];
-  const id = query[`${part}SchemaId`];
-  if (subject === undefined) {
-    if ((version ?? id ?? messageName) === undefined) return undefined;
-    const message = `${part}Version, ${part}SchemaId and ${part}Message need ${part}Subject`;
-    throw new ApiProblem(400, "invalid-subject", message, { field: `${part}Subject` });
+/** Opens the encoders for the `parts` that a request can have. `schemas` is undefined if raw bytes are meant. */
+export async function openEncoders(scope: UserScope, query: ProduceQuery, topic: WrittenTopic, parts: readonly RecordPart[]) {
+  let codec: RecordCodec | undefined;
+  const getCodec = () => (codec ??= openCodec(scope));
+  const schemas = new TopicSchemas(topic, { registry: new RegistryClient(askAsUser(scope)), getCodec, clock: scope.services.clock });
+  const open = async (part: RecordPart): Promise<RecordEncoder | undefined> => {
+    const [subject, version, messageName] = [query[`${part}Subject`], query[`${part}Version`], query[`${part}Message`]];
+    const id = query[`${part}SchemaId`];
+    const invalid = (message: string, field: string) => new ApiProblem(400, "invalid-subject", message, { field: part + field });
+    if (subject === undefined) {
+      if ((version ?? id ?? messageName) !== undefined)
+        throw invalid(`${part}Version, ${part}SchemaId and ${part}Message need ${part}Subject`, "Subject");
+      return query.schema === "true" && parts.includes(part) ? schemas.open(part) : undefined;
+    }
+    if (id !== undefined && version !== undefined) throw invalid(`${part}Version and ${part}SchemaId exclude each other`, "SchemaId");
+    const named = id !== undefined ? { subject, id } : version !== undefined ? { subject, version } : undefined;
+    const encoder = await getCodec().openEncoder(named ?? (await schemas.chooseVersion(part, subject)), messageName);
+    if (messageName === undefined || encoder.type === "PROTOBUF") return encoder;
+    throw invalid(`${part}Message is for Protobuf, and schema ${encoder.id} has the type ${encoder.type}`, "Message");
+  };
+  const encoders: PartEncoder[] = [];
+  for (const part of RECORD_PARTS) {
+    const encoder = await open(part);
+    if (encoder !== undefined) encoders.push({ part, encoder, schemas, isDefault: query[`${part}Subject`] === undefined });
   }
-  if (id !== undefined && version !== undefined)
-    throw new ApiProblem(400, "invalid-subject", `${part}Version and ${part}SchemaId exclude each other`, { field: `${part}SchemaId` });
-  const choice = id === undefined ? { subject, version: version ?? ("latest" as const) } : { subject, id };
-  const encoder = await openCodec(scope).openEncoder(choice, messageName);
-  if (messageName !== undefined && encoder.type !== "PROTOBUF") {
-    const message = `${part}Message is for Protobuf, and schema ${encoder.id} has the type ${encoder.type}`;
-    throw new ApiProblem(400, "invalid-subject", message, { field: `${part}Message` });
-  }
-  const refuse = (bytes: Uint8Array, reason: string): ApiProblem =>
-    new ApiProblem(400, "invalid-record", `the ${part} of record ${given.indexOf(bytes) + 1} ${reason}`, { field: part });
+  return { encoders, schemas: query.schema === "true" ? schemas : undefined };
+}
+
+/** Encodes either all keys or all values of a produce request. Null stays null. */
+export async function encodePart<Given extends NamedRecord>(records: readonly Given[], { part, encoder, isDefault, schemas }: PartEncoder) {
+  const given = records.map((record) => (isDefault && schemas.keeps(record, part) ? undefined : record[part]));
+  const remedy = isDefault ? `send the ${part} as JSON of the topic's schema, or add schema=false to write raw bytes` : undefined;
+  const refuse = (bytes: Uint8Array, reason: string): ApiProblem => {
+    const name = records[given.indexOf(bytes)]!.name ?? "record 1";
+    return new ApiProblem(400, isDefault ? "schema-mismatch" : "invalid-record", `the ${part} of ${name} ${reason}`, {
+      field: part,
+      remedy,
+    });
+  };
   const toText = (bytes: Uint8Array): string => {
     if (!isUtf8(bytes)) throw refuse(bytes, "is not JSON in UTF-8");
     return new TextDecoder().decode(bytes);
   };
   const distinct = [...new Set(given)].filter((bytes) => bytes !== null && bytes !== undefined);
-  const encoded = new Map<GivenRecord["key"], Uint8Array>();
+  const encoded = new Map<NamedRecord["key"], Uint8Array>();
   let growthBytes = 0;
   for (let start = 0; start < distinct.length; start += RECORDS_AT_ONCE) {
     const some = distinct.slice(start, start + RECORDS_AT_ONCE);
@@ -82,5 +92,5 @@ async function encodePart(scope: UserScope, query: ProduceQuery, part: RecordPar
       encoded.set(bytes, result.value);
     }
   }
-  return given.map((bytes) => encoded.get(bytes));
+  return records.map((record, index): Given => ({ ...record, [part]: encoded.get(given[index]) ?? record[part] }));
 }

@@ -14,6 +14,7 @@ import { earlierOf } from "../../../client/admin/groups/partition-bounds.ts";
 import { type ConsumedRecord, LATEST, readOffsets } from "../../../client/consumer.ts";
 import { CSV_HEAD, writeCsvRow, writeFailureRow } from "../../../client/records/record-csv.ts";
 import { type ShownRecord, toShownPart, writeFailureLine, writeRecordLine } from "../../../client/records/record-lines.ts";
+import { MemoryFull } from "../../access/http-memory.ts";
 import { UserLimiter } from "../../access/user-limiter.ts";
 import type { HttpUser } from "../../users/http-user.ts";
 import { type ApiEnv, type ApiRouter, PROBLEMS, TopicPath } from "../api-router.ts";
@@ -22,6 +23,7 @@ import { parseCursor, writeCursor } from "./cursor.ts";
 import { LINES_TYPE } from "./parse-records.ts";
 import { type RawPage, type Reading, readRecords } from "./read-records.ts";
 import { ExportQuery, ReadQuery } from "./record-schemas.ts";
+import { expectShowable } from "./show-record.ts";
 
 const PAGE_RECORDS = 5000;
 const HELD_BYTES = 2;
@@ -126,6 +128,7 @@ async function* readSelection(
   let cursor: string | undefined;
   for (let stuckPages = 0; stuckPages < MAX_STUCK_PAGES; ) {
     const page = await readRecords(reading, { ...query, cursor }).catch(async (error: unknown) => {
+      if (cursor !== undefined && error instanceof MemoryFull) return undefined;
       if (cursor === undefined || !(error instanceof ApiProblem) || error.status !== 429) throw error;
       await reading.services.clock.sleep(Math.min(QUIET_MS, 1000 * Number(error.headers["retry-after"])), reading.signal);
     });
@@ -152,12 +155,13 @@ function expectWhole({ skipped, scanned }: RawPage, isWanted: (partition: number
   if (scanned.undecoded) throw new ApiProblem(503, "not-decoded", "the search would miss records, because their schemas are unavailable");
 }
 
-async function render({ services, topic, decoding }: Reading, { format, decode }: Selection, records: readonly ConsumedRecord[]) {
+async function render({ services, memory, topic, decoding }: Reading, { format, decode }: Selection, records: readonly ConsumedRecord[]) {
   const decoded = format === "csv" && decode === "true" ? await decoding.decode(records) : [];
   const slices = new TimeSlices(services.clock, "an export");
   const lines: Buffer[] = [];
   for (const [at, record] of records.entries()) {
     if (slices.isOver) await slices.next();
+    if (format !== "csv") expectShowable(record, memory);
     const shown: ShownRecord = { ...record, shownKey: toShownPart(decoded[at]?.key), shownValue: toShownPart(decoded[at]?.value) };
     lines.push(Buffer.from(format === "csv" ? writeCsvRow(shown) : writeRecordLine(topic, record)));
   }

@@ -16,7 +16,9 @@ import type { ConsumedRecord, FetchedBatch } from "../../../client/consumer.ts";
 import type { RecordFilter, Verdict } from "../../../client/records/record-filter.ts";
 import { isUndecoded } from "../../../client/registry/record-codec.ts";
 import { DecodeError } from "../../../protocol/codec-error.ts";
+import { batchAttributes, COMPRESSION_MASK } from "../../../protocol/record-batch.ts";
 import type { Decompress, RecordBody } from "../../../protocol/records.ts";
+import { FREE_BYTES } from "../../access/http-memory.ts";
 import { type DecodedParts, RECORDS_AT_ONCE } from "./decode-records.ts";
 import { IndexedBatch } from "./indexed-batch.ts";
 import type { RecordPage } from "./record-schemas.ts";
@@ -42,7 +44,9 @@ const MAX_WAITING_BYTES = 1024 * 1024;
  */
 const MIN_SKIMMED_BYTES = 64 * 1024;
 const HEADER_OBJECT_BYTES = 100;
-const RECORD_OBJECT_BYTES = 300;
+const RECORD_OBJECT_BYTES = 600;
+/** The size of a compressed batch is known only afterwards. Any charge above `FREE_BYTES` makes its scan wait for room. */
+const ASSUMED_CONTENT_BYTES = FREE_BYTES;
 
 /** The settings, counters and limits of one HTTP read, which the scans of all its partitions share. */
 export interface ScanRules {
@@ -69,6 +73,8 @@ export interface ScanRules {
   noteProgress(): void;
   /** Counts `bytes` against the broker's memory limit for reads. */
   hold(bytes: number): void;
+  /** Reserves memory before a batch is scanned. Returns a promise if the scan must wait, which rejects if the memory stays full. */
+  reserve(bytes: number): Promise<void> | undefined;
   /** Returns whether the read has reached its limit of scanned bytes or of memory. It is called between batches. */
   isSpent(): boolean;
   isLate(): boolean;
@@ -200,6 +206,8 @@ export class PartitionScan {
         }
         skimsFrom = 2 * at + 2;
       }
+      const waiting = batch.isHidden ? undefined : this.#rules.reserve(this.#estimate(batch));
+      if (waiting !== undefined) await waiting;
       try {
         if (!batch.isHidden && !(await this.#scanRecords(new IndexedBatch(batch.bytes, expand)))) return false;
       } catch (error) {
@@ -212,6 +220,12 @@ export class PartitionScan {
     if (!(await this.#scanWaiting())) return false;
     if (batches.length > 0) this.#moveTo(getFarEnd(batches.at(-1)!));
     return true;
+  }
+
+  /** Estimates the memory that the matches of a batch can take. */
+  #estimate({ bytes, baseOffset, nextOffset }: FetchedBatch): number {
+    const isCompressed = (batchAttributes(bytes, 0) & COMPRESSION_MASK) !== 0;
+    return RECORD_OBJECT_BYTES * Math.min(Number(nextOffset - baseOffset), this.#rules.limit) + (isCompressed ? ASSUMED_CONTENT_BYTES : 0);
   }
 
   /** Returns whether the read wants all records of the batch, and has examined none of them yet. */

@@ -2,22 +2,25 @@
  * The HTTP routes that write records. `access/admission.ts` has already limited the body's size, and counted it against the memory limit.
  */
 import { createRoute } from "@hono/zod-openapi";
+import { TimeSlices } from "../../../base/time-slices.ts";
 import type { TopicInfo } from "../../../client/kafka-client.ts";
 import { estimateBytes, requestProducerId } from "../../../client/producer.ts";
-import { PARTITIONERS, type PartitionerName } from "../../../client/records/key-partitions.ts";
 import { describeMissingPartition } from "../../../client/records/record-lines.ts";
-import { RECORD_PARTS } from "../../../config/topics/record-parts.ts";
+import type { WrittenTopic } from "../../../client/records/topic-schemas.ts";
+import { WriteCheck } from "../../../client/records/write-check.ts";
+import { WriteRefusal } from "../../../client/records/write-refusal.ts";
 import type { RecordHeader } from "../../../protocol/records.ts";
 import type { ConsoleServices } from "../../console-services.ts";
 import { type ApiRouter, answers, PROBLEMS, TopicPath } from "../api-router.ts";
 import { ApiProblem, toProblem } from "../problems.ts";
-import { encodeRecords } from "./encode-records.ts";
+import type { UserScope } from "../scope.ts";
+import { encodePart, openEncoders } from "./encode-records.ts";
 import { getMaxJsonBytes } from "./json-size.ts";
-import { ARRAY_TYPE, LINES_TYPE, type NamedRecord, parseRecords } from "./parse-records.ts";
-import { addRemedies, checkRawBody, ProduceChecks } from "./produce-checks.ts";
+import { ARRAY_TYPE, expectOneValue, findRecordsType, LINES_TYPE, type NamedRecord, parseRecords } from "./parse-records.ts";
 import { NewProducer, NewRecord, NotProduced, Produced, ProduceHeaders, ProduceQuery } from "./produce-schemas.ts";
 import { type RecordLimits, throttled } from "./record-limits.ts";
 import { type PlacedRecord, RecordWriter, type Sequence } from "./write-records.ts";
+import { toRefusalProblem, WrittenTopics } from "./written-topics.ts";
 
 const HEADER_PREFIX = "weir-header-";
 const STATUSES: Readonly<Record<string, number>> = { "outcome-unknown": 503, "out-of-order-sequence-number": 409 };
@@ -62,8 +65,7 @@ const CREATE_PRODUCER = createRoute({
 });
 
 export function addProduceRoutes(api: ApiRouter, services: ConsoleServices, limits: RecordLimits): void {
-  const { clock } = services;
-  const checks = new ProduceChecks(limits);
+  const written = new WrittenTopics();
   api.openAPIRegistry.register("NewRecord", NewRecord);
 
   api.openapi(CREATE_PRODUCER, async (context) => {
@@ -85,20 +87,12 @@ export function addProduceRoutes(api: ApiRouter, services: ConsoleServices, limi
     if ((context.req.header("content-encoding") ?? "identity") !== "identity")
       throw new ApiProblem(415, "unsupported-encoding", "a body with a Content-Encoding is not accepted");
     const body = Buffer.from(await context.req.raw.arrayBuffer());
-    const isTombstone = query.tombstone === "true";
-    if (isTombstone && body.length > 0) throw new ApiProblem(400, "invalid-tombstone", "a tombstone has an empty body");
     const type = context.req.header("content-type")?.split(";")[0]?.trim().toLowerCase();
-    const isMany = type === LINES_TYPE || type === ARRAY_TYPE;
-    const ofBody = isMany ? [] : checkRawBody(body, type);
-    const encoded = RECORD_PARTS.filter((part) => query[`${part}Subject`] !== undefined);
-    const maxJsonBytes = getMaxJsonBytes(context.var, topic.name, encoded.length > 0);
-    const given = isMany
-      ? await parseRecords(body, { type, clock, maxJsonBytes, encoded, firstLine: query.firstLine })
-      : [{ value: isTombstone ? null : body }];
-    const kept = keepFields(await encodeRecords(context.var, query, given, shared.key), shared);
-    const { partitioner, warnings: ofRecords } = await checks.check(context.var, topic, kept, shared);
-    const warnings = addRemedies([...ofBody, ...ofRecords]);
-    const records = place(kept, shared, topic, partitioner, services);
+    const records = await readRecords(context.var, written.open(context.var, topic), { query, shared, type, body }).catch(
+      (error: unknown) => {
+        throw error instanceof WriteRefusal ? toRefusalProblem(error) : error;
+      },
+    );
     if (sequence !== undefined) {
       expectOnePartition(records, shared, topic);
       // A key and headers from the URL's query string are copied into every record, so the batch can be far larger than the request body.
@@ -107,20 +101,19 @@ export function addProduceRoutes(api: ApiRouter, services: ConsoleServices, limi
     }
     if (query.dryRun === "true")
       return context.json(
-        { records: records.map(({ partition }) => ({ status: "not-stored" as const, partition, code: "dry-run" })), warnings },
+        { records: records.map(({ partition }) => ({ status: "not-stored" as const, partition, code: "dry-run" })) },
         200,
       );
     const writer = new RecordWriter({ services, limits, kafka, principal, topic, sequence });
     await writer.write(records);
-    if (writer.failure === undefined) return context.json({ records: writer.outcomes, warnings }, 200);
+    if (writer.failure === undefined) return context.json({ records: writer.outcomes }, 200);
     const { status, code, message, remedy, headers: more } = toProblem(writer.failure, services, user);
     return context.json({ code, message, remedy, records: writer.outcomes }, (STATUSES[code] ?? status) as 400, more);
   });
 }
 
-/** The key, partition, headers and options that the query string and the HTTP headers of a produce request set for all of its records. */
-type Shared = Pick<NamedRecord, "key" | "partition"> &
-  Pick<ProduceQuery, "keepPartitions" | "keepTimestamps" | "partitioner"> & { readonly headers: readonly RecordHeader[] };
+/** The key, partition and headers that the query string and the HTTP headers of a produce request set for all of its records. */
+type Shared = Pick<NamedRecord, "key" | "partition"> & { readonly headers: readonly RecordHeader[] };
 
 function readShared(query: ProduceQuery, known: ProduceHeaders, all: Headers): Shared {
   const headers = [query.header ?? []].flat().map((text) => {
@@ -135,10 +128,10 @@ function readShared(query: ProduceQuery, known: ProduceHeaders, all: Headers): S
   if (headerKey !== undefined && !headerKey.equals(key!)) throw contradiction("key", "Weir-Key");
   if (query.partition !== undefined && (known["weir-partition"] ?? query.partition) !== query.partition)
     throw contradiction("partition", "Weir-Partition");
-  const { keepPartitions, keepTimestamps, partitioner, partition = known["weir-partition"] } = query;
+  const { partitioner, partition = known["weir-partition"] } = query;
   if (partition !== undefined && partitioner !== undefined)
     throw new ApiProblem(400, "invalid-record", "partitioner cannot be combined with a partition", { remedy: "send one of them" });
-  return { key, partition, headers, keepPartitions, keepTimestamps, partitioner };
+  return { key, partition, headers };
 }
 
 function contradiction(parameter: string, header: string): ApiProblem {
@@ -154,36 +147,56 @@ function readSequence({ "weir-producer-id": producerId, "weir-sequence": baseSeq
   return { producerId: BigInt(producerId), producerEpoch: 0, baseSequence };
 }
 
-/** Applies the request's default key. Removes each record's partition and timestamp if the query says to ignore them. */
-function keepFields(given: readonly NamedRecord[], shared: Shared): NamedRecord[] {
-  return given.map((record) => ({
-    ...record,
-    key: record.key === undefined ? shared.key : record.key,
-    partition: shared.keepPartitions === "true" ? record.partition : undefined,
-    timestamp: shared.keepTimestamps === "true" ? record.timestamp : undefined,
-  }));
+interface Posted {
+  readonly query: ProduceQuery;
+  readonly shared: Shared;
+  /** The content type, in lower case and without parameters. */
+  readonly type: string | undefined;
+  readonly body: Buffer;
 }
 
-/** Assigns a partition to each record. All records without key and partition go to the same random partition. */
-function place(
-  given: readonly NamedRecord[],
-  shared: Shared,
-  topic: TopicInfo,
-  partitioner: PartitionerName,
-  { clock, random }: ConsoleServices,
-): PlacedRecord[] {
-  const count = topic.partitions.length;
-  const anyPartition = random.nextInt(count);
-  const nowMs = BigInt(clock.latestWallMs());
-  return given.map((record, index) => {
-    const { key = null, partition: named, timestamp = nowMs } = record;
-    const partition = named ?? shared.partition ?? (key === null ? anyPartition : PARTITIONERS[partitioner](key, count));
-    if (partition >= count) {
-      const message = `${named === undefined ? "" : `${record.name}: `}${describeMissingPartition(topic.name, count, partition)}`;
-      throw new ApiProblem(404, "unknown-topic-or-partition", message, { field: "partition" });
-    }
-    const headers = [...shared.headers, ...(record.headers ?? [])];
-    return { index, partition, key, value: record.value, headers, timestamp };
+/** Parses, encodes, checks and places the records of a request. All records without key and partition go to the same random partition. */
+async function readRecords(scope: UserScope, topic: WrittenTopic, { query, shared, type: given, body }: Posted): Promise<PlacedRecord[]> {
+  const { clock, random } = scope.services;
+  const [isTombstone, keepsPartitions, allowed] = [
+    query.tombstone === "true",
+    query.keepPartitions === "true",
+    query.allow?.split(",") ?? [],
+  ];
+  if (isTombstone && body.length > 0) throw new ApiProblem(400, "invalid-tombstone", "a tombstone has an empty body");
+  const type = findRecordsType(given);
+  if (type === undefined && given !== "application/octet-stream" && !allowed.includes("several-records")) expectOneValue(body);
+  const parts = type === undefined && shared.key === undefined ? (["value"] as const) : (["key", "value"] as const);
+  const { encoders, schemas } = await openEncoders(scope, query, topic, parts);
+  const listParts = (isDefault: boolean) => encoders.filter((each) => each.isDefault === isDefault).map(({ part }) => part);
+  const maxJsonBytes = getMaxJsonBytes(scope, topic.name, encoders.length > 0);
+  const parsing = { clock, maxJsonBytes, encoded: listParts(false), byDefault: listParts(true), firstLine: query.firstLine };
+  const parsed: NamedRecord[] =
+    type === undefined ? [{ value: isTombstone ? null : body }] : await parseRecords(body, { ...parsing, type });
+  let records = parsed.map((record) => ({
+    ...record,
+    key: (record.key === undefined ? shared.key : record.key) ?? null,
+    headers: [...shared.headers, ...(record.headers ?? [])],
+    timestamp: query.keepTimestamps === "true" ? record.timestamp : undefined,
+  }));
+  for (const { name, partition: own } of records) {
+    const isOwn = keepsPartitions && own !== undefined;
+    const partition = (isOwn ? own : shared.partition) ?? 0;
+    if (partition < topic.partitionCount) continue;
+    const message = `${isOwn ? `${name}: ` : ""}${describeMissingPartition(topic.name, topic.partitionCount, partition)}`;
+    throw new ApiProblem(404, "unknown-topic-or-partition", message, { field: "partition" });
+  }
+  for (const encoder of encoders) records = await encodePart(records, encoder);
+  const check = new WriteCheck(topic, { partition: shared.partition, partitioner: query.partitioner, keepsPartitions, allowed, schemas });
+  const slices = new TimeSlices(clock, "an import");
+  const refused = await check.check(records, clock.latestWallMs(), () => (slices.isOver ? slices.next() : undefined));
+  if (refused !== undefined) throw toRefusalProblem(refused.refusal, records[refused.index]!.name);
+  const refusal = await check.checkTogether();
+  if (refusal !== undefined) throw refusal;
+  const [anyPartition, now] = [random.nextInt(topic.partitionCount), BigInt(clock.latestWallMs())];
+  return records.map((record, index) => {
+    const { key, value, headers, timestamp = now } = record;
+    return { index, partition: check.getPartition(record) ?? anyPartition, key, value, headers, timestamp };
   });
 }
 

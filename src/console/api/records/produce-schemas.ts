@@ -1,7 +1,7 @@
 /** The request and response schemas of the HTTP routes that write records. */
 import { z } from "@hono/zod-openapi";
-import { PARTITIONER_NAMES } from "../../../client/records/key-partitions.ts";
-import { WARNING_CODES } from "../../../client/records/write-warnings.ts";
+import { ALLOWABLE_CODES } from "../../../client/records/write-refusal.ts";
+import { PARTITIONER_NAMES } from "../../../protocol/writes/key-fits.ts";
 import { Count, Flag, INT32_MAX, Int64, Partition, Problem, wholeNumber } from "../api-router.ts";
 import { MAX_RECORD_HEADERS, Name, Version } from "./record-schemas.ts";
 
@@ -42,7 +42,11 @@ export type NewRecord = z.infer<typeof NewRecord>;
 
 const QueryHeader = z.string().max(8000).regex(/:/, "has the form NAME:VALUE");
 
-const Subject = Name.describe("The subject whose schema encodes the key or value of each record, which must then be JSON.");
+const ALLOWED = [...ALLOWABLE_CODES, "several-records"].join("|");
+
+const Subject = Name.describe(
+  "The subject whose schema encodes the key or value of each record, which must then be JSON. The default is TOPIC-key or TOPIC-value.",
+);
 const MessageName = Name.describe("The name of a Protobuf message, or its indexes. The default is the first.");
 const SchemaId = wholeNumber(1, INT32_MAX)
   .optional()
@@ -63,7 +67,14 @@ export const ProduceQuery = z.object({
   keepPartitions: Flag.default("true").describe("With `false`, the partitions that the records name are ignored."),
   keepTimestamps: Flag.default("true").describe("With `false`, all records get the present time."),
   firstLine: wholeNumber(1, 1e15).optional().describe("The line of a file with which the body begins. Errors then name line numbers."),
-  dryRun: Flag.default("false").describe("Checks the records and gives the warnings, but stores none."),
+  dryRun: Flag.default("false").describe("Checks the records, but stores none."),
+  allow: z
+    .string()
+    .max(200)
+    .regex(new RegExp(`^(?:${ALLOWED})(?:,(?:${ALLOWED}))*$`), `is a list of ${ALLOWED.replaceAll("|", ", ")}`)
+    .optional()
+    .describe("The codes of the refusals that do not apply, because the write is meant. Commas separate them."),
+  schema: Flag.default("true").describe("With `false`, a key or value without a named subject is stored as raw bytes."),
   keySubject: Subject,
   keyVersion: Version,
   keySchemaId: SchemaId,
@@ -93,17 +104,7 @@ export const RecordOutcome = z
   .openapi("RecordOutcome");
 export type RecordOutcome = z.infer<typeof RecordOutcome>;
 
-const WriteWarning = z.object({ code: z.enum(WARNING_CODES), message: z.string(), remedy: z.string() }).openapi("WriteWarning");
-
-export const Produced = z
-  .object({
-    records: z.array(RecordOutcome),
-    warnings: z
-      .array(WriteWarning)
-      .optional()
-      .describe("Reasons why the write may not have the intended effect. It is absent if there are none."),
-  })
-  .openapi("Produced");
+export const Produced = z.object({ records: z.array(RecordOutcome) }).openapi("Produced");
 export type Produced = z.infer<typeof Produced>;
 
 export const NotProduced = Problem.extend({

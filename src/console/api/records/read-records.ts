@@ -22,21 +22,26 @@ import type { RecordFilter, RecordSearch } from "../../../client/records/record-
 import { decompress } from "../../../protocol/compression.ts";
 import { ErrorCodes } from "../../../protocol/error-codes.ts";
 import type { RecordBody } from "../../../protocol/records.ts";
+import type { RequestMemory } from "../../access/http-memory.ts";
 import type { ConsoleServices } from "../../console-services.ts";
 import { writeCursor } from "./cursor.ts";
 import type { DecodedParts, RecordDecoding } from "./decode-records.ts";
 import { findStart, type ReadStart } from "./find-start.ts";
 import { showGaps } from "./gap-schema.ts";
 import { PartitionScan, type ScanRules } from "./partition-scan.ts";
-import { Claim, type RecordLimits, throttled } from "./record-limits.ts";
+import { throttled } from "./record-limits.ts";
 import type { ReadQuery, RecordPage } from "./record-schemas.ts";
 import { SEARCH_JOB } from "./search-job.ts";
-import { measureShown, showRecord } from "./show-record.ts";
+import { expectShowable, measureShown, showRecord } from "./show-record.ts";
 
 const MEBIBYTE = 1024 * 1024;
 const MAX_BATCH_CONTENT_BYTES = 64 * MEBIBYTE;
 const MAX_ANSWER_BYTES = 4 * MEBIBYTE;
 const FETCH_BYTES = 2 * MEBIBYTE;
+/** A found record is charged twice, because it becomes the text of the response. */
+const COPIES = 2;
+/** What a read keeps for each partition, even without records: its metadata, its offsets and its scan. */
+const PARTITION_BYTES = 1024;
 const FIRST_PARTITION_BYTES = 32 * 1024;
 /**
  * The maximum number of partitions in one Fetch of a backward search. Each partition then gets 128 KiB of the 2 MiB response, which is
@@ -67,7 +72,7 @@ export interface SearchFilter extends RecordFilter {
 
 export interface Reading {
   readonly services: ConsoleServices;
-  readonly limits: RecordLimits;
+  readonly memory: RequestMemory;
   readonly kafka: KafkaClient;
   readonly openKafka: (signal: AbortSignal) => KafkaClient;
   /** Aborts when nobody waits for the response any more. */
@@ -98,6 +103,7 @@ export async function readPage(reading: Reading, query: ReadQuery): Promise<Reco
   // Only a backward read without a filter returns its records in strict timestamp order across partitions. With strict order, a search
   // would withhold its first match until all partitions are searched, and a forward read would wait for its slowest partition.
   const page = await readRecords(reading, query, { keepsOrder: query.order === "newest" && reading.filter === undefined });
+  if (query.cut !== "true") for (const record of page.records) expectShowable(record, reading.memory);
   const decoded = query.decode === "true" ? await reading.decoding.decode(page.records) : [];
   return { ...page, records: page.records.map((record, index) => showRecord(record, query.cut === "true", decoded[index])) };
 }
@@ -109,7 +115,10 @@ export async function readPage(reading: Reading, query: ReadQuery): Promise<Reco
 async function readLast(reading: Reading, query: ReadQuery, limit: number): Promise<RawPage> {
   const scanMs = query.scanMs + (reading.filter === undefined ? GRACE_MS : 0);
   const backwards: ReadQuery = { ...query, last: undefined, order: "newest", limit, scanMs };
-  const start = await readRecords(reading, backwards, { maxAnswerBytes: Number.POSITIVE_INFINITY, needsLimit: true });
+  // The records of the backward read are dropped at once, because the forward read takes over their share of the memory.
+  const start = await readRecords(reading, backwards, { maxAnswerBytes: Number.POSITIVE_INFINITY, needsLimit: true }).then(
+    ({ cursor, incomplete }) => ({ cursor, incomplete }),
+  );
   const page = await readRecords(reading, { ...query, cursor: start.cursor });
   return { ...page, ...showIncomplete(new Set([...(start.incomplete ?? []), ...(page.incomplete ?? [])])) };
 }
@@ -126,11 +135,14 @@ export async function readRecords(reading: Reading, query: ReadQuery, merge: Mer
     // A retry keeps the start offsets of the first attempt. A read from the end would otherwise skip the records that have arrived
     // meanwhile.
     const cursor = start === undefined ? query.cursor : cursorAt(start, start.places);
+    const partitionCount = reading.services.metadata.image.getTopic(reading.topic)?.partitionCount ?? 0;
+    await reading.memory.reserve("partitions", PARTITION_BYTES * partitionCount);
     start = await findStart(reading.kafka, reading.topic, { ...query, cursor });
+    reading.memory.hold("partitions", PARTITION_BYTES * start.places.length);
     const ends = new Map(start.places.map(({ partition, logEnd }) => [partition, logEnd]));
     const gaps = await readGaps(reading.kafka, start.topic, (partition) => ends.get(partition));
-    using claim = new Claim(reading.limits.reads);
-    using read = new RecordRead(reading, query, { ...start, gaps }, claim, merge);
+    reading.memory.hold("records", 0);
+    using read = new RecordRead(reading, query, { ...start, gaps }, merge);
     return await read.run(waitEndMs);
   });
 }
@@ -164,9 +176,14 @@ class RecordRead {
   #hasFetched = false;
   #hasDecoded = false;
   #hasMoved = false;
-  #hasMemory = true;
+  /** The memory that the found records refer to, and their objects. */
+  #keptBytes = 0;
+  /** The decompressed size of the batch that is being scanned, until one of its records is found. */
+  #contentBytes = 0;
+  /** What `#keptBytes` may reach in that batch, without its content. */
+  #reservedBytes = 0;
 
-  constructor(reading: Reading, query: ReadQuery, start: GappedStart, claim: Claim, merge: MergeRules) {
+  constructor(reading: Reading, query: ReadQuery, start: GappedStart, merge: MergeRules) {
     const { clock, blockCodecs, jobs } = reading.services;
     const [search, decodes] = [reading.filter?.search, query.decode === "true"];
     const decodesAll = hasInternalFormat(reading.topic) || reading.filter?.parts.some((part) => reading.decoding.hasSubject(part)) === true;
@@ -188,11 +205,20 @@ class RecordRead {
       skipped: [],
       expand: (codec, payload) => {
         const content = decompress(codec, payload, MAX_BATCH_CONTENT_BYTES, blockCodecs);
-        this.#count(content.length);
+        this.#rules.scanned.bytes += content.length;
+        this.#contentBytes = content.length;
+        this.#charge();
         return content;
       },
       hold: (bytes) => {
-        this.#hasMemory &&= claim.tryGrow(bytes);
+        this.#keptBytes += bytes + this.#contentBytes;
+        this.#contentBytes = 0;
+        this.#charge();
+      },
+      reserve: (bytes) => {
+        this.#contentBytes = 0;
+        this.#reservedBytes = this.#keptBytes + bytes;
+        return reading.memory.reserve("records", COPIES * this.#reservedBytes);
       },
       noteProgress: () => {
         this.#hasMoved = true;
@@ -259,9 +285,12 @@ class RecordRead {
     return decoded;
   };
 
-  #count(bytes: number): void {
-    this.#rules.scanned.bytes += bytes;
-    this.#rules.hold(bytes);
+  #charge(): void {
+    this.#reading.memory.hold("records", COPIES * (Math.max(this.#keptBytes, this.#reservedBytes) + this.#contentBytes));
+  }
+
+  get #hasMemory(): boolean {
+    return this.#keptBytes < this.#reading.memory.shareBytes;
   }
 
   /**
@@ -300,6 +329,7 @@ class RecordRead {
   async #waitForRecords(scans: readonly PartitionScan[], waitMs: number): Promise<void> {
     const { services, kafka, openKafka, signal } = this.#reading;
     const answered = new LinkedController(signal);
+    this.#reading.memory.hold("kafka", 0);
     const isAlone = byLeader(this.#start.topic).size === 1 && this.#replicas.size === 0;
     const beganMs = services.clock.monotonicMs();
     const fetches = this.#fetch(isAlone ? kafka : openKafka(answered.signal), scans, waitMs);
@@ -372,13 +402,17 @@ class RecordRead {
         const batches = listBatches(data);
         const visits = this.#visits.get(data.partitionIndex) ?? 0;
         this.#visits.set(data.partitionIndex, visits + (batches.length > 0 ? 1 : EMPTY_VISIT));
-        await this.#scans.get(data.partitionIndex)!.take(batches, this.#getRoomBytes(partitions.length));
-        this.#count(batches.reduce((sum, { bytes }) => sum + bytes.length, 0));
+        const scan = this.#scans.get(data.partitionIndex)!;
+        await scan.take(batches, this.#getRoomBytes(partitions.length));
+        this.#rules.scanned.bytes += batches.reduce((sum, { bytes }) => sum + bytes.length, 0);
+        this.#contentBytes = this.#reservedBytes = 0;
       }
       // Free the memory of the Fetch response only if nothing can still refer to it. The records that were found are views into that
       // memory. A slow schema decoder may also still hold records from it.
-      if (this.#hasDecoded || partitions.some(({ partitionIndex }) => this.#scans.get(partitionIndex)!.found.length > 0)) continue;
-      for (const { records } of partitions) if (records instanceof Uint8Array) freeAnswer(records);
+      const fetched = partitions.flatMap(({ records }) => (records instanceof Uint8Array ? [records] : []));
+      const isKept = partitions.some(({ partitionIndex }) => this.#scans.get(partitionIndex)!.found.length > 0);
+      this.#rules.hold(isKept ? fetched.reduce((sum, { length }) => sum + length, 0) : 0);
+      if (!isKept && !this.#hasDecoded) fetched.forEach(freeAnswer);
     }
   }
 }

@@ -1,7 +1,4 @@
-/**
- * Limits the HTTP API's record requests at one broker. It bounds the memory that reads use, and tracks how long quotas throttle each user.
- */
-import { ByteBudget } from "../../../base/byte-budget.ts";
+/** Tracks how long quotas throttle each user's record requests over HTTP at one broker. */
 import type { Clock } from "../../../base/clock.ts";
 import { ApiProblem } from "../problems.ts";
 
@@ -16,37 +13,7 @@ export function throttled(waitMs: number): ApiProblem {
   });
 }
 
-/** The memory that one request has reserved from a shared limit. */
-export class Claim {
-  readonly #budget: ByteBudget;
-  #bytes = 0;
-
-  constructor(budget: ByteBudget) {
-    this.#budget = budget;
-  }
-
-  /**
-   * Reserves `bytes` more memory, and returns whether that succeeded. It releases the old amount and then reserves the new total.
-   * ByteBudget allows a reservation above its limit only if nothing else is reserved, so this lets a request that runs alone exceed the
-   * limit.
-   */
-  tryGrow(bytes: number): boolean {
-    this.#budget.release(this.#bytes);
-    const hasGrown = this.#budget.tryClaim(this.#bytes + bytes);
-    if (hasGrown) this.#bytes += bytes;
-    else if (!this.#budget.tryClaim(this.#bytes)) this.#bytes = 0;
-    return hasGrown;
-  }
-
-  [Symbol.dispose](): void {
-    this.#budget.release(this.#bytes);
-    this.#bytes = 0;
-  }
-}
-
 export class RecordLimits {
-  /** The memory limit that all reads share. When it is reached, a read responds with the records that it already has. */
-  readonly reads: ByteBudget;
   readonly #clock: Clock;
   /**
    * For each principal, the time until which a quota throttles its HTTP requests. Kafka's usual throttling pauses the client's connection.
@@ -54,9 +21,8 @@ export class RecordLimits {
    */
   readonly #throttleEndsMs = new Map<string, number>();
 
-  constructor(clock: Clock, memoryBytes: number) {
+  constructor(clock: Clock) {
     this.#clock = clock;
-    this.reads = new ByteBudget(memoryBytes);
   }
 
   noteThrottle(principal: string, throttleMs: number): void {

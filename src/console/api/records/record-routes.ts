@@ -17,7 +17,7 @@ import { busy, RecordLimits } from "./record-limits.ts";
 import { Cursor, CursorGone, OneRecordQuery, ReadQuery, RecordPage, RecordPath, TopicRecord } from "./record-schemas.ts";
 import { streamRecords } from "./record-stream.ts";
 import { makeFilter, searchPage } from "./search-records.ts";
-import { showRecord } from "./show-record.ts";
+import { expectShowable, showRecord } from "./show-record.ts";
 
 const EVENTS_TYPE = "text/event-stream";
 
@@ -66,16 +66,16 @@ const DOWNLOAD = createRoute({
 });
 
 export function addRecordRoutes(api: ApiRouter, services: ConsoleServices): void {
-  const limits = new RecordLimits(services.clock, services.config.requestMemoryBytes);
+  const limits = new RecordLimits(services.clock);
   addProduceRoutes(api, services, limits);
 
   const beginReading = async (context: Context<ApiEnv>, topic: string, ended: LinkedController, query: ReadQuery): Promise<Reading> => {
     const filter = makeFilter(query);
     const decoding = await RecordDecoding.open(context.var, topic, query);
     const { signal } = ended;
-    const { openKafka } = context.var;
+    const { openKafka, user } = context.var;
     ended.link(context.req.raw.signal);
-    return { services, limits, kafka: openKafka(signal), openKafka, signal, topic, filter, decoding };
+    return { services, memory: user.memory, kafka: openKafka(signal), openKafka, signal, topic, filter, decoding };
   };
 
   addExportRoutes(api, beginReading);
@@ -117,6 +117,7 @@ export function addRecordRoutes(api: ApiRouter, services: ConsoleServices): void
     const decoding = await RecordDecoding.open(context.var, path.topic, query);
     const record = await readOne(context, path, isolation);
     const decoded = decode === "true" ? await decoding.decode([record]) : [];
+    if (cut !== "true") expectShowable(record, context.var.user.memory);
     return context.json(showRecord(record, cut === "true", decoded[0]), 200);
   });
 

@@ -1,9 +1,9 @@
 /** The request and response schemas of the HTTP routes that read records. */
 
 import { z } from "@hono/zod-openapi";
-import { PARTITIONER_NAMES } from "../../../client/records/key-partitions.ts";
 import { DECODER_CHOICES } from "../../../client/records/plain-decoders.ts";
 import { FILTER_PLACES, FILTER_TYPES } from "../../../client/records/record-filter.ts";
+import { PARTITIONER_NAMES } from "../../../protocol/writes/key-fits.ts";
 import { Count, Flag, INT32_MAX, Int64, Offset, Partition, Problem, TopicPath, wholeNumber } from "../api-router.ts";
 import { GapList } from "./gap-schema.ts";
 
@@ -40,6 +40,7 @@ export const DecodedPart = z
       .describe("The indexes of a Protobuf message, for `keyMessage` and `valueMessage`. With `subject`, its full name."),
     json: z.string().optional().describe("The decoded JSON as text, so that no number is rounded. It is absent if decoding failed."),
     isCut: z.boolean().optional(),
+    hasUnknownFields: z.boolean().optional().describe("It is true if `json` leaves out Protobuf fields that the schema lacks."),
     problem: z.string().optional().describe("The reason why decoding failed."),
     isSchemaUnknown: z
       .boolean()

@@ -3,6 +3,7 @@
  * next page is read only when the connection has accepted the previous one. Each page is a separate read, so permissions are checked for
  * each.
  */
+import { MemoryFull } from "../../access/http-memory.ts";
 import type { HttpUser } from "../../users/http-user.ts";
 import { ApiProblem, toProblem } from "../problems.ts";
 import { EVENT_HEADERS, encodeEvents } from "../stats/event-stream.ts";
@@ -30,12 +31,15 @@ const toEvent = (page: RecordPage): string => `id: ${page.cursor}\ndata: ${JSON.
  */
 export async function streamRecords(reading: Reading, query: ReadQuery, user: HttpUser, end: () => void): Promise<Response> {
   const { services, signal } = reading;
+  // No function below refers to the first page, which would otherwise stay in memory as long as the stream.
   const first = await readPage(reading, { ...query, waitMs: 0 });
+  const opening = [Buffer.from(`retry: 1000\n${toEvent(first)}`)];
   let { cursor, remaining } = first;
 
   const readEvent = async (): Promise<string> => {
     if (query.maxLag !== undefined || remaining === "0") await services.clock.sleep(query.maxLag ? WATCH_MS : GATHER_MS, signal);
     const page = await readPage(reading, { ...query, cursor, waitMs: HEARTBEAT_MS }).catch(async (error: unknown) => {
+      if (error instanceof MemoryFull) return undefined;
       if (!(error instanceof ApiProblem) || error.status !== 429) throw error;
       await services.clock.sleep(Math.min(HEARTBEAT_MS, 1000 * Number(error.headers["retry-after"])), signal);
     });
@@ -47,7 +51,7 @@ export async function streamRecords(reading: Reading, query: ReadQuery, user: Ht
 
   const body = new ReadableStream<Uint8Array>(
     {
-      start: (stream) => stream.enqueue(Buffer.from(`retry: 1000\n${toEvent(first)}`)),
+      start: (stream) => stream.enqueue(opening.pop()!),
       async pull(stream) {
         try {
           const event = await readEvent();

@@ -36,7 +36,7 @@ export async function searchPage(reading: Reading, query: ReadQuery): Promise<Re
 }
 
 /** Reads a sample of the topic: up to 300 of its oldest and up to 300 of its newest records. */
-export async function readSample(reading: Reading, isolation: ReadQuery["isolation"]): Promise<readonly ConsumedRecord[]> {
+async function readSample(reading: Reading, isolation: ReadQuery["isolation"]): Promise<readonly ConsumedRecord[]> {
   const read = async (order: ReadQuery["order"]) =>
     (await readRecords({ ...reading, filter: undefined }, ReadQuery.parse({ ...SAMPLE, isolation, order }))).records;
   return [...(await read("oldest")), ...(await read("newest"))];

@@ -3,12 +3,39 @@ import { isUtf8 } from "node:buffer";
 import type { ConsumedRecord } from "../../../client/consumer.ts";
 import type { Decoded } from "../../../client/registry/record-codec.ts";
 import { type RecordPart, readMessagePath, splitSchemaId } from "../../../schema/wire-format.ts";
+import type { RequestMemory } from "../../access/http-memory.ts";
+import { ApiProblem } from "../problems.ts";
 import type { DecodedParts } from "./decode-records.ts";
 import type { Bytes, DecodedPart, TopicRecord } from "./record-schemas.ts";
 
 const CUT_BYTES = 64 * 1024;
 const CUT_HEADERS = 200;
 const CUT_HEADER_NAME = 1024;
+
+/** The longest escape, such as \u0001, has six characters. */
+const ESCAPE_BYTES = 6;
+/** The text of a record is copied about this often on its way into a response. */
+const TEXT_COPIES = 10;
+
+/**
+ * Throws an ApiProblem if the text of a record would take too much memory, and otherwise makes room for it. A batch of 60 kB can have a
+ * value of 60 MB of control characters, whose JSON has 360 MB.
+ */
+export function expectShowable(record: ConsumedRecord, memory: RequestMemory): void {
+  const [maxBytes, rawBytes] = [memory.shared.largestTextBytes, measureShown(record, false)];
+  if (ESCAPE_BYTES * rawBytes <= maxBytes) return;
+  let textBytes = rawBytes;
+  for (const part of [record.key, record.value, ...record.headers.map(({ value }) => value)]) {
+    if (part === null) continue;
+    if (!isUtf8(part)) textBytes += part.length / 3;
+    else for (let at = 0; at < part.length && textBytes <= maxBytes; at++) if (part[at]! < 0x20) textBytes += ESCAPE_BYTES - 1;
+  }
+  if (textBytes <= maxBytes) return void memory.shared.makeRoom?.(TEXT_COPIES * textBytes);
+  const message = `the record at offset ${record.offset} of partition ${record.partition} has more than ${maxBytes} bytes as text`;
+  throw new ApiProblem(413, "record-too-large", message, {
+    remedy: "read it with cut=true, download its value, or raise request.memory.bytes",
+  });
+}
 
 export function showRecord(record: ConsumedRecord, isCut: boolean, decoded?: DecodedParts): TopicRecord {
   const maxBytes = isCut ? CUT_BYTES : Number.POSITIVE_INFINITY;
@@ -56,6 +83,7 @@ function showDecoded(record: ConsumedRecord, part: RecordPart, decoded: Decoded,
     ...named,
     ...(typeof split === "object" && { message: readMessagePath(split.payload) }),
     json: data,
+    ...(decoded.hasUnknownFields && { hasUnknownFields: true }),
     isCut,
   };
 }

@@ -101,7 +101,7 @@ export function addSubjectRoutes(api: ApiRouter, { metadata }: ConsoleServices):
       ...(await readSettings(registry, subject)),
       topic: permissions.findTopic(subject) ?? null,
       allowed: {
-        register: permissions.may("register", subject),
+        register: permissions.may("add a version to", subject),
         delete: permissions.may("delete", subject),
         configure: permissions.may("configure", subject),
       },

@@ -79,7 +79,7 @@ export function addSessionRoutes(api: ApiRouter, logins: Logins): void {
       method: "delete",
       operationId: "logOut",
       summary: "Log out",
-      description: "Removes the cookie from the browser. The running brokers reject that cookie until they restart.",
+      description: "Removes the cookie from the browser, and every broker rejects it. After status 503 the session may still be valid.",
       responses: { 204: { description: "The session has ended, or nobody was logged in." }, ...PROBLEMS },
     }),
     async (context) => {

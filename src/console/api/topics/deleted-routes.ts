@@ -5,13 +5,13 @@ import { findDeleted, listDeleted, purgeDeleted, undeleteTopic } from "../../../
 import { findTableRisk } from "../../../client/admin/table-fates.ts";
 import { findPurgeLoss } from "../../../client/admin/table-loss.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
-import { findCopyWarnings } from "../../../client/registry/topic-subjects.ts";
+import { findCopyWarnings, refuseLostSchemas } from "../../../client/registry/topic-subjects.ts";
 import type { DeletedTopic } from "../../../protocol/topics/deleted-topics.ts";
 import { Operation } from "../../../security/authorizer.ts";
 import { type ApiRouter, answers, body, PageQuery, PROBLEMS } from "../api-router.ts";
 import { matches, takePage } from "../paging.ts";
 import { mayOnCluster, mayOnTopic } from "../scope.ts";
-import { change, NAME_FIELDS, refuseRowLosses } from "./topic-problems.ts";
+import { change, listSettings, NAME_FIELDS, refuseRowLosses } from "./topic-problems.ts";
 import { CreatedTopic, DeletedTopicList, DeletedTopicPath, PurgeQuery, Undeletion } from "./topic-schemas.ts";
 
 async function findOne(kafka: KafkaClient, { topic, id }: { readonly topic: string; readonly id: string }): Promise<DeletedTopic> {
@@ -35,7 +35,7 @@ export function addDeletedRoutes(api: ApiRouter): void {
       const isFound = matches(query.search);
       const found = topics.filter(({ name }) => isFound(name));
 
-      const items = takePage(found, query).map(({ topicId, ...topic }) => {
+      const items = takePage(found, query).map(({ topicId, isRecreated: _, ...topic }) => {
         const undelete = mayOnTopic(context.var, Operation.READ, topic.name);
         const purge = mayOnTopic(context.var, Operation.DELETE, topic.name) || mayOnCluster(context.var, Operation.DELETE);
         return { ...topic, id: topicId, allowed: { undelete, purge } };
@@ -51,7 +51,7 @@ export function addDeletedRoutes(api: ApiRouter): void {
       path: "/deleted-topics/{topic}/{id}/undelete",
       operationId: "undeleteTopic",
       summary: "Restore a deleted topic, or the records from before retention was shortened",
-      description: "The topic has a new id. Records that were not uploaded at the deletion are lost, and so are the offsets of groups.",
+      description: "The topic has a new id, and its groups' offsets. It replaces a topic that was created automatically under its name.",
       request: {
         params: DeletedTopicPath,
         body: body(Undeletion, "The name and settings of the restored topic. These settings override its former ones."),
@@ -61,9 +61,11 @@ export function addDeletedRoutes(api: ApiRouter): void {
     async (context) => {
       const { kafka } = context.var;
       const source = await findOne(kafka, context.req.valid("param"));
-      const { name = source.name, settings = {} } = context.req.valid("json");
+      const { name = source.name, settings = {}, replace, withoutSchemas } = context.req.valid("json");
+      await refuseLostSchemas(kafka, { source: source.name, name }, withoutSchemas);
+      const listed = listSettings(settings);
       const { topicId, warning: ofSettings } = await change(context.var, { fields: NAME_FIELDS, settings: Object.keys(settings) }, () =>
-        undeleteTopic(kafka, source, { name, settings: Object.entries(settings) }),
+        undeleteTopic(kafka, source, { name, settings: listed, replaces: replace }),
       );
       const warning = [ofSettings ?? [], await findCopyWarnings(kafka, { source: source.name, name })].flat().join("; ") || null;
       return context.json({ name, id: topicId, partitions: source.partitions, warning }, 201);

@@ -10,7 +10,7 @@ import { findZoneWarning } from "../../../client/admin/topic-zones.ts";
 import { getBrokerDefault, getTopicSetting, RESTORE_SETTING, TOPIC_SETTINGS } from "../../../config/topic-settings.ts";
 import { type ApiRouter, answers, body, PROBLEMS, TopicPath } from "../api-router.ts";
 import { describeSettingKind } from "./setting-kinds.ts";
-import { change, refuseRowLosses } from "./topic-problems.ts";
+import { change, listSettings, refuseRowLosses } from "./topic-problems.ts";
 import { ChangedSettings, SettingChanges, SettingKinds, TopicSettings } from "./topic-schemas.ts";
 
 function showLoss(loss: RecordLoss | "unknown"): ChangedSettings["loss"] {
@@ -84,7 +84,7 @@ export function addSettingRoutes(api: ApiRouter): void {
       const { kafka } = context.var;
       const { settings, dryRun, acceptDataLoss } = context.req.valid("json");
       const { topic } = context.req.valid("param");
-      const changes = Object.entries(settings);
+      const changes = listSettings(settings);
       // The records that the new settings would delete are counted before the change, because the change can delete them at once.
       const loss = await findRecordLoss(kafka, topic, changes, {
         getDefault: (setting) => getBrokerDefault(context.var.services.config, setting),

@@ -1,6 +1,6 @@
 /** Maps a Kafka error about a topic to the input field that caused it, so that a form can show the error there. */
 import { Trouble } from "../../../base/trouble.ts";
-import { InvalidSetting } from "../../../client/admin/setting-values.ts";
+import { InvalidSetting, refuseAmbiguous } from "../../../client/admin/setting-values.ts";
 import { MutationsThrottled } from "../../../client/admin/topic-changes.ts";
 import { KafkaTrouble } from "../../../client/client-troubles.ts";
 import type { ApiEnv } from "../api-router.ts";
@@ -35,6 +35,17 @@ export function explain(error: unknown, { fields = {}, settings = [] }: Inputs):
   const field = setting === undefined ? fields[code] : `settings.${setting}`;
   const status = code === "topic-already-exists" ? 409 : 400;
   return field === undefined ? error : new ApiProblem(status, code, message, { field, ...remedyOf(error) });
+}
+
+/** Returns the settings of a request as a list. It rejects an ambiguous value with status 400. */
+export function listSettings<Value extends string | null>(given: Readonly<Record<string, Value>>): [string, Value][] {
+  const settings = Object.entries(given);
+  try {
+    refuseAmbiguous(settings);
+  } catch (error) {
+    throw explain(error, { settings: Object.keys(given) });
+  }
+  return settings;
 }
 
 /**

@@ -2,13 +2,13 @@
 
 import { createRoute } from "@hono/zod-openapi";
 import { readCostReports, sumCosts } from "../../../client/admin/costs.ts";
-import { findUndo } from "../../../client/admin/deleted-topics.ts";
+import { findLiveIds, findUndo } from "../../../client/admin/deleted-topics.ts";
 import { createFork } from "../../../client/admin/fork.ts";
 import { findDeletionLosses } from "../../../client/admin/table-loss.ts";
 import { createTopic, deleteTopic } from "../../../client/admin/topic-changes.ts";
 import { findZoneWarning } from "../../../client/admin/topic-zones.ts";
 import { LATEST } from "../../../client/consumer.ts";
-import { findCopyWarnings } from "../../../client/registry/topic-subjects.ts";
+import { findCopyWarnings, refuseLostSchemas } from "../../../client/registry/topic-subjects.ts";
 import type { ImageView } from "../../../metadata/cluster-metadata.ts";
 import { LINKS } from "../../../metadata/links/link-maps.ts";
 import { findTenantOfMember, findTenantOfName } from "../../../metadata/maps/tenants.ts";
@@ -22,7 +22,7 @@ import { addDeletedRoutes } from "./deleted-routes.ts";
 import { addEmptyingRoute, addPartitionRoutes, readTopic } from "./partition-routes.ts";
 import { addSettingRoutes } from "./setting-routes.ts";
 import { listTopics } from "./topic-list.ts";
-import { change, NAME_FIELDS, refuseRowLosses } from "./topic-problems.ts";
+import { change, listSettings, NAME_FIELDS, refuseRowLosses } from "./topic-problems.ts";
 import {
   CreatedFork,
   CreatedTopic,
@@ -144,7 +144,7 @@ function addChanges(api: ApiRouter): void {
     async (context) => {
       const { kafka } = context.var;
       const { name, partitions, settings: given = {} } = context.req.valid("json");
-      const settings = Object.entries(given);
+      const settings = listSettings(given);
       const fields = { ...NAME_FIELDS, "invalid-partitions": "partitions", "policy-violation": "partitions" };
       const created = await change(context.var, { fields, settings: Object.keys(given) }, () =>
         createTopic(kafka, { name, partitions, settings }),
@@ -167,12 +167,13 @@ function addChanges(api: ApiRouter): void {
     async (context) => {
       const { kafka } = context.var;
       const source = context.req.valid("param").topic;
-      const { name, atMs, settings = {} } = context.req.valid("json");
+      const { name, atMs, settings = {}, withoutSchemas } = context.req.valid("json");
       const at = { kind: "place", timestamp: atMs === undefined ? LATEST : BigInt(atMs) } as const;
-      const wanted = { name, at, settings: Object.entries(settings), isUncleaned: false };
+      const wanted = { name, at, settings: listSettings(settings), isUncleaned: false };
       // The topic to be forked is looked up once before `change` is called. Inside `change`, an invalid name of that topic would be
       // reported as an error in the new topic's name.
       await readTopic(kafka, source);
+      await refuseLostSchemas(kafka, { source, name }, withoutSchemas);
       const fork = await change(context.var, { fields: NAME_FIELDS, settings: Object.keys(settings) }, async () =>
         createFork(kafka, await readTopic(kafka, source), wanted),
       );
@@ -203,7 +204,8 @@ function addChanges(api: ApiRouter): void {
       const [{ kafka }, { topic }, query] = [context.var, context.req.valid("param"), context.req.valid("query")];
       const isPurged = query.purge === "true";
       if (query.acceptDataLoss === "false") refuseRowLosses(await findDeletionLosses(kafka, [topic], isPurged));
-      await change(context.var, {}, () => deleteTopic(kafka, topic, isPurged));
+      const ids = await findLiveIds(kafka, isPurged ? [topic] : []);
+      await change(context.var, {}, () => deleteTopic(kafka, topic, isPurged, ids));
       const undeleteMs = isPurged ? 0 : (await findUndo(kafka))?.(topic).undeleteMs;
       if (undeleteMs !== undefined) context.header("Weir-Undelete-Ms", String(undeleteMs));
       return context.body(null, 204);

@@ -221,6 +221,8 @@ export const TopicPrice = z
   .openapi("TopicPrice");
 export type TopicPrice = z.infer<typeof TopicPrice>;
 
+const WithoutSchemas = z.boolean().optional().describe("Allows a name in another tenant, although the schemas of the records stay behind.");
+
 export const NewFork = z
   .strictObject({
     name: TopicName.openapi({ example: "orders-copy" }),
@@ -232,6 +234,7 @@ export const NewFork = z
       .optional()
       .describe("The time of the fork. Each partition ends before its first batch with a record of this time or later. Default: now."),
     settings: settingsOf(SettingValue).optional(),
+    withoutSchemas: WithoutSchemas,
   })
   .openapi("NewFork");
 export type NewFork = z.infer<typeof NewFork>;
@@ -255,7 +258,7 @@ export const PurgeQuery = z.object({
 });
 
 export const DeletionQuery = PurgeQuery.extend({
-  purge: Flag.default("false").describe("Deletes the topic permanently, and purges earlier deleted topics of this name too."),
+  purge: Flag.default("false").describe("Deletes the topic permanently. If no live topic has this name, it purges the deleted one."),
 });
 
 export const DeletedTopicPath = TopicPath.extend({
@@ -277,7 +280,10 @@ export const DeletedTopicRow = z
     sizeBytes: z.number().describe("The size before Weir's compression."),
     deletedAtMs: z.number(),
     expiresAtMs: z.number(),
-    holdsTableRows: z.boolean().optional().describe("Whether the topic's Iceberg table may have rows that cannot be rebuilt."),
+    holdsTableRows: z
+      .boolean()
+      .optional()
+      .describe("Whether the topic's Iceberg table may have rows that cannot be rebuilt. Both then stay until the table is dropped."),
     allowed: z
       .object({ undelete: z.boolean(), purge: z.boolean() })
       .describe("What the ACLs allow this user. An undeletion also needs CREATE for the topic's name."),
@@ -297,7 +303,9 @@ export type DeletedTopicList = z.infer<typeof DeletedTopicList>;
 export const Undeletion = z
   .strictObject({
     name: TopicName.optional().describe("The name of the restored topic. Default: its former name."),
+    replace: z.boolean().optional().describe("Deletes a live topic of that name, even if it was not created automatically."),
     settings: settingsOf(SettingValue).optional(),
+    withoutSchemas: WithoutSchemas,
   })
   .openapi("Undeletion");
 export type Undeletion = z.infer<typeof Undeletion>;

@@ -22,12 +22,11 @@ interface ExportProps {
   onClose: () => void;
 }
 
-function describe({ partitions, offset, time, filter, filterName, isolation }: Query): string {
+function describe({ partitions, offset, time, filter, filterName }: Query): string {
   const which = filter || filterName ? "All records that match the search" : "All records";
   const where = partitions ? `partition ${partitions}` : "this topic";
   const from = offset ? ` from offset ${formatInteger(`${offset}`)}` : time ? ` from ${formatTime(`${time}`)}` : "";
-  const uncommitted = isolation === "read_uncommitted" ? "included" : "left out";
-  return `${which} in ${where}${from}, oldest first. Those of open and aborted transactions are ${uncommitted}.`;
+  return `${which} in ${where}${from}, oldest first. Those of open and aborted transactions are left out.`;
 }
 
 export function ExportDialog({ topic, query, onClose }: ExportProps) {
@@ -36,7 +35,7 @@ export function ExportDialog({ topic, query, onClose }: ExportProps) {
   const isByOffset = "offset" in query;
   const save = () => {
     const bound = end === "" ? {} : isByOffset ? { endOffset: end } : { endTime: Math.max(0, Date.parse(end)) };
-    const href = apiUrl(`${topicUrl(topic)}/export`, { ...query, cursor: "", order: "", cut: "", format, ...bound });
+    const href = apiUrl(`${topicUrl(topic)}/export`, { ...query, cursor: "", order: "", cut: "", isolation: "", format, ...bound });
     Object.assign(document.createElement("a"), { href, download: "" }).click();
   };
   return (

@@ -39,9 +39,10 @@ function collectSettings(policy: string, amounts: readonly Amount[], others: rea
   const settings = new Map<string, string>(policy === "" ? [] : [["cleanup.policy", policy]]);
   for (const { setting, amount, unit } of amounts) {
     if (unit !== NO_LIMIT && amount.trim() === "") continue;
-    const parsed = unit === NO_LIMIT ? { value: -1n } : parseAmount(withUnit(amount, unit), findUnit(setting)!);
+    const text = unit === NO_LIMIT ? "-1" : withUnit(amount, unit);
+    const parsed = unit === NO_LIMIT ? { value: -1n } : parseAmount(text, findUnit(setting)!);
     if ("problem" in parsed) throw invalidField(`settings.${setting}`, parsed.problem);
-    settings.set(setting, String(parsed.value));
+    settings.set(setting, text);
   }
   for (const { name, value } of others) {
     if (settings.has(name.trim())) throw invalidField(`settings.${name.trim()}`, `${name.trim()} is set twice`);

@@ -98,7 +98,7 @@ export function DeleteKeyDialog({ topic: { name, cleanupPolicy }, keyBytes, onDo
   };
   const write = async () => {
     const body = tombstones.map((tombstone) => ({ ...tombstone, value: null }));
-    await api(recordsPath(name), { body, headers: { "content-type": "application/vnd.weir.records+json" } });
+    await api(recordsPath(name), { query: { schema: false }, body, headers: { "content-type": "application/vnd.weir.records+json" } });
     toast(`Wrote ${formatCount(body.length, "tombstone")}`);
     onDone();
   };

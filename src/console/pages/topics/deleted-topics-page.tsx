@@ -54,12 +54,14 @@ function UndeleteDialog({ row, onClose }: DialogProps) {
   const isRetention = row.cause === "retention";
   const [name, setName] = useState(isRetention ? `${row.name}-restored` : row.name);
   const [keepsAll, setKeepsAll] = useState(false);
+  const [replace, setReplace] = useState(false);
   const errors = useFieldErrors();
   const navigate = useNavigate();
   const undelete = () =>
     errors.submit(["name"], async () => {
       const body: Undeletion = {
         name: toStoredName(name.trim()),
+        replace,
         settings: keepsAll ? { "retention.ms": "-1", "retention.bytes": "-1" } : {},
       };
       const created = await api<CreatedTopic>(`${pathOf(row)}/undelete`, { body });
@@ -70,10 +72,11 @@ function UndeleteDialog({ row, onClose }: DialogProps) {
     <FormDialog title={`Undelete ${row.name}`} submitLabel="Undelete" onSubmit={undelete} onClose={onClose}>
       <p class="muted">
         The topic comes back as it was at {formatTime(row.deletedAtMs)}, with {isRetention ? "its former retention" : "its settings"} and a
-        new id. Records that were not uploaded by then are missing. The offsets of groups are not restored.
+        new id. {isRetention ? "Records that were not uploaded by then are missing." : "Groups continue at their committed offsets."}
       </p>
       <TextField label="Name" hint={explainPrefix(name.trim())} value={name} onChange={setName} error={errors.at("name")} required mono />
       <Checkbox label="Turn retention off" value={keepsAll} onChange={setKeepsAll} />
+      <Checkbox label="Replace a live topic of this name" value={replace} onChange={setReplace} />
     </FormDialog>
   );
 }
@@ -117,7 +120,7 @@ function makeColumns(open: (action: Action, row: DeletedTopicRow) => void): read
     { title: "Partitions", numeric: true, wide: true, cell: (row) => formatInteger(row.partitions) },
     { title: "Size", numeric: true, wide: true, cell: (row) => formatBytes(row.sizeBytes) },
     { title: "Deleted", cell: (row) => formatTime(row.deletedAtMs) },
-    { title: "Kept until", wide: true, cell: (row) => formatTime(row.expiresAtMs) },
+    { title: "Kept until", wide: true, cell: (row) => (row.holdsTableRows ? "Its table is dropped" : formatTime(row.expiresAtMs)) },
     {
       title: "Actions",
       cell: (row) => (

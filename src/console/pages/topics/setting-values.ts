@@ -1,5 +1,5 @@
 /** Texts for the forms of topic settings that show how a duration or a size will be interpreted, while the user types it. */
-import { findUnit, parseAmount, showAmount } from "../../../base/units.ts";
+import { findSettingDoubt, findUnit, parseAmount, showAmount } from "../../../base/units.ts";
 import { formatInteger, toSentence } from "../kit/format.ts";
 
 /** Formats a valid value of a retention or cleanup setting for people, such as "3 days", "no limit" or "compact". */
@@ -16,7 +16,8 @@ export function explainValue(name: string, text: string): string | undefined {
   const unit = findUnit(name);
   if (unit === undefined) return undefined;
   if (text.trim() === "-1") return name.includes("retention.") ? "No limit." : undefined;
-  const amount = parseAmount(text, unit);
+  const doubt = findSettingDoubt(name, text);
+  const amount = doubt === undefined ? parseAmount(text, unit) : { problem: doubt };
   if ("problem" in amount) return toSentence(amount.problem);
   const [shown, exact] = [showAmount(amount.value, unit), `${formatInteger(amount.value)} ${unit}`];
   if (!/^\d+$/.test(text.trim())) return `That is ${exact}.`;

@@ -117,9 +117,9 @@ export function DeleteTopicDialog({ topic: { name, partitions, isInternal }, onC
   const { table, detail } = useApi<TopicTable>(`${topicUrl(name)}/table`).data ?? {};
   const keeping =
     undeleteMs && !isPurged && tableRisk === undefined
-      ? "An undeletion brings it back, and otherwise all of its rows are lost."
-      : `All of its rows can be lost for good. ${tableRisk ?? ""}`;
-  const fate = detail?.catalogUri ? "stays in its external catalog." : `goes with it. ${keeping}`;
+      ? "stays if it has rows that the topic has lost. Otherwise it expires with the topic. An undeletion brings it back."
+      : `goes with it. All of its rows can be lost for good. ${tableRisk ?? ""}`;
+  const fate = detail?.catalogUri ? "stays in its external catalog." : keeping;
   const contents = typeof records === "bigint" ? formatCount(String(records), "record") : "all records";
   return (
     <ConfirmDialog title={`Delete ${name}`} confirmLabel="Delete topic" typeToConfirm={name} onConfirm={remove} onClose={onClose}>
@@ -127,7 +127,7 @@ export function DeleteTopicDialog({ topic: { name, partitions, isInternal }, onC
         This deletes {formatCount(partitions, "partition")} with {contents}. {undo} Forks of the topic keep their records.
       </p>
       {table && <Notice tone="warning">{`The table ${table.namespace}.${table.name} ${fate}`}</Notice>}
-      {isKept && <Checkbox label="Purge it, and all deleted topics of this name" value={isPurged} onChange={setPurged} />}
+      {isKept && <Checkbox label="Purge it" value={isPurged} onChange={setPurged} />}
       {isInternal && (
         <Notice tone="warning">The brokers keep the state of groups or transactions in this topic. That state is lost too.</Notice>
       )}

@@ -81,7 +81,10 @@ check("a removal takes exactly one ACL, also if it has wildcards", async () => {
   expect(await aclsOf("User:one")).toHaveLength(others.length);
   expect(await refusal("POST", "acls/remove", acl)).toStartWith("404 acl-not-found");
   expect(await refusal("POST", "acls", { ...acl, host: "10.0.0.0/33", dryRun: true })).toContain("Invalid CIDR");
-  expect((await post("acls", { ...acl, host: "db.example", dryRun: true })).warnings).toHaveLength(1);
+  for (const mistyped of [{ host: "db.example" }, { name: "pay*", permission: "DENY" }]) {
+    expect(await refusal("POST", "acls", { ...acl, ...mistyped })).toStartWith("400 acl-mistyped");
+    expect((await post("acls", { ...acl, ...mistyped, asTyped: true, dryRun: true })).acls).toHaveLength(1);
+  }
 });
 
 check("a dry run says what the user would lose", async () => {

@@ -129,6 +129,7 @@ check("the other broker accepts a cookie, until the password changes", async () 
   for (const weir of [plain, secure]) expect((await ask(weir, "GET /topics", vera)).status).toBe(401);
   expect((await ask(plain, "DELETE /session", root)).headers.get("set-cookie")).toContain("Max-Age=0");
   expect((await ask(plain, "GET /topics", root)).status).toBe(401);
+  await askUntil(async () => (await ask(secure, "GET /topics", root)).status === 401, Boolean);
 });
 
 check("the Iceberg catalog takes the same logins, and the other broker accepts its token and has its new table", async () => {
@@ -170,6 +171,31 @@ check("one user has at most 32 event streams, and a drain ends them", async () =
   expect((await ask(secure, "GET /topics", ROOT)).status).toBe(200);
   const [exitCode] = await Promise.all([secure.stop(), ...streams.map((stream) => stream.text())]);
   expect(exitCode).toBe(0);
+});
+
+check("beside SASL and without an authorizer, only the probes need no login, and a logout outlasts a restart", async () => {
+  using place = new TemporaryFolder("login-everywhere");
+  const args = ["--add-scram", `SCRAM-SHA-512=[name=root,password-file=${file("root", passwordOf("root"))}]`];
+  const settings = { "listener.security.protocol.map": "PLAINTEXT:SASL_PLAINTEXT", "sasl.enabled.mechanisms": "SCRAM-SHA-512" };
+  await using first = await WeirProcess.start({ folder: place.path, settings, args });
+  const paths = ["/metrics", "/metrics/targets", "/api/v1/topics", "/registry/subjects", "/iceberg/v1/config", "/topics", "/v3/clusters"];
+  const listOpen = async (headers = {}) => {
+    const all = ["/healthz", "/readyz", ...paths];
+    const answers = await Promise.all(all.map((path) => fetch(`http://127.0.0.1:${first.httpPort}${path}`, { headers })));
+    return all.filter((_, index) => answers[index]!.ok);
+  };
+  const [ended, kept] = [await logIn(first, "root"), await logIn(first, "root")];
+  const open = { toStrangers: await listOpen(), toUsers: (await listOpen(ROOT)).slice(2) };
+  await ask(first, "DELETE /session", ended);
+  await first.kill();
+  await using second = await WeirProcess.start({ folder: place.path, settings });
+  const readStatus = async (cookie: Record<string, string>) => (await ask(second, "GET /topics", cookie)).status;
+  expect({ ...open, ended: await readStatus(ended), kept: await readStatus(kept) }).toEqual({
+    toStrangers: ["/healthz", "/readyz"],
+    toUsers: paths,
+    ended: 401,
+    kept: 200,
+  });
 });
 
 check("a listener on all addresses shows metrics as before, and nothing new", async () => {

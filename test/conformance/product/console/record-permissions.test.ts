@@ -1,5 +1,6 @@
 /** Permissions and quotas of records over HTTP. */
 import { afterAll, beforeAll, expect } from "bun:test";
+import { crc32 } from "node:zlib";
 import { HttpRecords, valuesOf } from "../../../support/http-records.ts";
 import { basicLogin, ROOT, SecuredBroker } from "../../../support/secured-broker.ts";
 import { testIf } from "../../../support/tools.ts";
@@ -54,15 +55,22 @@ check("a user above a quota gets 429 with Retry-After, and others do not", async
   expect((await as(ROOT).post("orders", "x")).status).toBe(200);
 });
 
-check("a write says nothing about the keys or settings that its user may not read", async () => {
+check("a writer that may not read reaches the partitions of existing keys, and is refused what retention deletes", async () => {
   await broker.run(["topic", "create", "placed", "--partitions", "6"]);
-  await broker.must("POST", "/access/roles/grant", {
-    role: "producer",
-    principal: "User:nobody",
-    scope: [{ resource: "TOPIC", name: "placed" }],
-  });
-  const records = Array.from({ length: 20 }, (_, index) => ({ key: `k${index}`, value: "v", timestamp: 5 }));
-  await as(ROOT).postLines("placed", records, "partition=0&keepTimestamps=false");
-  const warn = async (user: string) => (await as(user).postLines("placed", records, "dryRun=true")).warnings?.map(({ code }) => code) ?? [];
-  expect([await warn(ROOT), await warn("nobody")]).toEqual([["key-placement", "beyond-retention"], []]);
+  const scope = [{ resource: "TOPIC", name: "placed" }];
+  await broker.must("POST", "/access/roles/grant", { role: "producer", principal: "User:nobody", scope });
+  const keys = Array.from({ length: 40 }, (_, index) => `k${index}`);
+  await as(ROOT).postLines(
+    "placed",
+    keys.map((key) => ({ key, value: "v", partition: crc32(key) % 6 })),
+  );
+  const tombstones = keys.map((key) => ({ key, value: null }));
+  expect((await as("nobody").postLines("placed", tombstones)).records.map(({ partition }) => partition)).toEqual(
+    keys.map((key) => crc32(key) % 6),
+  );
+  const old = [{ key: "k1", value: "v", timestamp: 5 }];
+  expect(await as("nobody").postLines("placed", old)).toMatchObject({ status: 400, code: "beyond-retention" });
+  // A user who may not write learns nothing from the check.
+  await broker.must("POST", "/access/roles/grant", { role: "viewer", principal: "User:leaver", scope });
+  expect(await as("leaver").postLines("placed", old)).toMatchObject({ status: 403, code: "topic-authorization-failed" });
 });

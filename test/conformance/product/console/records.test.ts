@@ -46,7 +46,11 @@ check("KafkaJS reads the bytes that were posted, and puts keys into the same par
     await http.post("in", json, "key=k%C3%A4&header=a:1:2&header=a:3", { "content-type": "application/json", "weir-header-b": "4" }),
     await http.post("in", Uint8Array.of(255, 0), "", { "weir-key": Buffer.from("kä").toString("latin1") }),
     await http.post("in", "", "key=k%C3%A4&tombstone=true"),
-    await http.postLines("in", [`{"value": ${json} ,"timestamp":5}`, { valueBase64: "/wA=", headers: [{ key: "n" }] }], "key=k%C3%A4"),
+    await http.postLines(
+      "in",
+      [`{"value": ${json} ,"timestamp":5}`, { valueBase64: "/wA=", headers: [{ key: "n" }] }],
+      "key=k%C3%A4&allow=beyond-retention",
+    ),
     await http.post("in", '[{"value":1e400}, {"value":"text"}]', "key=k%C3%A4", { "content-type": "application/vnd.weir.records+json" }),
   ];
   expect(answers.map(({ status }) => status)).toEqual([200, 200, 200, 200, 200]);
@@ -96,7 +100,8 @@ check("HTTP reads all codecs and headers of KafkaJS, and hides aborted and open 
 check("a cursor that each broker continues in turn loses and repeats nothing, in both directions and with any budget", async () => {
   await cluster.createTopic("turns", [1, 2, 3, 1], "all");
   const records = count(240).map((n) => ({ key: `${n}`, value: `${n}`.padEnd(n % 7 === 0 ? 30_000 : 9), timestamp: 1000 + n }));
-  for (const part of count(12)) await brokers[part % 3]!.postLines("turns", records.slice(20 * part, 20 * part + 20));
+  for (const part of count(12))
+    await brokers[part % 3]!.postLines("turns", records.slice(20 * part, 20 * part + 20), "allow=beyond-retention");
   const read = async (query: string) =>
     (await readAllPages(brokers, "turns", query)).flatMap((page) => page.records.map(({ key }) => Number(key?.data)));
   expect(await read("limit=37")).toEqual(count(240));
@@ -147,25 +152,25 @@ check("a cursor of deleted records or of an earlier topic gets 410 with the pres
 });
 
 check("an answer names the records that were not stored, and a retry with a producer id stores nothing twice", async () => {
-  await createTopicRaw(admin, "part", { partitions: 2, configs: { "max.message.bytes": "1000" } });
-  const answer = await http.postLines(
-    "part",
-    [{ value: "a" }, { value: "b".repeat(2000) }, { value: "c" }, { value: "d", partition: 1 }],
-    "partition=0",
-  );
+  await createTopicRaw(admin, "part", { partitions: 2, configs: { "weir.schema.check": "refuse" } });
+  const body = JSON.stringify({ schemaType: "JSON", schema: '{"type":"number"}' });
+  await fetch(new URL("/registry/subjects/part-value/versions", http.url), { method: "POST", body });
+  // Each long value takes a batch of its own, and only the broker checks raw bytes against the schema.
+  const long = ["7", "x", "8"].map((value) => ({ value: value.padEnd(300_000) }));
+  const answer = await http.postLines("part", [...long, { value: "9", partition: 1 }], "partition=0&schema=false");
   expect([answer.status, ...answer.records.map(({ code, status }) => code ?? status)]).toEqual([
-    413,
+    400,
     "stored",
-    "message-too-large",
+    "invalid-record",
     "not-sent",
     "stored",
   ]);
   const { producerId } = (await (await http.fetch("/producers", {}, { method: "POST" })).json()) as { producerId: string };
   const send = (broker: HttpRecords, sequence: number, query = "partition=0") =>
-    broker.post("part", `s${sequence}`, query, { "weir-producer-id": producerId, "weir-sequence": `${sequence}` });
+    broker.post("part", `${sequence}`, query, { "weir-producer-id": producerId, "weir-sequence": `${sequence}` });
   for (const broker of brokers) expect((await send(broker, 0)).records).toEqual([{ status: "stored", partition: 0, offset: "1" }]);
   expect([(await send(http, 5)).status, (await send(http, 1, "")).status, (await send(http, 1)).status]).toEqual([409, 400, 200]);
-  expect(valuesOf(await http.read("part", "partitions=0"))).toEqual(["a", "s0", "s1"]);
+  expect(valuesOf(await http.read("part", "partitions=0")).map((value) => value?.trim())).toEqual(["7", "0", "1"]);
 });
 
 check("a large value is cut on request, is searched to its end, and downloads whole as an attachment", async () => {

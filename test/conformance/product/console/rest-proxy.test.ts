@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { once } from "node:events";
 import { type IncomingMessage, request } from "node:http";
 import { createInterface } from "node:readline";
-import { partitionOfKey } from "../../../../src/client/partitioner.ts";
+import { partitionOfKey } from "../../../../src/protocol/partitioner.ts";
 import { HttpRecords, valuesOf } from "../../../support/http-records.ts";
 import { basicLogin, passwordOf, ROOT, SecuredBroker } from "../../../support/secured-broker.ts";
 import { testIf } from "../../../support/tools.ts";

@@ -51,7 +51,7 @@ let document: ApiDocument;
 let operations: readonly Operation[];
 const deletedIds = new Map<string, string>();
 
-const produce = (topic: string, value: string) => broker.must("POST", `/topics/${topic}/records`, value);
+const produce = (topic: string, value: string) => broker.must("POST", `/topics/${topic}/records?schema=false`, value);
 const recordOf = (field: string) => ({ type: "record", name: "Order", fields: [{ name: field, type: "int" }] });
 
 /** It also restores what a change has removed. */
@@ -98,6 +98,7 @@ function nameFields(id: string, place: Place, second = place): Readonly<Record<s
     changeTopicSettings: { settings: { "retention.ms": "100 days" } },
     undeleteTopic: { ...deleted, name: `${second.prefix}undeleted` },
     purgeDeletedTopic: deleted,
+    produceRecords: { schema: "false" },
     readRecords: { decode: "true" },
     readRecord: { offset: "0" },
     downloadRecord: { offset: "0" },

@@ -170,8 +170,10 @@ check("an error names the field at fault", async () => {
     ["POST /topics", { name: "a b" }, 400, "name"],
     ["POST /topics", { name: ".." }, 400, "name"],
     ["POST /topics", { name: "a", partitions: 10_001 }, 400, "partitions"],
-    ["POST /topics", { name: "a", settings: { "retention.ms": "1", "segment.ms": "retention.ms" } }, 400, "settings.segment.ms"],
-    ["POST /topics", { name: "a", settings: { "retention.ms": "1", retention: "1" } }, 400, "settings.retention"],
+    ["POST /topics", { name: "a", settings: { "retention.ms": "1ms", "segment.ms": "retention.ms" } }, 400, "settings.segment.ms"],
+    ["POST /topics", { name: "a", settings: { "retention.ms": "1ms", retention: "1" } }, 400, "settings.retention"],
+    ["POST /topics", { name: "a", settings: { "retention.ms": "30" } }, 400, "settings.retention.ms"],
+    ["PATCH /topics/orders/settings", { settings: { "retention.ms": "604800" } }, 400, "settings.retention.ms"],
     ["POST /topics/orders/forks", { name: "Audit" }, 409, "name"],
     ["POST /topics/orders/partitions", { total: 2 }, 400, "total"],
     ["POST /topics/orders/partitions/1/delete-records", { before: "4" }, 400, "before"],
@@ -197,7 +199,7 @@ check("a user sees only the own topics, and cannot tell a hidden topic from a mi
     ["GET /topics/NAME/partitions"],
     ["GET /topics/NAME/settings"],
     ["GET /topics/NAME/price"],
-    ["PATCH /topics/NAME/settings", { settings: { "retention.ms": "1" } }],
+    ["PATCH /topics/NAME/settings", { settings: { "retention.ms": "1ms" } }],
     ["POST /topics/NAME/partitions", { total: 9 }],
     ["POST /topics/NAME/partitions/99/delete-records", { before: "1" }],
     ["POST /topics/NAME/forks", { name: "shop-loot" }],
@@ -237,7 +239,7 @@ check("each change is in the audit log under the user's name", async () => {
   ]);
 });
 
-check("a topic that a client deletes right after a write comes back from both owners, without the offsets of its group", async () => {
+check("a topic that a client deletes right after a write comes back from both owners, with the offsets of its group", async () => {
   const admin = kafka().admin();
   await admin.connect();
   await run("topic create mistake --partitions 2 --config retention.ms=7d");
@@ -254,7 +256,7 @@ check("a topic that a client deletes right after a write comes back from both ow
   expect((await run("consume mistake --from beginning --until-end")).trim().split("\n")).toEqual(Array(4).fill("x".repeat(100)));
   expect(await setting("mistake", "retention.ms")).toMatchObject({ value: "604800000", source: "topic" });
   const [committed] = await admin.fetchOffsets({ groupId: "readers", topics: ["mistake"] });
-  expect(committed!.partitions.map(({ offset }) => offset)).toEqual(["-1", "-1"]);
+  expect(committed!.partitions.map(({ offset }) => offset)).toEqual(["0", "-1"]);
   await admin.disconnect();
 });
 
@@ -334,7 +336,7 @@ check("a key is deleted in each partition that has it, and a compacted topic is 
 
   expect(await weir("topic delete-key accounts a")).toEqual({ topic, tombstones, dryRun: false });
   expect(await run("topic delete-key accounts 42 --key-decoder int32")).toBe("wrote a tombstone to partition 3 of topic accounts\n");
-  const lines = (await run("consume accounts --from beginning --until-end --format json")).trim().split("\n");
+  const lines = (await run("consume accounts --from beginning --until-end --isolation read_uncommitted --format json")).trim().split("\n");
   const deletions = lines.map((line) => JSON.parse(line)).filter(({ value }) => value === null);
   expect(deletions.map(({ partition, offset }) => `${partition}:${offset}`).sort()).toEqual(["0:1", "1:1", "2:1", "2:2", "3:2", "3:3"]);
 

@@ -1,11 +1,19 @@
 /** Who may use the console, and what a foreign page may send. */
 import { expect, test } from "bun:test";
+import { makeAnonymousRule } from "../../../../src/broker/wire-http.ts";
 import { checkConsole } from "../../../../src/cli/doctor/doctor-console.ts";
 import { loadConfig } from "../../../../src/config/load-config.ts";
 import { STANDARD_AUTHORIZER } from "../../../../src/config/security/authorizer-settings.ts";
-import { describeConsole, readConsoleAccess, takesCertificates } from "../../../../src/config/security/console-access.ts";
+import {
+  describeConsole,
+  readConsoleAccess,
+  readMetricsAccess,
+  takesCertificates,
+} from "../../../../src/config/security/console-access.ts";
 import { ForeignPages } from "../../../../src/console/access/foreign-pages.ts";
 import { answerRefusal } from "../../../../src/console/access/refusal.ts";
+import { ACLS as STORED_ACLS } from "../../../../src/security/acl-store.ts";
+import { FakeMetadata } from "../../support/fake-metadata.ts";
 
 const load = (settings: string) =>
   loadConfig({ environment: {}, overrides: settings.split(" ").filter(Boolean), inMemory: true, memoryLimitBytes: 2 ** 32, hostName: "h" })
@@ -42,6 +50,37 @@ test.each([
   ["http.listener= console.access=open", "off"],
 ] as const)("with %j the console is %s", (settings, mode) => {
   expect(readConsoleAccess(load(settings)).mode).toBe(mode);
+});
+
+test.each([
+  ["http.listener=:8080", "open"],
+  ["console.access=login", "open"],
+  [`${SSL} ssl.client.auth=requested`, "open"],
+  [SASL, "login"],
+  [`${SASL} console.access=off`, "login"],
+  [`${SASL} console.access=open`, "open"],
+  [`${SSL} ssl.client.auth=required`, "login"],
+  ["console.url=https://tools.example/weir/", "login"],
+  [ACLS, "acls"],
+  [`${SASL} ${ACLS} console.access=open`, "acls"],
+] as const)("with %j the access to metrics is %s", (settings, access) => {
+  expect(readMetricsAccess(load(settings))).toBe(access);
+});
+
+test.each([
+  [SASL, "User:ANONYMOUS", false],
+  [`${SASL} ${ACLS}`, "User:ANONYMOUS", true],
+  [`${SASL} ${ACLS}`, "User:*", false],
+  [`${SASL} ${ACLS} authorizer.log.only=true`, "User:vera", false],
+  [`${SASL} ${ACLS} super.users=User:ANONYMOUS`, "User:vera", false],
+  [`${ACLS} allow.everyone.if.no.acl.found=true`, "User:vera", false],
+  [ACLS, "User:*", true],
+])("with %j and a viewer %s, an anonymous scrape gets to the authorizer: %p", async (settings, principal, isAsked) => {
+  const metadata = new FakeMetadata();
+  const acl = { resourceType: 4, patternType: 3, resourceName: "kafka-cluster", principal, host: "*", operation: 8, permission: 3 };
+  const takesAnonymous = makeAnonymousRule(load(settings), metadata);
+  await metadata.alterConfigs(STORED_ACLS.planChanges(metadata.image, [[acl, true]]));
+  expect(takesAnonymous()).toBe(isAsked);
 });
 
 test.each([

@@ -23,8 +23,9 @@ beforeEach(() => {
   });
 });
 
+const memory = { shared: {}, addBody: (bytes: number) => charges.push(bytes), reserve() {} } as never;
 const read = (headers: Record<string, string> = {}): Promise<number | string | undefined> =>
-  readBody({ body: source, headers: new Headers(headers) } as Request, { clock, maxBytes: 2 ** 20, charge: (n) => charges.push(n) }).then(
+  readBody({ url: "http://localhost/", body: source, headers: new Headers(headers) } as Request, { clock, maxBytes: 2 ** 20, memory }).then(
     (body) => body?.length,
     ({ status, code }) => `${status} ${code}`,
   );

@@ -36,7 +36,9 @@ test("a body in chunks of one byte is read whole, in several turns", async () =>
       controller.close();
     },
   });
-  expect(await readBody({ body, headers: new Headers() } as Request, { clock, maxBytes: 3000, charge() {} })).toEqual(Buffer.from(sent));
+  expect(await readBody({ body, headers: new Headers() } as Request, { clock, maxBytes: 3000, memory: undefined })).toEqual(
+    Buffer.from(sent),
+  );
   expect(clock.turns).toBeGreaterThan(5);
 });
 

@@ -1,7 +1,8 @@
 import { beforeEach, expect, test } from "bun:test";
 import { createCipheriv } from "node:crypto";
-import { EndedSessions } from "../../../../src/console/access/ended-sessions.ts";
+import { EndedSessions, MAX_SESSIONS } from "../../../../src/console/access/ended-sessions.ts";
 import { SessionCookies } from "../../../../src/console/access/session-cookies.ts";
+import { OwnResourceType } from "../../../../src/metadata/own-resources.ts";
 import { CredentialStore } from "../../../../src/security/credential-store.ts";
 import { PasswordHasher } from "../../../../src/security/sasl/password-hasher.ts";
 import { clientKeyOf, makeCredential, type ScramMechanism, saltPassword } from "../../../../src/security/scram.ts";
@@ -13,6 +14,7 @@ const SHA512 = "SCRAM-SHA-512";
 const SALT = Buffer.from("salt");
 let clock: ManualClock;
 let credentials: CredentialStore;
+let metadata: FakeMetadata;
 let cookie: string;
 
 const newBroker = (seed: number) =>
@@ -21,7 +23,8 @@ const newBroker = (seed: number) =>
     credentials,
     random: new SeededRandom(seed),
     hasher: new PasswordHasher(),
-    ended: new EndedSessions({ handle: () => {}, request: () => Promise.reject() }, () => [2]),
+    ended: new EndedSessions(metadata, clock),
+    purpose: "console",
   });
 
 async function setPassword(user: string, password: string, mechanism: ScramMechanism = SHA512): Promise<void> {
@@ -31,7 +34,8 @@ async function setPassword(user: string, password: string, mechanism: ScramMecha
 
 beforeEach(async () => {
   clock = new ManualClock();
-  credentials = new CredentialStore({ metadata: new FakeMetadata(), random: new SeededRandom(1) });
+  metadata = new FakeMetadata();
+  credentials = new CredentialStore({ metadata, random: new SeededRandom(1) });
   await setPassword("vera", "secret");
   await setPassword("root", "secret");
   cookie = (await newBroker(2).seal("vera", "secret", clock.wallMs() + 1000))!;
@@ -56,11 +60,47 @@ test.each<[string, () => Promise<unknown>, boolean]>([
   expect([session.isValid(), newBroker(3).tryOpen(cookie) !== undefined]).toEqual([lives, lives]);
 });
 
-test("a broker refuses a session that was ended there, but not the user's others", async () => {
-  const broker = newBroker(3);
-  const other = (await broker.seal("vera", "secret", clock.wallMs() + 1000))!;
-  await broker.tryOpen(cookie)!.end();
-  expect([broker.tryOpen(cookie), broker.tryOpen(other)?.user]).toEqual([undefined, "vera"]);
+const HOUR_MS = 3_600_000;
+let seed = 100;
+const logIn = async (user: string, lastsMs: number) => (await newBroker(seed++).seal(user, "secret", clock.wallMs() + lastsMs))!;
+const logOut = (value: string) => newBroker(3).tryOpen(value)!.end();
+const isOpen = (value: string): boolean => newBroker(4).tryOpen(value) !== undefined;
+const listEntries = () => [...metadata.image.configuredResources(OwnResourceType.ENDED_SESSION)];
+
+test("a process that starts later rejects a session that has logged out, but not the user's others", async () => {
+  const other = await logIn("vera", 1000);
+  await logOut(cookie);
+  expect({ ended: isOpen(cookie), other: isOpen(other) }).toEqual({ ended: false, other: true });
+});
+
+test("a logout that cannot be stored fails", async () => {
+  metadata.failure = new Error("the store is unavailable");
+  await expect(logOut(cookie)).rejects.toThrow("unavailable");
+});
+
+test("any number of logouts takes bounded room, revives no session, and spares newer sessions and other users", async () => {
+  const [ofRoot, ended] = [await logIn("root", 1000), [] as string[]];
+  for (let count = 0; count < 3 * MAX_SESSIONS; count++) ended.push(await logIn("vera", HOUR_MS + ((count * 37) % 50)));
+  const newer = await logIn("vera", 2 * HOUR_MS);
+  for (const value of ended) if (isOpen(value)) await logOut(value);
+  const { sessions } = JSON.parse(metadata.image.getConfigs(OwnResourceType.ENDED_SESSION, "vera")!.get("entry")!);
+  // The operator has lowered console.session.ms.
+  const shorter = await logIn("vera", 1000);
+  expect({ stored: sessions.length, revived: ended.filter(isOpen), others: [ofRoot, newer, shorter].map(isOpen) }).toEqual({
+    stored: MAX_SESSIONS,
+    revived: [],
+    others: [true, true, true],
+  });
+});
+
+test("a logout deletes the entries of sessions that have long expired", async () => {
+  await logOut(cookie);
+  await clock.advance(HOUR_MS);
+  await logOut(await logIn("root", 1000));
+  expect(listEntries()).toEqual(["vera", "root"]);
+  await clock.advance(2000);
+  await logOut(await logIn("root", 1000));
+  expect(listEntries()).toEqual(["root"]);
 });
 
 test("a changed, shortened or renamed cookie is refused", () => {
@@ -72,11 +112,11 @@ test("a changed, shortened or renamed cookie is refused", () => {
   expect([...values, `${btoa("root")}.${text}`, `.${text}`, "", ".", "%"].filter((value) => broker.tryOpen(value))).toEqual([]);
 });
 
-test("what the bucket holds makes no cookie", async () => {
-  const sealWith = (proof: Uint8Array): string => {
+test("neither what the bucket holds nor a cookie of 0.7.0, which may have logged out, makes a session", async () => {
+  const sealWith = (proof: Uint8Array, purpose = "console"): string => {
     const [nonce, end] = [Buffer.alloc(12), Buffer.alloc(8)];
     end.writeDoubleBE(clock.wallMs() + 1000);
-    const cipher = createCipheriv("aes-256-gcm", credentials.deriveKey("root")!, nonce);
+    const cipher = createCipheriv("aes-256-gcm", credentials.deriveKey("root")!, nonce).setAAD(Buffer.from(purpose));
     const sealed = Buffer.concat([nonce, cipher.update(end), cipher.update(proof), cipher.final(), cipher.getAuthTag()]);
     return `${btoa("root")}.${sealed.toString("base64url")}`;
   };
@@ -84,4 +124,5 @@ test("what the bucket holds makes no cookie", async () => {
   const ofPassword = clientKeyOf(SHA512, await saltPassword(SHA512, "secret", SALT, 2));
   const users = [storedKey, serverKey, new Uint8Array(), ofPassword].map((proof) => newBroker(3).tryOpen(sealWith(proof))?.user);
   expect(users).toEqual([undefined, undefined, undefined, "root"]);
+  expect(isOpen(sealWith(ofPassword, ""))).toBe(false);
 });

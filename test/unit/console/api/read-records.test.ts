@@ -1,16 +1,16 @@
 /** A read merges partitions by time under a budget, while one of them is slow. */
 import { expect, test } from "bun:test";
 import { type Reading, readPage } from "../../../../src/console/api/records/read-records.ts";
-import { RecordLimits } from "../../../../src/console/api/records/record-limits.ts";
 import { ReadQuery, type RecordPage } from "../../../../src/console/api/records/record-schemas.ts";
+import { makeRequestMemory } from "../../support/http-memory.ts";
 import { SlowTopic } from "../../support/slow-topic.ts";
 
 function read(topic: SlowTopic, query: Record<string, unknown>): Promise<RecordPage> {
   const { clock, client: kafka } = topic;
-  const services = { clock, random: { nextInt: () => 0 } };
+  const services = { clock, random: { nextInt: () => 0 }, metadata: { image: { getTopic: () => undefined } } };
   const reading = {
     services,
-    limits: new RecordLimits(clock, 1 << 30),
+    memory: makeRequestMemory(clock),
     kafka,
     signal: new AbortController().signal,
     topic: "t",

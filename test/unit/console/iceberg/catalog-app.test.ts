@@ -1,7 +1,6 @@
 import { expect, test } from "bun:test";
 import { Trouble } from "../../../../src/base/trouble.ts";
 import { loadConfig } from "../../../../src/config/load-config.ts";
-import { EndedSessions } from "../../../../src/console/access/ended-sessions.ts";
 import { type LoginParts, Logins } from "../../../../src/console/access/logins.ts";
 import type { ConsoleServices } from "../../../../src/console/console-services.ts";
 import { HttpAuthenticator } from "../../../../src/console/http-authenticator.ts";
@@ -17,6 +16,7 @@ import { PlainExchange } from "../../../../src/security/sasl/plain-exchange.ts";
 import { makeCredential, saltPassword } from "../../../../src/security/scram.ts";
 import { addTenant } from "../../support/add-tenant.ts";
 import { FakeMetadata } from "../../support/fake-metadata.ts";
+import { makeRequestMemory } from "../../support/http-memory.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { RecordingLogger } from "../../support/recording-telemetry.ts";
 import { GuardedApi, SECURED, topicAcl } from "../../support/registry-guards.ts";
@@ -28,7 +28,7 @@ const LOGIN = "console.access=login";
 const BUCKET = "table.store=s3://lake/t?endpoint=http://127.0.0.1:1";
 const EXCHANGE = "urn:ietf:params:oauth:grant-type:token-exchange";
 const SESSION_MS = 12 * 3_600_000;
-const CALLER = { remote: "127.0.0.1:1", isNamed: true };
+const CALLER = { remote: "127.0.0.1:1", isNamed: true, memory: makeRequestMemory(new ManualClock()) };
 
 type HeaderValues = Record<string, string>;
 const basic = (text: string): HeaderValues => ({ authorization: `Basic ${Buffer.from(text).toBase64()}` });
@@ -69,7 +69,7 @@ class Scene {
     const authenticator = new HttpAuthenticator({ clock, random, toName: String, failures, takesPasswords });
     authenticator.follow({
       authorizer,
-      takesAnonymous: false,
+      takesAnonymous: () => false,
       getUsersToken: () => ({}),
       startLogin: () => new PlainExchange({ store: credentials, hasher: new PasswordHasher(), listed: new Map() }),
       startTokenLogins: () => [
@@ -81,8 +81,7 @@ class Scene {
         }),
       ],
     });
-    const endedSessions = new EndedSessions({ handle: () => {}, request: () => Promise.reject() }, () => []);
-    this.parts = { authenticator, credentials, listener: "http", endedSessions };
+    this.parts = { authenticator, credentials, listener: "http" };
   }
 
   async setPassword(password: string): Promise<this> {

@@ -4,13 +4,16 @@ import { type Answer, FileImport } from "../../../../src/console/pages/messages/
 
 type Line = readonly [number: number, text: string];
 
-async function run(work: FileImport, answer: (lines: readonly Line[], isCheck: boolean) => Answer | undefined = () => undefined) {
+async function run(
+  work: FileImport,
+  answer: (lines: readonly Line[], isCheck: boolean, allowsSplit: boolean) => Answer | undefined = () => undefined,
+) {
   const sent: Line[] = [];
-  const send = async (body: Blob, firstLine: number, isCheck: boolean): Promise<Answer> => {
+  const send = async (body: Blob, firstLine: number, isCheck: boolean, allowsSplit: boolean): Promise<Answer> => {
     const all = (await body.text()).split("\n");
     const lines = all.map((text, at): Line => [firstLine + at, text.trim()]).filter(([, text]) => text !== "");
     if (!isCheck) sent.push(...lines);
-    return answer(lines, isCheck) ?? { outcomes: lines.map(() => ({ status: "stored" })) };
+    return answer(lines, isCheck, allowsSplit) ?? { outcomes: lines.map(() => ({ status: "stored" })) };
   };
   const error = await work.run({ send, signal: new AbortController().signal, onProgress() {} }).then(() => undefined, String);
   return { sent, error };
@@ -56,13 +59,11 @@ test("after a failure it knows each line, and goes on with those that are not st
   expect([work.stored, work.unknown.size]).toEqual([5007, 0]);
 });
 
-test("a warning stops the first run, unless the file's later pieces refute it", async () => {
-  const warnings = [{ code: "keys-split", message: "", remedy: "" }] as const;
-  const endingIn = (last: number) => (lines: readonly Line[], isCheck: boolean) =>
-    !isCheck ? undefined : lines.length > 1 ? { warnings } : { outcomes: [{ partition: last }] };
+test("split keys stop the import, unless the file's later pieces refute that", async () => {
+  const error = Object.assign(new Error("split"), { code: "keys-split" });
+  const endingIn = (last: number) => (lines: readonly Line[], isCheck: boolean, allowsSplit: boolean) =>
+    lines.length > 1 && !allowsSplit ? { error } : isCheck ? { outcomes: [{ partition: lines.length > 1 ? 0 : last }] } : undefined;
   const open = () => new FileImport(new Blob(["{}\n".repeat(5001)]), 3);
-  const work = open();
-  expect([(await run(work, endingIn(1))).sent, work.warnings]).toEqual([[], warnings]);
-  expect((await run(work)).sent).toHaveLength(5001);
+  expect(await run(open(), endingIn(1))).toEqual({ sent: [], error: "Error: split" });
   expect((await run(open(), endingIn(2))).sent).toHaveLength(5001);
 });

@@ -7,13 +7,14 @@ import { loadConfig } from "../../../../src/config/load-config.ts";
 import { STANDARD_AUTHORIZER } from "../../../../src/config/security/authorizer-settings.ts";
 import { readConsoleAccess } from "../../../../src/config/security/console-access.ts";
 import { readOidcSettings } from "../../../../src/config/security/oidc-settings.ts";
+import { EndedSessions } from "../../../../src/console/access/ended-sessions.ts";
 import { ATTEMPT_MS, SingleSignOn } from "../../../../src/console/sso/single-sign-on.ts";
-import { SsoCookies } from "../../../../src/console/sso/sso-cookies.ts";
 import type { MapSource } from "../../../../src/metadata/maps/metadata-map.ts";
 import { TENANTS } from "../../../../src/metadata/maps/tenants.ts";
 import { ACLS, storedResourceName } from "../../../../src/security/acl-store.ts";
 import { UNKNOWN_GROUPS } from "../../../../src/security/sasl/token-groups.ts";
 import { type TokenClaims, TokenMint } from "../../../support/token-issuer.ts";
+import { FakeMetadata } from "../../support/fake-metadata.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { RecordingLogger } from "../../support/recording-telemetry.ts";
 import { SeededRandom } from "../../support/seeded-random.ts";
@@ -103,12 +104,13 @@ let provider: StandIn;
 let clock: ManualClock;
 let logger: RecordingLogger;
 let passwordUsers: Set<string>;
-let ended: Set<string>;
+let ended: EndedSessions;
 const random = new SeededRandom(1);
 
 beforeEach(async () => {
   provider = new StandIn(await makeMint());
-  [clock, logger, passwordUsers, ended] = [new ManualClock(), new RecordingLogger(), new Set(["billing"]), new Set()];
+  [clock, logger, passwordUsers] = [new ManualClock(), new RecordingLogger(), new Set(["billing"])];
+  ended = new EndedSessions(new FakeMetadata(), clock);
 });
 
 const load = (...more: string[]) =>
@@ -120,7 +122,7 @@ function newBroker(more: readonly string[] = [], clusterId = "one"): SingleSignO
     ...{ config, clock, random, logger, clusterId, credentials: passwordUsers },
     metadata: { image: IMAGE },
     sendHttp: (request) => provider.send(request),
-    ended: { has: (id) => ended.has(id), end: async (id) => void ended.add(id) },
+    ended,
   });
 }
 
@@ -357,11 +359,6 @@ test("of too many groups the cookie keeps those that the cluster names, and the 
   expect(cookie.length).toBeLessThan(3000);
   expect([...groups.slice(0, 3), groups.at(-1)]).toEqual(["Group:named", "Group:root", "Group:listed", UNKNOWN_GROUPS]);
   expect(logger.events).toMatchObject([{ event: "login.groups-unknown", fields: { reason: "cookie-full" } }]);
-});
-
-test("the groups of a session that an earlier release has begun are unknown", () => {
-  const cookie = new SsoCookies(readOidcSettings(load())!, "one", { clock, random }).seal({ user: "alice", endsAtMs: clock.wallMs() + 1 });
-  expect(newBroker().tryOpen(cookie)?.groups).toEqual([UNKNOWN_GROUPS]);
 });
 
 test("a group that an operator has assigned to a tenant counts as listed in console.oidc.users", async () => {

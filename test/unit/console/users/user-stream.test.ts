@@ -1,5 +1,7 @@
 import { beforeEach, expect, test } from "bun:test";
 import type { TransportConnection } from "../../../../src/base/transport.ts";
+import { USER_STREAM_BYTE } from "../../../../src/console/users/http-user.ts";
+import type { AdmitResponse } from "../../../../src/console/users/response-gate.ts";
 import { UserStream } from "../../../../src/console/users/user-stream.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { RecordedEnd } from "../../support/recorded-end.ts";
@@ -33,9 +35,9 @@ beforeEach(() => {
   server.attach(wire(server, opener));
 });
 
-function scope(name: string): RecordedEnd {
+function scope(name: string, admit: AdmitResponse = () => undefined): RecordedEnd {
   const end = new RecordedEnd();
-  end.connection = opener.open({ principal: `User:${name}`, remoteAddress: "10.0.0.9:1", isValid: () => true }, end);
+  end.connection = opener.open({ principal: `User:${name}`, remoteAddress: "10.0.0.9:1" }, end, admit);
   return end;
 }
 
@@ -58,22 +60,64 @@ test("large writes arrive whole in both directions", async () => {
   const end = scope("vera");
   end.say(text);
   await clock.settle();
-  accepted[0]!.say(text);
+  respond(accepted[0]!, Buffer.from(text));
   await clock.settle();
   expect([accepted[0]!.events.join("") === text, end.events.join("") === text]).toEqual([true, true]);
 });
+
+/** Writes as a broker does, which keeps what the connection does not take. Returns a function that counts the kept bytes. */
+function respond(end: RecordedEnd, bytes: Buffer): () => number {
+  let rest = bytes;
+  end.drained = () => {
+    rest = rest.subarray(end.connection.write(rest));
+  };
+  end.drained();
+  return () => rest.length;
+}
+
+/** A Kafka response of 1 MiB, whose length prefix is ASCII. */
+const LARGE = Buffer.alloc(4 + 2 ** 20, "x").fill("\0\x10\0\0", 0, 4);
+
+test("a large response stays at its broker until the HTTP request has the memory for it, or has given up", async () => {
+  const [rooms, offered] = [[Promise.withResolvers<void>(), Promise.withResolvers<void>()], [] as number[]];
+  const ends = rooms.map(({ promise }) => scope("vera", (sizeBytes) => (offered.push(sizeBytes) ? promise : undefined)));
+  await clock.settle();
+  const [countKept] = accepted.map((end) => respond(end, LARGE));
+  await clock.settle();
+  expect({ offered, arrived: ends.flatMap(({ events }) => events) }).toEqual({ offered: [2 ** 20, 2 ** 20], arrived: [] });
+  expect(countKept!()).toBeGreaterThan(700_000);
+  rooms[0]!.resolve();
+  rooms[1]!.reject();
+  await clock.settle();
+  expect([ends[0]!.events.join("") === LARGE.toString(), ends[1]!.events, accepted[1]!.events]).toEqual([true, ["ended"], ["ended"]]);
+});
+
+test("a broker of 0.7.0, which knows no offers, gets a large response at once", async () => {
+  const sent: Uint8Array[] = [];
+  const stream = new UserStream(clock, (connection) => {
+    accepted.push(Object.assign(new RecordedEnd(), { connection, principal: "" }));
+    return accepted[0]!;
+  });
+  stream.attach({ write: (bytes: Uint8Array) => sent.push(bytes.slice()) && bytes.length } as TransportConnection);
+  stream.data(Uint8Array.from([USER_STREAM_BYTE, ...frame(0, 1, '["User:root","10.0.0.9:1"]')]));
+  const countKept = respond(accepted[0]!, LARGE);
+  await clock.settle();
+  expect({ keptBytes: countKept(), firstType: sent[0]![4] }).toEqual({ keptBytes: 0, firstType: 1 });
+});
+
+const LAST = "\0\0\0\x04last";
 
 test("a paused connection holds up no other, and gets its data before its end", async () => {
   const [paused, other] = [scope("a"), scope("b")];
   await clock.settle();
   paused.connection.pause();
-  for (const end of accepted) end.say("last");
+  for (const end of accepted) end.say(LAST);
   accepted[0]!.connection.close();
   await clock.settle();
-  expect([paused.events, other.events]).toEqual([[], ["last"]]);
+  expect([paused.events, other.events]).toEqual([[], [LAST]]);
   paused.connection.resume();
   await clock.settle();
-  expect([paused.events, other.events]).toEqual([["last", "ended"], ["last"]]);
+  expect([paused.events, other.events]).toEqual([[LAST, "ended"], [LAST]]);
 });
 
 test("terminate ends one connection at both brokers", async () => {

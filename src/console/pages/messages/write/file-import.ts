@@ -2,10 +2,8 @@
  * Imports a file of records in several requests, and tracks for each line whether it is stored. After a failure, it can continue with the
  * remaining lines.
  */
-import type { Produced, RecordOutcome } from "../../../api/records/produce-schemas.ts";
+import type { RecordOutcome } from "../../../api/records/produce-schemas.ts";
 import { joinLines, type Piece, readPieces } from "./file-pieces.ts";
-
-export type Warnings = Readonly<NonNullable<Produced["warnings"]>>;
 
 export interface Answer {
   /**
@@ -13,12 +11,12 @@ export interface Answer {
    * `mayBeStored` is true, which means that the outcome is unknown.
    */
   readonly outcomes?: readonly Partial<RecordOutcome>[] | undefined;
-  readonly warnings?: Warnings | undefined;
-  readonly error?: Error;
+  readonly error?: Error & { readonly code?: string };
   readonly mayBeStored?: boolean;
 }
 
-export type SendPiece = (body: Blob, firstLine: number, isCheck: boolean) => Promise<Answer>;
+/** With `allowsSplit`, the broker does not refuse the piece as "keys-split". */
+export type SendPiece = (body: Blob, firstLine: number, isCheck: boolean, allowsSplit: boolean) => Promise<Answer>;
 
 export interface ImportRun {
   readonly send: SendPiece;
@@ -34,8 +32,6 @@ const listRecordLines = ({ firstLine, lines }: Piece): number[] => lines.flatMap
 export class FileImport {
   /** The number of records in the file. Undefined until all of it is checked. */
   total: number | undefined;
-  /** The first warning of each kind from the dry run that checks the file. */
-  warnings: Warnings = [];
   stored = 0;
   /** The line of the file at which the import continues. All records before it are stored. */
   nextLine = 1;
@@ -54,43 +50,46 @@ export class FileImport {
 
   /**
    * Checks the whole file with dry runs, and then imports it. Returns true when all records are stored. Returns false if `signal` has
-   * stopped it, or if the check found warnings. Calling it again then continues the import. Rejects with the first failure.
+   * stopped it. Calling it again then continues the import. Rejects with the first failure.
    */
   async run({ send, signal, onProgress }: ImportRun): Promise<boolean> {
-    if (this.total === undefined) {
-      let [total, hasLastPartition] = [0, false];
-      for await (const piece of readPieces(this.#file)) {
-        if (signal.aborted) return false;
-        const count = listRecordLines(piece).length;
-        const {
-          error,
-          outcomes = [],
-          warnings = [],
-        }: Answer = count === 0 ? {} : await send(joinLines(piece.lines), piece.firstLine, true);
-        if (error !== undefined) throw error;
-        this.warnings = [...this.warnings, ...warnings.filter(({ code }) => !this.warnings.some((known) => known.code === code))];
-        hasLastPartition ||= outcomes.some(({ partition }) => partition === this.#partitions - 1);
-        total += count;
-        onProgress("checking", piece.share);
-      }
-      if (total === 0) throw new Error("the file has no records");
-      this.total = total;
-      // The warning "keys-split" says that the file seems to come from a topic with fewer partitions. It can be wrong, because the broker
-      // sees only one request at a time, and that may hold only the first partitions of an export. So drop the warning if any record of the
-      // file goes to the topic's last partition.
-      if (hasLastPartition) this.warnings = this.warnings.filter(({ code }) => code !== "keys-split");
-      if (this.warnings.length > 0) return false;
-    }
+    this.total ??= await this.#check({ send, signal, onProgress });
+    if (this.total === undefined) return false;
     for await (const whole of readPieces(this.#file)) {
       const isLeft = (line: number): boolean => line >= this.nextLine && !this.storedLater.has(line);
       const piece = { ...whole, lines: whole.lines.map((line, at) => (isLeft(whole.firstLine + at) ? line : NONE)) };
       const numbers = listRecordLines(piece);
       if (numbers.length === 0) continue;
       if (signal.aborted) return false;
-      this.#note(piece, numbers, await send(joinLines(piece.lines), piece.firstLine, false));
+      this.#note(piece, numbers, await send(joinLines(piece.lines), piece.firstLine, false, true));
       onProgress("importing", this.stored / this.total);
     }
     return true;
+  }
+
+  /** Returns the number of records, or undefined if `signal` has stopped the check. */
+  async #check({ send, signal, onProgress }: ImportRun): Promise<number | undefined> {
+    let [total, hasLastPartition] = [0, false];
+    // The broker sees one piece at a time, and the first partitions of an export look like a smaller topic. So its refusal "keys-split"
+    // counts only if no record of the file goes to the topic's last partition.
+    let split: Error | undefined;
+    for await (const piece of readPieces(this.#file)) {
+      if (signal.aborted) return undefined;
+      const count = listRecordLines(piece).length;
+      const check = () => send(joinLines(piece.lines), piece.firstLine, true, split !== undefined);
+      let answer: Answer = count === 0 ? {} : await check();
+      if (answer.error?.code === "keys-split") {
+        split = answer.error;
+        answer = await check();
+      }
+      if (answer.error !== undefined) throw answer.error;
+      hasLastPartition ||= answer.outcomes?.some(({ partition }) => partition === this.#partitions - 1) === true;
+      total += count;
+      onProgress("checking", piece.share);
+    }
+    if (split !== undefined && !hasLastPartition) throw split;
+    if (total === 0) throw new Error("the file has no records");
+    return total;
   }
 
   #note({ firstLine, lines }: Piece, numbers: readonly number[], { outcomes, error, mayBeStored }: Answer): void {

@@ -22,7 +22,7 @@ import {
 } from "../../kit/kit.ts";
 import { recordsPath } from "../record-urls.ts";
 import { type Answer, FileImport, type SendPiece } from "./file-import.ts";
-import { WriteWarnings } from "./part-editor.tsx";
+import { type Overrides, RefusalNotice, useRefusal } from "./refusal.tsx";
 
 const HEADERS = { "content-type": "application/x-ndjson" };
 
@@ -34,15 +34,19 @@ function toAnswer(error: ApiError, firstLine: number): Answer {
   const reword = (problem: { message: string; remedy: string }) => new ApiError(status, { code, ...problem });
   if (field === "partition")
     return { error: reword({ message, remedy: "add partitions to the topic, or turn off “Keep the partitions”" }) };
-  if (status !== 413 || outcomes !== undefined) return { outcomes, error, mayBeStored };
+  if (status !== 413 || code === "message-too-large" || outcomes !== undefined) return { outcomes, error, mayBeStored };
   const tooLarge = `the lines from ${firstLine} on are too large for this broker's console, or for a proxy before it`;
   return { error: reword({ message: tooLarge, remedy: "import the file with weir produce --format json" }) };
 }
 
-function makeSender(topic: string, choices: Query): SendPiece {
-  return (rawBody, firstLine, dryRun) =>
-    api<Produced>(recordsPath(topic), { query: { ...choices, firstLine, dryRun }, rawBody, headers: HEADERS }).then(
-      ({ records, warnings }) => ({ outcomes: records, warnings }),
+function makeSender(topic: string, choices: Query & Overrides): SendPiece {
+  return (rawBody, firstLine, dryRun, allowsSplit) =>
+    api<Produced>(recordsPath(topic), {
+      query: { ...choices, allow: [choices.allow, allowsSplit && "keys-split"].filter(Boolean).join(), firstLine, dryRun },
+      rawBody,
+      headers: HEADERS,
+    }).then(
+      ({ records }) => ({ outcomes: records }),
       (error: Error) => (error instanceof ApiError ? toAnswer(error, firstLine) : { error, mayBeStored: true }),
     );
 }
@@ -87,18 +91,19 @@ export function ImportDialog({ topic, partitions, onImported, onClose }: ImportP
     return () => removeEventListener("beforeunload", ask);
   }, [isBusy]);
   const hasBegun = work !== undefined && work.stored + work.unknown.size > 0;
-  const isWarned = !hasBegun && work?.total !== undefined && work.warnings.length > 0 && error === undefined;
+  const refusal = useRefusal();
 
   const importFile = async () => {
-    const current = hasBegun || isWarned ? work : new FileImport(file!, partitions);
+    const current = hasBegun ? work : new FileImport(file!, partitions);
     setWork(current);
     stop.current = new AbortController();
     const { signal } = stop.current;
-    const send = makeSender(topic, { keepPartitions, keepTimestamps });
+    const send = makeSender(topic, { keepPartitions, keepTimestamps, ...refusal.takeOverrides() });
     const onProgress = (step: string, share: number) => setProgress({ step, share });
-    onProgress(hasBegun || isWarned ? "importing" : "checking", current.stored / (current.total ?? 1));
+    onProgress(hasBegun ? "importing" : "checking", current.stored / (current.total ?? 1));
     const attempt = (): Promise<boolean> =>
       current.run({ send, signal, onProgress }).catch(async (failure: Error) => {
+        if (refusal.show(failure)) return false;
         if (!(failure instanceof ApiError) || failure.status !== 429 || current.unknown.size > 0) throw failure;
         await awaitQuota();
         return attempt();
@@ -113,10 +118,12 @@ export function ImportDialog({ topic, partitions, onImported, onClose }: ImportP
   };
   const choose = (chosen: File | undefined) => {
     setFile(chosen);
+    refusal.reset();
     setWork(undefined);
   };
   const checkAgain = (set: (isOn: boolean) => void) => (isOn: boolean) => {
     set(isOn);
+    refusal.reset();
     setWork(undefined);
   };
   return (
@@ -136,7 +143,7 @@ export function ImportDialog({ topic, partitions, onImported, onClose }: ImportP
         />
         <Checkbox
           label="Keep the timestamps"
-          hint="Records that are older than the topic's retention are then soon deleted."
+          hint="Otherwise each record gets the present time."
           value={keepTimestamps}
           onChange={checkAgain(setKeepTimestamps)}
           disabled={isBusy || hasBegun}
@@ -150,11 +157,12 @@ export function ImportDialog({ topic, partitions, onImported, onClose }: ImportP
           </div>
         )}
         {work && <ErrorNotice error={error} />}
-        {work && !isBusy && (isWarned ? <WriteWarnings warnings={work.warnings} /> : <Outcome work={work} />)}
+        {!isBusy && <RefusalNotice refusal={refusal} />}
+        {work && !isBusy && (hasBegun || refusal.shown === undefined) && <Outcome work={work} />}
         <div class="dialog-actions">
           <Button onClick={isBusy ? () => stop.current?.abort() : onClose}>{isBusy ? "Stop" : hasBegun ? "Done" : "Cancel"}</Button>
           <Button type="submit" kind="primary" busy={isBusy} disabled={file === undefined}>
-            {hasBegun && !isBusy ? "Continue" : isWarned && !isBusy ? "Import anyway" : "Import"}
+            {isBusy ? "Import" : refusal.isAllowable ? "Import anyway" : hasBegun ? "Continue" : "Import"}
           </Button>
         </div>
       </form>

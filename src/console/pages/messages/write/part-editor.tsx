@@ -1,24 +1,10 @@
-/** The field for the key or the value of a record that will be written, and the warnings about that write. */
+/** The field for the key or the value of a record that will be written. */
 import { useState } from "preact/hooks";
 import { PLAIN_DECODERS } from "../../../../client/records/plain-decoders.ts";
 import type { RecordExample, SubjectList } from "../../../api/schemas/subject-schemas.ts";
-import {
-  api,
-  Button,
-  ErrorNotice,
-  formatSchemaType,
-  Notice,
-  Select,
-  TextArea,
-  TextField,
-  toSentence,
-  UserText,
-  useAction,
-  useApi,
-} from "../../kit/kit.ts";
+import { api, Button, ErrorNotice, formatSchemaType, Select, TextArea, TextField, UserText, useAction, useApi } from "../../kit/kit.ts";
 import { nameDecoder } from "../decoder-choices.tsx";
 import type { PartName } from "../pick-decoder.ts";
-import type { Warnings } from "./file-import.ts";
 import {
   changeEncoding,
   changeFormat,
@@ -31,33 +17,6 @@ import {
 } from "./record-draft.ts";
 
 const PLAIN_FORMATS = PLAIN_DECODERS.map((name) => [name, name === "text" ? "text or JSON" : nameDecoder(name)] as const);
-
-/**
- * The advice shown with each warning about a write. It replaces the HTTP API's advice, which names query parameters instead of this page's
- * controls.
- */
-const REMEDIES: Partial<Record<Warnings[number]["code"], string>> = {
-  "key-placement": "A search for the key shows its partition.",
-  "key-type": "Check the kind of the key.",
-  "keys-split": "Import into a topic with that number of partitions, or turn off “Keep the partitions”.",
-  "timestamp-unit": "Convert the timestamps, or turn off “Keep the timestamps”.",
-  "beyond-retention": "Raise retention.ms in the topic's settings first, or turn off “Keep the timestamps”.",
-};
-
-export function WriteWarnings({ warnings }: { warnings: Warnings }) {
-  if (warnings.length === 0) return null;
-  return (
-    <div role="alert">
-      <Notice tone="warning" title="Nothing is stored yet">
-        {warnings.map(({ code, message }) => (
-          <p>
-            <UserText text={`${toSentence(message)} ${REMEDIES[code] ?? ""}`} />
-          </p>
-        ))}
-      </Notice>
-    </div>
-  );
-}
 
 export function PartitionField(props: { value: string; max?: number; onChange: (value: string) => void; error: string | undefined }) {
   return <TextField label="Partition" type="number" min={0} placeholder="By key" {...props} />;
@@ -121,7 +80,9 @@ function SchemaChoice({ name, topic, draft, encoding, onChange }: Omit<PartEdito
         <p class="small muted grow">
           {type !== undefined && id !== undefined && `A change is encoded as ${formatSchemaType(type)} by the same schema, id ${id}.`}
           {type !== undefined && id === undefined && (
-            <UserText text={`Encoded as ${formatSchemaType(type)} by version ${version} of ${subject}.`} />
+            <UserText
+              text={`Encoded as ${formatSchemaType(type)} by ${version ? `version ${version} of ${subject}` : `${subject}, in the version of the topic's keys`}.`}
+            />
           )}
         </p>
         {id === undefined && subject !== "" && draft.text.trim() === "" && (
@@ -161,7 +122,13 @@ function EncodingFields({
   return (
     <div class="field-row">
       <TextField label={`Subject of the ${name}`} suggestions={rows.map(({ subject }) => subject)} mono {...field("subject")} />
-      <TextField label="Its version" type="number" min={1} placeholder="Latest" {...field("version")} />
+      <TextField
+        label="Its version"
+        type="number"
+        min={1}
+        placeholder={name === "key" ? "As the topic's keys" : "Latest"}
+        {...field("version")}
+      />
       {(type === "PROTOBUF" || value.message) && (
         <TextField label="Its Protobuf message" placeholder="The first" mono {...field("message")} />
       )}

@@ -4,12 +4,13 @@
 import { useState } from "preact/hooks";
 import type { RecordPage } from "../../../api/records/record-schemas.ts";
 import type { SubjectList } from "../../../api/schemas/subject-schemas.ts";
-import { api, FormDialog, Notice, TextArea, useApi, useLoad } from "../../kit/kit.ts";
+import { api, FormDialog, TextArea, useApi, useLoad } from "../../kit/kit.ts";
 import { useColumns } from "../decoder-choices.tsx";
 import { type Column, hasFixedSize, type PartName } from "../pick-decoder.ts";
 import { recordsPath } from "../record-urls.ts";
-import { PartEditor, PartitionField, WriteWarnings } from "./part-editor.tsx";
+import { PartEditor, PartitionField } from "./part-editor.tsx";
 import { type Draft, parseHeaders, toRequest } from "./record-draft.ts";
+import { RefusalNotice } from "./refusal.tsx";
 import { useSend } from "./send-draft.ts";
 
 interface ProduceDialogProps {
@@ -39,10 +40,13 @@ function useDraft(name: PartName, topic: string, subjects: SubjectList | undefin
   const [changes, setChanges] = useState<Partial<Draft>>({});
   const subject = `${topic}-${name}`;
   const latest = subjects?.items.find((row) => row.subject === subject)?.latest;
-  const encoding = latest ? { subject, version: `${latest.version}`, type: latest.type } : undefined;
+  // A key names no version, so that the broker takes that of the topic's keys. The latest one would give an existing key other bytes.
+  const encoding = latest ? { subject, ...(name === "value" && { version: `${latest.version}` }), type: latest.type } : undefined;
   const draft: Draft = { format: latest ? "schema" : findPlainFormat(column), text: "", encoding, ...changes };
   const onChange = (next: Draft) => setChanges(next.text === draft.text ? next : { ...changes, text: next.text });
-  return { name, topic, draft, onChange };
+  // Raw bytes are meant if the user has left the schema of the topic.
+  const isRaw = encoding !== undefined && draft.format !== "schema" && draft.format !== "null";
+  return { name, topic, draft, onChange, isRaw };
 }
 
 export function ProduceDialog({ topic, partitions, mayRead, onProduced, onClose }: ProduceDialogProps) {
@@ -56,22 +60,19 @@ export function ProduceDialog({ topic, partitions, mayRead, onProduced, onClose 
   const value = useDraft("value", topic, subjects.data, columns.value);
   const [partition, setPartition] = useState("");
   const [headers, setHeaders] = useState("");
-  const { send, warnings, errorOf } = useSend(["key", "value", "headers", "partition"]);
+  const { send, refusal, errorOf } = useSend(["key", "value", "headers", "partition"]);
+  const isRaw = key.isRaw || value.isRaw;
   const produce = async () =>
-    (await send(topic, partition, () => toRequest(key.draft, value.draft, parseHeaders(headers)))) && onProduced();
-  const isUnreadable = subjects.error !== undefined || subjects.data?.items.some(({ latest }) => latest === null);
+    (await send(topic, { partition, schema: !isRaw }, () => toRequest(key.draft, value.draft, parseHeaders(headers)))) && onProduced();
   return (
     <FormDialog
       title="Produce a record"
       wide
-      submitLabel={warnings.length > 0 ? "Produce anyway" : "Produce"}
+      submitLabel={refusal.isAllowable ? "Produce anyway" : "Produce"}
       canSubmit={!subjects.isLoading && !newest.isLoading}
       onSubmit={produce}
       onClose={onClose}
     >
-      {isUnreadable && (
-        <Notice tone="warning">The topic may have a schema that could not be read. Its consumers may reject plain text.</Notice>
-      )}
       <PartEditor {...key} error={errorOf("key")} />
       <PartEditor {...value} error={errorOf("value")} />
       <div class="messages-pair">
@@ -86,7 +87,7 @@ export function ProduceDialog({ topic, partitions, mayRead, onProduced, onClose 
         />
         <PartitionField max={partitions - 1} value={partition} onChange={setPartition} error={errorOf("partition")} />
       </div>
-      <WriteWarnings warnings={warnings} />
+      <RefusalNotice refusal={refusal} />
     </FormDialog>
   );
 }

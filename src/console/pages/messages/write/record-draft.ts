@@ -135,6 +135,11 @@ function toMember(name: PartName, draft: Draft): string {
     return base64 === undefined ? `"${name}":null` : `"${name}Base64":"${base64}"`;
   }
   if (!draft.encoding?.subject) throw new DraftError(name, `name the subject whose schema encodes the ${name}`);
+  // The encoding has an id until the user chooses another schema.
+  if (draft.encoding.id !== undefined && draft.original?.part?.decoded?.hasUnknownFields) {
+    const remedy = "Edit it as hex to keep them, or choose “Other schema” to write only the fields that are shown";
+    throw new DraftError(name, `the ${name} has fields that schema ${draft.encoding.id} lacks, and an edit would lose them. ${remedy}`);
+  }
   try {
     JSON.parse(draft.text);
   } catch (error) {

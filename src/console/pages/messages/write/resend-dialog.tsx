@@ -27,7 +27,7 @@ import { isErrorHeader, type Origin, tryGuessOriginalTopic, tryReadOrigin } from
 import { type Columns, nameDecoder } from "../decoder-choices.tsx";
 import { type Column, type Part, type PartName, pickDecoder, tryGetPart } from "../pick-decoder.ts";
 import { EVEN_UNCOMMITTED, recordPath, recordUrl } from "../record-urls.ts";
-import { PartEditor, PartitionField, WriteWarnings } from "./part-editor.tsx";
+import { PartEditor, PartitionField } from "./part-editor.tsx";
 import {
   DraftError,
   type HeaderDraft,
@@ -38,6 +38,7 @@ import {
   toRequest,
   tryDescribeHidden,
 } from "./record-draft.ts";
+import { RefusalNotice } from "./refusal.tsx";
 import { useSend } from "./send-draft.ts";
 
 const TITLE = "Edit and resend";
@@ -117,9 +118,11 @@ function ResendForm({ topic, record, columns, proposal, onClose }: ResendProps &
   // A serializer can put the schema id into a record header. That header is dropped if the key or value is encoded again, because the new
   // bytes begin with the schema id. A consumer that also found an id in a header would read that prefix as data.
   const outdated = Object.entries({ key, value }).flatMap(([name, draft]) => (isEncodedBySchema(draft) ? [`__${name}_schema_id`] : []));
-  const { send, warnings, errorOf } = useSend(["topic", "partition", "key", "value", "headers"]);
+  const { send, refusal, errorOf } = useSend(["topic", "partition", "key", "value", "headers"]);
+  // Without an edit of plain data, the topic's schemas must not change any byte.
+  const schema = [key, value].some((draft) => !isUnchanged(draft) && draft.format === "text");
   const resend = () =>
-    send(target, partition, () => {
+    send(target, { partition, schema }, () => {
       if (!isTopicName(target))
         throw new DraftError("topic", "the name of a topic has only letters, digits, dots, hyphens and underscores");
       const kept = headers.filter(({ name, isKept }) => isKept && !outdated.includes(name));
@@ -132,7 +135,7 @@ function ResendForm({ topic, record, columns, proposal, onClose }: ResendProps &
     <FormDialog
       title={TITLE}
       wide
-      submitLabel={warnings.length > 0 ? "Send anyway" : "Send"}
+      submitLabel={refusal.isAllowable ? "Send anyway" : "Send"}
       canSubmit={!(hasNoCopy && isUnchanged(value))}
       onSubmit={resend}
       onClose={onClose}
@@ -164,7 +167,7 @@ function ResendForm({ topic, record, columns, proposal, onClose }: ResendProps &
         rows={1}
         mono
       />
-      <WriteWarnings warnings={warnings} />
+      <RefusalNotice refusal={refusal} />
     </FormDialog>
   );
 }

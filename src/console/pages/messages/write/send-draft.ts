@@ -1,13 +1,13 @@
 /**
- * Produces the record that the user has entered in a dialog. An error is shown beside the field that caused it. A dry run comes first, and
- * if it has warnings, the record is written only when the user submits again.
+ * Produces the record that the user has entered in a dialog. An error is shown beside the field that caused it. If the broker refuses the
+ * record, the user can say that it is meant, and submit again.
  */
 import { useState } from "preact/hooks";
 import type { Produced } from "../../../api/records/produce-schemas.ts";
-import { ApiError, api, formatInteger, toast, toSentence } from "../../kit/kit.ts";
+import { ApiError, api, formatInteger, type Query, toast, toSentence } from "../../kit/kit.ts";
 import { recordsPath } from "../record-urls.ts";
-import type { Warnings } from "./file-import.ts";
 import { DraftError, type toRequest } from "./record-draft.ts";
+import { useRefusal } from "./refusal.tsx";
 
 function toMistake(error: unknown, topic: string): DraftError | undefined {
   if (!(error instanceof ApiError)) return error instanceof DraftError ? error : undefined;
@@ -17,24 +17,23 @@ function toMistake(error: unknown, topic: string): DraftError | undefined {
 }
 
 /**
- * A hook that produces a dialog's record after a dry run. The returned `send` resolves to true if the record was stored. It resolves to
- * false if the dry run gave a new warning, or if there is an error in one of the input `fields`. It throws for other failures.
+ * A hook that produces a dialog's record. The returned `send` resolves to true if the record was stored. It resolves to false if the record
+ * was refused, or if there is an error in one of the input `fields`. It throws for other failures.
  */
 export function useSend(fields: readonly string[]) {
   const [mistake, setMistake] = useState<DraftError>();
-  const [warnings, setWarnings] = useState<Warnings>([]);
-  const send = async (topic: string, partition: string, build: () => ReturnType<typeof toRequest>): Promise<boolean> => {
+  const refusal = useRefusal();
+  const send = async (topic: string, choices: Query, build: () => ReturnType<typeof toRequest>): Promise<boolean> => {
     setMistake(undefined);
     try {
       const { query, line } = build();
-      const options = { query: { ...query, partition }, rawBody: line, headers: { "content-type": "application/x-ndjson" } };
-      const found = (await api<Produced>(recordsPath(topic), { ...options, query: { ...options.query, dryRun: true } })).warnings ?? [];
-      setWarnings(found);
-      if (found.some(({ code }) => !warnings.some((shown) => shown.code === code))) return false;
+      const all = { ...query, ...choices, ...refusal.takeOverrides(`${topic} ${choices.partition} ${line}`) };
+      const options = { query: all, rawBody: line, headers: { "content-type": "application/x-ndjson" } };
       const [stored] = (await api<Produced>(recordsPath(topic), options)).records;
       toast(`Stored in ${topic}, partition ${stored?.partition}, at offset ${formatInteger(stored?.offset)}`);
       return true;
     } catch (error) {
+      if (refusal.show(error)) return false;
       const found = toMistake(error, topic);
       if (found === undefined || !fields.includes(found.field)) throw error;
       setMistake(found);
@@ -42,5 +41,5 @@ export function useSend(fields: readonly string[]) {
       return false;
     }
   };
-  return { send, warnings, errorOf: (field: string) => (mistake?.field === field ? toSentence(mistake.message) : undefined) };
+  return { send, refusal, errorOf: (field: string) => (mistake?.field === field ? toSentence(mistake.message) : undefined) };
 }

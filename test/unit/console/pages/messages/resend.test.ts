@@ -1,9 +1,18 @@
 import { expect, test } from "bun:test";
+import { RecordCodec } from "../../../../../src/client/registry/record-codec.ts";
+import { RegistryClient } from "../../../../../src/client/registry/registry-client.ts";
 import { showRecord } from "../../../../../src/console/api/records/show-record.ts";
 import { isErrorHeader, tryGuessOriginalTopic, tryReadOrigin } from "../../../../../src/console/pages/messages/dead-letter-origin.ts";
 import { guessUsualDecoder, type Part, pickDecoder } from "../../../../../src/console/pages/messages/pick-decoder.ts";
-import { changeFormat, type Draft, openDraft, toRequest } from "../../../../../src/console/pages/messages/write/record-draft.ts";
+import {
+  changeEncoding,
+  changeFormat,
+  type Draft,
+  openDraft,
+  toRequest,
+} from "../../../../../src/console/pages/messages/write/record-draft.ts";
 import { toLetterRecord } from "../../../../../src/share/dead-letters/letter-records.ts";
+import { makeInProcessDecoder } from "../../../support/in-process-decoder.ts";
 
 const hex = (digits: string) => Buffer.from(digits, "hex");
 const show = (value: Uint8Array | null, headers: readonly { key: string; value: Uint8Array | null }[] = []) =>
@@ -87,4 +96,25 @@ test("the name of a dead-letter topic suggests the original", () => {
   const names = ["orders.DLT", "orders-dlt", "orders.dlq", "orders_dead_letters", "dlq.orders"];
   expect(names.map((name) => tryGuessOriginalTopic(name))).toEqual(names.map(() => "orders"));
   expect(["orders", "dlq", "ordersdlq"].map((name) => tryGuessOriginalTopic(name))).toEqual([undefined, undefined, undefined]);
+});
+
+test("an edit that would lose unknown Protobuf fields is rejected, until the user chooses a schema", async () => {
+  const schema = "message Order { optional int32 id = 1; optional Order parent = 2; optional State state = 3; enum State { NEW = 0; } }";
+  const body = Buffer.from(JSON.stringify({ schemaType: "PROTOBUF", schema }));
+  const codec = new RecordCodec(new RegistryClient(async () => ({ status: 200, body })), makeInProcessDecoder, { monotonicMs: () => 0 });
+  const openOrder = async (fields: string): Promise<Draft> => {
+    const record = { partition: 0, offset: 0n, timestamp: 0n, key: null, value: hex(`000000000700${fields}`), headers: [] };
+    const [value] = await codec.decode("orders", "value", [record]);
+    return open(toPart(record.value, showRecord(record, false, { key: { kind: "plain" }, value: value! }).decodedValue));
+  };
+  const edit = (draft: Draft) => toRequest(NULL, { ...draft, text: '{"id":2}' }, []).query;
+  expect(edit(await openOrder("0801"))).toMatchObject({ valueSchemaId: 7 });
+  // Field 9 is unknown. It is in the order itself, and then in its parent. The last order has the unknown state 5.
+  for (const fields of ["08014805", "080112024805", "08011805"]) {
+    const draft = await openOrder(fields);
+    expect(() => edit(draft)).toThrow("has fields that schema 7 lacks");
+    expect(draft.original?.part?.decoded?.json).toEndWith("}");
+    expect(sendValue(draft)).toEqual(hex(`000000000700${fields}`));
+    expect(edit(changeEncoding(draft, { subject: "orders-value" }))).toMatchObject({ valueSubject: "orders-value" });
+  }
 });
