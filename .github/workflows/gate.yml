@@ -8,7 +8,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        name: [checks, nightly-1, nightly-2, floods, ordinary, last-release, soaks, mutants, packages]
+        name: [checks, nightly-1, nightly-2, floods, ordinary, limits, soaks, mutants, packages]
     runs-on: ubuntu-24.04
     timeout-minutes: 120
     container:

@@ -10,6 +10,7 @@ import type { Arrival } from "../storage/wal/confirmations.ts";
 import type { ApiError } from "./answers.ts";
 import type { ClientActivity } from "./applications/client-activity.ts";
 import type { LargeResponses } from "./listings/large-responses.ts";
+import type { RequestWork } from "./work-memory.ts";
 
 /**
  * The result of one step of SASL authentication. `illegal` means that the step came in the wrong state. After `illegal` and `failed` the
@@ -130,6 +131,8 @@ export interface RequestContext {
   splitMs?: number;
   /** Limits the large responses that are built at the same time. It is missing if a relay has forwarded the request. */
   readonly largeResponses?: LargeResponses;
+  /** The memory for the request's items and its response. It is missing if a relay has forwarded the request. */
+  readonly work?: RequestWork;
   /**
    * The quotas that are charged for `splitMs`, the time that the request uses in later event-loop iterations. `request-time.ts` sets this
    * field if any client has a `request_percentage` quota.

@@ -24,10 +24,12 @@ import { getWalKind, usesPeers } from "../config/wal-kinds.ts";
 import { getZoneBucketPrices } from "../config/zones/zone-bucket-prices.ts";
 import { startHttpServer } from "../console/http-server.ts";
 import { Bandwidth } from "../flow/network/bandwidth.ts";
+import { listBucketNames } from "../machine/bucket-names.ts";
 import type { ConfinedProcess, ProcessListener, StreamingProcess } from "../machine/confined-process.ts";
 import { whenDeleted } from "../machine/deleted-file.ts";
 import { describeMachine } from "../machine/describe-machine.ts";
 import { EvacuatorProcesses } from "../machine/evacuator-process.ts";
+import { prepareMakeRoom } from "../machine/make-room.ts";
 import { findMemoryStorage } from "../machine/memory-storage.ts";
 import { SystemNeighbours } from "../machine/neighbours.ts";
 import { findNetworkFileSystem } from "../machine/network-file-system.ts";
@@ -35,6 +37,7 @@ import { listRunningProgram } from "../machine/own-program.ts";
 import { describeThisProcess } from "../machine/process-place.ts";
 import { SystemProcessor } from "../machine/processor.ts";
 import { SystemRoutes } from "../machine/routes.ts";
+import { makeCollector } from "../machine/shared-memory.ts";
 import { loadAddon } from "../native/load-addon.ts";
 import { isLibraryPending } from "../native/load-library.ts";
 import { CheckedClock } from "../objectstore/checked-clock.ts";
@@ -151,6 +154,7 @@ export function makeSystemWorld(
     crc32c: addon.crc32c,
     blockCodecs: addon,
     streamCodec: addon,
+    onGarbage: makeCollector({ limitBytes: config.memoryBytes, clock }),
     allocateRing: (capacityBytes) => addon.mapRing(capacityBytes),
     populateRing: addon.populateRing,
     openObjectStore: () => openObjectStore(config.objectStore, { ...storeParts, onStoreTime: clock.noteStoreTime }),
@@ -183,6 +187,7 @@ export function makeSystemWorld(
     },
     findNetworkFileSystem,
     findMemoryStorage,
+    listBucketNames,
     makePeerTransport,
     restoreCommand,
     openPeers: async (config, meter) =>
@@ -195,6 +200,7 @@ export function makeSystemWorld(
         transport: meter === undefined ? makePeerTransport() : meterTransport(makePeerTransport(), meter),
       }),
     startHttpServer: (place, sources) => startHttpServer(place, sources, { transport, clock }),
+    makeRoom: prepareMakeRoom(config.memoryBytes),
     renderMetrics: () => metrics.renderParts(new TimeSlices(clock, "a scrape of /metrics")),
     metricsContentType: metrics.contentType,
     onBug,

@@ -4,10 +4,8 @@
  */
 
 import { stackOf } from "../base/trouble.ts";
-import { listPeers } from "../cluster/membership.ts";
 import { readConsoleAccess } from "../config/security/console-access.ts";
 import type { HttpListenerName } from "../config/security/http-listeners.ts";
-import { EndedSessions } from "../console/access/ended-sessions.ts";
 import type { LoginParts } from "../console/access/logins.ts";
 import { answerCatalogRefusal, answerRefusal, answerRegistryRefusal, CONSOLE_OFF, type Refuse } from "../console/access/refusal.ts";
 import type { StopGate } from "../console/access/stop-gate.ts";
@@ -40,13 +38,12 @@ export function wireConsole(
   const accept: AcceptHttpUser = (connection, principal, groups) => server.acceptHttpUser(connection, principal, groups);
   serveUserStreams(peers, world.clock, accept);
   const services: ConsoleServices = { ...world, config, metadata, peers, accept, registry, loadCatalog, authorizer: security.authorizer };
-  const endedSessions = new EndedSessions(peers, () => listPeers(metadata.image, config.nodeId).map(({ nodeId }) => nodeId));
   const makeLoginParts = (listener: HttpListenerName, maxPending?: number): LoginParts => {
     const { failures, mechanisms } = server;
     const onLogin = (): void => failures.countSuccess();
     const authenticator = makeAuthenticator(config, listener, { ...world, failures, maxPending, onLogin });
     enableHttpLogins(authenticator, { ...security, config, metadata, mechanisms });
-    return { authenticator, credentials: security.credentials, listener, endedSessions };
+    return { authenticator, credentials: security.credentials, listener };
   };
   const serve = (listener: HttpListenerName, refuse: Refuse, load: () => Promise<HttpHandler>): HttpHandler => {
     if (readConsoleAccess(config, listener).mode === "off") return (request) => refuse(request, CONSOLE_OFF);

@@ -3,19 +3,26 @@
  * are connected later.
  */
 
+import { shareNextRun } from "../base/waits/share-next-run.ts";
 import type { Config } from "../config/config.ts";
 import { mayChooseHttpPort } from "../config/http-fallback.ts";
 import { readAuthorizerSettings } from "../config/security/authorizer-settings.ts";
+import { listClientHosts } from "../config/security/client-hosts.ts";
+import { readMetricsAccess } from "../config/security/console-access.ts";
 import { readConsoleUrl } from "../config/security/console-url.ts";
 import { getHttpListener, type HttpListenerName, listHttpListeners } from "../config/security/http-listeners.ts";
-import { HttpAuthenticator, type HttpAuthenticatorOptions } from "../console/http-authenticator.ts";
+import { HttpMemory } from "../console/access/http-memory.ts";
+import { ANONYMOUS, HttpAuthenticator, type HttpAuthenticatorOptions } from "../console/http-authenticator.ts";
 import type { HttpHandler, HttpServer } from "../console/http-listener.ts";
 import { toScrapeBody } from "../console/scrape-body.ts";
 import { listScrapeTargets } from "../console/scrape-targets.ts";
 import { TenantScrapes } from "../console/tenant-scrape.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
+import type { MapSource } from "../metadata/maps/metadata-map.ts";
 import { type Condition, toCondition, toText } from "../protocol/causes/conditions.ts";
-import type { Authorizer } from "../security/authorizer.ts";
+import { Permission } from "../security/acl.ts";
+import { ACLS, readAcls } from "../security/acl-store.ts";
+import { AclResource, type Authorizer } from "../security/authorizer.ts";
 import { CREDENTIALS, type CredentialStore } from "../security/credential-store.ts";
 import { parsePrincipalRules } from "../security/principal-mapping.ts";
 import type { Mechanisms } from "../security/sasl/exchange.ts";
@@ -46,16 +53,13 @@ export interface HttpStatus extends Record<"getReadinessProblems" | "getImpairme
   readonly handlers?: HttpHandlers | undefined;
 }
 
-/**
- * Creates the authenticator for endpoints such as /metrics. Returns undefined if the broker has no authorizer, in which case they need no
- * login.
- */
+/** Creates the authenticator for endpoints such as /metrics. Returns undefined if they need no login. */
 export function makeHttpAuthenticator(
   config: Config,
   world: World,
   { failures }: Pick<HttpAuthenticatorOptions, "failures">,
 ): HttpAuthenticator | undefined {
-  return readAuthorizerSettings(config) === undefined ? undefined : makeAuthenticator(config, "http", { ...world, failures });
+  return readMetricsAccess(config) === "open" ? undefined : makeAuthenticator(config, "http", { ...world, failures });
 }
 
 export function makeAuthenticator(
@@ -76,7 +80,10 @@ export function startHttp(
   status: HttpStatus,
 ): HttpListeners | undefined {
   const servers = new Map<HttpListenerName, HttpServer>();
-  const scrapes = new TenantScrapes(world.clock, async () => (await world.renderMetrics()).join(""));
+  const memory = new HttpMemory(world.clock, config, world.makeRoom);
+  // A rendering takes many times the size of its text, so scrapes that arrive together share one.
+  const renderMetrics = shareNextRun(() => world.renderMetrics());
+  const scrapes = new TenantScrapes(world.clock, async () => (await renderMetrics()).join(""));
   const close = async (): Promise<void> => void (await Promise.all([...servers.values()].map((server) => server.close())));
   try {
     for (const { name, host, port: wanted, tls } of listHttpListeners(config)) {
@@ -85,6 +92,7 @@ export function startHttp(
         world.startHttpServer?.(
           { name, host, port, tls: loaded?.tls, prefix: name === "http" ? readConsoleUrl(config)?.prefix : undefined },
           {
+            memory,
             authenticator,
             getReadinessProblems: () => status.getReadinessProblems().map(toText),
             getImpairments: () => status.getImpairments().map(toText),
@@ -92,8 +100,7 @@ export function startHttp(
             getMissingTopics: () => status.getMissingTopics?.().map(toText) ?? [],
             getWarnings: () => status.getWarnings().map(toText),
             getConsole: () => status.handlers?.[name],
-            renderMetrics: async (view) =>
-              view === undefined ? toScrapeBody(world.clock, await world.renderMetrics()) : scrapes.render(view),
+            renderMetrics: async (view) => (view === undefined ? toScrapeBody(world.clock, await renderMetrics()) : scrapes.render(view)),
             metricsContentType: world.metricsContentType,
             listTargets: (callerHost) =>
               status.metadata &&
@@ -114,11 +121,15 @@ export function startHttp(
 
 /**
  * Starts the HTTP listeners in a process that runs no broker yet, for example because its start is delayed. The process knows no users. So
- * if an authorizer is configured, nobody can log in, just as while a broker is starting.
+ * nobody can log in, just as while a broker is starting.
  */
 export function startHttpAlone(config: Config, world: World, getReadinessProblems: () => readonly string[]): { close(): Promise<void> } {
   // No certificate metrics are declared here, because the broker that this process starts later declares them.
-  const certificates = new CertificateWatch({ ...world, metrics: { observedSeries: () => {} } });
+  const certificates = new CertificateWatch({
+    ...world,
+    metrics: { observedSeries: () => {} },
+    listClientHosts: (listenerName) => listClientHosts(config, listenerName),
+  });
   const authenticator = makeHttpAuthenticator(config, world, { failures: { note: () => {}, isBanned: () => false } });
   const status = { getReadinessProblems: () => getReadinessProblems().map(toCondition), getImpairments: () => [], getWarnings: () => [] };
   const http = startHttp(config, world, { certificates, authenticator }, status);
@@ -138,18 +149,33 @@ export interface HttpLoginParts {
   readonly mechanisms: Mechanisms;
 }
 
+/**
+ * Returns the function that says whether the authorizer is asked about an anonymous caller of /metrics. Permissions that are meant for
+ * authenticated clients must not admit strangers. Those are `allow.everyone.if.no.acl.found`, and beside logins also an ACL for `User:*`,
+ * `authorizer.log.only`, and the super user `User:ANONYMOUS`, which Kafka's configurations often have for the controller's listener.
+ */
+export function makeAnonymousRule(config: Config, metadata: { readonly image: MapSource }): () => boolean {
+  const settings = readAuthorizerSettings(config);
+  const asksAuthorizer = settings?.isLogOnly === true || settings?.isAllowedWithoutAcl === false;
+  if (!asksAuthorizer || readMetricsAccess(config) !== "login") return () => asksAuthorizer;
+  const isGranted = ACLS.derive((image) =>
+    readAcls(image).some(
+      ({ principal, resourceType, permission }) =>
+        principal === ANONYMOUS && resourceType === AclResource.CLUSTER && permission === Permission.ALLOW,
+    ),
+  );
+  return () => isGranted(metadata.image);
+}
+
 export function enableHttpLogins(
   authenticator: HttpAuthenticator,
   { config, metadata, credentials, authorizer, mechanisms }: HttpLoginParts,
 ): void {
-  const settings = readAuthorizerSettings(config);
   const hasher = new PasswordHasher();
   const takingTokens = config.listeners.filter(({ security }) => security?.sasl?.oauth !== undefined);
   authenticator.follow({
     authorizer,
-    // If ACLs are enforced and `allow.everyone.if.no.acl.found` is true, anonymous HTTP callers are not passed to the authorizer. That
-    // setting is meant for clients that have authenticated, and must not give anonymous callers access.
-    takesAnonymous: settings?.isLogOnly === true || settings?.isAllowedWithoutAcl === false,
+    takesAnonymous: makeAnonymousRule(config, metadata),
     startLogin: () => new PlainExchange({ store: credentials, hasher, listed: new Map() }),
     startTokenLogins: () =>
       takingTokens.flatMap(({ name }) => mechanisms.get("OAUTHBEARER")?.({ listener: name, host: "", isTls: true }) ?? []),

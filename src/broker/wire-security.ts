@@ -68,8 +68,8 @@ export function wireLogins({ config, world, metadata, server }: RegisteredParts,
   const tasks = new PeriodicTasks(world);
   const setUpUsers = async (firstUsers: readonly FirstUser[]): Promise<void> => {
     const parts = { credentials, logger: world.logger, deadlineMs: config.getNumber("request.timeout.ms") };
-    await createMissingUsers(firstUsers, parts);
     const followed = firstUsers.filter(({ file }) => file !== undefined && config.get("scram.password.files.follow") === "true");
+    await createMissingUsers(firstUsers, { ...parts, nodeId: config.nodeId, followed });
     for (const user of firstUsers) if (!followed.includes(user)) await warnIfOtherPassword(user, parts);
     if (followed.length === 0) return;
     const files = new PasswordFiles(parts);

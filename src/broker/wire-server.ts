@@ -2,8 +2,9 @@
 
 import { readAcceptLimits } from "../config/accept-limits.ts";
 import type { Config, ListenerConfig } from "../config/config.ts";
-import { deriveConnectionLimit } from "../config/limits.ts";
+import { deriveConnectionLimit, deriveWorkLimit } from "../config/limits.ts";
 import { REST_PROXY_MODE, REST_PROXY_SETTING } from "../config/rest-proxy-setting.ts";
+import { listClientHosts } from "../config/security/client-hosts.ts";
 import type { ClientState } from "../flow/client-state.ts";
 import { getClusterDefaults } from "../metadata/maps/cluster-defaults.ts";
 import { ConfigResourceType } from "../protocol/config-resource.ts";
@@ -23,6 +24,7 @@ export function makeServer(config: Config, world: World, traffic: ZoneTraffic, c
   return new KafkaServer({
     ...world,
     traffic,
+    listClientHosts: (listenerName) => listClientHosts(config, listenerName),
     limits: {
       maxFrameBytes: config.getNumber("socket.request.max.bytes"),
       maxPendingRequests: config.getNumber("max.pending.requests.per.connection"),
@@ -35,6 +37,7 @@ export function makeServer(config: Config, world: World, traffic: ZoneTraffic, c
       failureDelayMs: config.getNumber("connection.failed.authentication.delay.ms"),
     },
     requestMemoryBytes: config.requestMemoryBytes,
+    workLimitBytes: deriveWorkLimit(config),
     backlog: config.getNumber("socket.listen.backlog.size"),
     acceptLimits: readAcceptLimits(config),
     applicationLimit: { clientState, budget, isEnforced: () => tryGetSetLimit() === undefined },

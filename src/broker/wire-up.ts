@@ -93,7 +93,7 @@ export { Broker } from "./broker.ts";
 export interface StartOptions {
   /** When the startup began, by the monotonic clock. The log event `broker.started` reports the time since then. */
   readonly startedMs?: number;
-  /** The users to create before any client is served, unless they already exist. */
+  /** The users to create before any client is served, once in the cluster's life. */
   readonly firstUsers?: readonly FirstUser[];
   /**
    * The WAL locations of all brokers on this machine. It is set only for the first (or only) broker of `weir start`. That broker uploads

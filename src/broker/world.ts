@@ -22,6 +22,7 @@ import type { Neighbours } from "../machine/neighbours.ts";
 import type { ProcessPlace } from "../machine/process-place.ts";
 import type { Processor } from "../machine/processor.ts";
 import type { Routes } from "../machine/routes.ts";
+import type { BucketIdentity } from "../metadata/log/bucket-identity.ts";
 import type { CredentialWatch } from "../objectstore/credential-watch.ts";
 import type { StorePlace } from "../objectstore/kinds/store-kind.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
@@ -60,6 +61,8 @@ export interface World {
   readonly crc32c: Crc32c;
   readonly blockCodecs: BlockCodecs;
   readonly streamCodec: StreamCodec;
+  /** Says that a large request has left much garbage. A simulated world needs no collections. */
+  readonly onGarbage?: (() => void) | undefined;
   /** For tests: the size above which the internal logs of coordinators are rewritten. It is smaller than the default. */
   readonly rewriteAboveBytes?: number | undefined;
   /**
@@ -134,6 +137,8 @@ export interface World {
    * Finds out whether the WAL or the object store is on a file system in memory. It is absent in the simulator, which has no real files.
    */
   readonly findMemoryStorage?: (config: Config) => MemoryStorage;
+  /** Returns the names by which a bucket is told from a copy. It is absent in the simulator, whose buckets have only their URL. */
+  readonly listBucketNames?: (place: StorePlace) => BucketIdentity["names"];
   /**
    * Creates a client for the peer listeners of brokers. It is for a process that checks whether a broker is alive, without being a cluster
    * member.
@@ -148,6 +153,8 @@ export interface World {
   openPeers(config: Config, meter?: MeterPeer): Promise<PeerNetwork>;
   /** Opens an HTTP listener, or throws a Trouble. It is undefined if there is no HTTP server, as in the simulator. */
   startHttpServer: ((place: HttpPlace, sources: HttpSources) => HttpServer) | undefined;
+  /** Collects garbage if `bytes` more would bring the process close to its memory limit. A simulated world has no such limit. */
+  readonly makeRoom?: (bytes: number) => void;
   /** The text of /metrics, in parts. */
   renderMetrics(): Promise<readonly string[]>;
   readonly metricsContentType: string;

@@ -92,6 +92,8 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   #purgedEndOffset = 0;
   #isServing = false;
   #isFrozen = false;
+  /** True while the topic is about to be deleted. Records are then rejected, but transactions can still end. */
+  isStopped = false;
   #isHandedOver = false;
   /**
    * Set only if the partition has moved here from another broker. Until this monotonic time, an unknown producer may still retry first
@@ -321,7 +323,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
    */
   append(batch: CheckedBatch, reservation: Reservation, nowMs: number, guard: number = NO_GUARD, owner?: StateOwner): AppendOutcome {
     if (!this.#isServing || this.#isFrozen) return NOT_OWNER;
-    if (this.#copy !== undefined) return NOT_OWNER;
+    if (this.#copy !== undefined || this.isStopped) return NOT_OWNER;
     const { producerId } = batch;
     if (producerId >= 0) {
       if (this.#isOpenAtGap(producerId)) return NOT_OWNER;
@@ -595,6 +597,10 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
 
   findWalWindow(offset: number): number | undefined {
     return this.stream.findWalWindow(offset);
+  }
+
+  findUploadSlot(offset: number): number | undefined {
+    return this.stream.findUploadSlot(offset);
   }
 
   getReadiness(fromOffset: number): Readiness {

@@ -12,6 +12,7 @@ import { type PeriodicOptions, PeriodicTasks } from "../base/periodic.ts";
 import type { ClientState } from "../flow/client-state.ts";
 import type { ClusterMetadata, PartitionView, TopicView } from "../metadata/cluster-metadata.ts";
 import { isRestoring } from "../metadata/topics/restoring-topics.ts";
+import { ALL_STOPS, STOPPED_WRITES } from "../metadata/undelete/stopped-writes.ts";
 import { type Reservation, type Stream, type StreamId, type StreamKey, streamKey } from "../storage/types.ts";
 import { Arrivals } from "./arrivals.ts";
 import { CopyUpkeep } from "./copies/copy-upkeep.ts";
@@ -79,6 +80,8 @@ export class PartitionRegistry {
   readonly #tasks: PeriodicTasks;
   readonly #copies: CopyUpkeep;
   readonly #producers: IdleProducers | undefined;
+  /** The marks of the topics that are about to be deleted, as the open logs have applied them. */
+  #stops: ReadonlyMap<string, string> = new Map();
   #isClosed = false;
 
   constructor(options: PartitionRegistryOptions) {
@@ -396,6 +399,8 @@ export class PartitionRegistry {
     const hold = this.#frozen.get(streamKey(log));
     if (hold !== undefined) log.freeze();
     if (hold?.isHandedOver === true) log.markHandedOver();
+    this.#followStops();
+    log.isStopped = this.#stops.has(log.topicId);
   }
 
   #closeLog(log: PartitionLog): void {
@@ -442,6 +447,15 @@ export class PartitionRegistry {
       }
     }
     this.#copies.onMetadataChange(this.listOpen());
+    this.#followStops();
+  }
+
+  #followStops(): void {
+    const [before, stops] = [this.#stops, STOPPED_WRITES.getTexts(this.#options.metadata.image, ALL_STOPS)];
+    if (stops === before) return;
+    this.#stops = stops;
+    for (const topicId of [...before.keys(), ...stops.keys()])
+      for (const log of this.#logs.get(topicId)?.values() ?? []) log.isStopped = stops.has(topicId);
   }
 
   #follow(log: PartitionLog, { logStartOffset, compaction }: PartitionView): void {

@@ -3,6 +3,9 @@
  * stored batches.
  */
 
+import { freeIfLarge } from "../base/buffer-pool.ts";
+import type { Clock } from "../base/clock.ts";
+import { runLongStep } from "../base/work/long-steps.ts";
 import { viewOf } from "../protocol/big-endian.ts";
 import { BATCH_HEADER_BYTES, COMPRESSION_MASK, LOG_APPEND_TIME_BIT } from "../protocol/record-batch.ts";
 import { CODEC_NONE, type StoredBatch } from "./batch/batch-layout.ts";
@@ -22,6 +25,13 @@ export interface FoundRecord {
  * record.
  */
 const MAX_TIMESTAMP_ATTEMPTS = 3;
+/** A batch with more content is searched in turn with other work. One request may search a batch of each partition. */
+const SEARCHED_AT_ONCE_BYTES = 2 * 1024 * 1024;
+
+export interface SearchTools {
+  readonly clock: Clock;
+  readonly decompress: Decompress;
+}
 
 /**
  * Finds the first record of one batch, at or above `fromOffset`, whose timestamp is at least `timestampMs`. Throws what `decompress`
@@ -67,15 +77,17 @@ function findRecord(
   const start = batch.start + BATCH_HEADER_BYTES;
   const records = isPlain ? bytes : decompress(codec, bytes, start, batch.end, MAX_DECOMPRESSED_BATCH_BYTES);
   const end = isPlain ? batch.end : records.length;
+  let found: FoundRecord | undefined;
   startWalk(isPlain ? start : 0);
-  for (let index = 0; index < batch.recordCount; index++) {
+  for (let index = 0; index < batch.recordCount && found === undefined; index++) {
     const next = nextRecord(records, end);
-    if (next === undefined) return undefined;
+    if (next === undefined) break;
     const timestampMs = isLogAppendTime ? batch.maxTimestampMs : batch.baseTimestampMs + next.timestampDelta;
     const record = { offset: batch.baseOffset + next.offsetDelta, timestampMs, leaderEpoch };
-    if (record.offset >= fromOffset && isWanted(record)) return record;
+    if (record.offset >= fromOffset && isWanted(record)) found = record;
   }
-  return undefined;
+  if (!isPlain) freeIfLarge(records);
+  return found;
 }
 
 /**
@@ -86,12 +98,12 @@ export async function findByTimestamp(
   log: PartitionLog,
   timestampMs: number,
   endOffset: number,
-  decompress: Decompress,
+  tools: SearchTools,
 ): Promise<FoundRecord | undefined> {
   for (let from = log.logStartOffset; ; ) {
     const baseOffset = await log.stream.findBatchByTimestamp(timestampMs, from, endOffset);
     if (baseOffset === undefined) return undefined;
-    const searched = await searchBatchAt(log, Math.max(baseOffset, from), (bytes, batch, fromOffset) =>
+    const searched = await searchBatchAt(log, Math.max(baseOffset, from), tools, (bytes, batch, fromOffset, decompress) =>
       findInBatch(bytes, batch, timestampMs, fromOffset, decompress),
     );
     if (searched === undefined) return undefined;
@@ -101,7 +113,7 @@ export async function findByTimestamp(
 }
 
 /** The first record with the greatest timestamp below the high watermark. Rejects with a Trouble. */
-export async function findMaxTimestamp(log: PartitionLog, decompress: Decompress): Promise<FoundRecord | undefined> {
+export async function findMaxTimestamp(log: PartitionLog, tools: SearchTools): Promise<FoundRecord | undefined> {
   let fromOffset = log.logStartOffset;
   /**
    * The log start offset may lie inside a batch, and the batch's max timestamp may belong to a record that is already deleted. `rest` is
@@ -112,9 +124,7 @@ export async function findMaxTimestamp(log: PartitionLog, decompress: Decompress
     const batch = await log.stream.findMaxTimestampBatch(fromOffset, log.highWatermark);
     // Batches that log compaction has emptied have no timestamp.
     if (batch === undefined || batch.maxTimestampMs < 0) return rest;
-    const searched = await searchBatchAt(log, Math.max(batch.baseOffset, log.logStartOffset), (bytes, read, from) =>
-      findGreatest(bytes, read, from, decompress),
-    );
+    const searched = await searchBatchAt(log, Math.max(batch.baseOffset, log.logStartOffset), tools, findGreatest);
     const { found, nextOffset } = searched ?? {};
     if (found?.timestampMs === batch.maxTimestampMs) return rest !== undefined && rest.timestampMs >= found.timestampMs ? rest : found;
     // The record with the batch's max timestamp was not found. If the batch straddles the log start offset, that record may lie below it.
@@ -126,11 +136,12 @@ export async function findMaxTimestamp(log: PartitionLog, decompress: Decompress
   return rest;
 }
 
-type Search = (bytes: Uint8Array, batch: StoredBatch, fromOffset: number) => FoundRecord | undefined;
+type Search = (bytes: Uint8Array, batch: StoredBatch, fromOffset: number, decompress: Decompress) => FoundRecord | undefined;
 
 async function searchBatchAt(
   log: PartitionLog,
   offset: number,
+  { clock, decompress }: SearchTools,
   search: Search,
 ): Promise<{ readonly found: FoundRecord | undefined; readonly nextOffset: number } | undefined> {
   const limits = { endOffset: log.highWatermark, maxBytes: 1, atLeastOneBatch: true };
@@ -138,11 +149,19 @@ async function searchBatchAt(
   try {
     if (slice.sizeBytes === 0) return undefined;
     const bytes = await copySlice(slice);
-    let found: FoundRecord | undefined;
-    forEachBatch(bytes, viewOf(bytes), (batch) => {
-      found ??= search(bytes, batch, Math.max(log.logStartOffset, 0));
-    });
-    return { found, nextOffset: slice.nextOffset };
+    const searchUpTo = (maxBytes: number) => {
+      const bounded: Decompress = (codec, packed, start, end) => decompress(codec, packed, start, end, maxBytes);
+      let found: FoundRecord | undefined;
+      forEachBatch(bytes, viewOf(bytes), (batch) => {
+        found ??= search(bytes, batch, Math.max(log.logStartOffset, 0), bounded);
+      });
+      return { found, nextOffset: slice.nextOffset };
+    };
+    try {
+      return searchUpTo(SEARCHED_AT_ONCE_BYTES);
+    } catch {
+      return await runLongStep(clock, "a search by timestamp", () => searchUpTo(MAX_DECOMPRESSED_BATCH_BYTES));
+    }
   } finally {
     slice.release();
   }

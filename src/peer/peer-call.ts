@@ -9,7 +9,6 @@
 
 export const PEER_CALL_KINDS = [
   "ping",
-  "logout",
   "nudge",
   "controller",
   "markers",

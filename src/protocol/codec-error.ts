@@ -11,6 +11,15 @@ export class EncodeError extends Error {
   override readonly name = "EncodeError";
 }
 
+/** A request, or its response, needs more memory than one request may have (`api/work-memory.ts`). It closes the connection. */
+export class TooLargeError extends Error {
+  override readonly name = "TooLargeError";
+
+  constructor(limitBytes: number) {
+    super(`it needs more than ${limitBytes} bytes of memory for its items or its response`);
+  }
+}
+
 /** Returns `value`, and throws if it is null. Generated codecs call it for a field that is not nullable in the version that is written. */
 export function requireNonNull<T>(value: T | null, field: string): T {
   if (value === null) throw new EncodeError(`${field} is null in a version that does not allow it`);

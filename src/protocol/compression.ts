@@ -6,6 +6,7 @@
  * Snappy payloads use snappy-java's framing: an 8-byte magic, two int32 versions, and then blocks that each have an int32 length and raw
  * snappy data. A payload without the magic is one raw block. Old librdkafka-based clients send that, and Kafka accepts it.
  */
+import { freeIfLarge } from "../base/buffer-pool.ts";
 import { messageOf } from "../base/trouble.ts";
 import { getInt32, getUint32, setInt32 } from "./big-endian.ts";
 import { DecodeError } from "./codec-error.ts";
@@ -68,16 +69,28 @@ export function compress(codec: number, bytes: Uint8Array, blocks: BlockCodecs, 
     case Codec.lz4:
       return level === undefined || level === LZ4_DEFAULT_LEVEL ? blocks.lz4FrameCompress(bytes) : blocks.lz4HighCompress(bytes, level);
     case Codec.zstd:
-      // This uses node:zlib, because Bun's own zstd function accepts no negative levels.
-      return loadZlib().zstdCompressSync(bytes, {
-        params: { [loadZlib().constants.ZSTD_c_compressionLevel]: level ?? ZSTD_DEFAULT_LEVEL },
-      });
+      return zstdCompress(bytes, level ?? ZSTD_DEFAULT_LEVEL);
     default:
       throw new DecodeError(`unknown compression codec ${codec}`);
   }
 }
 
-/** Decompresses a batch's records. Throws a DecodeError if `bytes` is damaged or truncated, or expands to more than `maxBytes`. */
+/** The levels above this one differ by larger windows and tables. For 128 MiB of records, those of level 22 take over 600 MiB. */
+const ZSTD_LAST_ORDINARY_LEVEL = 19;
+const ZSTD_ORDINARY_WINDOW_BYTES = 8 * 1024 * 1024;
+
+/** This uses node:zlib, because Bun's own zstd function accepts no negative levels. */
+function zstdCompress(bytes: Uint8Array, level: number): Uint8Array {
+  const used = bytes.length > ZSTD_ORDINARY_WINDOW_BYTES ? Math.min(level, ZSTD_LAST_ORDINARY_LEVEL) : level;
+  return loadZlib().zstdCompressSync(bytes, { params: { [loadZlib().constants.ZSTD_c_compressionLevel]: used } });
+}
+
+/**
+ * Decompresses a batch's records. Throws a DecodeError if `bytes` is damaged or truncated, or expands to more than `maxBytes`.
+ *
+ * The garbage collector frees the result late, because it does not know the size of the addon's arrays. A caller that goes through many
+ * batches frees each result with `freeIfLarge`.
+ */
 export function decompress(codec: number, bytes: Uint8Array, maxBytes: number, blocks: BlockCodecs): Uint8Array {
   try {
     switch (codec) {
@@ -115,9 +128,12 @@ const LZ4_GROWTH_MAX = 1.25;
 export function toPortable(codec: number, bytes: Uint8Array, maxBytes: number, blocks: BlockCodecs): Uint8Array {
   const content = decompress(codec, bytes, maxBytes, blocks);
   const usual = compress(codec, content, blocks);
-  if (codec !== Codec.lz4 || usual.length <= bytes.length * LZ4_GROWTH_MAX) return usual;
-  const large = blocks.lz4FrameCompress(content, true);
-  return large.length < usual.length ? large : usual;
+  const large = codec === Codec.lz4 && usual.length > bytes.length * LZ4_GROWTH_MAX ? blocks.lz4FrameCompress(content, true) : undefined;
+  freeIfLarge(content);
+  if (large === undefined) return usual;
+  const [kept, dropped] = large.length < usual.length ? [large, usual] : [usual, large];
+  freeIfLarge(dropped);
+  return kept;
 }
 
 function snappyXerialCompress(bytes: Uint8Array, blocks: BlockCodecs): Uint8Array {
@@ -137,6 +153,7 @@ function snappyXerialCompress(bytes: Uint8Array, blocks: BlockCodecs): Uint8Arra
     setInt32(framed, at, part.length);
     framed.set(part, at + 4);
     at += 4 + part.length;
+    freeIfLarge(part);
   }
   return framed;
 }
@@ -146,16 +163,20 @@ function snappyXerialDecompress(bytes: Uint8Array, maxBytes: number, blocks: Blo
   if (bytes.length < XERIAL_HEADER_BYTES) throw new DecodeError("snappy header is truncated");
   const parts: Uint8Array[] = [];
   let sizeBytes = 0;
-  for (let at = XERIAL_HEADER_BYTES; at < bytes.length; ) {
-    if (bytes.length - at < 4) throw new DecodeError(`snappy block length at ${at} is truncated`);
-    const length = getInt32(bytes, at);
-    if (length < 0 || length > bytes.length - at - 4) throw new DecodeError(`snappy block of ${length} bytes at ${at} is truncated`);
-    const part = blocks.snappyDecompress(bytes.subarray(at + 4, at + 4 + length), maxBytes - sizeBytes);
-    parts.push(part);
-    sizeBytes += part.length;
-    at += 4 + length;
+  try {
+    for (let at = XERIAL_HEADER_BYTES; at < bytes.length; ) {
+      if (bytes.length - at < 4) throw new DecodeError(`snappy block length at ${at} is truncated`);
+      const length = getInt32(bytes, at);
+      if (length < 0 || length > bytes.length - at - 4) throw new DecodeError(`snappy block of ${length} bytes at ${at} is truncated`);
+      const part = blocks.snappyDecompress(bytes.subarray(at + 4, at + 4 + length), maxBytes - sizeBytes);
+      parts.push(part);
+      sizeBytes += part.length;
+      at += 4 + length;
+    }
+    return parts.length === 1 ? parts.pop()! : Buffer.concat(parts, sizeBytes);
+  } finally {
+    for (const part of parts) freeIfLarge(part);
   }
-  return parts.length === 1 ? parts[0]! : Buffer.concat(parts, sizeBytes);
 }
 
 const ZSTD_MAGIC = 0x28b52ffd;

@@ -34,12 +34,24 @@ export interface OwnField<Value> {
 }
 
 export interface OwnCall<Request, Answer> {
+  readonly tag: number;
   readonly request: OwnField<Request>;
   readonly answer: OwnField<Answer>;
 }
 
 /** The largest JSON value of a tagged field that is parsed synchronously. A larger one is parsed over several event-loop iterations. */
 const SHORT_JSON_BYTES = 64 * 1024;
+
+const OWN_TAGS = { from: 10_100, below: 11_000 };
+/** The calls of the schema registry and of `weir restore --topic`. Their bytes are not parsed as a whole, and have limits of their own. */
+const TAGS_WITH_BYTES: readonly number[] = [10_111, 10_210];
+/** The memory that a byte of JSON can take when it is parsed. The three bytes of "{}," become an object of 64 bytes, and its reference. */
+const JSON_COST_FACTOR = 32;
+
+/** Returns the memory that is charged for the content of a tagged field in a request. */
+export function estimateTagCost(tag: number, sizeBytes: number): number {
+  return tag < OWN_TAGS.from || tag >= OWN_TAGS.below || TAGS_WITH_BYTES.includes(tag) ? 0 : JSON_COST_FACTOR * sizeBytes;
+}
 
 const declared = new Set<number>();
 
@@ -50,7 +62,7 @@ export function ownField<Value>(tag: number, codec: TagCodec<Value>): OwnField<V
 }
 
 export function ownCall<Request, Answer>(tag: number, request: TagCodec<Request>, answer: TagCodec<Answer>): OwnCall<Request, Answer> {
-  return { request: ownField(tag, request), answer: makeField(tag, answer) };
+  return { tag, request: ownField(tag, request), answer: makeField(tag, answer) };
 }
 
 function makeField<Value>(tag: number, { encode, decode }: TagCodec<Value>): OwnField<Value> {

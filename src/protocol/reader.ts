@@ -9,14 +9,17 @@
  */
 
 import { getInt8, getInt16, getInt32 } from "./big-endian.ts";
-import { DecodeError } from "./codec-error.ts";
+import { DecodeError, TooLargeError } from "./codec-error.ts";
 import type { UnknownTaggedField } from "./field-types.ts";
 import { decodeText, findName, findUuid, MAX_NAME_BYTES } from "./known-names.ts";
 import { toStoredName } from "./name-prefix.ts";
+import { estimateTagCost } from "./own-tags.ts";
 
 export const MAX_ARRAY_ELEMENTS = 1_000_000;
 export const MAX_TAGGED_FIELDS = 10_000;
 export const MAX_STRING_BYTES = 0x7fff;
+/** The memory that is charged for an item of a request. It covers the decoded item, the handler's work, and an entry of the response. */
+export const ITEM_BYTES = 1024;
 export const ZERO_UUID = "AAAAAAAAAAAAAAAAAAAAAA";
 
 /** Scratch space for 8-byte values, which only a DataView can decode. */
@@ -33,6 +36,11 @@ export class Reader {
    * transactions and users.
    */
   namePrefix = "";
+  /** The estimated memory of the items and strings so far. An array counts when its length is read. */
+  costBytes = 0;
+  itemBytes = ITEM_BYTES;
+  /** A read that takes `costBytes` beyond this throws a TooLargeError. */
+  maxCostBytes = Number.POSITIVE_INFINITY;
 
   constructor(bytes: Uint8Array, pos = 0, limit = bytes.length) {
     if (pos < 0 || pos > limit || limit > bytes.length) throw new DecodeError(`range ${pos}..${limit} is outside ${bytes.length} bytes`);
@@ -56,6 +64,11 @@ export class Reader {
     if (length > this.limit - start) throw this.#truncated(length);
     this.pos = start + length;
     return start;
+  }
+
+  #charge(bytes: number): void {
+    this.costBytes += bytes;
+    if (this.costBytes > this.maxCostBytes) throw new TooLargeError(this.maxCostBytes);
   }
 
   #takeWide(): DataView {
@@ -169,6 +182,8 @@ export class Reader {
     if (length > MAX_STRING_BYTES) throw new DecodeError(`string ${field} has invalid length ${length}`);
     const start = this.#take(length);
     const end = start + length;
+    // A character may take two bytes, and error messages repeat names.
+    this.#charge(4 * length);
     return (length <= MAX_NAME_BYTES ? findName(this.bytes, start, end) : undefined) ?? decodeText(this.bytes, start, end, "utf8");
   }
 
@@ -247,6 +262,7 @@ export class Reader {
   #checkedElements(length: number, field: string): number {
     if (length > this.remaining) throw new DecodeError(`array ${field} of ${length} elements in ${this.remaining} bytes`);
     if (length > MAX_ARRAY_ELEMENTS) throw new DecodeError(`array ${field} of ${length} elements: more than ${MAX_ARRAY_ELEMENTS}`);
+    this.#charge(length * this.itemBytes);
     return length;
   }
 
@@ -293,6 +309,7 @@ export class Reader {
   readTagCount(): number {
     const count = this.readUvarint();
     if (count > MAX_TAGGED_FIELDS) throw new DecodeError(`${count} tagged fields: more than ${MAX_TAGGED_FIELDS}`);
+    if (count > 0) this.#charge(count * this.itemBytes);
     return count;
   }
 
@@ -309,6 +326,7 @@ export class Reader {
   }
 
   readUnknownTag(tag: number, end: number): UnknownTaggedField {
+    this.#charge(estimateTagCost(tag, end - this.pos));
     return { tag, data: this.readRaw(end - this.pos) };
   }
 

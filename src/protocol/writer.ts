@@ -8,7 +8,7 @@
 import { allocateUnfilled } from "../base/buffer-pool.ts";
 import type { ByteSource } from "../base/byte-source.ts";
 import { writeUuidBytes } from "../base/uuid-bytes.ts";
-import { EncodeError } from "./codec-error.ts";
+import { EncodeError, TooLargeError } from "./codec-error.ts";
 import type { Records, UnknownTaggedField } from "./field-types.ts";
 import { type LazyList, RepeatedList } from "./lists/lazy-list.ts";
 import { toShortName } from "./name-prefix.ts";
@@ -77,6 +77,8 @@ export class Writer {
    */
   entriesLeft = ALL_ENTRIES;
   deferred: DeferredList[] | undefined;
+  /** A write that needs a larger buffer throws a TooLargeError. */
+  maxBytes = Number.POSITIVE_INFINITY;
 
   /** `initial` is the initial size of the buffer, or an existing buffer to write into. The output then refers to that buffer's memory. */
   constructor(initial: number | Buffer = 256) {
@@ -198,7 +200,8 @@ export class Writer {
   }
 
   #grow(neededBytes: number): void {
-    const grown = Buffer.allocUnsafe(Math.max(neededBytes, this.#buffer.length * 2));
+    if (neededBytes > this.maxBytes) throw new TooLargeError(this.maxBytes);
+    const grown = Buffer.allocUnsafe(Math.min(Math.max(neededBytes, this.#buffer.length * 2), this.maxBytes));
     grown.set(this.#buffer.subarray(0, this.#pos));
     this.#buffer = grown;
     this.#view = new DataView(grown.buffer, grown.byteOffset, grown.length);

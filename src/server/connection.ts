@@ -28,13 +28,14 @@ import { hostOf } from "../base/ip-address.ts";
 import { findSliceBytes } from "../base/time-slices.ts";
 import type { ConnectionEvents, ConnectionMeter, TransportConnection } from "../base/transport.ts";
 import { messageOf } from "../base/trouble.ts";
+import { TooLargeError } from "../protocol/codec-error.ts";
 import type { Output } from "../protocol/writer.ts";
 import { resolveUser } from "../security/authorizer.ts";
 import type { PrincipalMapping } from "../security/principal-mapping.ts";
 import { POOLED_CHUNK_BYTES } from "./chunk-pool.ts";
 import { ClientWatch } from "./client-watch.ts";
 import { makeLogin } from "./connection-login.ts";
-import type { Rejection, RoutedRequest } from "./dispatcher.ts";
+import { leavesNothing, type Rejection, type RoutedRequest, rejectTooLarge } from "./dispatcher.ts";
 import { describeFrameSize } from "./foreign-protocol.ts";
 import { FrameCutter } from "./frame-cutter.ts";
 import { FrameProgress } from "./frame-progress.ts";
@@ -179,7 +180,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.lastActivityMs = clock.monotonicMs();
     this.servedSinceMs = this.lastActivityMs;
     this.progress = new FrameProgress(this.lastActivityMs);
-    this.output = new OutputQueue(transport, shared.staging, (error) => this.loaded(error));
+    this.output = new OutputQueue(transport, shared.staging, (error) => this.loaded(error), shared.dispatcher.work);
     this.queue = new RequestQueue(shared.dispatcher, this, {
       findRefusal: (request) => this.findRefusal(request),
       mayProduce: (request, isNext) => this.mayProduce(request, isNext),
@@ -359,13 +360,18 @@ export class Connection implements ConnectionEvents, ConnectionView {
       this.terminate();
       return;
     }
+    const isStalled = this.shared.dispatcher.work.waitingCount > 0 && nowMs - this.lastActivityMs > progressTimeoutMs;
     const isReceiving = this.cutter.isInsideFrame && !this.pauses.isPaused;
     if (this.progress.isTooSlow(isReceiving ? this.cutter.expectedBytes : undefined, progressTimeoutMs, nowMs)) {
       if (isProgressLenient === true && !isMemoryShort) return;
-      const message = `an incomplete request received only ${this.progress.bytes} bytes in ${progressTimeoutMs} ms`;
-      this.endBecause({ reason: "slow", message, clientId: null });
-      this.terminate();
-    }
+      this.closeSlow(`an incomplete request received only ${this.progress.bytes} bytes in ${progressTimeoutMs} ms`, null);
+    } else if (isStalled && (this.output.holdsWorkMemory || this.queue.holdsWorkMemory))
+      this.closeSlow(`a large request or its response made no progress in ${progressTimeoutMs} ms, while others waited`, this.clientId);
+  }
+
+  private closeSlow(message: string, clientId: string | null): void {
+    this.endBecause({ reason: "slow", message, clientId });
+    this.terminate();
   }
 
   /** `isNeeded` says that connected clients are short of something that this connection holds. */
@@ -662,17 +668,15 @@ export class Connection implements ConnectionEvents, ConnectionView {
   private loaded(error: unknown): void {
     if (error === undefined) this.flush();
     else {
-      this.shared.logClosed(this, {
-        reason: "load",
-        message: `the records of a response could not be read: ${messageOf(error)}`,
-        clientId: null,
-      });
+      const message = `the records of a response could not be read: ${messageOf(error)}`;
+      this.shared.logClosed(this, { reason: "load", message, clientId: null });
       this.terminate();
     }
   }
 
   private failed(request: RoutedRequest, error: unknown): void {
-    this.shared.handlerFailed(this, request, error);
+    if (error instanceof TooLargeError) this.shared.logClosed(this, rejectTooLarge(request, error));
+    else this.shared.handlerFailed(this, request, error);
     if (this.isGone) return;
     this.isEnding = true;
     this.terminate();
@@ -778,9 +782,4 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.gatheringLease = undefined;
     this.releaseHeld();
   }
-}
-
-/** Returns true if the request's bytes can be reused once its response is ready, because nothing refers to them any more. */
-function leavesNothing(request: RoutedRequest | Rejection): boolean {
-  return request.kind === "routed" && request.handler.isFrameFreeAfterAnswer === true;
 }

@@ -11,11 +11,13 @@ import type { ApiHandler, ConnectionView, RequestContext } from "../api/handler.
 import { EncodedResponse, encodeResponse, KEPT_WRITER_BYTES } from "../api/listings/encoded-response.ts";
 import { LargeResponses } from "../api/listings/large-responses.ts";
 import { runSplit } from "../api/listings/split-work.ts";
+import type { WorkAccount, WorkMemory } from "../api/work-memory.ts";
 import type { Clock } from "../base/clock.ts";
 import { messageOf } from "../base/trouble.ts";
 import type { Signal } from "../base/waits/plain-signal.ts";
 import { noteWork } from "../base/work/loop-work.ts";
-import { DecodeError } from "../protocol/codec-error.ts";
+import type { Steps } from "../base/work/steps.ts";
+import { DecodeError, TooLargeError } from "../protocol/codec-error.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import { READ_IN_STEPS_FROM_BYTES } from "../protocol/lists/read-lists.ts";
 import { ENTRIES_AT_ONCE } from "../protocol/lists/write-lists.ts";
@@ -29,9 +31,13 @@ import type { Counter, Histogram, Metrics } from "../telemetry/telemetry.ts";
 import { type RequestPrefix, readClientId, readRequestPrefix, tryReadClientId } from "./request-header.ts";
 
 const API_VERSIONS_KEY = 18;
+/** Produce and Fetch, which have the keys up to this one, make less of a partition than other APIs. Many of them wait at the same time. */
+const LAST_DATA_KEY = 1;
+const DATA_ITEM_BYTES = 512;
 export const LATENCY_BUCKETS_SECONDS = [0.0005, 0.001, 0.002, 0.003, 0.005, 0.0075, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30];
 
-export interface RoutedRequest {
+/** A request is also the account of its work memory. */
+export interface RoutedRequest extends WorkAccount {
   readonly kind: "routed";
   readonly handler: ApiHandler;
   readonly apiVersion: number;
@@ -49,6 +55,8 @@ export interface RoutedRequest {
   namePrefix: string;
   /** The decoded request, set by `decode`. */
   message: unknown;
+  /** The estimated memory of `message` and of the work on it, set by `decode`. */
+  costBytes: number;
   /** The errors in the response, set by `encode` if there are any. */
   errors: readonly WrittenError[] | undefined;
 }
@@ -59,7 +67,7 @@ export interface RoutedRequest {
  */
 export interface Rejection {
   readonly kind: "rejected";
-  readonly reason: "unserved" | "malformed" | "login" | "application-limit";
+  readonly reason: "unserved" | "malformed" | "too-large" | "login" | "application-limit";
   readonly message: string;
   readonly fault?: ConnectionFault | undefined;
   readonly clientId: string | null;
@@ -72,13 +80,15 @@ interface ApiMetrics {
 }
 
 export class Dispatcher {
+  readonly work: WorkMemory;
   readonly #handlers = new Map<number, { readonly handler: ApiHandler; readonly metrics: ApiMetrics }>();
   readonly #clock: Clock;
   readonly #metrics: Metrics;
   readonly #largeResponses = new LargeResponses();
   readonly #scratch = new ScratchWriter(KEPT_WRITER_BYTES);
 
-  constructor(clock: Clock, metrics: Metrics) {
+  constructor(clock: Clock, metrics: Metrics, work: WorkMemory) {
+    this.work = work;
     this.#clock = clock;
     this.#metrics = metrics;
   }
@@ -140,6 +150,8 @@ export class Dispatcher {
         receivedMs: this.#clock.monotonicMs(),
         namePrefix: "",
         message: undefined,
+        costBytes: 0,
+        heldBytes: 0,
         errors: undefined,
         arrival: handler.kind === "serial" ? handler.noteArrival?.() : undefined,
       };
@@ -167,13 +179,15 @@ export class Dispatcher {
       isBare: true,
       namePrefix: "",
       message: undefined,
+      costBytes: 0,
+      heldBytes: 0,
       errors: undefined,
     };
   }
 
   /**
-   * Decodes the request's body into `request.message`. Returns a rejection if the client has sent a malformed body. Any other error is
-   * thrown.
+   * Decodes the request's body into `request.message`. Returns a rejection if the client has sent a malformed body, or one with too
+   * many items. Any other error is thrown. The caller charges `request.costBytes`.
    */
   decode(request: RoutedRequest, connection: ConnectionView): Rejection | undefined {
     if (request.isBare === true) {
@@ -181,7 +195,9 @@ export class Dispatcher {
       return undefined;
     }
     try {
-      request.message = request.handler.api.readRequest(this.#openBody(request, connection), request.codedVersion);
+      const reader = this.#openBody(request, connection);
+      request.message = request.handler.api.readRequest(reader, request.codedVersion);
+      request.costBytes = reader.costBytes;
       return undefined;
     } catch (error) {
       return rejectUnreadable(request, error);
@@ -195,11 +211,19 @@ export class Dispatcher {
 
   async decodeInSlices(request: RoutedRequest, context: RequestContext): Promise<Rejection | undefined> {
     try {
-      const steps = request.handler.api.readRequestInSteps!(this.#openBody(request, context.connection), request.codedVersion);
-      request.message = await runSplit(this.#clock, context, steps);
+      request.message = await runSplit(this.#clock, context, this.#readCharging(request, this.#openBody(request, context.connection)));
       return undefined;
     } catch (error) {
       return rejectUnreadable(request, error);
+    }
+  }
+
+  /** Decodes a request in steps, and waits for the memory of its items between them. */
+  *#readCharging(request: RoutedRequest, reader: Reader): Steps<unknown> {
+    const steps = request.handler.api.readRequestInSteps!(reader, request.codedVersion);
+    for (let step = steps.next(); ; step = steps.next()) {
+      yield this.work.grow(request, reader.costBytes);
+      if (step.done === true) return step.value;
     }
   }
 
@@ -207,6 +231,8 @@ export class Dispatcher {
     const reader = new Reader(request.frame, request.bodyAt);
     request.namePrefix = connection.namePrefix ?? "";
     reader.namePrefix = request.namePrefix;
+    reader.maxCostBytes = this.work.limitBytes;
+    if (request.handler.api.key <= LAST_DATA_KEY) reader.itemBytes = DATA_ITEM_BYTES;
     return reader;
   }
 
@@ -223,6 +249,7 @@ export class Dispatcher {
       stopWaiting,
       onApplied,
       largeResponses: this.#largeResponses,
+      work: { memory: this.work, account: request },
     };
   }
 
@@ -234,6 +261,7 @@ export class Dispatcher {
     const { api } = request.handler;
     const writer = this.#scratch.take();
     writer.namePrefix = request.namePrefix;
+    writer.maxBytes = this.work.limitBytes;
     writer.reserveFrameLength();
     if (request.isBare === true) {
       const { errorCode, authBytes } = response as SaslAuthenticateResponse;
@@ -272,7 +300,14 @@ export class Dispatcher {
   }
 }
 
-function rejectUnreadable({ handler, apiVersion, clientId }: RoutedRequest, error: unknown): Rejection {
+export function rejectTooLarge({ handler: { api }, apiVersion, clientId }: RoutedRequest, error: TooLargeError): Rejection {
+  const message = `${api.name} version ${apiVersion} is too large: ${error.message}`;
+  return { kind: "rejected", reason: "too-large", message, fault: "work-too-large", clientId, api: api.name };
+}
+
+function rejectUnreadable(request: RoutedRequest, error: unknown): Rejection {
+  if (error instanceof TooLargeError) return rejectTooLarge(request, error);
+  const { handler, apiVersion, clientId } = request;
   if (!(error instanceof DecodeError)) throw error;
   const { name } = handler.api;
   return malformed(`${name} version ${apiVersion} cannot be read: ${error.message}`, clientId, name);
@@ -284,4 +319,9 @@ function malformed(message: string, clientId: string | null, api = "unknown"): R
 
 function unserved(message: string, api: string, frame: Uint8Array): Rejection {
   return { kind: "rejected", reason: "unserved", message, clientId: tryReadClientId(frame), api };
+}
+
+/** Returns true if the request's bytes can be reused once its response is ready, because nothing refers to them any more. */
+export function leavesNothing(request: RoutedRequest | Rejection): boolean {
+  return request.kind === "routed" && request.handler.isFrameFreeAfterAnswer === true;
 }

@@ -7,6 +7,7 @@ import { Applications } from "../api/applications/applications.ts";
 import { findRemedy } from "../api/applications/connection-reasons.ts";
 import type { ApiHandler } from "../api/handler.ts";
 import { HTTP_USER_LISTENER } from "../api/http-user-addresses.ts";
+import { WorkMemory } from "../api/work-memory.ts";
 import { AssertionFailure } from "../base/assert.ts";
 import { BufferPool } from "../base/buffer-pool.ts";
 import type { Clock } from "../base/clock.ts";
@@ -32,7 +33,7 @@ import type { LoginRefusal, Mechanisms } from "../security/sasl/exchange.ts";
 import type { Counter, Logger, Metrics } from "../telemetry/telemetry.ts";
 import { AcceptControl, type FullLimit } from "./accept-control.ts";
 import { ApplicationConnections, type ApplicationConnectionsOptions } from "./application-connections.ts";
-import { CertificateWatch } from "./certificate-watch.ts";
+import { CertificateWatch, type CertificateWatchOptions } from "./certificate-watch.ts";
 import { ChunkPool } from "./chunk-pool.ts";
 import { Connection } from "./connection.ts";
 import { Dispatcher, type RoutedRequest } from "./dispatcher.ts";
@@ -60,7 +61,7 @@ function refuse(connection: TransportConnection): ConnectionEvents {
   return { data: () => {}, drained: () => {}, ended: () => {} };
 }
 
-export interface KafkaServerOptions {
+export interface KafkaServerOptions extends Pick<CertificateWatchOptions, "listClientHosts"> {
   readonly clock: Clock;
   readonly transport: Transport;
   readonly logger: Logger;
@@ -72,6 +73,10 @@ export interface KafkaServerOptions {
   /** The limits for clients that have not authenticated: `sasl.server.max.receive.size` and `connection.failed.authentication.delay.ms`. */
   readonly logins: { readonly maxFrameBytes: number; readonly failureDelayMs: number };
   readonly requestMemoryBytes: number;
+  /** The memory for the items and the response of one request (`api/work-memory.ts`). There is no limit by default. */
+  readonly workLimitBytes?: number;
+  /** Called when a large request has ended. */
+  readonly onGarbage?: (() => void) | undefined;
   readonly backlog: number;
   /** The initial limits on the number and rate of connections. `limitAccepting` replaces them later. */
   readonly acceptLimits: AcceptLimits;
@@ -141,7 +146,7 @@ export class KafkaServer {
     this.standstill = new Standstill(clock);
     this.gate = new MemoryGate(options.requestMemoryBytes);
     this.#memoryWaits = watchMemoryWaits(this.gate, clock, options.logger);
-    this.dispatcher = new Dispatcher(clock, metrics);
+    this.dispatcher = new Dispatcher(clock, metrics, new WorkMemory(options.workLimitBytes ?? Number.POSITIVE_INFINITY, options.onGarbage));
     const findPort = (listenerName: string): number | undefined => this.listeners.get(listenerName)?.port;
     this.applications = new Applications({ ...options, zones: options.traffic?.clientZones, findPort });
     this.accepting = new AcceptControl({
@@ -175,7 +180,11 @@ export class KafkaServer {
       "Free buffers kept for later requests.",
       () => this.shared.frameBuffers.freeBytes,
     );
-    metrics.observedGauge("weir_request_memory_waiting", "Connections that wait for request memory.", () => this.gate.budget.waitingCount);
+    metrics.observedGauge(
+      "weir_request_memory_waiting",
+      "Connections that wait for request memory.",
+      () => this.gate.budget.waitingCount + this.dispatcher.work.waitingCount,
+    );
     this.failures = new LoginFailures(options);
     const getMechanisms = (): Mechanisms => this.mechanisms;
     this.shared = {

@@ -5,6 +5,7 @@
  *
  * Invariant: every ByteSource that is pushed is released exactly once, either when the socket has taken its last byte, or at `dispose`.
  */
+import type { WorkAccount, WorkMemory } from "../api/work-memory.ts";
 import { assert } from "../base/assert.ts";
 import type { ByteSource } from "../base/byte-source.ts";
 import type { OutputPiece } from "../protocol/writer.ts";
@@ -39,6 +40,8 @@ export class OutputQueue {
   readonly #sink: OutputSink;
   readonly #staging: Uint8Array;
   readonly #onLoaded: (error: unknown) => void;
+  readonly #work: WorkMemory | undefined;
+  readonly #account: WorkAccount = { heldBytes: 0 };
   #pieces: OutputPiece[] = [];
   #first = 0;
   #firstOffset = 0;
@@ -49,9 +52,10 @@ export class OutputQueue {
 
   /**
    * `onLoaded` is called when records that a response refers to have been read into memory. If its argument is undefined, the caller must
-   * flush again. If it is an error, the caller must close the connection.
+   * flush again. If it is an error, the caller must close the connection. `privateBytes` are charged to `work`.
    */
-  constructor(sink: OutputSink, staging: Uint8Array, onLoaded: (error: unknown) => void) {
+  constructor(sink: OutputSink, staging: Uint8Array, onLoaded: (error: unknown) => void, work?: WorkMemory) {
+    this.#work = work;
     this.#sink = sink;
     this.#staging = staging;
     this.#onLoaded = onLoaded;
@@ -66,12 +70,17 @@ export class OutputQueue {
     return this.#heldBytes;
   }
 
+  get holdsWorkMemory(): boolean {
+    return this.#account.heldBytes > 0;
+  }
+
   push(pieces: readonly OutputPiece[]): void {
     assert(!this.#isDisposed, "output pushed after dispose");
     for (const piece of pieces) {
       if (piece instanceof Uint8Array) this.#heldBytes += piece.length;
       this.#pieces.push(piece);
     }
+    this.#work?.set(this.#account, this.#heldBytes);
   }
 
   /**
@@ -122,6 +131,7 @@ export class OutputQueue {
       }
       const taken = this.#sink.write(bytes);
       this.#advance(taken);
+      this.#work?.set(this.#account, this.#heldBytes);
       writtenBytes += taken;
       if (taken < bytes.length) return { outcome: "blocked", writtenBytes };
     }
@@ -135,6 +145,7 @@ export class OutputQueue {
     this.#pieces = [];
     this.#first = 0;
     this.#heldBytes = 0;
+    this.#work?.release(this.#account);
   }
 
   /**

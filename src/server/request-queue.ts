@@ -20,6 +20,7 @@
  */
 
 import type { ConnectionView, RequestContext } from "../api/handler.ts";
+import { FREE_WORK_BYTES, type WorkAccount } from "../api/work-memory.ts";
 import { PlainSignal, type Signal } from "../base/waits/plain-signal.ts";
 import { type FetchRequest, fetchApi } from "../protocol/messages/fetch.ts";
 import { findCoordinatorApi } from "../protocol/messages/find-coordinator.ts";
@@ -32,6 +33,8 @@ import { releasePiece } from "./output-queue.ts";
 interface Entry {
   request: RoutedRequest | Rejection;
   readonly lease: MemoryLease;
+  /** The account of its work memory, which lasts until the response is handed to the connection. It stays if `request` is replaced. */
+  readonly account: WorkAccount;
   state: "waiting" | "running" | "answered";
   /** The encoded response, or undefined if none is sent. */
   output: Output | undefined;
@@ -113,6 +116,12 @@ export class RequestQueue {
     });
   }
 
+  /** True if a request has work memory, and does not wait for more. */
+  get holdsWorkMemory(): boolean {
+    const { work } = this.#dispatcher;
+    return this.#entries.some(({ account }) => account.heldBytes > 0) && !this.#entries.some(({ account }) => work.isWaiting(account));
+  }
+
   hasRunning(test: (request: RoutedRequest) => boolean): boolean {
     return this.#entries.some(({ request, state }) => state === "running" && request.kind === "routed" && test(request));
   }
@@ -135,7 +144,13 @@ export class RequestQueue {
       lease.release();
       return;
     }
-    this.#entries.push({ request, lease, state: "waiting", output: undefined });
+    this.#entries.push({
+      request,
+      lease,
+      account: request.kind === "routed" ? request : { heldBytes: 0 },
+      state: "waiting",
+      output: undefined,
+    });
     if (isFindCoordinator(request)) this.#endLongPoll();
     this.#advance();
   }
@@ -147,6 +162,7 @@ export class RequestQueue {
     for (const entry of this.#entries) {
       if (entry.state === "waiting") entry.lease.release();
       else if (entry.state === "answered") for (const piece of entry.output?.pieces ?? []) releasePiece(piece);
+      if (entry.state !== "running") this.#dispatcher.work.release(entry.account);
     }
     this.#entries.length = 0;
     this.#nextToBegin = 0;
@@ -154,7 +170,12 @@ export class RequestQueue {
 
   /** Drops the requests that have not begun. The others still get their responses. */
   dropWaiting(): void {
-    for (const entry of this.#entries.splice(this.#nextToBegin)) entry.lease.release();
+    for (const entry of this.#entries.splice(this.#nextToBegin)) this.#release(entry);
+  }
+
+  #release({ lease, account }: Entry): void {
+    lease.release();
+    this.#dispatcher.work.release(account);
   }
 
   #endLongPoll(): void {
@@ -187,6 +208,7 @@ export class RequestQueue {
     this.#nextToBegin--;
     if (this.#isFinishing) for (const piece of head.output?.pieces ?? []) releasePiece(piece);
     else if (head.output !== undefined) this.#events.send(head.output);
+    this.#dispatcher.work.release(head.account);
     if (!this.#isClosed) this.#events.shortened();
     return true;
   }
@@ -203,7 +225,7 @@ export class RequestQueue {
     const { handler } = request;
     const isSerial = handler.kind === "serial";
     const mayOverlap = isSerial && handler.mayOverlap === true;
-    if (isSerial && !mayOverlap && !isAlone) return false;
+    if ((isSerial && !mayOverlap && !isAlone) || this.#dispatcher.work.isWaiting(request)) return false;
     const isLarge = this.#dispatcher.isLarge(request);
     const rejection = this.#events.findRefusal(request) ?? (isLarge ? undefined : this.#dispatcher.decode(request, this.#view));
     if (rejection !== undefined) {
@@ -211,6 +233,7 @@ export class RequestQueue {
       if (isAlone) this.#events.rejected(rejection);
       return false;
     }
+    if (request.costBytes > FREE_WORK_BYTES && !this.#tryCharge(request)) return false;
     this.#isHeldBack = !isSerial && awaitsAcknowledgement(request) && !this.#events.mayProduce(request, isAlone);
     if (this.#isHeldBack) return false;
     this.#nextToBegin++;
@@ -230,6 +253,15 @@ export class RequestQueue {
     return true;
   }
 
+  /** Charges a decoded request's items. If it must wait for that memory, it is decoded again afterwards. */
+  #tryCharge(request: RoutedRequest): boolean {
+    const wait = this.#dispatcher.work.grow(request, request.costBytes);
+    if (wait === undefined) return true;
+    request.message = undefined;
+    void wait.then(() => this.goOn());
+    return false;
+  }
+
   /**
    * Decodes a large request in time slices, and then begins it. Only requests with a serial handler are decoded like this, so no later
    * request begins meanwhile.
@@ -238,7 +270,7 @@ export class RequestQueue {
     this.#isDecoding = true;
     const rejection = await this.#dispatcher.decodeInSlices(request, context);
     this.#isDecoding = false;
-    if (this.#isClosed) entry.lease.release();
+    if (this.#isClosed) this.#release(entry);
     else if (rejection === undefined) this.#begin(entry, request, context);
     else {
       entry.request = rejection;
@@ -309,6 +341,7 @@ export class RequestQueue {
     entry.state = "answered";
     if (this.#isClosed) {
       for (const piece of output?.pieces ?? []) releasePiece(piece);
+      this.#dispatcher.work.release(request);
       return;
     }
     entry.output = output;
@@ -319,6 +352,7 @@ export class RequestQueue {
   #failed(entry: Entry, request: RoutedRequest, error: unknown): void {
     if (entry.state === "running") entry.lease.release();
     entry.state = "answered";
+    this.#dispatcher.work.release(request);
     if (!this.#isClosed) this.#events.failed(request, error);
     if (!this.#isFinishing) return;
     if (this.#unapplied === entry) this.#unapplied = undefined;

@@ -35,6 +35,7 @@ export const CLOSE_REASONS = [
   "frame-size",
   "unserved",
   "malformed",
+  "too-large",
   "slow",
   "idle",
   "load",

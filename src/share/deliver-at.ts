@@ -1,5 +1,6 @@
 /** Reads the header `weir.deliver-at` of a batch's records: decimal milliseconds since 1970. If a record has several, the last one counts. */
 import { assert } from "../base/assert.ts";
+import { freeIfLarge } from "../base/buffer-pool.ts";
 import type { ByteSource } from "../base/byte-source.ts";
 import { CODEC_NONE, readStoredBatch } from "../partition/batch/batch-layout.ts";
 import { type Decompress, MAX_DECOMPRESSED_BATCH_BYTES } from "../partition/batch/record-content.ts";
@@ -7,10 +8,9 @@ import { getWalkPosition, nextRecord, startWalk } from "../partition/batch/recor
 import { viewOf } from "../protocol/big-endian.ts";
 import { Reader } from "../protocol/reader.ts";
 import { BATCH_HEADER_BYTES, COMPRESSION_MASK } from "../protocol/record-batch.ts";
+import { DELIVER_AT_HEADER, parseDueTime } from "../protocol/writes/due-time.ts";
 
-export const DELIVER_AT_HEADER = "weir.deliver-at";
 const NAME = new TextEncoder().encode(DELIVER_AT_HEADER);
-const ZERO = 0x30;
 
 /**
  * Returns the delivery time of each record in a batch that has the header `weir.deliver-at`, by offset. A malformed value gives NaN. The
@@ -36,14 +36,9 @@ export function readDueTimes(source: ByteSource, decompress: Decompress): Map<nu
       const name = reader.readRaw(reader.readVarint());
       const value = reader.readRaw(Math.max(0, reader.readVarint()));
       if (name.length === NAME.length && name.every((byte, at) => byte === NAME[at]))
-        times.set(baseOffset + record.offsetDelta, parseTime(value));
+        times.set(baseOffset + record.offsetDelta, parseDueTime(value));
     }
   }
+  if (codec !== CODEC_NONE) freeIfLarge(records);
   return times;
-}
-
-function parseTime(digits: Uint8Array): number {
-  let timeMs = digits.length === 0 ? Number.NaN : 0;
-  for (const byte of digits) timeMs = byte >= ZERO && byte <= ZERO + 9 ? timeMs * 10 + (byte - ZERO) : Number.NaN;
-  return Math.min(timeMs, Number.MAX_SAFE_INTEGER);
 }

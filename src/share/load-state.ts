@@ -43,7 +43,7 @@ export async function loadState(parts: ShareParts, load: StateLoad): Promise<Sha
       let startOffset = reset === "earliest" ? log.logStartOffset : endOffset;
       try {
         if (typeof reset === "number") {
-          const found = await findByTimestamp(log, Math.max(0, clock.earliestWallMs() - reset), endOffset, parts.decompress);
+          const found = await findByTimestamp(log, Math.max(0, clock.earliestWallMs() - reset), endOffset, parts);
           startOffset = found?.offset ?? endOffset;
         }
       } catch (error) {

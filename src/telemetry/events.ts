@@ -223,6 +223,7 @@ export const EVENTS = {
   "user.created": "`--add-scram` or `KAFKA_CLIENT_USERS` has created a user.",
   "user.exists": "The user of `--add-scram` or `KAFKA_CLIENT_USERS` exists already, and was not changed.",
   "user.password-changed": "A password-file has changed, and its user has the new password (`scram.password.files.follow`).",
+  "user.stays-deleted": "The user of `--add-scram` or `KAFKA_CLIENT_USERS` has been deleted, and is not created again.",
   "user.password-differs": "The user of `--add-scram` or `KAFKA_CLIENT_USERS` has another password in the cluster, which stays valid.",
   "user.password-file-failed": "A password-file cannot be read, or its change cannot be stored. The broker tries again every 10 s.",
   "user.altered": "A client has set or deleted a credential of a user.",
@@ -527,6 +528,8 @@ export const EVENTS = {
     "Old records of a topic were deleted, because they exceeded `retention.ms` or `retention.bytes`. The line names the topic, the number of partitions and the newest deleted timestamp.",
   "retention.odd-timestamps":
     "A topic's record timestamps defeat retention. They are so old that new records are deleted, or in the future, so that `retention.ms` never deletes them.",
+  "retention.paused":
+    "A restore of the cluster has paused retention, so the restored topics grow and their offsets do not expire. `weir restore --apply-retention` ends that.",
   "retention.failed": "Old records could not be deleted, because the metadata log could not be written. The next retention check retries.",
   "table.holding":
     "Retention or log compaction has been waiting for ten minutes, because the topic's table lacks the records. `weir table describe` says why. The wait ends after `table.hold.ms`.",
@@ -550,7 +553,7 @@ export const EVENTS = {
     "The newest records of a topic were not uploaded in time before its deletion. It is deleted, and an undeletion may lack them.",
   "topic.undelete-expired": "Deleted topics were removed after `deleted.topic.retention.ms`, and can no longer be undeleted.",
   "topic.undelete-limit":
-    "Too many deleted topics or partitions were kept. The smallest were removed early, and can no longer be undeleted.",
+    "Too many deleted topics or partitions were kept. The smallest were removed early, and can no longer be undeleted. Or a broker keeps 32 MiB of their groups' offsets, and keeps no further ones.",
   "topic.undelete-memory-limit":
     "A broker with `--memory` has purged its oldest deleted topics to free their memory. They can no longer be undeleted.",
   "retention.shortened": "A shorter retention begins to delete records of a topic. `weir topic undelete` with `--as` returns them.",

@@ -3,7 +3,7 @@
  * of written (`log-rate-limits.ts`), and the count is written when the rate limit's window ends. So clients cannot make the log's output or
  * its memory grow without bound.
  *
- * Text: `2026-11-23T06:10:00.123Z INFO broker.started Weir 0.7.0 serves nodeId=1 clusterId=...`
+ * Text: `2026-11-23T06:10:00.123Z INFO broker.started Weir 0.8.0 serves nodeId=1 clusterId=...`
  */
 import type { Clock } from "../base/clock.ts";
 import { AUDIT_EVENTS, type EventName } from "./events.ts";

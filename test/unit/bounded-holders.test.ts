@@ -12,5 +12,5 @@ test("the test of each holder's limit exists", () => {
 
 test("the census ignores a further holder only if its limit has a test", () => {
   // Lower this when you move or remove an entry.
-  expect(Object.keys(UNTESTED_HOLDERS)).toHaveLength(16);
+  expect(Object.keys(UNTESTED_HOLDERS)).toHaveLength(15);
 });

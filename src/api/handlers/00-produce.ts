@@ -25,6 +25,7 @@
  * - Failover: a duplicate batch, and an error about a producer's sequence, epoch or transaction, are decided from memory without a write.
  *   So the broker first proves that no failover has fenced it. A broker whose lease has expired appends nothing.
  * - Overload: a request waits until it can be durable soon (`flow/admission.ts`). Its response then carries a throttle time.
+ * - Cost: batches with much content are validated in turn with other work, and rewritten ones have a budget (`produce/costly-batches.ts`).
  * - Quotas: a request above its client's quota is served. Its response carries the throttle time, and the connection is paused.
  *
  * A function that contains a closure allocates at every call. So the rare paths that need a closure are in separate functions.
@@ -36,9 +37,11 @@ import { findTopicRefusal } from "../../metadata/topics/topic-refusals.ts";
 import {
   type BatchProducer,
   type BatchRefusal,
+  type CheckedBatch,
   findFramingRefusal,
   inspectFirstBatch,
   readBatchProducer,
+  TOO_COSTLY,
   type ValidationContext,
   validateFramedBatch,
 } from "../../partition/batch/batch-validation.ts";
@@ -54,16 +57,19 @@ import {
   produceApi,
   type TopicProduceResponse,
 } from "../../protocol/messages/produce.ts";
+import { ITEM_BYTES } from "../../protocol/reader.ts";
 import type { Reservation } from "../../storage/types.ts";
-import type { RequestContext } from "../handler.ts";
+import { beginAfter, type RequestContext } from "../handler.ts";
 import { isAllowed, mayUseRecords, PERMISSIONS } from "../permissions.ts";
 import { BatchOrder, type BatchOrderServices } from "../produce/batch-order.ts";
 import { makeContentCodecs } from "../produce/content-codecs.ts";
+import { CostlyBatches, findContentAllowance } from "../produce/costly-batches.ts";
 import { NewProducers } from "../produce/new-producers.ts";
 import {
   answerNotAppended,
   type CopyWrites,
   describeRefusal,
+  type FramedBatch,
   finishProduce,
   newAnswer,
   type PendingAppend,
@@ -81,6 +87,7 @@ import {
   type SchemaChecks,
 } from "../produce/produce-waits.ts";
 import type { Begun, ProduceServer } from "../produce/produce-wrapper.ts";
+import { RecreatedWriters } from "../produce/recreated-writers.ts";
 import { codeOfUnavailable, findProducedTopic } from "../served-log.ts";
 import type { ApiServices } from "../services.ts";
 import { type RecordCountServices, RecordCounts } from "../topics/record-counts.ts";
@@ -109,7 +116,9 @@ export class ProduceHandler implements ProduceServer {
   readonly counts: RecordCounts;
   readonly #services: Services;
   readonly #content: Pick<ValidationContext, "scanRecords" | "compress" | "makePortable">;
+  readonly #costly: CostlyBatches;
   readonly #newProducers: NewProducers;
+  readonly #recreated: RecreatedWriters;
   readonly #schemas: SchemaChecks;
   readonly #waits: ProduceWaits;
 
@@ -117,7 +126,9 @@ export class ProduceHandler implements ProduceServer {
     this.#services = services;
     this.#content = makeContentCodecs(services.blockCodecs);
     this.order = new BatchOrder(services);
+    this.#costly = new CostlyBatches(services, this.order);
     this.#newProducers = new NewProducers(services);
+    this.#recreated = new RecreatedWriters(services);
     this.#schemas = schemas;
     this.counts = new RecordCounts(services);
     this.#waits = new ProduceWaits(services, this.order, schemas, this.#appendAll.bind(this));
@@ -126,6 +137,21 @@ export class ProduceHandler implements ProduceServer {
   /** Checks the request, appends its batches at once or after a wait, and responds when they are durable. */
   begin(request: ProduceRequest, context: RequestContext, copies?: CopyWrites): Begun {
     const produce = this.#prepare(request, context, copies);
+    const begun = produce.postponed === undefined ? this.#beginValidated(produce) : this.#beginLater(produce, produce.postponed);
+    if (produce.postponed !== undefined || produce.heldBytes > 0) this.#costly.releaseAfter(produce, begun.answer);
+    return begun;
+  }
+
+  #beginLater(produce: Produce, postponed: readonly FramedBatch[]): Begun {
+    const validated = this.#costly.finish(produce, postponed, (batch) => this.#tryValidate(produce, batch));
+    return beginAfter(validated, () => {
+      // The partitions are looked up again, because one may have begun to move. Its batch must then wait, or a later one could overtake it.
+      for (const append of listAsked(produce)) append.log = undefined;
+      return this.#beginValidated(produce);
+    });
+  }
+
+  #beginValidated(produce: Produce): Begun {
     const asked = listAsked(produce);
     const isTransactional = asked.some(isTransactionalAppend);
     if (isTransactional && hasSeveralProducers(asked)) refuseSeveralProducers(produce);
@@ -157,6 +183,11 @@ export class ProduceHandler implements ProduceServer {
       appends: [],
       refused: [],
       bytes: 0,
+      contentBytesLeft: findContentAllowance(context.requestBytes),
+      madeBytes: 0,
+      heldBytes: 0,
+      postponed: undefined,
+      memoryWait: undefined,
       needsDurability: false,
       fromMemory: undefined,
       deciding: undefined,
@@ -166,6 +197,7 @@ export class ProduceHandler implements ProduceServer {
     for (const topicData of request.topicData) {
       const topic = findProducedTopic(image, topicData, context.apiVersion);
       const mayWrite = this.#mayWrite(topic, topicData.name, context);
+      if (mayWrite && topic !== undefined) this.#recreated.note(image, topic, context.connection);
       const partitions: PartitionProduceResponse[] = [];
       topics.push(newTopicProduceResponse({ name: topicData.name, topicId: topicData.topicId, partitionResponses: partitions }));
       for (const { index, records } of topicData.partitionData) {
@@ -197,8 +229,7 @@ export class ProduceHandler implements ProduceServer {
   }
 
   #preparePartition(produce: Produce, topic: TopicView, answer: PartitionProduceResponse, records: Records | null, image: ImageView): void {
-    const { partitions, topicRules, crc32c, decompress } = this.#services;
-    const { scanRecords, compress, makePortable } = this.#content;
+    const { partitions, topicRules } = this.#services;
     const refusal = findTopicRefusal(topic, "write");
     if (refusal !== undefined) {
       answer.errorCode = ErrorCodes.POLICY_VIOLATION;
@@ -210,17 +241,7 @@ export class ProduceHandler implements ProduceServer {
       refuseUnavailable(produce, topic, answer, codeOfUnavailable(found), image);
       return;
     }
-    const context: ValidationContext = {
-      topicName: topic.name,
-      partition: answer.index,
-      isZstdAllowed: produce.context.apiVersion >= 7,
-      crc32c,
-      decompress,
-      scanRecords,
-      compress,
-      makePortable,
-      nowMs: produce.arrivedMs,
-    };
+    const context = this.#makeContext(produce, topic, answer);
     const framing = findFramingRefusal(records as Uint8Array | null, context);
     if (framing !== undefined) {
       describeRefusal(answer, framing, -1);
@@ -234,23 +255,48 @@ export class ProduceHandler implements ProduceServer {
     const copies = produce.copies?.wasLinked(topic, answer.index, found) === true ? produce.copies : undefined;
     const batchRules = copies === undefined ? rules : copies.chooseRules(produce, topic, answer, records as Uint8Array, rules);
     if (batchRules === undefined) return;
-    const valid = validateFramedBatch(records as Uint8Array, batchRules, context);
-    const checked =
-      rules.schemas === undefined || valid.kind === "refused" ? valid : this.#schemas.check(valid, rules.schemas, rules.valueCheck);
+    const batch: FramedBatch = { topic, answer, records: records as Uint8Array, log: found, rules: batchRules, copies };
+    if (produce.postponed !== undefined) produce.postponed.push(batch);
+    else if (!this.#tryValidate(produce, batch, context)) produce.postponed = [batch];
+  }
+
+  #makeContext(produce: Produce, topic: TopicView, answer: PartitionProduceResponse): ValidationContext {
+    const { crc32c, decompress } = this.#services;
+    const { scanRecords, compress, makePortable } = this.#content;
+    return {
+      topicName: topic.name,
+      partition: answer.index,
+      isZstdAllowed: produce.context.apiVersion >= 7,
+      crc32c,
+      decompress,
+      scanRecords,
+      compress,
+      makePortable,
+      allowance: produce,
+      nowMs: produce.arrivedMs,
+    };
+  }
+
+  /** Adds a batch to the request's appends, or rejects it. Returns false if it must be postponed. */
+  #tryValidate(produce: Produce, framed: FramedBatch, context = this.#makeContext(produce, framed.topic, framed.answer)): boolean {
+    const { topic, answer, records, log, copies } = framed;
+    const valid = this.#costly.findRefusal(produce) ?? validateFramedBatch(records, framed.rules, context);
+    if (valid === TOO_COSTLY) return false;
+    const { schemas, valueCheck } = this.#services.topicRules.get(topic);
+    let checked = schemas === undefined || valid.kind === "refused" ? valid : this.#schemas.check(valid, schemas, valueCheck);
+    const madeBytes = measureMade(checked);
+    if (madeBytes > 0 && !this.#costly.tryCharge(produce, madeBytes)) return false;
+    checked = this.#costly.findRefusal(produce) ?? checked;
     if (checked.kind === "refused") {
-      const batch = readBatchProducer(records as Uint8Array);
-      if (isOfTransaction(batch)) produce.refused.push({ topic, answer, batch, refusal: checked, log: found, guard: NO_GUARD });
-      else describeRefusal(answer, checked, found?.logStartOffset ?? image.getPartition(topic.topicId, answer.index)?.logStartOffset ?? -1);
-      return;
+      const batch = readBatchProducer(records);
+      const { image } = this.#services.metadata;
+      if (isOfTransaction(batch)) produce.refused.push({ topic, answer, batch, refusal: checked, log, guard: NO_GUARD });
+      else describeRefusal(answer, checked, log?.logStartOffset ?? image.getPartition(topic.topicId, answer.index)?.logStartOffset ?? -1);
+      return true;
     }
-    produce.appends.push({
-      topic,
-      answer,
-      batch: copies?.adopt(topic, checked) ?? checked,
-      log: found,
-      guard: NO_GUARD,
-    });
+    produce.appends.push({ topic, answer, batch: copies?.adopt(topic, checked) ?? checked, log, guard: NO_GUARD });
     produce.bytes += checked.bytes.length;
+    return true;
   }
 
   // --- append ---
@@ -297,6 +343,12 @@ export class ProduceHandler implements ProduceServer {
 
 const isReady = (append: PendingAppend): boolean => append.log !== undefined && !hasUnverifiedIds(append);
 const isTransactionalAppend = ({ batch }: VerifiedAppend): boolean => batch.isTransactional;
+
+/** Returns the memory that the validation of a batch has left behind. A batch that is stored as it came stays in the request's buffer. */
+function measureMade(checked: CheckedBatch | BatchRefusal): number {
+  if (checked.kind === "refused") return checked.recordErrors.length * ITEM_BYTES;
+  return checked.isRewritten === true ? checked.bytes.length : 0;
+}
 
 function unknownTopicCode(apiVersion: number): number {
   return apiVersion >= 13 ? ErrorCodes.UNKNOWN_TOPIC_ID : ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION;

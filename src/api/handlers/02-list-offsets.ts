@@ -150,12 +150,12 @@ export class ListOffsetsHandler extends BaseHandler<Services, ListOffsetsRequest
     if (timestamp === MAX_TIMESTAMP) {
       // As in Kafka, this finds the greatest timestamp in the whole log. The consumer may not be allowed to see that record yet, for
       // example if it was appended during the search. The result is then "not found", and not the next lower timestamp.
-      const found = await findMaxTimestamp(log, this.services.decompress);
+      const found = await findMaxTimestamp(log, this.services);
       return found !== undefined && found.offset < log.getVisibleEnd(isReadCommitted) ? found : undefined;
     }
     // No record can have a timestamp above 2^53 ms.
     if (timestamp > BigInt(Number.MAX_SAFE_INTEGER)) return undefined;
-    return findByTimestamp(log, Number(timestamp), log.getVisibleEnd(isReadCommitted), this.services.decompress);
+    return findByTimestamp(log, Number(timestamp), log.getVisibleEnd(isReadCommitted), this.services);
   }
 }
 

@@ -38,7 +38,7 @@ import { isAllowed, isAllowedOnCluster, mayList, PERMISSIONS } from "../permissi
 import { routeReplicas } from "../relay/client-routes.ts";
 import type { ApiServices } from "../services.ts";
 import { Replicas } from "../topics/replicas.ts";
-import { planTopic } from "../topics/topic-creation.ts";
+import { findCountError, planTopic } from "../topics/topic-creation.ts";
 
 type Services = Pick<
   ApiServices,
@@ -162,11 +162,16 @@ export class MetadataHandler extends BaseHandler<Services, MetadataRequest, Lazy
     const { config, metadata, logger } = this.services;
     const plans = new Map<string, NewTopic>();
     const quota = this.services.quotas.limitMutations(context, true);
+    let partitionCount = 0;
     await visitAll(this.services.clock, context, unknown, ({ name, topicId }) => {
+      // One request creates no more than a CreateTopics may. The client's retry creates the next topics.
+      if (findCountError(partitionCount + 1) !== undefined) return;
       if (topicId !== ZERO_UUID || name === null || isInternalTopicName(name) || metadata.image.getTopic(name) !== undefined) return;
       if (!isAllowed(this.services, context, PERMISSIONS[3].topic, name, true) || !this.#mayCreate(name, context, true)) return;
       const plan = planTopic(this.services, { name, partitionCount: -1, replicationFactor: -1, assignments: [], configs: [] });
-      if ("name" in plan && !plans.has(name) && quota.tryCount(plan.partitionCount)) plans.set(name, plan);
+      if (!("name" in plan) || plans.has(name) || !quota.tryCount(plan.partitionCount)) return;
+      plans.set(name, { ...plan, isAutomatic: true });
+      partitionCount += plan.partitionCount;
     });
     // A topic is not auto-created if a link is about to copy a topic of that name from another cluster.
     const reserved = this.services.links.commands.findReserved([...plans.keys()]);

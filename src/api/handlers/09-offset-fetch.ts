@@ -77,7 +77,14 @@ export class OffsetFetchHandler extends BaseHandler<Services, OffsetFetchRequest
     // A consumer asks for exactly one group. In that case the group is looked up now, which costs less than awaiting it later while the
     // response is encoded.
     const only = request.groups.length === 1 ? await describe(request.groups[0]!) : undefined;
-    return { ...newOffsetFetchResponse(), groups: lazyList(request.groups, (group) => only ?? describe(group)) };
+    return {
+      ...newOffsetFetchResponse(),
+      groups: lazyList(
+        request.groups,
+        (group) => only ?? describe(group),
+        ({ groupId }) => groupId,
+      ),
+    };
   }
 
   /**

@@ -32,7 +32,7 @@ export class DescribeGroupsHandler extends BaseHandler<Services, DescribeGroupsR
   readonly maxVersion = 6;
 
   handle(request: DescribeGroupsRequest, context: RequestContext): Lazy<DescribeGroupsResponse> {
-    const described = lazyList(request.groups, (groupId) => this.#describe(groupId, context));
+    const described = lazyList(request.groups, (groupId) => this.#describe(groupId, context), String);
     const groups = request.includeAuthorizedOperations ? addGroupOperations(this.services, context, described) : described;
     return { ...newDescribeGroupsResponse(), groups };
   }

@@ -38,6 +38,7 @@ import { ConfigSource, describeCreatedConfigs } from "../config-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, isAllowedOnCluster, mayAdoptSchemas, PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
+import { afterLastUpload } from "../topics/last-upload.ts";
 import { findSameTable, getTopicPermissions, nameTaken } from "../topics/table-topic.ts";
 import {
   ABOVE_MUTATION_QUOTA,
@@ -52,7 +53,18 @@ import { isUndelete, planUndelete } from "../topics/topic-undelete.ts";
 
 type Services = Pick<
   ApiServices,
-  "authorizer" | "clock" | "config" | "links" | "logger" | "metadata" | "partitions" | "quotas" | "storage" | "tenantGuard" | "tenants"
+  | "admin"
+  | "authorizer"
+  | "clock"
+  | "config"
+  | "links"
+  | "logger"
+  | "metadata"
+  | "partitions"
+  | "quotas"
+  | "storage"
+  | "tenantGuard"
+  | "tenants"
 >;
 
 /** The first version whose clients know THROTTLING_QUOTA_EXCEEDED. */
@@ -169,7 +181,12 @@ export class CreateTopicsHandler extends BaseHandler<Services, CreateTopicsReque
     // partitions are already in the metadata.
     const { partitionCount } = planned.request;
     const checkedCount = isUndelete(wanted) ? Math.min(partitionCount, MAX_PARTITIONS_PER_REQUEST) : partitionCount;
-    const plan = planTopic(this.services, { ...planned.request, partitionCount: checkedCount }, permissions);
+    const plan = planTopic(
+      this.services,
+      { ...planned.request, partitionCount: checkedCount },
+      permissions,
+      planned.fork.replaced?.topicId,
+    );
     if (!("code" in plan))
       return { ...plan, partitionCount, fork: planned.fork, isWithheld: planned.settings === "withheld", leftTable: planned.leftTable };
     // An error about conflicting configs quotes their values. So a generic error is returned if the configs come from another topic, as in
@@ -184,7 +201,14 @@ export class CreateTopicsHandler extends BaseHandler<Services, CreateTopicsReque
     context: RequestContext,
   ): Promise<void> {
     try {
-      const outcomes = await this.services.metadata.createTopics(plans, clampDeadline(timeoutMs));
+      const [{ metadata }, deadlineMs] = [this.services, clampDeadline(timeoutMs)];
+      const replaced = plans.flatMap(({ fork }) => (fork?.replaced && metadata.image.getTopicById(fork.replaced.topicId)) ?? []);
+      const outcomes = await afterLastUpload(this.services, replaced, deadlineMs, (marks) =>
+        metadata.createTopics(
+          plans.map((plan) => withStopMark(plan, marks)),
+          deadlineMs,
+        ),
+      );
       plans.forEach((plan, index) => {
         const outcome = outcomes[index];
         if (outcome?.kind === "done") warnOfBatchSize(this.services, plan.name, "max.message.bytes", plan.configs.get("max.message.bytes"));
@@ -226,6 +250,12 @@ export class CreateTopicsHandler extends BaseHandler<Services, CreateTopicsReque
     if (created !== undefined) result.topicId = created.topicId;
     return result;
   }
+}
+
+function withStopMark(plan: Plan, marks: ReadonlyMap<string, string>): Plan {
+  const { fork } = plan;
+  if (fork?.replaced === undefined) return plan;
+  return { ...plan, fork: { ...fork, replaced: { ...fork.replaced, stopMark: marks.get(fork.replaced.topicId) } } };
 }
 
 const INVALID_WITH_SOURCE: ApiError = {

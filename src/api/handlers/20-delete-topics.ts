@@ -7,12 +7,16 @@
  * As in Kafka, the results are not in the order of the request. Clients match them by name or id.
  *
  * A hidden copy of a deleted topic is retained, so that `weir topic undelete` can restore it. With the tagged field `PURGE`, no copy is
- * retained, and existing hidden copies of the topic are removed too. `PURGE` needs no additional permission.
+ * retained, and the topic's own earlier copies are removed too. Other deleted topics of its name stay. If no live topic has the name, a
+ * purge takes the deleted one, and is rejected if there are several. `PURGE` needs no additional permission.
  */
 
 import { findRepeated } from "../../base/collections/lists.ts";
 import { messageOf } from "../../base/trouble.ts";
+import { withDeadline } from "../../base/waits/deadline.ts";
+import { MIN_DEADLINE_MS } from "../../config/limits.ts";
 import type { TopicOutcome, TopicView } from "../../metadata/cluster-metadata.ts";
+import { getOriginalId, listOwnCopies } from "../../metadata/undelete/deleted-topics.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
   type DeletableTopicResult,
@@ -29,7 +33,7 @@ import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, isAllowedOnCluster, PERMISSIONS, refusalOf } from "../permissions.ts";
 import { readOnIfUnknown } from "../served-log.ts";
 import type { ApiServices } from "../services.ts";
-import { uploadBeforeDeletion } from "../topics/last-upload.ts";
+import { afterLastUpload } from "../topics/last-upload.ts";
 import { findChangeError, readOnIfSchemas } from "../topics/registry-topic.ts";
 import { ABOVE_MUTATION_QUOTA, outcomeError } from "../topics/topic-creation.ts";
 import { findUndeleteBlocker } from "../topics/topic-undelete.ts";
@@ -45,6 +49,12 @@ interface TopicRef {
 const STRICT_SINCE = 5;
 
 const TOPIC_DELETION_DISABLED: ApiError = { code: ErrorCodes.TOPIC_DELETION_DISABLED, message: "Topic deletion is disabled." };
+
+const SEVERAL_DELETED = invalidRequest(
+  "Several deleted topics have this name. Purge each by its id, which `weir topic list --deleted` shows, with --id on the command line.",
+);
+/** A client with a timeout of at most `MIN_DEADLINE_MS` does not wait for the deletion, which then goes on for this long. */
+const UNWATCHED_MS = 30_000;
 
 export class DeleteTopicsHandler extends BaseHandler<Services, DeleteTopicsRequest, DeleteTopicsResponse> {
   readonly api = deleteTopicsApi;
@@ -68,7 +78,7 @@ export class DeleteTopicsHandler extends BaseHandler<Services, DeleteTopicsReque
       if (!isWithinQuota) responses.push(describe(topic, ABOVE_MUTATION_QUOTA));
       return isWithinQuota;
     });
-    if (allowed.length > 0) await this.#delete(allowed, isPurged ? listPurged(refs) : undefined, request.timeoutMs, responses);
+    if (allowed.length > 0) await this.#delete(allowed, isPurged, request.timeoutMs, responses);
     return newDeleteTopicsResponse({ responses, throttleTimeMs: quota.throttle() });
   }
 
@@ -79,7 +89,7 @@ export class DeleteTopicsHandler extends BaseHandler<Services, DeleteTopicsReque
     const repeatedIds = findRepeated(refs.flatMap((ref) => (ref.name === null && ref.topicId !== ZERO_UUID ? [ref.topicId] : [])));
     const resolved = new Map<string, TopicView>();
     const hidden = isPurged ? [...image.hiddenTopics()] : [];
-    const hiddenByName = new Map(hidden.map((topic) => [topic.name, topic]));
+    const hiddenByName = Map.groupBy(hidden, (topic) => topic.name);
     const hiddenById = new Map(hidden.map((topic) => [topic.topicId, topic]));
     const told = new Set<string>();
     const isEveryAllowed = isAllowedOnCluster(this.services, context, PERMISSIONS[20].any, true);
@@ -96,11 +106,16 @@ export class DeleteTopicsHandler extends BaseHandler<Services, DeleteTopicsReque
         told.add(key);
       } else {
         const live = name !== null ? image.getTopic(name) : image.getTopicById(topicId);
-        const topic = live ?? (name !== null ? hiddenByName.get(name) : hiddenById.get(topicId));
+        const namesakes = live === undefined && name !== null ? (hiddenByName.get(name) ?? []) : [];
+        const whole = namesakes.find(
+          (each) => listOwnCopies(image, { topicId: getOriginalId(each) }, namesakes).length === namesakes.length,
+        );
+        const topic = live ?? (whole && hiddenById.get(getOriginalId(whole))) ?? whole ?? namesakes[0] ?? hiddenById.get(topicId);
         const refused = isEveryAllowed ? undefined : this.#refuse(ref, topic, context);
         const policyError = live && findChangeError(this.services.metadata, live, "delete");
         if (refused !== undefined) responses.push(refused);
         else if (topic === undefined) responses.push(describe(ref, unknownTopic(name)));
+        else if (namesakes.length > 0 && whole === undefined) responses.push(describe(ref, SEVERAL_DELETED));
         else if (policyError !== undefined) responses.push(describe(topic, policyError));
         else if (resolved.has(topic.topicId)) {
           resolved.delete(topic.topicId);
@@ -125,20 +140,12 @@ export class DeleteTopicsHandler extends BaseHandler<Services, DeleteTopicsReque
     return describe(told, refusalOf(deleteRight));
   }
 
-  /**
-   * Deletes the topics, and adds the results to `responses`. If `purged` is undefined, their records are retained so that `weir topic
-   * undelete` can restore them. For a permanent deletion, `purged` holds the topic names that the request lists, and nothing is retained.
-   */
-  async #delete(
-    topics: readonly TopicView[],
-    purged: ReadonlySet<string> | undefined,
-    timeoutMs: number,
-    responses: DeletableTopicResult[],
-  ): Promise<void> {
+  /** Deletes the topics, and adds the results to `responses`. */
+  async #delete(topics: readonly TopicView[], isPurged: boolean, timeoutMs: number, responses: DeletableTopicResult[]): Promise<void> {
     const { logger } = this.services;
     try {
       const deadlineMs = clampDeadline(timeoutMs);
-      const outcomes = await (purged === undefined ? this.#hide(topics, deadlineMs) : this.#purge(topics, purged, deadlineMs));
+      const outcomes = await (isPurged ? this.#purge(topics, deadlineMs) : this.#hide(topics, deadlineMs));
       topics.forEach((topic, index) => {
         const outcome = outcomes[index];
         if (outcome === undefined) responses.push(describe(topic, TIMED_OUT));
@@ -150,36 +157,38 @@ export class DeleteTopicsHandler extends BaseHandler<Services, DeleteTopicsReque
     }
   }
 
-  async #hide(topics: readonly TopicView[], deadlineMs: number): Promise<readonly TopicOutcome[]> {
-    if (findUndeleteBlocker(this.services) === undefined) await uploadBeforeDeletion(this.services, topics, deadlineMs);
-    return this.services.metadata.deleteTopics(topics.map(idOf), deadlineMs);
+  #hide(topics: readonly TopicView[], deadlineMs: number): Promise<readonly TopicOutcome[]> {
+    const { metadata, clock } = this.services;
+    const kept = findUndeleteBlocker(this.services) === undefined ? topics.filter(({ isInternal }) => !isInternal) : [];
+    const hide = (withinMs: number) =>
+      afterLastUpload(this.services, kept, withinMs, (marks) => metadata.deleteTopics(topics.map(idOf), withinMs, false, marks));
+    if (deadlineMs > MIN_DEADLINE_MS) return hide(deadlineMs);
+    return withDeadline(clock, 2 * deadlineMs, hide(UNWATCHED_MS), () => []);
   }
 
   /**
-   * Deletes the topics for good, together with the hidden copies that earlier deletions retained for `weir topic undelete`. The hidden
-   * copies are removed last, because a concurrent deletion may create another one meanwhile.
+   * Deletes the topics for good, together with their own hidden copies. The hidden copies are removed last, because a concurrent deletion
+   * may create another one meanwhile.
    */
-  async #purge(topics: readonly TopicView[], purged: ReadonlySet<string>, deadlineMs: number): Promise<readonly TopicOutcome[]> {
+  async #purge(topics: readonly TopicView[], deadlineMs: number): Promise<readonly TopicOutcome[]> {
     const { metadata } = this.services;
+    // The deletion erases the history that names a topic's earlier ids.
+    const before = metadata.image;
     const outcomes = await metadata.deleteTopics(topics.map(idOf), deadlineMs, true);
     const results = topics.map(
       (topic, at): TopicOutcome => (outcomes[at]!.kind === "unknown-topic" ? { kind: "done", topic } : outcomes[at]!),
     );
-    const done = topics.filter((_, at) => results[at]!.kind === "done");
-    const ids = new Set(done.map(idOf));
-    const names = new Set(done.map(({ name }) => name).filter((name) => purged.has(name)));
-    const hidden = [...metadata.image.hiddenTopics()].filter(({ name, topicId }) => names.has(name) || ids.has(topicId));
-    await metadata.removeHidden(hidden.map(idOf), deadlineMs);
+    const hidden = Map.groupBy(metadata.image.hiddenTopics(), ({ name }) => name);
+    const copies = topics.flatMap((topic, at) =>
+      results[at]!.kind === "done" ? listOwnCopies(before, topic, hidden.get(topic.name) ?? []) : [],
+    );
+    await metadata.removeHidden(copies.map(idOf), deadlineMs);
     return results;
   }
 }
 
 function idOf({ topicId }: TopicView): string {
   return topicId;
-}
-
-function listPurged(refs: readonly TopicRef[]): ReadonlySet<string> {
-  return new Set(refs.flatMap(({ name, topicId }) => (name !== null && topicId === ZERO_UUID ? [name] : [])));
 }
 
 function unknownTopic(name: string | null): ApiError {

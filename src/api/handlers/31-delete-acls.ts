@@ -2,7 +2,7 @@
  * DeleteAcls (key 31), versions 1-3. It deletes all ACLs that match a filter. The response is sent when every running broker has applied
  * the deletion, so a revoked permission is then gone everywhere.
  */
-import { runSteps, visitInSteps } from "../../base/work/steps.ts";
+import { runSteps, type Steps, visitInSteps } from "../../base/work/steps.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
   type DeleteAclsRequest,
@@ -16,6 +16,7 @@ import type { Acl } from "../../security/acl.ts";
 import { changeAcls, findFilterError, NO_AUTHORIZER, toAclFilter } from "../acl-answers.ts";
 import type { ApiError } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
+import { chargeMadeItems } from "../listings/split-work.ts";
 import { PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 
@@ -33,19 +34,26 @@ export class DeleteAclsHandler extends BaseHandler<Services, DeleteAclsRequest, 
       const filter = toAclFilter(each);
       return { filter, error: findFilterError(filter), matching: new Map<string, Acl>() };
     });
+    // Each filter may match each ACL, and each match is an entry of the response.
+    const charge = chargeMadeItems(context);
+    function* match(present: Iterable<Acl>): Steps<void> {
+      for (const acl of present) {
+        let key: string | undefined;
+        yield* visitInSteps(filters, ({ filter, error, matching }) => {
+          if (error !== undefined || !scope.matches(filter, acl)) return;
+          key ??= JSON.stringify(acl);
+          if (!matching.has(key)) charge();
+          matching.set(key, acl);
+        });
+        yield;
+      }
+    }
     await this.services.metadata.readOn();
     // After a concurrent ACL change, the callback runs again. ACLs that an earlier attempt deleted are reported too.
     const failure = await changeAcls(this.services, context, async (present) => {
       // The ACLs are matched against the filters over several event-loop iterations. This is not cancelled if the client disconnects
       // meanwhile.
-      await runSteps(
-        this.services.clock,
-        context.apiName,
-        visitInSteps(present, (acl) => {
-          for (const { filter, error, matching } of filters)
-            if (error === undefined && scope.matches(filter, acl)) matching.set(JSON.stringify(acl), acl);
-        }),
-      );
+      await runSteps(this.services.clock, context.apiName, match(present));
       return { remove: filters.flatMap(({ matching }) => [...matching.values()]) };
     });
     const filterResults = filters.map(({ error, matching }) => {

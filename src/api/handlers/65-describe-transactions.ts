@@ -29,7 +29,7 @@ export class DescribeTransactionsHandler extends BaseHandler<Services, DescribeT
   readonly maxVersion = 0;
 
   handle(request: DescribeTransactionsRequest, context: RequestContext): Lazy<DescribeTransactionsResponse> {
-    const transactionStates = lazyList(request.transactionalIds, (transactionalId) => this.#describe(transactionalId, context));
+    const transactionStates = lazyList(request.transactionalIds, (transactionalId) => this.#describe(transactionalId, context), String);
     return { ...newDescribeTransactionsResponse(), transactionStates };
   }
 

@@ -39,7 +39,7 @@ export class ConsumerGroupDescribeHandler extends BaseHandler<Services, Consumer
 
   handle(request: ConsumerGroupDescribeRequest, context: RequestContext): Lazy<ConsumerGroupDescribeResponse> {
     const { image } = this.services.metadata;
-    const described = lazyList(request.groupIds, (groupId) => this.#describe(groupId, image, context));
+    const described = lazyList(request.groupIds, (groupId) => this.#describe(groupId, image, context), String);
     const groups = request.includeAuthorizedOperations ? addGroupOperations(this.services, context, described) : described;
     return { ...newConsumerGroupDescribeResponse(), groups };
   }

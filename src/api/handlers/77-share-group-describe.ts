@@ -37,7 +37,7 @@ export class ShareGroupDescribeHandler extends BaseHandler<Services, ShareGroupD
 
   handle(request: ShareGroupDescribeRequest, context: RequestContext): Lazy<ShareGroupDescribeResponse> {
     const { image } = this.services.metadata;
-    const described = lazyList(request.groupIds, (groupId) => this.#describe(groupId, image, context));
+    const described = lazyList(request.groupIds, (groupId) => this.#describe(groupId, image, context), String);
     const groups = request.includeAuthorizedOperations ? addGroupOperations(this.services, context, described) : described;
     return { ...newShareGroupDescribeResponse(), groups };
   }

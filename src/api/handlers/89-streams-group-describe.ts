@@ -39,7 +39,7 @@ export class StreamsGroupDescribeHandler extends BaseHandler<Services, StreamsGr
   readonly maxVersion = 1;
 
   handle(request: StreamsGroupDescribeRequest, context: RequestContext): Lazy<StreamsGroupDescribeResponse> {
-    const groups = lazyList(request.groupIds, (groupId) => this.#describe(groupId, request, context));
+    const groups = lazyList(request.groupIds, (groupId) => this.#describe(groupId, request, context), String);
     return { ...newStreamsGroupDescribeResponse(), groups };
   }
 

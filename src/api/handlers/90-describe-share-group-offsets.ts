@@ -49,7 +49,14 @@ export class DescribeShareGroupOffsetsHandler extends BaseHandler<
   readonly maxVersion = 1;
 
   handle(request: DescribeShareGroupOffsetsRequest, context: RequestContext): Lazy<DescribeShareGroupOffsetsResponse> {
-    return { ...newDescribeShareGroupOffsetsResponse(), groups: lazyList(request.groups, (group) => this.#describe(group, context)) };
+    return {
+      ...newDescribeShareGroupOffsetsResponse(),
+      groups: lazyList(
+        request.groups,
+        (group) => this.#describe(group, context),
+        ({ groupId }) => groupId,
+      ),
+    };
   }
 
   async #describe({ groupId, topics }: GroupRequest, context: RequestContext): Promise<GroupAnswer> {

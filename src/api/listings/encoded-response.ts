@@ -40,6 +40,7 @@ export function encodeResponse(
 ): EncodedResponse | Promise<EncodedResponse> {
   if (response instanceof EncodedResponse) return response;
   const writer = scratch.take();
+  writer.maxBytes = context.work?.memory.limitBytes ?? Number.POSITIVE_INFINITY;
   const writeTop = (top: object): void => {
     writer.clear();
     writer.namePrefix = context.connection.namePrefix ?? "";
@@ -59,7 +60,7 @@ export function encodeResponse(
     return new EncodedResponse(written);
   };
   writeTop(response);
-  const place = context.largeResponses?.open();
+  const place = context.largeResponses?.open(context.work);
   const steps = writeLists(writer, response, context.apiVersion, place);
   const written = runSplit(clock, context, steps);
   if (!(written instanceof Promise)) return finish(written);

@@ -4,9 +4,10 @@
  */
 import type { Clock } from "../../base/clock.ts";
 import { runSteps, type Steps, visitInSteps } from "../../base/work/steps.ts";
+import { TooLargeError } from "../../protocol/codec-error.ts";
 import { type LazyList, lazyList, type Made, SHORT_LENGTH } from "../../protocol/lists/lazy-list.ts";
 import { READ_IN_STEPS_FROM_BYTES } from "../../protocol/lists/read-lists.ts";
-import type { Reader } from "../../protocol/reader.ts";
+import { ITEM_BYTES, type Reader } from "../../protocol/reader.ts";
 import { hasClosed, type RequestContext } from "../handler.ts";
 
 export function runSplit<Result>(clock: Clock, context: RequestContext, steps: Steps<Result>): Result | Promise<Result> {
@@ -16,6 +17,19 @@ export function runSplit<Result>(clock: Clock, context: RequestContext, steps: S
   const { connection } = context;
   const signal = { throwIfAborted: () => hasClosed(connection) && connection.closed.throwIfAborted() };
   return runSteps(clock, context.apiName, steps, { signal, onTime });
+}
+
+/**
+ * Returns a function that charges one item to the request. It is for a handler that collects more entries than its request has items, and
+ * cannot use a lazy list. The function throws a TooLargeError above the limit of a request.
+ */
+export function chargeMadeItems({ work }: RequestContext): () => void {
+  let bytes = work?.account.heldBytes ?? 0;
+  return () => {
+    bytes += ITEM_BYTES;
+    if (work !== undefined && bytes > work.memory.limitBytes) throw new TooLargeError(work.memory.limitBytes);
+    work?.memory.set(work.account, bytes);
+  };
 }
 
 /**

@@ -23,7 +23,7 @@ function makeScan(blocks: Required<BlockCodecs>): ScanRecords {
   return (codec, bytes, start, end, count, baseTimestampMs, maxContentBytes) => {
     const found = blocks.scanRecords(codec, bytes.subarray(start, end), count, baseTimestampMs, maxContentBytes);
     if (found === null || found === undefined) return undefined;
-    const [maxTimestampMs, minTimestampMs, keyless, longestRecordBytes] = found as [number, number, number, number];
-    return { maxTimestampMs, minTimestampMs, keyless, longestRecordBytes };
+    const [maxTimestampMs, minTimestampMs, keyless, longestRecordBytes, contentBytes] = found as [number, number, number, number, number];
+    return { maxTimestampMs, minTimestampMs, keyless, longestRecordBytes, contentBytes };
   };
 }

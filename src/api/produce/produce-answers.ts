@@ -19,6 +19,7 @@ import { listNodeEndpoints } from "../answers.ts";
 import { attachCause, attachReasonText } from "../applications/error-notes.ts";
 import type { RequestContext } from "../handler.ts";
 import type { ApiServices, Fencing } from "../services.ts";
+import type { WorkAccount } from "../work-memory.ts";
 import { refuseLateAppend, type VerifiedAppend } from "./produce-verification.ts";
 
 type Services = Pick<ApiServices, "fencing" | "metadata" | "stats" | "storage">;
@@ -86,8 +87,18 @@ export interface CopyWrites {
   send(produce: Produce): void;
 }
 
+/** A batch that has passed all checks but the validation of its bytes. */
+export interface FramedBatch {
+  readonly topic: TopicView;
+  readonly answer: PartitionProduceResponse;
+  readonly records: Uint8Array;
+  readonly log: PartitionLog | undefined;
+  readonly rules: BatchRules;
+  readonly copies: CopyWrites | undefined;
+}
+
 /** The state of one Produce request in progress. */
-export interface Produce {
+export interface Produce extends WorkAccount {
   readonly request: ProduceRequest;
   readonly context: RequestContext;
   /** It is undefined if the cluster has never had a link. */
@@ -101,6 +112,11 @@ export interface Produce {
   readonly appends: PendingAppend[];
   readonly refused: RefusedAppend[];
   bytes: number;
+  /** These four belong to `costly-batches.ts`. `madeBytes` is the memory of rewritten batches and of the errors of records. */
+  contentBytesLeft: number;
+  madeBytes: number;
+  postponed: FramedBatch[] | undefined;
+  memoryWait: Promise<void> | undefined;
   /** Whether a batch was appended, or is a duplicate of one that may not be durable yet. */
   needsDurability: boolean;
   /**

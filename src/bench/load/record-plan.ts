@@ -2,7 +2,7 @@
  * The schedule of one producer: when its records are due, and to which partitions they go. It does not depend on the cluster's speed.
  * Overdue records are only counted and not built, so a long stall takes no memory. Times are milliseconds since the start of the run.
  */
-import { partitionOfKey } from "../../client/partitioner.ts";
+import { partitionOfKey } from "../../protocol/partitioner.ts";
 import type { BenchLoad } from "../bench-options.ts";
 
 export interface PlannedKey {

@@ -31,7 +31,7 @@ const ASK_LOG_AFTER_MS = 300;
 export function wireLease({ config, world, metadata }: RegisteredParts, peerSides: StreamSides): Lease | undefined {
   if (config.walRemote === undefined) return undefined;
   const lease = new Lease({ ...world, getHolderConfirmedMs: () => peerSides.confirmedAtMs });
-  metadata.onPolled((beganMs) => lease.renew(beganMs));
+  metadata.onPolled((beganMs, isEnd) => lease.notePoll(beganMs, isEnd));
   return lease;
 }
 

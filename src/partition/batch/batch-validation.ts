@@ -17,6 +17,7 @@
  * `compression.type`.
  */
 
+import { freeIfLarge } from "../../base/buffer-pool.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import { messageOf } from "../../base/trouble.ts";
 import { getInt8, getInt16, getInt32, getInt64, getInt64Number, getUint32 } from "../../protocol/big-endian.ts";
@@ -85,6 +86,8 @@ export interface ValidationContext {
   readonly compress?: Compress | undefined;
   /** Without this function, a batch that `scanRecords` has declined keeps its compressed form. */
   readonly makePortable?: MakePortable | undefined;
+  /** The bytes of records that may still be decompressed or compressed. Validation subtracts from it. A batch with more is TOO_COSTLY. */
+  readonly allowance?: { contentBytesLeft: number } | undefined;
   readonly nowMs: number;
   /** The topic and partition, for error messages. */
   readonly topicName: string;
@@ -146,6 +149,8 @@ export interface CheckedBatch {
   readonly logAppendTimeMs: number;
   /** True if at least one record has a key. It is absent if the batch is not from a client. */
   readonly hasKeys?: boolean;
+  /** True if `bytes` is a new array, because the records were compressed again. */
+  readonly isRewritten?: boolean;
 }
 
 /**
@@ -160,6 +165,17 @@ function nameOf(context: Pick<ValidationContext, "topicName" | "partition">): st
 
 function refuse(reason: RefusalReason, message: string, stage: BatchRefusal["stage"] = "log"): BatchRefusal {
   return { kind: "refused", reason, message, stage, recordErrors: [] };
+}
+
+/** It says nothing about the batch, which the caller must validate again with a larger `allowance`. */
+export const TOO_COSTLY = refuse("too-large", "The batch has not been validated");
+
+const findContentLimit = ({ allowance }: ValidationContext): number =>
+  Math.min(allowance?.contentBytesLeft ?? MAX_DECOMPRESSED_BATCH_BYTES, MAX_DECOMPRESSED_BATCH_BYTES);
+
+/** Subtracts from the allowance. At least one byte stays, because zlib takes no limit of 0. */
+function spend({ allowance }: ValidationContext, bytes: number): void {
+  if (allowance !== undefined) allowance.contentBytesLeft = Math.max(1, allowance.contentBytesLeft - bytes);
 }
 
 /**
@@ -336,10 +352,12 @@ function checkRecords(bytes: Uint8Array, rules: BatchRules, context: ValidationC
   if (getInt64Number(bytes, PRODUCER_ID_AT) >= 0 && getInt16(bytes, PRODUCER_EPOCH_AT) < 0) {
     return refuse("invalid-record", `A batch of a producer without an epoch cannot be rewritten (${nameOf(context)})`);
   }
-  const stored = recompressBatch(bytes, targetCodec, rules.compressionLevel, compress, context.decompress);
-  if (stored.length > rules.maxMessageBytes) {
-    const message = `Message batch size is ${stored.length} bytes in append to partition ${nameOf(context)} which exceeds the maximum configured size of ${rules.maxMessageBytes}.`;
-    return refuseSize(stored.length, message, rules, context);
+  if (bytes.length > (context.allowance?.contentBytesLeft ?? bytes.length)) return TOO_COSTLY;
+  spend(context, bytes.length);
+  const stored = recompressBatch(bytes, targetCodec, rules.compressionLevel, rules.maxMessageBytes, compress, context.decompress);
+  if (typeof stored === "number") {
+    const message = `Message batch size is ${stored} bytes in append to partition ${nameOf(context)} which exceeds the maximum configured size of ${rules.maxMessageBytes}.`;
+    return refuseSize(stored, message, rules, context);
   }
   return finish(stored, maxTimestampMs, rules, context, true);
 }
@@ -354,9 +372,9 @@ function finishPortable(
   const codec = getInt16(bytes, ATTRIBUTES_AT) & COMPRESSION_MASK;
   const packed = codec === CODEC_NONE ? undefined : context.makePortable?.(codec, bytes.subarray(BATCH_HEADER_BYTES));
   if (packed === undefined) return finish(bytes, maxTimestampMs, rules, context);
-  const stored = replacePayload(bytes, packed);
-  if (stored.length <= (rules.maxPortableBytes ?? rules.maxMessageBytes)) return finish(stored, maxTimestampMs, rules, context, true);
-  const message = `Some consumers cannot decode the compression of the batch for ${nameOf(context)}. Compressed again, it has ${stored.length} bytes, which is too large. Send smaller batches, or raise ${rules.brokerLimit ?? "max.message.bytes"}.`;
+  const stored = replacePayload(bytes, packed, rules.maxPortableBytes ?? rules.maxMessageBytes);
+  if (typeof stored !== "number") return finish(stored, maxTimestampMs, rules, context, true);
+  const message = `Some consumers cannot decode the compression of the batch for ${nameOf(context)}. Compressed again, it has ${stored} bytes, which is too large. Send smaller batches, or raise ${rules.brokerLimit ?? "max.message.bytes"}.`;
   return { ...refuse("too-large", message, "request"), isExplained: true };
 }
 
@@ -374,7 +392,8 @@ function scanRecords(bytes: Uint8Array, rules: BatchRules, context: ValidationCo
     return undefined;
   const count = getInt32(bytes, RECORD_COUNT_AT);
   if (codec === CODEC_NONE && (bytes.length < SCANNED_FROM_BYTES || count < SCANNED_FROM_RECORDS)) return undefined;
-  const scan = context.scanRecords(codec, bytes, BATCH_HEADER_BYTES, bytes.length, count, baseTimestamp, MAX_DECOMPRESSED_BATCH_BYTES);
+  const maxBytes = codec === CODEC_NONE ? MAX_DECOMPRESSED_BATCH_BYTES : findContentLimit(context);
+  const scan = context.scanRecords(codec, bytes, BATCH_HEADER_BYTES, bytes.length, count, baseTimestamp, maxBytes);
   if (scan === undefined || (rules.isCompacted && scan.keyless > 0)) return undefined;
   if (scan.minTimestampMs < 0 && isWrittenAnew(bytes, rules)) return undefined;
   if (codec !== CODEC_NONE && scan.longestRecordBytes > rules.maxDecompressedRecordBytes) return undefined;
@@ -383,23 +402,26 @@ function scanRecords(bytes: Uint8Array, rules: BatchRules, context: ValidationCo
     if (scan.maxTimestampMs > context.nowMs + rules.timestampAfterMaxMs) return undefined;
   }
   hasKeys = scan.keyless < count;
+  if (codec !== CODEC_NONE) spend(context, scan.contentBytes);
   return scan.maxTimestampMs;
 }
 
 /** Decompresses the batch if necessary, and validates its records one by one. */
 function walkContent(bytes: Uint8Array, rules: BatchRules, context: ValidationContext): number | BatchRefusal {
   const codec = getInt16(bytes, ATTRIBUTES_AT) & COMPRESSION_MASK;
-  let records = bytes;
-  let start = BATCH_HEADER_BYTES;
-  if (codec !== CODEC_NONE) {
-    try {
-      records = context.decompress(codec, bytes, BATCH_HEADER_BYTES, bytes.length, MAX_DECOMPRESSED_BATCH_BYTES);
-    } catch (error) {
-      return refuse("invalid-record", `The batch for ${nameOf(context)} cannot be decompressed: ${messageOf(error)}`);
-    }
-    start = 0;
+  if (codec === CODEC_NONE) return walkRecords(bytes, bytes, BATCH_HEADER_BYTES, rules, context);
+  const maxBytes = findContentLimit(context);
+  let records: Uint8Array;
+  try {
+    records = context.decompress(codec, bytes, BATCH_HEADER_BYTES, bytes.length, maxBytes);
+  } catch (error) {
+    if (maxBytes < MAX_DECOMPRESSED_BATCH_BYTES) return TOO_COSTLY;
+    return refuse("invalid-record", `The batch for ${nameOf(context)} cannot be decompressed: ${messageOf(error)}`);
   }
-  return walkRecords(bytes, records, start, rules, context);
+  spend(context, records.length);
+  const outcome = walkRecords(bytes, records, 0, rules, context);
+  freeIfLarge(records);
+  return outcome;
 }
 
 /** Validates the records one by one, and returns their max timestamp. */
@@ -549,5 +571,6 @@ function finish(
     isTransactional: (attributes & TRANSACTIONAL_BIT) !== 0,
     logAppendTimeMs: rules.isLogAppendTime ? maxTimestampMs : -1,
     hasKeys,
+    isRewritten,
   };
 }

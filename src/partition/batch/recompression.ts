@@ -5,6 +5,7 @@
  *
  * Transaction markers are never recompressed, as in Kafka.
  */
+import { freeIfLarge } from "../../base/buffer-pool.ts";
 import { getInt16, setInt16, setInt32 } from "../../protocol/big-endian.ts";
 import {
   ATTRIBUTES_AT,
@@ -18,32 +19,41 @@ import { CODEC_NONE } from "./batch-layout.ts";
 import { type Compress, type Decompress, MAX_DECOMPRESSED_BATCH_BYTES } from "./record-content.ts";
 
 /**
- * Returns a copy of the batch whose records are compressed with `codec`. The copy still has the original's CRC, which the caller must
- * recompute. `bytes` must have passed validation.
+ * Returns a copy of the batch whose records are compressed with `codec`, or only its size if that is above `maxBytes`. The copy still has
+ * the original's CRC, which the caller must recompute. `bytes` must have passed validation.
  */
 export function recompressBatch(
   bytes: Uint8Array,
   codec: number,
   level: number | undefined,
+  maxBytes: number,
   compress: Compress,
   decompress: Decompress,
-): Uint8Array {
+): Uint8Array | number {
   const attributes = getInt16(bytes, ATTRIBUTES_AT);
   const source = attributes & COMPRESSION_MASK;
   const content =
     source === CODEC_NONE
       ? bytes.subarray(BATCH_HEADER_BYTES)
       : decompress(source, bytes, BATCH_HEADER_BYTES, bytes.length, MAX_DECOMPRESSED_BATCH_BYTES);
-  const stored = replacePayload(bytes, codec === CODEC_NONE ? content : compress(codec, content, level));
-  setInt16(stored, ATTRIBUTES_AT, (attributes & TRANSACTIONAL_BIT) | codec);
+  const stored = replacePayload(bytes, codec === CODEC_NONE ? content : compress(codec, content, level), maxBytes);
+  if (source !== CODEC_NONE) freeIfLarge(content);
+  if (typeof stored !== "number") setInt16(stored, ATTRIBUTES_AT, (attributes & TRANSACTIONAL_BIT) | codec);
   return stored;
 }
 
-/** Returns a copy of the batch with `packed` after its header. The caller must recompute the CRC. */
-export function replacePayload(bytes: Uint8Array, packed: Uint8Array): Uint8Array {
-  const stored = new Uint8Array(BATCH_HEADER_BYTES + packed.length);
-  stored.set(bytes.subarray(0, BATCH_HEADER_BYTES));
-  stored.set(packed, BATCH_HEADER_BYTES);
-  setInt32(stored, LENGTH_AT, stored.length - BATCH_LOG_OVERHEAD);
-  return stored;
+/**
+ * Returns a copy of the batch with `packed` after its header, or only its size if that is above `maxBytes`. It frees `packed`. The caller
+ * must recompute the CRC.
+ */
+export function replacePayload(bytes: Uint8Array, packed: Uint8Array, maxBytes: number): Uint8Array | number {
+  const sizeBytes = BATCH_HEADER_BYTES + packed.length;
+  const stored = sizeBytes > maxBytes ? undefined : new Uint8Array(sizeBytes);
+  if (stored !== undefined) {
+    stored.set(bytes.subarray(0, BATCH_HEADER_BYTES));
+    stored.set(packed, BATCH_HEADER_BYTES);
+    setInt32(stored, LENGTH_AT, sizeBytes - BATCH_LOG_OVERHEAD);
+  }
+  freeIfLarge(packed);
+  return stored ?? sizeBytes;
 }

@@ -8,6 +8,8 @@ export interface RecordScan {
   readonly minTimestampMs: number;
   readonly keyless: number;
   readonly longestRecordBytes: number;
+  /** The size of all records after decompression. */
+  readonly contentBytes: number;
 }
 
 /**
@@ -36,7 +38,7 @@ export type Compress = (codec: number, content: Uint8Array, level: number | unde
  */
 export type MakePortable = (codec: number, payload: Uint8Array) => Uint8Array | undefined;
 
-/** Decompresses a batch's records. Throws if they are corrupt or larger than `maxBytes`. `codec` is 1..4. */
+/** Decompresses a batch's records. Throws if they are corrupt or larger than `maxBytes`. `codec` is 1..4. The caller owns the result. */
 export type Decompress = (codec: number, bytes: Uint8Array, start: number, end: number, maxBytes: number) => Uint8Array;
 
 /** The maximum decompressed size of a batch. It bounds the memory wherever a batch's whole content is needed. */

@@ -20,8 +20,14 @@ export type Made<Entry> = Entry | undefined | Promise<Entry | undefined>;
 export class LazyList<Entry> {
   readonly source: Iterable<unknown>;
   readonly make: (element: never) => Made<Entry>;
+  /**
+   * Names the state that an entry copies, such as a group. Entries with the same key do not run concurrently, so a request that repeats a
+   * large group has only one copy of it at a time.
+   */
+  readonly keyOf: ((element: never) => string) | undefined;
 
-  constructor(source: Iterable<unknown>, make: (element: never) => Made<Entry>) {
+  constructor(source: Iterable<unknown>, make: (element: never) => Made<Entry>, keyOf?: (element: never) => string) {
+    this.keyOf = keyOf;
     this.source = source;
     this.make = make;
   }
@@ -31,8 +37,12 @@ export class LazyList<Entry> {
  * Creates a lazy list. To leave an element out, return undefined from `make`. Do not filter in `source`, because it could then skip any
  * number of elements without yielding to the event loop.
  */
-export function lazyList<Element, Entry>(source: Iterable<Element>, make: (element: Element) => Made<Entry>): LazyList<Entry> {
-  return new LazyList(source, make);
+export function lazyList<Element, Entry>(
+  source: Iterable<Element>,
+  make: (element: Element) => Made<Entry>,
+  keyOf?: (element: Element) => string,
+): LazyList<Entry> {
+  return new LazyList(source, make, keyOf);
 }
 
 /** The list length up to which an array costs less than a lazy list. */
@@ -80,5 +90,5 @@ export function editEntries<Entry>(list: Entry[] | LazyList<Entry> | RepeatedLis
   };
   if (list instanceof RepeatedList) return lazyList(list.entries, (entry) => apply({ ...entry }));
   if (Array.isArray(list)) return lazyList(list, apply);
-  return new LazyList(list.source, (element) => whenDone(list.make(element), apply));
+  return new LazyList(list.source, (element) => whenDone(list.make(element), apply), list.keyOf);
 }

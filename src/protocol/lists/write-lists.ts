@@ -45,6 +45,10 @@ interface OpenList {
   /** The bytes that follow this list, up to the next deferred list of the same entry or to that entry's end. */
   readonly tail: Uint8Array;
   readonly pending: PendingEntry[];
+  /** The keys of the entries that were begun since `pending` was last empty (`LazyList.keyOf`). */
+  keys: Set<string> | undefined;
+  /** An element that repeats one of `keys`. Its entry is begun when all pending ones are written. */
+  repeated: IteratorResult<unknown> | undefined;
   /** The iterator over the list's remaining elements, or undefined once it is exhausted. */
   source: Iterator<unknown> | undefined;
   /**
@@ -59,10 +63,10 @@ interface OpenList {
 /** Limits the memory of all large responses that are being encoded at the same time. */
 export interface PieceGate {
   /**
-   * Is called after each 64 KiB piece of an encoded response, with the number of pieces so far. If it returns a promise, encoding continues
-   * only when that resolves.
+   * Is called after each 64 KiB piece of an encoded response, with the size so far. If it returns a promise, encoding continues only
+   * when that resolves.
    */
-  enter(pieceCount: number): Promise<void> | undefined;
+  enter(sizeBytes: number): Promise<void> | undefined;
   /** Called before the encoding waits for an entry that is a promise. */
   leave(): void;
 }
@@ -105,13 +109,15 @@ class ListWriter {
 
   *write(message: object, gate: PieceGate | undefined): Steps<WrittenMessage> {
     this.#takeOver([message]);
+    let sizeBytes = 0;
     while (this.#lists.length > 0) {
       const wait = this.#advance(this.#lists[this.#lists.length - 1]!);
       if (wait !== undefined && wait !== MICROTASK) gate?.leave();
       if (wait !== undefined) yield wait;
       if (this.#writer.sizeBytes >= PIECE_BYTES) {
+        sizeBytes += this.#writer.sizeBytes;
         this.#pieces.push(this.#writer.cutFrom(0));
-        yield gate?.enter(this.#pieces.length);
+        yield gate?.enter(sizeBytes);
       } else if (this.#elementsInStep >= ELEMENTS_IN_STEP) {
         this.#elementsInStep = 0;
         yield;
@@ -130,19 +136,25 @@ class ListWriter {
     if (list.lengthPiece < 0) this.#begin(list);
     const { pending, source } = list;
     if (pending.length > 0 && pending[0]!.making === undefined) this.#writeEntry(list, pending.shift()!.entry);
-    else if (source !== undefined && pending.length < MAX_PENDING_ENTRIES) return this.#makeNext(list, source);
+    else if (source !== undefined && pending.length < (list.repeated === undefined ? MAX_PENDING_ENTRIES : 1))
+      return this.#makeNext(list, source);
     else if (pending.length > 0) return pending[0]!.making;
     else this.#end(list);
     return undefined;
   }
 
   #makeNext(list: OpenList, source: Iterator<unknown>): Promise<unknown> | undefined {
-    const next = source.next();
+    const next = list.repeated ?? source.next();
+    list.repeated = undefined;
     if (next.done === true) {
       list.source = undefined;
       return undefined;
     }
     const { entries } = list.deferred;
+    if (entries instanceof LazyList && entries.keyOf !== undefined && !tryAddKey(list, entries.keyOf(next.value as never))) {
+      list.repeated = next;
+      return undefined;
+    }
     const made = (entries instanceof LazyList ? entries.make(next.value as never) : next.value) as Made<object>;
     if (made instanceof Promise) {
       this.#elementsInStep++;
@@ -178,6 +190,8 @@ class ListWriter {
         within: holder === within.at(-1) ? within : [...within, holder],
         tail: writer.cutFrom(at),
         pending: [],
+        keys: undefined,
+        repeated: undefined,
         source: (entries instanceof LazyList ? entries.source : entries)[Symbol.iterator](),
         lengthPiece: -1,
         lengthAt: 0,
@@ -218,6 +232,11 @@ class ListWriter {
     else this.#pieces.splice(lengthPiece, 1, piece.subarray(0, lengthAt), bytes, piece.subarray(lengthAt));
     this.#writer.writeRaw(tail);
   }
+}
+
+function tryAddKey(list: OpenList, key: string): boolean {
+  if (list.keys === undefined || list.pending.length === 0) list.keys = new Set();
+  return !list.keys.has(key) && list.keys.add(key).size > 0;
 }
 
 function watch(made: Promise<object | undefined>): PendingEntry {

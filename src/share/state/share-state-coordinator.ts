@@ -3,6 +3,7 @@
  * broker leads. For each such partition that is in use, it keeps the state in memory, in a shard. `cluster-share-state.ts` routes each call
  * to the right broker.
  */
+
 import type { Config } from "../../config/config.ts";
 import { SHARE_STATE_TOPIC } from "../../config/topics/topic-names.ts";
 import type { CoordinatorOptions } from "../../coordinator/coordinator-options.ts";
@@ -21,6 +22,7 @@ import { TimerQueue } from "../../coordinator/timer-queue.ts";
 import { countUnreadable } from "../../coordinator/unreadable-records.ts";
 import { allows } from "../../metadata/cluster-format.ts";
 import type { NewTopic } from "../../metadata/cluster-metadata.ts";
+import { getFate } from "../../metadata/undelete/deleted-topics.ts";
 import { type ShardRefusal, StateShard, type StateShardOptions } from "./state-shard.ts";
 import { exposeLag } from "./stored-lag.ts";
 import { nameState } from "./stored-state.ts";
@@ -45,7 +47,7 @@ export class ShareStateCoordinator {
       unreadableRecords: countUnreadable(metrics, SHARE_STATE_TOPIC),
       writes: metrics.counter("weir_share_state_writes_total", "Changes of share-partitions that were stored here."),
       maxBatchBytes: () => readMaxBatchBytes(options, SHARE_STATE_TOPIC),
-      hasTopic: (topicId) => metadata.image.getTopicById(topicId) !== undefined,
+      hasTopic: (topicId) => metadata.image.getTopicById(topicId) !== undefined || this.#isKept(topicId),
     };
     this.#shards = new ShardSet<StateShard>({
       ...options,
@@ -72,7 +74,7 @@ export class ShareStateCoordinator {
     );
     exposeLag(options, () => [...this.#shards.all()].flatMap((shard) => shard.listStates()));
     metadata.onChange((topicIds) => {
-      if (topicIds.values().every(shardOptions.hasTopic)) return;
+      if (topicIds.values().every((topicId) => metadata.image.getTopicById(topicId) !== undefined)) return;
       for (const shard of [...this.#shards.all()]) shard.removeDeletedTopics();
     });
   }
@@ -100,16 +102,26 @@ export class ShareStateCoordinator {
   }
 
   delete(key: SharePartitionKey, createdMs?: number): Promise<"done" | StateError> {
-    return this.#ask(key, (shard) => shard.delete(key, createdMs));
+    return this.#ask(key, (shard) => shard.delete(key, createdMs), this.#isKept(key.topicId));
   }
 
   summarize(key: SharePartitionKey): Promise<ShareSummary | StateError> {
-    return this.#ask(key, (shard) => shard.summarize(key));
+    return this.#ask(key, (shard) => shard.summarize(key), this.#isKept(key.topicId));
   }
 
-  async #ask<Value>(key: SharePartitionKey, ask: (shard: StateShard) => Promise<Value> | ShardRefusal): Promise<Value | StateError> {
+  /** The state of a deleted topic is kept, so that its groups continue in the undeleted topic (`group/share/state-manager.ts`). */
+  #isKept(topicId: string): boolean {
+    const { image } = this.#options.metadata;
+    return image.getTopicById(topicId) === undefined && getFate(image, topicId) !== "gone";
+  }
+
+  async #ask<Value>(
+    key: SharePartitionKey,
+    ask: (shard: StateShard) => Promise<Value> | ShardRefusal,
+    isKept = false,
+  ): Promise<Value | StateError> {
     const { metadata } = this.#options;
-    const exists = (): boolean => metadata.image.getPartition(key.topicId, key.partition) !== undefined;
+    const exists = (): boolean => isKept || metadata.image.getPartition(key.topicId, key.partition) !== undefined;
     // An unknown partition may have been created by another broker a moment ago, so the newest metadata is read first.
     if (!exists() && (await metadata.readOn()) === false) return "not-available";
     const shard = await this.#shards.shardOf(nameState(key));

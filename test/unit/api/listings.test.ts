@@ -199,3 +199,17 @@ test("few large responses grow at once, and one that waits or fails keeps no pla
   await clock.finish(Promise.all(Array.from({ length: 10 }, () => encode(grow))));
   expect(most).toBe(MAX_LARGE_RESPONSES);
 });
+
+test("a list has one pending entry for each key, and keeps its order", async () => {
+  const { api, clock } = setUp();
+  const log: string[] = [];
+  const make = async (groupId: string) => {
+    log.push(`begin ${groupId}`);
+    await new Promise<void>((resolve) => clock.defer(resolve));
+    log.push(`end ${groupId}`);
+    return newListedGroup({ groupId });
+  };
+  const groups = lazyList(["a", "b", "a", "c"], make, String);
+  await clock.finish(encodeResponse(clock, listGroupsApi, { ...newListGroupsResponse(), groups }, api.context(0)));
+  expect(log).toEqual(["begin a", "begin b", "end a", "end b", "begin a", "begin c", "end a", "end c"]);
+});

@@ -206,7 +206,7 @@ describe("Produce", () => {
   for (const [name, records, version, code] of cases) {
     test(`${name}: ${code}`, async () => {
       const api = harness();
-      expect(first(await api.call(produceApi, version, request(records))).errorCode).toBe(code);
+      expect(first(await api.clock.endTurnsUntil(api.call(produceApi, version, request(records)))).errorCode).toBe(code);
       expect(first(await api.call(produceApi, 9, request(makeBatch()))).baseOffset).toBe(code === 0 ? 1n : 0n);
     });
   }

@@ -96,12 +96,18 @@ test("ListOffsets by time over the metadata of a 100 GB log: the exact record, i
     coldLog.attachStream(openStream(cold, STREAM_A));
     coldLog.startServing(0);
     gate.rangedReads = 0;
-    const found = await drive(cold.clock, findByTimestamp(coldLog, timestampMs, coldLog.highWatermark, decompressForTest));
+    const found = await drive(
+      cold.clock,
+      findByTimestamp(coldLog, timestampMs, coldLog.highWatermark, { clock: cold.clock, decompress: decompressForTest }),
+    );
     expect(found).toEqual({ offset: FIRST + ordinal, timestampMs, leaderEpoch: -1 });
     expect(gate.rangedReads).toBeLessThanOrEqual(2);
   }
   gate.rangedReads = 0;
-  const after = await drive(world.clock, findByTimestamp(log, 1e15, log.highWatermark, decompressForTest));
+  const after = await drive(
+    world.clock,
+    findByTimestamp(log, 1e15, log.highWatermark, { clock: world.clock, decompress: decompressForTest }),
+  );
   expect([after, gate.rangedReads]).toEqual([undefined, 0]);
 });
 
@@ -109,7 +115,7 @@ test("the greatest timestamp of it: the exact record, in at most two ranged read
   const { world, gate, log } = await openHugeLog();
   const partition = world.metadata.get(STREAM_A);
   partition.ranges = partition.ranges.map((range) => (range.objectKey.startsWith("absent") ? { ...range, maxTimestampMs: 5 } : range));
-  const found = await drive(world.clock, findMaxTimestamp(log, decompressForTest));
+  const found = await drive(world.clock, findMaxTimestamp(log, { clock: world.clock, decompress: decompressForTest }));
   const last = BATCHES * RECORDS - 1;
   expect(found).toEqual({ offset: FIRST + last, timestampMs: RANGES_BEFORE * 1000 + last, leaderEpoch: -1 });
   expect(gate.rangedReads).toBeLessThanOrEqual(2);
@@ -123,6 +129,6 @@ test("the greatest timestamp is looked for again when log compaction removes its
   const removed = { baseOffset: FIRST, maxTimestampMs: 1e15 };
   let calls = 0;
   log.stream.findMaxTimestampBatch = async (from, end) => (++calls === 1 ? removed : find(from, end));
-  const found = await drive(world.clock, findMaxTimestamp(log, decompressForTest));
+  const found = await drive(world.clock, findMaxTimestamp(log, { clock: world.clock, decompress: decompressForTest }));
   expect(found?.offset).toBe(FIRST + BATCHES * RECORDS - 1);
 });

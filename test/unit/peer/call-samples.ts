@@ -16,7 +16,6 @@ import { DIAL } from "../../../src/cluster/moves/arrival.ts";
 import { REASSIGN, STATUS } from "../../../src/cluster/peer-cluster-admin.ts";
 import { TAKEOVER } from "../../../src/cluster/takeover/takeover.ts";
 import { UPLOAD } from "../../../src/cluster/topic-uploads.ts";
-import { LOGOUT } from "../../../src/console/access/ended-sessions.ts";
 import type { Change, ChangeOutcome } from "../../../src/controller/changes.ts";
 import { CONTROLLER, RELAY } from "../../../src/controller/controller-client.ts";
 import { LAG_FETCHERS } from "../../../src/group/lag/fetch-probes.ts";
@@ -109,12 +108,21 @@ const CHANGES: EachKind<Change> = {
       replicationFactor: 2,
       configs: new Map([["cleanup.policy", "compact"]]),
       ...placement,
-      fork: { sourceTopicId: "AAAAAAAAAAAAAAAAAAAAAw", endOffsets: [20], isUncleaned: true, hiddenSource: "removed", takesTable: true },
+      fork: {
+        sourceTopicId: "AAAAAAAAAAAAAAAAAAAAAw",
+        endOffsets: [20],
+        isUncleaned: true,
+        hiddenSource: "removed",
+        takesTable: true,
+        takesOffsets: true,
+        replaced: { topicId, hiddenAtMs: 5, stopMark: "7" },
+      },
+      isAutomatic: true,
     },
     retention,
     responders,
   },
-  "delete-topic": { kind: "delete-topic", topicId, hiddenAtMs: 5 },
+  "delete-topic": { kind: "delete-topic", topicId, hiddenAtMs: 5, stopMark: "7" },
   "remove-hidden": { kind: "remove-hidden", topicIds: [topicId] },
   "note-retentions": { kind: "note-retentions", notes: [{ topicId, retention, fork: { topicId, hiddenAtMs: 5 } }] },
   "create-partitions": { kind: "create-partitions", growth: { topicId, totalCount: 2, ...placement }, responders },
@@ -238,7 +246,6 @@ export const CALL_SAMPLES: readonly CallSample[] = [
     { loopDelayMs: 3, isAlert: true },
     { loopDelayMs: 5, isCutOff: true, isDraining: true, isBusy: true, volume: { writeMs: 300, isSlow: true } },
   ),
-  asked(LOGOUT, { id: "AAAAAAAAAAAAAAAA" }, null),
   told(NUDGE, copy),
   asked(
     CONTROLLER,
@@ -413,7 +420,7 @@ export const CALL_SAMPLES: readonly CallSample[] = [
   asked(CHECK, { mark: "unwritable", bytes: 4096, side: "", key: "data/7-a", verdict: { brokerEpoch: 7, count: 2 } }, true),
   asked(LINK_REPORT, { link: "old" }, [partitionCopy]),
   asked(LINK_CATCH_UP, { topicIds: [topicId], slot: 9, withinMs: 900 }, [partitionCopy]),
-  asked(UPLOAD, { topicIds: [topicId], withinMs: 5_000 }, null),
+  asked(UPLOAD, { topicIds: [topicId], withinMs: 5_000, slot: 7 }, null),
   asked(
     REACH_CALL,
     { name: "old", from: null, tenant: "shop", sourceClusterId: "c" },

@@ -2,6 +2,7 @@
 
 import { Applications } from "../../../src/api/applications/applications.ts";
 import type { ApiHandler, PipelinedHandler, SerialHandler } from "../../../src/api/handler.ts";
+import { WorkMemory } from "../../../src/api/work-memory.ts";
 import { BufferPool, POISON_BYTE } from "../../../src/base/buffer-pool.ts";
 import type { ByteSource } from "../../../src/base/byte-source.ts";
 import type { PeerState, TransportConnection } from "../../../src/base/transport.ts";
@@ -190,6 +191,8 @@ export const TEST_LIMITS: ConnectionLimits = {
   progressTimeoutMs: 30_000,
 };
 
+export const TEST_WORK_BYTES = 32 * 1024 * 1024;
+
 export const TEST_LOGINS = { maxFrameBytes: 1000, failureDelayMs: 100 };
 
 export function makeServer(
@@ -204,7 +207,7 @@ export function makeServer(
   const gate = new MemoryGate(memoryBytes);
   const frameBuffers = new BufferPool({ clock, retainedBytes: 8_000_000, idleMs: 1000, poisonReleased: true });
   const chunkPool = new ChunkPool(true);
-  const dispatcher = new Dispatcher(clock, metrics);
+  const dispatcher = new Dispatcher(clock, metrics, new WorkMemory(TEST_WORK_BYTES));
   dispatcher.setHandlers(handlers);
   const closes: { reason: CloseReason; message: string; clientId: string | null }[] = [];
   const failures: unknown[] = [];

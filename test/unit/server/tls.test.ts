@@ -8,6 +8,7 @@ import type { ClientTls } from "../../../src/base/transport.ts";
 import { readClientTls } from "../../../src/client/settings/client-tls.ts";
 import { readAcceptLimits } from "../../../src/config/accept-limits.ts";
 import { type ConfigInput, loadConfig } from "../../../src/config/load-config.ts";
+import { listClientHosts } from "../../../src/config/security/client-hosts.ts";
 import { BunTransport } from "../../../src/server/bun-transport.ts";
 import { KafkaServer } from "../../../src/server/kafka-server.ts";
 import { canLimitAccepting } from "../../../src/server/limiters/accept-limiter.ts";
@@ -89,6 +90,7 @@ function serve(name: string, settings: Readonly<Record<string, string>> = {}, cl
     logins: TEST_LOGINS,
     requestMemoryBytes: 16_000_000,
     backlog,
+    listClientHosts: (listenerName) => listClientHosts(config, listenerName),
     acceptLimits: readAcceptLimits(config),
     onBug: failOnBug,
   });
@@ -320,6 +322,28 @@ describe("a new certificate in the file", () => {
     const left = Number(/weir_certificate_expiry_seconds\{listener="SSL"\} (\d+)/.exec(text)?.[1]);
     expect(Math.round(left / 86_400)).toBe(3);
     expect(server.certificates.listWarnings()).toEqual([]);
+  });
+
+  test("is not loaded if it names another host, but a changed trust store is", async () => {
+    const trusted = write("other-host-trusted.pem", authority.cert);
+    using server = serve("other-host", { "ssl.client.auth": "required", "ssl.truststore.location": trusted });
+    writeFileSync(server.location, keystore(stranger.issue("other", { host: "other.example" })));
+    writeFileSync(trusted, stranger.cert);
+    expect((await server.waitFor("certificate.renewal-failed")).error).toContain("DNS:other.example, and clients connect to 127.0.0.1");
+    expect(await server.metrics.render()).toContain('weir_certificate_renewal_failed{listener="SSL"} 1');
+    expect(await ask(server.port, { identity: stranger.issue("bob") })).toBe("User:CN=bob");
+  });
+
+  test("is loaded only when it has become valid", async () => {
+    let aheadMs = 0;
+    const clock = Object.assign(new HurriedClock(), { wallMs: () => Date.now() + aheadMs });
+    using server = serve("early", {}, clock);
+    writeFileSync(server.location, keystore(authority.issue("localhost", { ageDays: -1 })));
+    expect((await server.waitFor("certificate.renewal-failed")).error).toContain("not valid before");
+    expect(await ask(server.port)).toBe("User:ANONYMOUS");
+    aheadMs = 2 * 86_400_000;
+    await server.waitFor("certificate.renewed");
+    expect(await server.metrics.render()).toContain('weir_certificate_renewal_failed{listener="SSL"} 0');
   });
 
   test("is not due yet if it is fresh and lasts seven days", async () => {

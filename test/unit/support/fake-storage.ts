@@ -103,6 +103,7 @@ export class FakeStream implements Stream {
   dropRecoveredHeads(): void {}
 
   findWalWindow(): undefined {}
+  findUploadSlot(): undefined {}
 
   getReadiness(): Readiness {
     return this.readiness;

@@ -8,8 +8,10 @@ import { SeededRandom } from "./seeded-random.ts";
 
 /** Its own clock stands still, so no deadline passes. */
 export function openHarnessClient(api: ApiHarness): KafkaClient {
-  const request = <Request, Response>(definition: ApiDefinition<Request, Response>, message: Request) =>
-    drive(api.clock, api.callOverWire(definition, definition.maxVersion, message));
+  const request = <Request, Response>(definition: ApiDefinition<Request, Response>, message: Request) => {
+    const { maxVersion } = definition;
+    return drive(api.clock, api.callOverWire(definition, maxVersion, typeof message === "function" ? message(maxVersion) : message));
+  };
   const versions = { supportedFeatures: [], finalizedFeatures: [] };
   const connect = async () => ({ request, versions, serves: () => true, place: { host: "broker" } });
   const options: Partial<KafkaClientOptions> = { clock: new ManualClock(), random: new SeededRandom(1), retries: 0, retryBackoffMs: 1 };

@@ -71,6 +71,15 @@ export class ManualClock implements Clock {
     while (this.#deferred.length > 0);
   }
 
+  /** Ends turns until the promise has settled, and returns it. It throws if the promise waits for anything else. */
+  async endTurnsUntil<Result>(promise: Promise<Result>): Promise<Result> {
+    for (let idleTurns = 0; Bun.peek.status(promise) === "pending"; await this.endTurn()) {
+      idleTurns = this.#deferred.length > 0 ? 0 : idleTurns + 1;
+      if (idleTurns > 100) throw new Error("the promise waits for more than turns of the event loop");
+    }
+    return promise;
+  }
+
   /** Time passes while the process stands still: what is due runs with the next `advance`. */
   standStill(forMs: number): void {
     this.#nowMs += forMs;

@@ -1,5 +1,6 @@
 /** Makes record batches (message format v2) as a client would, and broken ones. Independent of the code under test. */
-import { gunzipSync, gzipSync, zstdCompressSync, zstdDecompressSync } from "bun";
+import { gunzipSync, zstdDecompressSync } from "node:zlib";
+import { gzipSync, zstdCompressSync } from "bun";
 import { tableCrc32c } from "./table-crc32c.ts";
 
 export interface RecordSpec {
@@ -95,9 +96,9 @@ export function withCrc(bytes: Uint8Array): Uint8Array {
 }
 
 /** gzip and zstd, as the tests need them. */
-export function decompressForTest(codec: number, bytes: Uint8Array, start: number, end: number): Uint8Array {
+export function decompressForTest(codec: number, bytes: Uint8Array, start: number, end: number, maxOutputLength = 2 ** 30): Uint8Array {
   const content = bytes.slice(start, end);
-  if (codec === 4) return zstdDecompressSync(content);
-  if (codec === 1) return gunzipSync(content);
+  if (codec === 4) return zstdDecompressSync(content, { maxOutputLength });
+  if (codec === 1) return gunzipSync(content, { maxOutputLength });
   throw new Error(`codec ${codec} is not in the tests`);
 }

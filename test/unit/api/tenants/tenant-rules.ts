@@ -21,6 +21,7 @@ import { DELETED_TOPICS_CALL } from "../../../../src/protocol/topics/deleted-top
 import { GAPS_CALL } from "../../../../src/protocol/topics/gaps-call.ts";
 import { RESTORE_CALL } from "../../../../src/protocol/topics/restore-call.ts";
 import { TRANSACTION_OUTCOME_CALL } from "../../../../src/protocol/transaction-abort.ts";
+import { WRITE_FACTS_CALL } from "../../../../src/protocol/writes/write-facts.ts";
 
 /**
  * Under every rule, a member's answer does not depend on what exists outside its tenant, and nothing changes there.
@@ -71,6 +72,7 @@ export const CALL_RULES = [
   ofCall("bug report", REPORT_CALL, "operators", () => ["process", "metrics", "connectors"].map((part) => ({ part }))),
   ofCall("profile", PROFILE_CALL, "operators", () => [{ seconds: 1 }]),
   ofCall("restore of a topic", RESTORE_CALL, "operators", (name, _group, topicId) => [
+    { verb: "apply-retention" as const },
     { verb: "describe" as const, name },
     { verb: "begin" as const, name, source: "a point", leaderEpoch: 2, partitionCount: 1, replicationFactor: 1, settings: {} },
     { verb: "append" as const, topicId, pieces: [] },
@@ -94,6 +96,7 @@ export const CALL_RULES = [
   ofCall("history of a group", GROUP_HISTORY_CALL, "filtered", (_topic, group) => [{ group }]),
   ofCall("last commits", LAST_COMMITS_CALL, "filtered", () => [null]),
   ofCall("gaps", GAPS_CALL, "filtered", (_topic, _group, topicId) => [{ topicId, partitions: [0] }]),
+  ofCall("facts for a write", WRITE_FACTS_CALL, "filtered", (_topic, _group, topicId) => [{ topicId, partitions: [0] }]),
   ofCall("findings of lag", LAG_FINDINGS_CALL, "filtered", (topic, group) => [{}, { topic }, { group }]),
   ofCall("open transactions", OPEN_TRANSACTIONS_CALL, "filtered", (topic) => [{ topics: null }, { topics: [topic] }]),
   ofCall("outcome of a transaction", TRANSACTION_OUTCOME_CALL, "filtered", (topic) => [{ topic, partition: 0, firstOffset: 0 }]),

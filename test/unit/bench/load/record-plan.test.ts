@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { RecordPlan } from "../../../../src/bench/load/record-plan.ts";
-import { partitionOfKey } from "../../../../src/client/partitioner.ts";
+import { partitionOfKey } from "../../../../src/protocol/partitioner.ts";
 import { LOAD } from "../bench-load.ts";
 
 function listPlanned(plan: RecordPlan): number[] {
