@@ -20,10 +20,12 @@ const CONVENTIONS = `## Values
 
 | Kind | Examples | Rules |
 | --- | --- | --- |
-| duration | \`500ms\`, \`90s\`, \`10min\`, \`1h30m\`, \`"3 days"\`, \`2w\` | A number alone has the unit in the name of its option or setting. Months and years are rejected |
+| duration | \`500ms\`, \`90s\`, \`10min\`, \`1h30m\`, \`"3 days"\`, \`2w\` | A number alone has the unit in the name of its option or setting. Months and years are rejected. So is \`6m\` for how long data is kept: write \`6min\` |
 | size | \`500MB\`, \`1.5GiB\` | kB, MB, GB and TB are powers of 1,000. KiB, MiB, GiB and TiB are powers of 1,024. \`1G\` is rejected |
 | time | \`2026-05-01T12:00:00Z\`, \`@1777636800000\` | A time without a zone is local, and a date alone is in UTC. After \`@\` come milliseconds. \`--from\`, \`--to\` and \`--at\` also take a time ago, such as \`-1h\` |
 | offset | \`1000\` | A number that looks like a time is rejected, unless a partition has reached it |
+
+These commands reject what has two readings. That includes an option or a setting with two different values. It also includes a number without a unit that is below 1,000 or looks like seconds, as in \`retention.ms=30\`, \`retention.ms=604800\`, \`retention.bytes=50\` and \`--wait 60\`. A unit says what is meant: \`30ms\`.
 
 Units work in these commands, a broker's settings, the [HTTP API](console.md#the-http-api) and the console. Kafka's own tools take only numbers.
 

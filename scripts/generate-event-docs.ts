@@ -15,7 +15,7 @@ A broker writes one line to stdout for each event: time, level, event, message a
 for them.
 
 \`\`\`log
-2026-11-23T06:10:00.123Z INFO broker.started Weir 0.7.0 serves nodeId=1 clusterId=...
+2026-11-23T06:10:00.123Z INFO broker.started Weir 0.8.0 serves nodeId=1 clusterId=...
 \`\`\`
 
 - With \`logger.format=json\`, each line is an object with \`time\`, \`level\`, \`event\`, \`message\` and the fields.

@@ -9,7 +9,15 @@ import { blankComments, type Finding, type SourceFile } from "./source-files.ts"
 const OPTIONAL_PARTS: Readonly<Record<string, readonly string[]>> = {
   links: ["link/", "broker/links/", "controller/links/", "metadata/links/", "protocol/links/", "api/own/link-", "api/produce/linked-"],
   tables: ["table/", "broker/tables/", "config/tables/", "protocol/tables/", "metadata/maps/table-", "api/own/table-"],
-  registry: ["registry/", "schema/", "api/own/registry-", "api/produce/schema-", "protocol/registry-", "broker/wire-registry"],
+  registry: [
+    "registry/",
+    "schema/",
+    "api/own/registry-",
+    "api/own/write-",
+    "api/produce/schema-",
+    "protocol/registry-",
+    "broker/wire-registry",
+  ],
   relays: [
     "zones/relay",
     "zones/lanes/",

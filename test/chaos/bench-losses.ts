@@ -197,7 +197,7 @@ export const LOSS_CASES: readonly LossCase[] = [
   {
     name: "records that are deleted early, and would have expired by the end",
     fails: true,
-    words: ["--topic-config", "retention.ms=10m", ...SHORT_SEGMENTS],
+    words: ["--topic-config", "retention.ms=10min", ...SHORT_SEGMENTS],
     weirSettings: OFTEN,
     act: async (scene) => {
       await scene.deleteRecords(50n);

@@ -42,6 +42,8 @@ const sizes = {
 
 /** These only describe the real process, for a report, a warning or a profile. No decision of a broker depends on them. */
 const OF_PROCESS = ["credentialWatch", "describeMachine", "findMemoryStorage", "profiler", "recentLog"];
+/** The simulator has no collector of its own, and its buckets are no directories. */
+const OF_RUNTIME = ["listBucketNames", "makeRoom", "onGarbage"];
 
 test.skipIf(!hasAddon)("the simulated world has what the real one has, and some options more", () => {
   const scheduler = new Scheduler(1);
@@ -58,7 +60,7 @@ test.skipIf(!hasAddon)("the simulated world has what the real one has, and some 
       .sort(),
   ).toEqual(
     Object.keys(real)
-      .filter((key) => !OF_PROCESS.includes(key))
+      .filter((key) => ![...OF_PROCESS, ...OF_RUNTIME].includes(key))
       .sort(),
   );
 });

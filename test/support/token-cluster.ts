@@ -10,6 +10,8 @@ import { WeirProcess, weirExecutable } from "./weir-process.ts";
 
 const ADMIN = "admin";
 
+const AS_ADMIN = { headers: { authorization: basicLogin(ADMIN) } };
+
 export class TokenCluster {
   readonly #folder = new TemporaryFolder("token-cluster");
   readonly #brokers = new Map<number, WeirProcess>();
@@ -45,14 +47,14 @@ export class TokenCluster {
   }
 
   async readReadiness(id: number): Promise<{ status: number; text: string }> {
-    const answer = await fetch(`http://127.0.0.1:${this.get(id).httpPort}/readyz`);
+    const answer = await fetch(`http://127.0.0.1:${this.get(id).httpPort}/readyz`, AS_ADMIN);
     return { status: answer.status, text: await answer.text() };
   }
 
   /** Waits until the broker passes `/readyz?strict`, and has no mark. */
   async waitUntilWhole(id: number): Promise<void> {
     const broker = this.get(id);
-    await askUntil(async () => (await broker.isReady()) && (await broker.readMetric("weir_broker_mark")) === 0, Boolean, 60_000);
+    await askUntil(async () => (await broker.isReady()) && (await broker.readMetric("weir_broker_mark", AS_ADMIN)) === 0, Boolean, 60_000);
   }
 
   /** The ids of the brokers that lead partitions of the topic, in order, as broker 1 knows them. */

@@ -208,13 +208,13 @@ export class WeirProcess {
     await this.exited;
   }
 
-  async metrics(): Promise<string> {
-    return await (await fetch(`http://${this.host}:${this.httpPort}/metrics`)).text();
+  async metrics(login?: RequestInit): Promise<string> {
+    return await (await fetch(`http://${this.host}:${this.httpPort}/metrics`, login)).text();
   }
 
   /** Sum over the labels of a metric's samples; undefined when it has none. */
-  async readMetric(name: string): Promise<number | undefined> {
-    return sumMetric(await this.metrics(), name);
+  async readMetric(name: string, login?: RequestInit): Promise<number | undefined> {
+    return sumMetric(await this.metrics(login), name);
   }
 
   /** Resident memory of the process in bytes. */

@@ -6,7 +6,6 @@
 import type { ViolationKind } from "../../../src/bench/bench-result.ts";
 import { SEQUENCE_AT } from "../../../src/bench/check/record-values.ts";
 import { listBatches } from "../../../src/client/consumer.ts";
-import { partitionOfKey } from "../../../src/client/partitioner.ts";
 import { loadAddon } from "../../../src/native/load-addon.ts";
 import { compress, decompress } from "../../../src/protocol/compression.ts";
 import { fetchApi, type PartitionData } from "../../../src/protocol/messages/fetch.ts";
@@ -16,6 +15,7 @@ import {
   newTopicProduceResponse,
   produceApi,
 } from "../../../src/protocol/messages/produce.ts";
+import { partitionOfKey } from "../../../src/protocol/partitioner.ts";
 import * as header from "../../../src/protocol/record-batch.ts";
 import { buildBatch, type DecodedRecord, iterateRecords } from "../../../src/protocol/records.ts";
 import { runBench, summarize } from "../../support/bench-process.ts";
@@ -24,7 +24,8 @@ import { crc32c, sealBatch } from "../../support/record-batch.ts";
 
 const [RECORDS, PARTITIONS, MIDDLE] = [10, 4, 4];
 const PARTITION = partitionOfKey(Buffer.from("key-0"), PARTITIONS);
-export const SMALL_LOAD = ["--duration", "1s", "--rate", `${RECORDS}`, "--keys", "1", "--partitions", `${PARTITIONS}`];
+export const SMALL_RATE = ["--rate", `${RECORDS}`, "--keys", "1", "--partitions", `${PARTITIONS}`];
+export const SMALL_LOAD = ["--duration", "1s", ...SMALL_RATE];
 const KINDS = {
   drops: "lost",
   repeats: "duplicate",
@@ -156,8 +157,8 @@ export async function runTampered(brokerPort: number, { side, damage, where, com
   if (damage === "reveals") reveal(proxy, (partition, offset) => Object.assign(violation, { partition, offset }));
   else (side === "Fetch" ? tamperWithFetch : tamperWithProduce)(proxy, damage, target);
   // Records are aborted after the first commit. With one record, they are the last of the run.
-  const transactions = damage === "reveals" ? ["--transactions", ...(where === "last" ? ["--rate", "1"] : [])] : [];
-  const end = await runBench(proxy.bootstrap, [...SMALL_LOAD, "--compression", compression, ...transactions]);
+  const load = damage === "reveals" && where === "last" ? SMALL_LOAD.with(SMALL_LOAD.indexOf("--rate") + 1, "1") : SMALL_LOAD;
+  const end = await runBench(proxy.bootstrap, [...load, "--compression", compression, ...(damage === "reveals" ? ["--transactions"] : [])]);
   const wanted: ReturnType<typeof summarize> = { exitCode: 1, verdict: "violated", failure: null, violations: [violation] };
   return { found: summarize(end), wanted };
 }

@@ -70,7 +70,7 @@ const MOUNTS = `
 
 /** The arguments are the executable and the lines of /etc/default/weir. */
 const SETUP = `
-  touch ${FILES}/weir ${DISK}/weir_0.7.0_amd64.deb
+  touch ${FILES}/weir ${DISK}/weir_0.8.0_amd64.deb
   ${MOUNTS}
   install ${FILES}/apt-get ${FILES}/systemctl /usr/bin
   shift

@@ -134,6 +134,7 @@ testWeir("settings take units, and a change that deletes records says how many",
   expect(await dryRun("topic kept retention.bytes=0")).toMatchObject(ending(0, "about 40 of the 40"));
   expect(await dryRun("broker all log.cleanup.policy=compact")).toMatchObject(ending(0, "only the newest record of each key"));
   expect(await dryRun("topic kept retention.ms=1M")).toMatchObject(ending(1, "write min for minutes"));
+  expect(await shell("weir config set topic kept retention.ms=30")).toMatchObject(ending(1, "30ms if milliseconds are meant"));
   const old = JSON.stringify({ value: "v", timestamp: Date.now() - 100 * 3_600_000 });
   await succeed("weir topic create aged --config retention.ms=-1");
   await fetch(`http://${weir.host}:${weir.httpPort}/api/v1/topics/aged/records`, {
@@ -149,7 +150,7 @@ testWeir("a mistyped key is not reported as changed, and an option without effec
   await succeed("weir topic create typed");
   expect(await shell("weir config unset topic typed retension.ms")).toMatchObject(ending(2, "did you mean retention.ms?"));
   expect(await shell("weir config set broker all log.retension.ms=1")).toMatchObject(ending(2, "did you mean log.retention.ms?"));
-  expect(await shell(`${readAll("typed")} --from latest`)).toMatchObject(ending(0, "--from takes one value"));
+  expect(await shell(`${readAll("typed")} --from latest`)).toMatchObject(ending(2, "--from takes one value"));
   expect(await shell(`${readAll("typed")} --key-separator :`)).toMatchObject(ending(0, "no effect without --format key-value"));
 });
 

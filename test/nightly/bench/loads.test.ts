@@ -22,7 +22,7 @@ const LOADS = [
 
 for (const load of LOADS)
   benchTest(`every record is read with ${load}`, async () => {
-    const end = await runBench(broker.get().bootstrap, ["--duration", "2s", ...load.split(" ")]);
+    const end = await runBench(broker.get().bootstrap, (load.includes("--duration") ? load : `--duration 2s ${load}`).split(" "));
     expect(summarize(end)).toEqual(PASSED);
     const {
       records,

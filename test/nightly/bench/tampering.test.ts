@@ -8,7 +8,16 @@ import { fetchApi } from "../../../src/protocol/messages/fetch.ts";
 import { offsetCommitApi } from "../../../src/protocol/messages/offset-commit.ts";
 import { produceApi } from "../../../src/protocol/messages/produce.ts";
 import type { DecodedRecord } from "../../../src/protocol/records.ts";
-import { describeTampering, makeBatch, onFetched, readRecords, runTampered, SMALL_LOAD, TAMPERINGS } from "../../chaos/bench/tampering.ts";
+import {
+  describeTampering,
+  makeBatch,
+  onFetched,
+  readRecords,
+  runTampered,
+  SMALL_LOAD,
+  SMALL_RATE,
+  TAMPERINGS,
+} from "../../chaos/bench/tampering.ts";
 import { benchTest, useBroker } from "../../support/bench-broker.ts";
 import { BenchProcess, PASSED, runBench, summarize } from "../../support/bench-process.ts";
 import { KafkaConnection } from "../../support/kafka-connection.ts";
@@ -81,7 +90,7 @@ benchTest("a commit that arrives after its retry does not commit the next transa
     }
     return forward();
   });
-  await using bench = new BenchProcess(proxy.bootstrap, [...SMALL_LOAD, "--duration", "10m", "--transactions"]);
+  await using bench = new BenchProcess(proxy.bootstrap, [...SMALL_RATE, "--duration", "10m", "--transactions"]);
   await delivered.promise;
   await bench.interrupt();
   expect(summarize(await bench.ended)).toEqual(PASSED);
@@ -106,6 +115,6 @@ for (const duration of ["1s", "1h"])
       for (const partition of response.responses[0]!.partitionResponses) partition.errorCode = ErrorCodes.UNKNOWN_SERVER_ERROR;
       return response;
     });
-    const end = await runBench(proxy.bootstrap, [...SMALL_LOAD, "--duration", duration]);
+    const end = await runBench(proxy.bootstrap, [...SMALL_RATE, "--duration", duration]);
     expect(summarize(end)).toEqual({ exitCode: 1, verdict: "incomplete", failure: expect.stringContaining("not written"), violations: [] });
   });

@@ -94,7 +94,7 @@ class Reader {
     const settings = indented.replace(/^ +/gm, "").replace("broker.rack=us-east-1a", `broker.rack=${host.zone}`);
     await prepareEmptyMachine(host);
     const script = [
-      "apt-get install ./weir_0.7.0_amd64.deb",
+      "apt-get install ./weir_0.8.0_amd64.deb",
       this.#attachVolume(host),
       "weir wal format DEVICE",
       `cat > /etc/weir/weir.properties <<END\n${settings}cloud=none\nEND`,

@@ -26,6 +26,7 @@ async function startBroker(folder: string, nodeId: number, zone: string) {
     "sasl.enabled.mechanisms": "PLAIN",
     "authorizer.class.name": STANDARD_AUTHORIZER,
     "super.users": "User:ANONYMOUS",
+    "console.access": "open",
   };
   const weir = await WeirProcess.start({ folder, kafkaPort, settings });
   const run = (line: string, stdin = "") =>

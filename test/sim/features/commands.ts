@@ -90,7 +90,7 @@ function fork(stage: Stage, topic: TopicModel): void {
   stage.insist(region, `${name} is purged`, (client) => region.image.getTopic(name) && deleteTopic(client, name, true));
 }
 
-/** Only uploaded records come back, and no offsets of groups. */
+/** Only uploaded records come back. A share group gets the accepted records above its start offset again. */
 function deleteAndUndelete(stage: Stage, topic: TopicModel): void {
   const { home, name } = topic;
   checkTopic(stage, topic);
@@ -107,7 +107,7 @@ function deleteAndUndelete(stage: Stage, topic: TopicModel): void {
     if (home.image.getTopic(name) !== undefined) return;
     await undeleteTopic(client, (await findDeleted(client, { name, topicId }))[0]!, { name, settings: [] });
   });
-  for (const { committed, accepted } of topic.partitions) for (const forgotten of [committed, accepted]) forgotten.clear();
+  for (const { accepted } of topic.partitions) accepted.clear();
   checkTopic(stage, topic);
 }
 

@@ -63,7 +63,6 @@ export const UNTESTED_HOLDERS: Readonly<Record<string, string>> = {
   "TopicWatch.#changed": "twice MOST_CHANGES",
   "OwnershipLog.#entries": "OWNERSHIP_ENTRIES_MAX",
   "LagHistory.#deletionSteps": "DELETIONS_MAX",
-  "EndedSessions.#ids": "MAX_ENDED",
   "HandOver.#notes": "NOTES_MAX",
   "Arrivals.#guardEndsMs": "the partitions that have arrived within AFTER_MOVE_MS, or AFTER_TAKEOVER_MS",
   "ShareMetrics.#counts": "MAX_COUNTED",

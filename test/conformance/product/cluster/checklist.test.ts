@@ -88,7 +88,14 @@ testIf(hasWeir, weirMissing)(
     };
     await run(["topic", "create", "orders", ...server]);
     const inSeconds = JSON.stringify({ value: "x", timestamp: Math.floor(Date.now() / 1_000) });
-    expect((await run(["produce", "orders", "--format", "json", ...server], `${inSeconds}\n`)).exitCode).toBe(0);
+    expect(
+      (
+        await run(
+          ["produce", "orders", "--format", "json", "--allow", "timestamp-unit", "--allow", "beyond-retention", ...server],
+          `${inSeconds}\n`,
+        )
+      ).exitCode,
+    ).toBe(0);
     await waitUntil("an upload", async () => ((await weir.readMetric("weir_upload_objects_total")) ?? 0) > 0);
     const [beside, apart] = [urlAt(own.endpoint.replace("127.0.0.1", "localhost"), "backup"), urlAt(other.endpoint, "backup")];
     for (const url of [beside, apart])

@@ -83,8 +83,18 @@ check("a DENY for a network keeps its clients out, and a host that cannot match 
     exitCode: 1,
     stderr: expect.stringContaining("Invalid CIDR notation '10.0.0.0/33': Value [33] not in range [0,32]"),
   });
-  expect((await weir("acl add --deny-principal User:* --deny-host db1 --topic fenced")).stderr).toContain("apply to no client");
+  expect((await weir("acl add --deny-principal User:* --deny-host db1 --topic fenced --as-typed")).exitCode).toBe(0);
+  expect((await weir("acl list --topic fenced")).stderr).toContain("apply to no client");
   expect((await weir("acl add --allow-principal User:* --deny-host 127.0.0.1 --topic fenced")).exitCode).toBe(2);
+});
+
+check("a DENY that would protect nothing is refused, and no ACL of its command is stored", async () => {
+  for (const words of ["User:eve --deny-host db1 --topic pay", "User:eve --topic pay*", "User:eve,bob --topic pay"])
+    expect(await weir(`acl add --allow-principal User:unstored --deny-principal ${words}`)).toMatchObject({
+      exitCode: 2,
+      stderr: expect.stringMatching(/--as-typed.*\(acl-mistyped\)/),
+    });
+  expect(await must("acl list")).not.toContain("unstored");
 });
 
 check("an ACL for an IPv4 address applies to /metrics on an IPv6 socket", async () => {

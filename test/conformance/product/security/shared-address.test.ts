@@ -27,7 +27,11 @@ function ask(port: number, request: Buffer): Promise<"answered" | "closed"> {
   });
 }
 
-const WITH_LOGIN = { "listener.security.protocol.map": "PLAINTEXT:SASL_PLAINTEXT", "sasl.enabled.mechanisms": "PLAIN" };
+const WITH_LOGIN = {
+  "listener.security.protocol.map": "PLAINTEXT:SASL_PLAINTEXT",
+  "sasl.enabled.mechanisms": "PLAIN",
+  "console.access": "open",
+};
 
 for (const [what, settings, request] of [
   ["failed logins", WITH_LOGIN, METADATA],

@@ -50,7 +50,8 @@ run(
     expect(await askJson("table drop Shop.orders --accept-data-loss")).toMatchObject({ isDropped: true, deletedOffsets: 10 });
     expect(await awaitTable({ rows: 5 })).toMatchObject({ gaps: [] });
 
-    expect((await weir("topic delete Shop.orders")).stderr).toContain("Table kafka.shop_orders of topic Shop.orders goes with it");
+    expect((await weir("topic delete Shop.orders")).stderr).toContain("Table kafka.shop_orders of topic Shop.orders stays until");
+    expect((await weir("table list")).stdout).toContain("`weir table drop Shop.orders`");
     expect(await askJson("table list")).toEqual([]);
     expect((await weir("topic undelete Shop.orders")).stderr).toBe("");
     await awaitTable({ rows: 5, state: "current" });
@@ -63,6 +64,18 @@ run(
     for (const end of ["", ` --id=${topicId}`]) expect(await weir(`topic delete Shop.orders --purge${end}`)).toMatchObject(refusal);
     expect((await weir("topic delete Shop.orders --purge --accept-data-loss")).exitCode).toBe(0);
     expect(await askJson("topic list --deleted")).toEqual([]);
+
+    await weir("topic create Shop.orders --config weir.table=append --config weir.table.interval.ms=1s");
+    await produce(10);
+    await awaitTable({ rows: 10 });
+    const catalog = /ENDPOINT '(.*?)'/.exec((await weir("table describe Shop.orders")).stdout)![1];
+    const load = async () => (await fetch(`${catalog}/v1/namespaces/kafka/tables/shop_orders`)).status;
+    await deleteRecordsRaw(connection, "Shop.orders", 5);
+    await weir("topic delete Shop.orders");
+    expect(await load()).toBe(200);
+    expect((await weir("table drop Shop.orders")).exitCode).toBe(2);
+    expect(await askJson("table drop Shop.orders --accept-data-loss")).toMatchObject({ isDropped: true, isRebuilt: false });
+    expect(await load()).toBe(404);
   },
   TIMEOUT_MS,
 );

@@ -59,6 +59,8 @@ function makeOptions(options: WeirOptions, { relay }: Shape, nodeId: number, por
     kafkaPort: getPort(kafkaPort),
     httpPort: getPort((nodeId === 1 && options.httpPort) || "http"),
     settings: {
+      // The harness reads /metrics without a login.
+      ...(`${listeners},${settings["listener.security.protocol.map"]}`.includes("SASL") && { "console.access": "open" }),
       ...settings,
       ...{ "zone.relay": relay, "zone.parcels": "false", "zone.subnets": "b=127.0.0.0/8" },
       ...{ "node.id": `${nodeId}`, "broker.rack": ZONES[nodeId - 1]!, "cluster.brokers": "many", "auto.leader.rebalance.enable": "false" },
