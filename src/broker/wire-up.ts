@@ -61,11 +61,12 @@ import { chooseAdvertisedHost } from "./start/choose-host.ts";
 import { refuseForeignId } from "./start/counted-id.ts";
 import { FirstTopicCreation } from "./start/create-first-topics.ts";
 import { DeviceLock } from "./start/device-lock.ts";
+import { migrateCluster } from "./start/migration.ts";
 import { checkMovedDisk } from "./start/moved-disk.ts";
 import { StartRetry } from "./start/start-retry.ts";
 import { openCluster, probeStore, readOrFormatHeader, reportOtherWals, tryReadHeader } from "./start/start-steps.ts";
 import { type MachineWals, retireSurplusWals } from "./start/surplus-wals.ts";
-import { clearFormerWal, isDeviceNeeded, prepareEvacuator, refuseOldFormat, renewWal, saveFoundReplicas } from "./start/wal-renewal.ts";
+import { clearFormerWal, isDeviceNeeded, prepareEvacuator, renewWal, saveFoundReplicas } from "./start/wal-renewal.ts";
 import { StepTimes } from "./step-times.ts";
 import { wireTables } from "./tables/wire-tables.ts";
 import { Undo } from "./undo.ts";
@@ -287,8 +288,8 @@ async function prepareRegistration({ config, world }: FirstParts, lock: DeviceLo
   config.assignNodeId(cluster.nodeId);
   start.onNodeId?.(cluster.nodeId);
   const step = { config, world, cluster, header: foundHeader };
-  refuseOldFormat(step);
   await checkMovedDisk(step, foundDevice);
+  await migrateCluster(step, retry);
   const wasDeviceNeeded = isDeviceNeeded(cluster.image, foundHeader);
   await saveFoundReplicas(step, foundDevice, retry);
   const [cleared, surplus] = await Promise.all([

@@ -412,6 +412,8 @@ export type Request =
   | { readonly kind: "repair-pages"; readonly repairs: readonly PageRepair[] }
   /** Pauses the retention of all topics (`metadata/maps/paused-retention.ts`). `weir restore` writes the metadata log entry itself. */
   | { readonly kind: "pause-retention" }
+  /** Migrates a cluster of an old format (`broker/start/migration.ts`). The process writes the metadata log entry itself. */
+  | { readonly kind: "migrate" }
   | {
       readonly kind: "changes";
       readonly nodeId: number;

@@ -152,7 +152,7 @@ function acceptCopy(log: MetadataLog, { copy, ...answer }: CopiedAnswer): Answer
 
 /** Returns whether a request to the controller is part of a failover that broker `from` is carrying out. */
 function isOfRecoveringBroker(request: Request, from: number, image: ClusterImage): boolean {
-  if (request.kind === "suspect" || request.kind === "repair-pages" || request.kind === "pause-retention") return false;
+  if (request.kind !== "register" && request.kind !== "sign-off" && request.kind !== "changes") return false;
   if (request.kind === "register") return request.registration.takeover?.recoveringBroker?.nodeId === from;
   const walId = image.getBroker(request.nodeId)?.walId;
   return walId !== undefined && image.getRemoteWal(walId)?.attempt?.recoveringBroker?.nodeId === from;

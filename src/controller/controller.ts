@@ -33,7 +33,7 @@ import { EventWriter } from "./events/event-writer.ts";
 import { watchRequest } from "./events/watch-request.ts";
 import { repairPage } from "./page-rules.ts";
 import type { IsAbsent, Loads } from "./placement/placement.ts";
-import { register, signOff } from "./registration.ts";
+import { migrate, register, signOff } from "./registration.ts";
 import { findOccupation } from "./sole-broker.ts";
 import { suspect } from "./takeover-rules.ts";
 
@@ -261,6 +261,9 @@ export class Controller {
         return { kind: "outcomes", outcomes: request.repairs.map((repair) => repairPage(evaluation, repair)) };
       case "pause-retention":
         for (const record of pauseRetention(evaluation.draft.topics())) evaluation.add(record);
+        return { kind: "outcomes", outcomes: [] };
+      case "migrate":
+        migrate(evaluation);
         return { kind: "outcomes", outcomes: [] };
       case "changes":
         return applyChanges(evaluation, request);

@@ -15,6 +15,8 @@ import { UnknownRecord } from "./records.ts";
 
 export const FORMAT_FEATURE = "weir.format";
 export const FIRST_FORMAT = 1;
+/** The lowest level at which this release serves or changes a cluster. A cluster below it is migrated first. */
+export const SERVED_FORMAT = 19;
 
 /**
  * Maps each feature to the lowest version of the metadata format (the cluster format) that allows it. Features that are new in the same
@@ -133,6 +135,11 @@ export const NEWEST_FORMAT = Math.max(...Object.values(FORMAT_LEVELS));
  */
 export interface FormatSource {
   readonly formatLevel: number;
+}
+
+/** Whether a cluster must be migrated before this release may write to it. A new cluster, whose log is empty, has no level yet. */
+export function needsMigration({ formatLevel, slot }: FormatSource & { readonly slot: number }): boolean {
+  return slot > 0 && formatLevel < SERVED_FORMAT;
 }
 
 export function allows({ formatLevel }: FormatSource, feature: FormatFeature): boolean {

@@ -357,6 +357,8 @@ export const EVENTS = {
     "The bucket has lost `weir.cluster` or the metadata log, or ignores conditional writes. Logged once a minute while it lasts. See [the alert](alerts.md#store-fault).",
   "store.fault-gone": "The bucket has passed that check again, and the broker continues.",
   "cluster.object-restored": "`weir.cluster` was missing. It was created again, because `cluster.id` has named the cluster's real id.",
+  "cluster.migrated":
+    "The cluster had an old format, and this process has [migrated it](upgrade.md). Releases before 0.7.0 no longer start in it.",
   "clock.doubted":
     "This machine's clock differs from the object store's by more than a minute, or has jumped. See [the alert](alerts.md#clock).",
   "clock.trusted": "The clocks agree again, or the jump is an hour old.",

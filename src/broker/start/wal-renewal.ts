@@ -23,7 +23,6 @@ import type { OpenedCluster } from "../../controller/open-cluster-metadata.ts";
 import { findSignOff } from "../../controller/takeover-rules.ts";
 import { type EvacuationNews, WAL_IN_USE_EXIT_CODE } from "../../machine/evacuator-process.ts";
 import { isRunning } from "../../metadata/broker-status.ts";
-import { allows, FORMAT_LEVELS, formatUpgradeCommand } from "../../metadata/cluster-format.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import { isEmptyWalNoted } from "../../metadata/maps/broker-notes.ts";
 import { isInUse, listHeldBy } from "../../metadata/takeovers/remote-wals.ts";
@@ -32,7 +31,6 @@ import { formatWal } from "../../storage/wal/open-wal.ts";
 import { eraseReplicas, listRegions, readReplicaHeader } from "../../storage/wal/regions/regions.ts";
 import { WAL_BLOCK_BYTES, type WalDevice } from "../../storage/wal/wal-device.ts";
 import { capacityBlocksOf, hasRemoteSide, REGION_COUNT, type WalHeader } from "../../storage/wal/wal-format.ts";
-import { findBucketFormatTrouble } from "../wal/wanted-buckets.ts";
 import type { World } from "../world.ts";
 import type { DeviceLock } from "./device-lock.ts";
 import type { StartRetry } from "./start-retry.ts";
@@ -58,22 +56,6 @@ export function prepareEvacuator(config: Config, { evacuators }: World, header: 
   if (header === undefined || !hasRemoteSide(header) || !config.getBoolean("takeover.standby.enable")) return () => {};
   evacuators.standBy(header.metadataSlot?.slot ?? 0);
   return () => evacuators.standBy(undefined);
-}
-
-/**
- * Refuses the start if the WAL settings need a newer cluster format than the cluster has. It runs before anything is changed. A new
- * cluster, whose metadata log is empty, begins with the newest format.
- */
-export function refuseOldFormat({ config, cluster: { image } }: RenewalStep): void {
-  if (image.slot === 0) return;
-  const ofBucket = findBucketFormatTrouble(config, image);
-  if (ofBucket !== undefined) throw ofBucket;
-  if (config.walRemote === undefined || allows(image, "sides")) return;
-  throw mistake(
-    "cluster-format-old",
-    `a WAL with a remote replica needs cluster format ${FORMAT_LEVELS.sides}, and this cluster has format ${image.formatLevel}`,
-    `restart every broker with this release and its former \`wal\`, run \`${formatUpgradeCommand(FORMAT_LEVELS.sides)}\`, and change \`wal\` afterwards`,
-  );
 }
 
 /**

@@ -59,6 +59,7 @@ function listChecks(writer: EventWriter, request: Request): readonly Check[] {
       return [watchSuspicion(writer, request.accusation.nodeId)];
     case "repair-pages":
     case "pause-retention":
+    case "migrate":
       return [];
     case "changes": {
       const asker = draft.getBroker(request.nodeId);
