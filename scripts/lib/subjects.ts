@@ -12,7 +12,7 @@ export const SETTING_SUBJECTS: Subjects = {
   "Balancing and scaling": "broker. machine. balance. scaling.",
   Zones: "zone.",
   "Topics at the start": "create.",
-  "Console and HTTP API": "http. console. rest.proxy.",
+  "Console and HTTP API": "http. console.",
   "Single sign-on": "console.oidc.",
   "Kafka Connect in the console": "console.connect.",
   "TLS and authorization": "ssl. scram. super. allow. authorizer. audit.",
@@ -47,7 +47,7 @@ export const METRIC_SUBJECTS: Subjects = {
 };
 
 export const EVENT_SUBJECTS: Subjects = {
-  "Start, stop and the process": "broker. start. supervisor. cloud. loop. log. clock. console.started rest-proxy.",
+  "Start, stop and the process": "broker. start. supervisor. cloud. loop. log. clock. console.started",
   Failover:
     "peer. suspicion. takeover. recovery. partitions. broker.fenced broker.lease- broker.unconfirmed broker.woken broker.cannot- broker.yields",
   Balancing:

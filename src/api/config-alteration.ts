@@ -7,8 +7,8 @@
  */
 
 import { findRepeated } from "../base/collections/lists.ts";
-import { findBrokerConfigError, findGroupConfigError } from "../config/checks/setting-errors.ts";
-import { findClientMetricsError } from "../config/client-metrics-settings.ts";
+import { findBrokerConfigError, findGroupConfigError, isGroupSetting } from "../config/checks/setting-errors.ts";
+import { CLIENT_METRICS_SETTINGS, findClientMetricsError } from "../config/client-metrics-settings.ts";
 import { SETTINGS } from "../config/settings.ts";
 import { fromStoredNames, STORED_LEVEL, toStoredName } from "../config/sources/stored-names.ts";
 import { findInternalSettingError, findTopicConfigError, getBrokerDefault, getTopicSetting } from "../config/topic-settings.ts";
@@ -151,7 +151,9 @@ function plan(services: Services, context: RequestContext, { resource, edit }: A
   const current = resourceType === ConfigResourceType.BROKER ? fromStoredNames(stored) : stored;
   const wanted = edit(current, resourceType);
   if (!(wanted instanceof Map)) return wanted;
-  const valueError = findValuesError(services, resource, wanted);
+  // A stored setting that no longer exists must not block a change of the others.
+  const checked = [...wanted].filter(([name, value]) => isAcceptedName(resourceType, name) || current.get(name) !== value);
+  const valueError = findValuesError(services, resource, new Map(checked));
   if (valueError !== undefined) return valueError;
   const sets = [...new Set([...current.keys(), ...wanted.keys()])]
     .map((name) => ({ name, expected: current.get(name), value: wanted.get(name) }))
@@ -171,6 +173,13 @@ function plan(services: Services, context: RequestContext, { resource, edit }: A
     services.tenantGuard.findPlacementRefusal(context, { name: resourceName, configs: sets }) ??
     findTableChangeError(image, { ...topic, configs: wanted }, current, getTopicPermissions(services, context));
   return error ?? { resource: { kind: "topic", topicId: topic.topicId }, sets: pinRegistrySettings(topic, sets) };
+}
+
+/** As in Kafka, a broker takes a setting of any name. */
+function isAcceptedName(resourceType: number, name: string): boolean {
+  if (resourceType === ConfigResourceType.TOPIC) return getTopicSetting(name) !== undefined;
+  if (resourceType === ConfigResourceType.GROUP) return isGroupSetting(name);
+  return resourceType === ConfigResourceType.BROKER || CLIENT_METRICS_SETTINGS.some((setting) => setting.name === name);
 }
 
 function findResourceError({ config }: Services, { resourceType, resourceName }: ConfigResource): ApiError | undefined {

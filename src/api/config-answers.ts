@@ -138,7 +138,7 @@ function describeBrokerSynonyms(config: Config, names: readonly string[]): Synon
   add(ConfigSource.DYNAMIC_BROKER, (name) => config.getDynamic(name).own);
   add(ConfigSource.DYNAMIC_DEFAULT_BROKER, (name) => config.getDynamic(name).forAll);
   add(ConfigSource.STATIC_BROKER, (name) => (NODE_ID_SETTINGS.has(name) ? String(config.nodeId) : config.getStatic(name)));
-  add(ConfigSource.DEFAULT, (name) => config.getClusterDefault(name) ?? SETTINGS.get(name)?.default);
+  add(ConfigSource.DEFAULT, (name) => SETTINGS.get(name)?.default);
   const first = synonyms.findIndex((synonym) => synonym.name === names[0]);
   return first < 0 ? [] : synonyms.slice(first);
 }
@@ -167,17 +167,10 @@ export function describeBrokerConfigs(config: Config, dynamic: ReadonlyMap<strin
   return [...all].sort().map((name) => describeBrokerSetting(config, name));
 }
 
-/**
- * Describes the cluster-wide dynamic broker configs. The result also has each config that is not set, but for which this cluster has kept a
- * different default from an earlier release. Those have the source DEFAULT.
- */
+/** Describes the cluster-wide dynamic broker configs. */
 export function describeClusterConfigs(config: Config, forAll: ReadonlyMap<string, string>): ConfigFields[] {
-  const kept = [...SETTINGS.values()].filter(
-    ({ name, default: usual }) => (config.getClusterDefault(name) ?? usual) !== usual && !config.isSet(name),
-  );
-  return [...new Set([...forAll.keys(), ...kept.map(({ name }) => name)])].sort().map((name) => {
+  return [...forAll.keys()].sort().map((name) => {
     const fields = describeBrokerSetting(config, name);
-    if (!forAll.has(name)) return fields;
     const synonyms = fields.synonyms.filter(({ source }) => source === ConfigSource.DYNAMIC_DEFAULT_BROKER);
     return {
       ...fields,

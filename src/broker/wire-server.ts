@@ -3,10 +3,8 @@
 import { readAcceptLimits } from "../config/accept-limits.ts";
 import type { Config, ListenerConfig } from "../config/config.ts";
 import { deriveConnectionLimit, deriveWorkLimit } from "../config/limits.ts";
-import { REST_PROXY_MODE, REST_PROXY_SETTING } from "../config/rest-proxy-setting.ts";
 import { listClientHosts } from "../config/security/client-hosts.ts";
 import type { ClientState } from "../flow/client-state.ts";
-import { getClusterDefaults } from "../metadata/maps/cluster-defaults.ts";
 import { ConfigResourceType } from "../protocol/config-resource.ts";
 import { KafkaServer } from "../server/kafka-server.ts";
 import type { ZoneTraffic } from "../zones/zone-traffic.ts";
@@ -53,21 +51,14 @@ export function withRealPorts(config: Config, opened: readonly ListenerConfig[])
 }
 
 /** Applies the dynamic broker configuration, now and after each change. */
-export function followConfigs({ config, metadata, server, logLevel, world }: RegisteredParts): void {
+export function followConfigs({ config, metadata, server, logLevel }: RegisteredParts): void {
   const { BROKER } = ConfigResourceType;
-  let proxyMode: string = REST_PROXY_SETTING.default!;
   const follow = (): void => {
     const before = config.revision;
-    config.followDefaults(getClusterDefaults(metadata.image));
     config.follow(metadata.image.getConfigs(BROKER, ""), metadata.image.getConfigs(BROKER, String(config.nodeId)));
     if (config.revision === before) return;
     server.limitAccepting(readAcceptLimits(config));
     logLevel.followSetting(config.get("logger.level"));
-    const mode = config.get(REST_PROXY_MODE).trim();
-    if (mode === proxyMode) return;
-    proxyMode = mode;
-    const reason = config.isSet(REST_PROXY_MODE) ? "that is set" : "that is this cluster's default";
-    world.logger.info("rest-proxy.mode", `the REST Proxy's routes follow the ${REST_PROXY_MODE} ${reason}`, { mode });
   };
   follow();
   metadata.onChange(follow);

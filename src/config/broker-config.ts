@@ -288,10 +288,6 @@ export class BrokerConfig implements Config {
     return NOTHING_DYNAMIC;
   }
 
-  getClusterDefault(): undefined {
-    return undefined;
-  }
-
   getStatic(name: string): string | undefined {
     return this.values.get(name)?.value;
   }

@@ -93,15 +93,10 @@ export interface Config {
   /** Increases with every dynamic change. Values that were parsed from an older revision are stale. */
   readonly revision: number;
   /**
-   * Returns the dynamic values of a setting, for this broker (`own`) and for all brokers. Like `getClusterDefault` and `getStatic`, it also
-   * takes keys such as `listener.name.*`.
+   * Returns the dynamic values of a setting, for this broker (`own`) and for all brokers. Like `getStatic`, it also takes
+   * keys such as `listener.name.*`.
    */
   getDynamic(name: string): { readonly own: string | undefined; readonly forAll: string | undefined };
-  /**
-   * Returns the setting's default from an earlier release, if this cluster has kept it through an upgrade. Returns undefined if the current
-   * default applies.
-   */
-  getClusterDefault(name: string): string | undefined;
   /** Returns the value that the file, the environment or an override has set. */
   getStatic(name: string): string | undefined;
   /** Returns whether the setting's static value was read from a config provider or from a file of secrets, and so must not be shown. */

@@ -2,7 +2,7 @@
  * The configuration of a running broker: its startup settings, overridden by dynamic ones (IncrementalAlterConfigs of a broker, KIP-226).
  * Code that reads a setting on each use sees a change at once. Code that caches a parsed value must compare `revision`.
  *
- * The precedence is, highest first: dynamic for this broker, dynamic for all brokers, the startup setting, the cluster's own default.
+ * The precedence is, highest first: dynamic for this broker, dynamic for all brokers, the startup setting.
  * Settings that are read only at startup, such as listeners, storage locations and memory sizes, cannot be dynamic. `findBrokerConfigError`
  * rejects them.
  */
@@ -40,7 +40,6 @@ export class LiveConfig implements Config {
   #stored = { forAll: NOTHING, own: NOTHING };
   #forAll = NOTHING;
   #own = NOTHING;
-  #clusterDefaults = NOTHING;
   #revision = 0;
   #sizeLimits: SizeLimits;
   #nodeId: number | undefined;
@@ -104,20 +103,6 @@ export class LiveConfig implements Config {
     this.#revision++;
   }
 
-  /**
-   * Applies the defaults of settings that this cluster has kept from an earlier release. `get` and `getList` use them, but `getNumber` and
-   * `getBoolean` do not. Passing the same map again changes nothing.
-   */
-  followDefaults(clusterDefaults: ReadonlyMap<string, string>): void {
-    if (clusterDefaults === this.#clusterDefaults) return;
-    this.#clusterDefaults = clusterDefaults;
-    this.#revision++;
-  }
-
-  getClusterDefault(name: string): string | undefined {
-    return this.#clusterDefaults.get(name);
-  }
-
   get revision(): number {
     return this.#revision;
   }
@@ -140,8 +125,7 @@ export class LiveConfig implements Config {
 
   get(name: SettingName): string {
     if (name === "node.id" && this.#nodeId !== undefined) return String(this.#nodeId);
-    const clusterDefault = this.#fixed.isSet(name) ? undefined : this.#clusterDefaults.get(name);
-    return this.#own.get(name) ?? this.#forAll.get(name) ?? clusterDefault ?? this.#fixed.get(name);
+    return this.#own.get(name) ?? this.#forAll.get(name) ?? this.#fixed.get(name);
   }
 
   getNumber(name: SettingName): number {

@@ -47,6 +47,11 @@ export function getTopicSetting(name: string): TopicSetting | undefined {
   return BY_NAME.get(name);
 }
 
+/** Returns a topic's stored settings without those that no longer exist, which a new topic would reject. */
+export function listKnownSettings(configs: Configs): [name: string, value: string][] {
+  return [...configs].filter(([name]) => BY_NAME.has(name));
+}
+
 export function getSynonymName(synonym: TopicSynonym): SettingName {
   return typeof synonym === "string" ? synonym : synonym.name;
 }

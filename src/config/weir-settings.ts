@@ -2,7 +2,6 @@
 
 import { SILENCED_SETTING } from "./findings/silences.ts";
 import { DEFAULT_DECODER_MEMORY_BYTES, DEFAULT_DECODER_TIMEOUT_MS, MOST_BROKERS } from "./limits.ts";
-import { REST_PROXY_SETTING } from "./rest-proxy-setting.ts";
 import { type GroupSetting, ours } from "./setting.ts";
 import { TABLE_SETTINGS } from "./tables/table-settings.ts";
 import { SCHEMAS_TOPIC } from "./topics/topic-names.ts";
@@ -123,7 +122,6 @@ export const WEIR_SETTINGS = [
     "false",
     "Whether a user of `--add-scram` gets a new password when its password-file changes. The files are read at the start and every 10 s. The Helm chart sets it.",
   ),
-  REST_PROXY_SETTING,
   ours(
     "console.session.ms",
     "long",

@@ -38,7 +38,6 @@ import { wasNodeIdUsed } from "./node-id.ts";
 import { forgetBroker, forgetWal, type RecordEditor } from "./removal-rules.ts";
 import { beginCounts } from "./settling-rules.ts";
 import { isClaimCurrent, retireWal } from "./takeover-rules.ts";
-import { keepUpgradeDefaults } from "./upgrade-defaults.ts";
 
 /**
  * Lets the controller's rules add records to the metadata log entry that is being built. `moveToWal` adds the records that reassign all
@@ -73,7 +72,6 @@ export function register(evaluation: DraftEditor, { registration }: Extract<Requ
       return { kind: "old-release", broker: old };
     if (old === undefined && others.length > 0) raiseFormat(evaluation, FORMAT_LEVELS.members);
   }
-  keepUpgradeDefaults(evaluation);
   const brokerEpoch = draft.slot;
   // The new broker epoch must be higher than the old one, because that fences the previous process with this node id.
   assert(current === undefined || brokerEpoch > current.brokerEpoch, `broker ${nodeId} registers twice in slot ${brokerEpoch}`);
@@ -214,9 +212,6 @@ export function migrate(evaluation: DraftEditor): void {
  */
 function raiseFormat(evaluation: DraftEditor, level: number): void {
   const { draft } = evaluation;
-  // The defaults of some settings depend on the release that the cluster ran before. Store them before upgrading the format. They are
-  // derived from the details of the brokers' processes, and an upgrade from format 1 removes those details for stopped brokers.
-  keepUpgradeDefaults(evaluation);
   const hadPages = allows(draft, "pages");
   evaluation.add({ type: "cluster-format", level });
   if (!hadPages && allows(draft, "pages")) beginCounts(evaluation);

@@ -73,10 +73,7 @@ export const OwnResourceType = {
   TABLE_HOLD: 239,
   /** Stores the tenants, by name (`maps/tenants.ts`). */
   TENANT: 240,
-  /**
-   * Stores the defaults of those broker settings whose default depends on the release from which the cluster was upgraded
-   * (`maps/cluster-defaults.ts`).
-   */
+  /** Stores a cluster's own defaults of broker settings (`maps/cluster-defaults.ts`). */
   CLUSTER_DEFAULT: 245,
   /** Stores which topics reject records, because they are about to be deleted (`undelete/stopped-writes.ts`). */
   STOPPED_WRITES: 246,

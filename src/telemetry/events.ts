@@ -144,8 +144,6 @@ export const EVENTS = {
   "broker.crashed": "A bug: an assertion failed or an unexpected error was thrown. The process exits.",
   "config.warning": "A setting or variable has no effect, or is less safe than it may look. The line names it.",
   "config.altered": "Settings of a topic, a broker or a group were changed at run time.",
-  "rest-proxy.mode":
-    "The broker has started with `rest.proxy.mode=weir-0.2`, or that setting has changed. It is the default after an upgrade from 0.2.0 or earlier.",
   "config.alter-failed": "Settings could not be changed, because the metadata log could not be written in time.",
   "acl.refused":
     "ACLs denied an operation to a client. One line an hour for each principal, address, request, operation and resource, with a count. Belongs to the audit log (`audit.log`).",

@@ -22,6 +22,7 @@ import {
   UNDELETE_REPLACED,
 } from "../../config/fork-settings.ts";
 import { isTableSetting, readTableMode, TABLE_SETTING } from "../../config/tables/topic-table.ts";
+import { listKnownSettings } from "../../config/topic-settings.ts";
 import type { ImageView, TopicFork, TopicView } from "../../metadata/cluster-metadata.ts";
 import { REGISTRY_SETTING } from "../../metadata/registry-notes.ts";
 import { describeRestoring, isRestoring } from "../../metadata/topics/restoring-topics.ts";
@@ -126,7 +127,7 @@ export function inheritSettings(
 ): Omit<PlannedFork, "fork"> {
   const isSourceHidden = !mayDescribeConfigs(source.name);
   const inherits = !isSourceHidden || !mayDescribeConfigs(request.name);
-  const inherited = inherits ? source.configs : KEEP_EVERYTHING;
+  const inherited = inherits ? listKnownSettings(source.configs) : KEEP_EVERYTHING;
   const configs = new Map<string, string | null>([...inherited, ...(keepsEverything ? KEEP_EVERYTHING : [])]);
   // This setting is not inherited. A fork that is named _schemas must become the schema registry's topic only if the request asks for that.
   configs.delete(REGISTRY_SETTING);

@@ -1,5 +1,7 @@
 /** Decides whether a restored topic gets the Iceberg table of the deleted one, and with which `weir.table` configs. */
+
 import { isTableSetting, readTableMode, readTableName, TABLE_NAME_SETTING, TABLE_SETTING } from "../../config/tables/topic-table.ts";
+import { listKnownSettings } from "../../config/topic-settings.ts";
 import { HiddenCause, type HiddenTopic, type ImageView } from "../../metadata/cluster-metadata.ts";
 import { TABLE_BINDINGS } from "../../metadata/maps/table-bindings.ts";
 import { BUILT_IN_IDENTITY } from "../../metadata/maps/table-pointers.ts";
@@ -22,7 +24,7 @@ export function inheritTable(image: ImageView, source: HiddenTopic, planned: Pla
   const mayTake = name === source.name || (hasTable && options.mayDelete(source.name) && options.mayRead(name));
   if (source.hidden.cause !== HiddenCause.DELETION || planned.settings === "withheld" || !mayTake) return undefined;
 
-  const inherited = new Map([...source.configs].filter(([setting]) => isTableSetting(setting)));
+  const inherited = new Map(listKnownSettings(source.configs).filter(([setting]) => isTableSetting(setting)));
   // A table in an external catalog keeps its name, because Weir renames no table there.
   const isOutside = binding !== undefined && binding.catalog !== BUILT_IN_IDENTITY;
   if (isOutside && readTableName({ name, configs: inherited }) !== binding.name) inherited.set(TABLE_NAME_SETTING, binding.name);

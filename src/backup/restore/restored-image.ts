@@ -8,7 +8,6 @@
 import { readTableMode, TABLE_SETTING } from "../../config/tables/topic-table.ts";
 import { failOverAndDeleteLinks, noteLostWal } from "../../controller/links/link-rules.ts";
 import { forgetBroker, forgetWal, type RecordEditor } from "../../controller/removal-rules.ts";
-import { keepUpgradeDefaults } from "../../controller/upgrade-defaults.ts";
 import { hasLeft, RESTORE_WAL_ID } from "../../metadata/broker-status.ts";
 import { allows } from "../../metadata/cluster-format.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
@@ -85,7 +84,6 @@ const IS_DROPPED: Readonly<Record<keyof typeof OwnResourceType, boolean>> = {
 export function draftRestoredImage(image: ClusterImage, { clusterId, nodeId, timeMs }: NewCluster): ImageDraft {
   const draft = new ImageDraft(image.withClusterId(clusterId));
   const editor: RecordEditor = { draft, add: (record) => draft.apply(record) };
-  keepUpgradeDefaults(editor);
   for (const { walId } of image.wals()) noteLostWal(editor, walId);
   failOverAndDeleteLinks(editor, timeMs);
   dropEntries(editor);

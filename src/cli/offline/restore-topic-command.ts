@@ -11,7 +11,7 @@ import { keepTrouble, mistake, nonRetryable, Trouble } from "../../base/trouble.
 import { toKafkaValue } from "../../client/admin/setting-values.ts";
 import { TopicRestore } from "../../client/admin/topics/topic-restore.ts";
 import { isTableSetting, readTableMode, TABLE_SETTING } from "../../config/tables/topic-table.ts";
-import { getTopicValue } from "../../config/topic-settings.ts";
+import { getTopicValue, listKnownSettings } from "../../config/topic-settings.ts";
 import { RECORD_PARTS } from "../../config/topics/record-parts.ts";
 import { isInternalTopicName, SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";
 import type { TopicState } from "../../metadata/entities.ts";
@@ -171,7 +171,7 @@ async function restoreRecords(
 ): Promise<string[]> {
   const { topic, world } = source;
   const { name } = restore;
-  const inherited = [...topic.configs].filter(([setting]) => !isTableSetting(setting) && setting !== REGISTRY_SETTING);
+  const inherited = listKnownSettings(topic.configs).filter(([setting]) => !isTableSetting(setting) && setting !== REGISTRY_SETTING);
   const settings: Record<string, string> = { ...Object.fromEntries(inherited), ...given };
   // The restored topic's leader epoch is the highest leader epoch in the backup plus 2. For example, epoch 5 in the backup gives epoch 7.
   // The epoch in between stays unused, as it does after the failover of a cluster link.

@@ -2,7 +2,7 @@
 import { hideSecrets } from "../../base/hide-secrets.ts";
 import { ignoreTrouble, invalidValue, usage } from "../../base/trouble.ts";
 import { tryInTime } from "../../client/admin/ask-brokers.ts";
-import { type ConfigResource, changeConfigs, isNonDefault, readConfigs, type SettingChanges } from "../../client/admin/configs.ts";
+import { type ConfigResource, changeConfigs, readConfigs, type SettingChanges } from "../../client/admin/configs.ts";
 import { findLossOfDefaults, findRecordLoss, type RecordLoss } from "../../client/admin/record-loss.ts";
 import { toKafkaValue } from "../../client/admin/setting-values.ts";
 import { findSettingsWithoutEffect } from "../../client/admin/settings-without-effect.ts";
@@ -52,7 +52,7 @@ export async function describeConfig(session: BrokerSession, kind: string, name:
   const { client, output, print } = session;
   const resource = findResource(kind, name);
   const all = await client.retrying(() => readConfigs(client, resource));
-  const configs = all.filter((each) => showAll || isNonDefault(each));
+  const configs = all.filter((each) => showAll || each.source !== "default");
   const rows = configs.map((each) => [each.name, each.isSensitive ? "(hidden)" : each.value, each.source]);
   await print(output === "json" ? renderJson({ kind, name, configs }) : renderTable(["key", "value", "source"], rows));
 }

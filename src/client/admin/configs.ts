@@ -1,6 +1,5 @@
 /** Reads and changes the settings of a topic, a broker or a group. Each function tries once, and rejects with a Trouble. */
 
-import { REST_PROXY_MODE, REST_PROXY_SETTING } from "../../config/rest-proxy-setting.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
 import { describeConfigsApi, newDescribeConfigsRequest, newDescribeConfigsResource } from "../../protocol/messages/describe-configs.ts";
 import {
@@ -27,14 +26,6 @@ const SOURCES: Readonly<Record<number, string>> = {
   8: "group",
 };
 export const nameSource = (configSource: number): string => SOURCES[configSource] ?? `source ${configSource}`;
-
-/**
- * Returns whether a setting is shown in a list that omits settings with default values. `rest.proxy.mode` is a special case, because its
- * default can differ between clusters. It is also shown if this cluster's default is not that of this release.
- */
-export function isNonDefault({ name, value, source }: Pick<DescribedConfig, "name" | "value" | "source">): boolean {
-  return source !== "default" || (name === REST_PROXY_MODE && value !== REST_PROXY_SETTING.default);
-}
 
 const Operation = { SET: 0, DELETE: 1, APPEND: 2, SUBTRACT: 3 } as const;
 

@@ -6,7 +6,7 @@ import { findBrokerSetting, HIDDEN, showBrokerValue } from "../../config/sources
 import { REPORT_CALL, type ReportPart, type ReportParts, type SettingFields } from "../../protocol/bug-report-call.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
 import { unsupported } from "../admin/brokers.ts";
-import { describeConfigs, isNonDefault, nameSource } from "../admin/configs.ts";
+import { describeConfigs, nameSource } from "../admin/configs.ts";
 import type { ClientConnection, Place } from "../client-connection.ts";
 import { expectSuccess } from "../client-troubles.ts";
 import { askBroker } from "../own-calls.ts";
@@ -52,7 +52,7 @@ async function readSetSettings(connection: ClientConnection, id: number): Promis
   expectSuccess(answer, "the settings cannot be read");
   return answer!.configs.flatMap(({ name, value, configSource }) => {
     const [setting, source] = [findBrokerSetting(name), nameSource(configSource)];
-    if (setting === undefined || !isNonDefault({ name, value, source })) return [];
+    if (setting === undefined || source === "default") return [];
     return [{ name, value: value === null ? HIDDEN : showBrokerValue(setting, value), source }];
   });
 }

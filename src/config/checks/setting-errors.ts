@@ -7,7 +7,6 @@ import { LISTENER_LIMITS, listenerKeyOf } from "../accept-limits.ts";
 import type { Config } from "../config.ts";
 import { KAFKA_GROUP_SETTINGS } from "../kafka-group-settings.ts";
 import type { KafkaSettingName } from "../kafka-settings.ts";
-import { REST_PROXY_MODE } from "../rest-proxy-setting.ts";
 import { NAME_RULES, SERVICE_NAME } from "../security/kerberos-settings.ts";
 import type { GroupSetting, Setting } from "../setting.ts";
 import { SETTINGS, type SettingName } from "../settings.ts";
@@ -47,7 +46,9 @@ const BOUND_AT_START = /^(listeners|listener\..*|principal\.builder\.class|sasl\
 const KERBEROS_IN_USE: readonly string[] = [NAME_RULES, SERVICE_NAME];
 
 /** The dynamic settings that cannot be set for a single broker. */
-const SAME_FOR_ALL: readonly SettingName[] = ["zone.relay", "zone.parcels", REST_PROXY_MODE, "findings.silenced"];
+const SAME_FOR_ALL: readonly SettingName[] = ["zone.relay", "zone.parcels", "findings.silenced"];
+
+export const isGroupSetting = (name: string): boolean => GROUP_SETTINGS.has(name);
 
 export function groupSettings(): Iterable<GroupSetting<KafkaSettingName>> {
   return GROUP_SETTINGS.values();

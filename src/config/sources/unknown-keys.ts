@@ -54,6 +54,9 @@ export interface UnknownKey {
  * settings that protect access or records count.
  */
 export function refuseMistypedKey({ key, value, subject, isVariable }: UnknownKey): void {
+  // Ignoring this value would change the amounts and keys of records without an error (`console/rest-proxy/stored-mode.ts`).
+  if (key === "rest.proxy.mode" && value.trim() === "weir-0.2")
+    throw unknownKey(subject, "adapt the REST Proxy's producers as docs/upgrade.md describes, and then remove it");
   const near = findMistypedKey(key, SETTINGS.keys());
   if (near !== undefined && (!isVariable || (isGuardVariable(near) && value.trim() !== ""))) {
     // "mins" and "hrs" are nearest to "ms", with which the same number would delete all records.

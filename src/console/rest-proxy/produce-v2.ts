@@ -6,9 +6,9 @@ import type { RecordPart } from "../../schema/wire-format.ts";
 import { waitBeforeStep } from "../access/long-steps.ts";
 import { getMaxJsonBytes, tooMuchJson } from "../api/records/json-size.ts";
 import { Fields, parseJson, splitBody } from "./json-fields.ts";
+import { printKey } from "./key-json.ts";
 import { chargeRecords, findPartitionError, MAX_BODY_RECORDS, openTopic, type ProxyCall, writeRecords } from "./proxy-call.ts";
 import { ProxyCodes, ProxyError, toProxyError } from "./proxy-errors.ts";
-import type { ProxyMode } from "./proxy-mode.ts";
 import { type NamedSchema, ProxySchemas, SCHEMA_FORMATS } from "./proxy-schemas.ts";
 import type { NamedTopic } from "./topic-names.ts";
 
@@ -42,7 +42,7 @@ export async function produceV2(call: ProxyCall, request: RequestV2): Promise<Re
       continue;
     }
     await waitBeforeStep(clock, item.length);
-    drafts.push(readRecord(item, name, format, request.partition, call.mode));
+    drafts.push(readRecord(item, name, format, request.partition));
   }
   const named = RECORD_PARTS.flatMap((part) => readSchema(body, part, format, drafts) ?? []);
   const topic = await openTopic(call, request.storedName);
@@ -63,13 +63,18 @@ export async function produceV2(call: ProxyCall, request: RequestV2): Promise<Re
   const results = items.map((_, at) => tooLarge.get(at) ?? written.next().value!);
   const offsets = results.map((result) =>
     result instanceof ProxyError
-      ? { partition: null, offset: null, error_code: call.mode.toRecordCode(result), error: result.message }
+      ? { partition: null, offset: null, error_code: toRecordCode(result), error: result.message }
       : { partition: result.partition, offset: result.offset, error_code: null, error: null },
   );
   if (!results.every((result) => result instanceof ProxyError)) return Response.json({ offsets, ...ids });
   // If all records have failed, the response gets the first error's HTTP status, because many clients look only at that.
   const first = results[0]!;
   return Response.json({ ...first.toJSON(), offsets, ...ids }, { status: first.status, headers: first.headers });
+}
+
+/** Returns the `error_code` of one failed record. */
+function toRecordCode({ isDenial, isRetriable, errorCode }: ProxyError): number {
+  return isDenial ? errorCode : isRetriable ? ProxyCodes.RETRIABLE : ProxyCodes.NOT_RETRIABLE;
 }
 
 function readFormat(contentType: string): string {
@@ -79,14 +84,14 @@ function readFormat(contentType: string): string {
   throw new ProxyError(ProxyCodes.UNSUPPORTED_TYPE, message);
 }
 
-function readRecord(json: Buffer, name: string, format: string, ofPath: number | undefined, mode: ProxyMode): Draft {
+function readRecord(json: Buffer, name: string, format: string, ofPath: number | undefined): Draft {
   const fields = new Fields(parseJson(json, name), name, [...RECORD_PARTS, "partition"]);
   const partition = fields.getInt("partition") ?? ofPath;
   if (partition !== (ofPath ?? partition)) throw fields.reject("partition", "differs from the partition in the path");
   const readPart = (part: RecordPart): Draft[RecordPart] => {
     const data = fields.get(part);
     if (format === "BINARY" || data === undefined) return fields.getBase64(part);
-    return format === "JSON" ? Buffer.from(part === "key" ? mode.printKey(data) : printExactJson(data)) : printExactJson(data);
+    return format === "JSON" ? Buffer.from(part === "key" ? printKey(data) : printExactJson(data)) : printExactJson(data);
   };
   return { name, partition, key: readPart("key"), value: readPart("value") };
 }

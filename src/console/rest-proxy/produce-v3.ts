@@ -10,6 +10,7 @@ import { waitBeforeStep } from "../access/long-steps.ts";
 import { getMaxJsonBytes, tooMuchJson } from "../api/records/json-size.ts";
 import { MAX_RECORD_HEADERS, MAX_RECORDS } from "../api/records/record-schemas.ts";
 import { Fields, parseJson, splitBody, takePieces } from "./json-fields.ts";
+import { printKey } from "./key-json.ts";
 import { ObjectCutter } from "./object-cutter.ts";
 import {
   chargeRecords,
@@ -23,7 +24,6 @@ import {
   writeRecords,
 } from "./proxy-call.ts";
 import { invalid, ProxyCodes, ProxyError, toProxyError } from "./proxy-errors.ts";
-import type { ProxyMode } from "./proxy-mode.ts";
 import { type NamedSchema, ProxySchemas, SCHEMA_FORMATS, STRATEGIES, toFormat } from "./proxy-schemas.ts";
 import type { NamedTopic } from "./topic-names.ts";
 
@@ -57,6 +57,12 @@ interface Draft extends Omit<NewRecord, RecordPart> {
 
 type Report = ReturnType<typeof toReport> | ProxyError;
 
+/**
+ * Returns whether this error becomes the HTTP status of a request in which all records have failed. Confluent's REST Proxy responds with 200
+ * even if a record is invalid. A missing permission or a retriable failure sets the status, because many clients look only at that.
+ */
+const setsStatus = ({ isDenial, isRetriable, status }: ProxyError): boolean => isDenial || isRetriable || status === 408;
+
 export const printReports = (reports: readonly Report[]): string =>
   reports.map((report) => `${JSON.stringify(report instanceof ProxyError ? report : { error_code: 200, ...report })}\r\n`).join("");
 
@@ -73,7 +79,7 @@ export async function produceV3(call: ProxyCall, target: Target, body: Buffer): 
   const reports = await produceObjects(call, target, objects);
   await waitBeforeRecords(call, reports.length);
   const errors = reports.filter((report) => report instanceof ProxyError);
-  const failure = errors.length < reports.length ? undefined : errors.find(call.mode.setsStatus);
+  const failure = errors.length < reports.length ? undefined : errors.find(setsStatus);
   return new Response(printReports(reports), { status: failure?.status ?? 200, headers: failure?.headers ?? {} });
 }
 
@@ -130,7 +136,7 @@ export async function produceBatch(call: ProxyCall, target: Target, body: Buffer
 
 function tryRead(call: ProxyCall, open: () => Fields): Draft | ProxyError {
   try {
-    return readRecord(open(), call.mode);
+    return readRecord(open());
   } catch (error) {
     return toProxyError(error, call.services);
   }
@@ -203,7 +209,7 @@ function parseTimeMs(time: ExactJson): number {
   return Date.parse(Timestamp.safeParse(iso).data ?? "");
 }
 
-function readRecord(fields: Fields, mode: ProxyMode): Draft {
+function readRecord(fields: Fields): Draft {
   const time = fields.get("timestamp");
   const timeMs = time === undefined ? undefined : parseTimeMs(time);
   if (timeMs !== undefined && !(timeMs >= 0 && timeMs <= MAX_TIME_MS))
@@ -211,8 +217,8 @@ function readRecord(fields: Fields, mode: ProxyMode): Draft {
   return {
     partition: fields.getInt("partition_id"),
     headers: readHeaders(fields),
-    key: readPart(fields.get("key"), "key", mode),
-    value: readPart(fields.get("value"), "value", mode),
+    key: readPart(fields.get("key"), "key"),
+    value: readPart(fields.get("value"), "value"),
     timestamp: timeMs === undefined ? undefined : BigInt(timeMs),
   };
 }
@@ -229,7 +235,7 @@ function readHeaders(record: Fields): RecordHeader[] {
   });
 }
 
-function readPart(json: ExactJson | undefined, part: RecordPart, mode: ProxyMode): Part | undefined {
+function readPart(json: ExactJson | undefined, part: RecordPart): Part | undefined {
   if (json === undefined) return undefined;
   const fields = new Fields(json, part, ["type", "data", ...SCHEMA_FIELDS]);
   const [format, data] = [fields.getChoice("type", FORMATS), fields.get("data")];
@@ -239,8 +245,7 @@ function readPart(json: ExactJson | undefined, part: RecordPart, mode: ProxyMode
   if (isPlain && given.length > 0) throw fields.reject(given[0]!, `cannot be combined with the type ${format}`);
   if (data === undefined) return { bytes: null, format: { type: format } };
   if (format === "BINARY") return { bytes: fields.getBase64("data"), format: { type: format } };
-  if (format === "JSON")
-    return { bytes: Buffer.from(part === "key" ? mode.printKey(data) : printExactJson(data)), format: { type: format } };
+  if (format === "JSON") return { bytes: Buffer.from(part === "key" ? printKey(data) : printExactJson(data)), format: { type: format } };
   if (isPlain) return { bytes: Buffer.from(fields.getText("data")!), format: { type: format } };
 
   const choices = given.filter((field) => field.startsWith("schema"));

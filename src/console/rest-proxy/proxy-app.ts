@@ -25,7 +25,7 @@ import { produceV2 } from "./produce-v2.ts";
 import { produceBatch, produceV3 } from "./produce-v3.ts";
 import type { ProxyCall } from "./proxy-call.ts";
 import { ProxyCodes, ProxyError, toProxyError } from "./proxy-errors.ts";
-import { getProxyMode } from "./proxy-mode.ts";
+import { refuseStoredMode } from "./stored-mode.ts";
 import { readTopicName } from "./topic-names.ts";
 
 const MAX_QUEUE_WAIT_MS = 9000;
@@ -62,7 +62,7 @@ export function makeProxyApp(services: ConsoleServices, parts: LoginParts, stopG
     const user = await logins.identify(request, caller);
     if (!user.isValid()) throw logins.askForLogin(request, "the REST Proxy API needs");
     const who = user.by === "nothing" ? hostOf(user.remoteAddress) : user.principal;
-    const mode = getProxyMode(config);
+    if (request.method === "POST") refuseStoredMode(services.metadata.image);
     const places = [open.take(who)];
     const ended = new AbortController();
     const onEnd = (): void => {
@@ -75,7 +75,6 @@ export function makeProxyApp(services: ConsoleServices, parts: LoginParts, stopG
       services,
       limits,
       user,
-      mode,
       kafka: userClients.openClient(user, new LinkedController(ended.signal, request.signal).signal),
       async readBody() {
         const body = (await readBody(request, { clock, maxBytes, memory: user.memory })) ?? new Uint8Array();

@@ -10,13 +10,11 @@ import { RecordWriter } from "../api/records/write-records.ts";
 import type { ConsoleServices } from "../console-services.ts";
 import type { HttpUser } from "../users/http-user.ts";
 import { ProxyCodes, ProxyError, toProxyError } from "./proxy-errors.ts";
-import type { ProxyMode } from "./proxy-mode.ts";
 
 export interface ProxyCall {
   readonly services: ConsoleServices;
   readonly limits: RecordLimits;
   readonly user: HttpUser;
-  readonly mode: ProxyMode;
   /** A Kafka client that acts as the user. */
   readonly kafka: KafkaClient;
 }

@@ -18,7 +18,6 @@ export const ProxyCodes = {
   INVALID: 422,
   KEY_SCHEMA_MISSING: 42201,
   VALUE_SCHEMA_MISSING: 42202,
-  CONVERSION_FAILED: 42203,
   INVALID_SCHEMA: 42205,
   SCHEMA_REJECTED: 42207,
   NOT_RETRIABLE: 50002,
@@ -35,6 +34,10 @@ export class ProxyError extends ApiProblem {
 
   get isRetriable(): boolean {
     return this.status === 429 || this.status >= 500;
+  }
+
+  get isDenial(): boolean {
+    return this.status === 401 || this.status === 403;
   }
 
   toJSON() {

@@ -8,6 +8,7 @@ import { prefixSchemaId, type RecordPart } from "../../schema/wire-format.ts";
 import { waitBeforeStep } from "../access/long-steps.ts";
 import { RECORDS_AT_ONCE } from "../api/records/decode-records.ts";
 import { askAsUser } from "../api/schemas/user-registry.ts";
+import { rewriteKey } from "./key-json.ts";
 import type { ProxyCall } from "./proxy-call.ts";
 import { invalid, ProxyCodes, ProxyError } from "./proxy-errors.ts";
 import type { NamedTopic } from "./topic-names.ts";
@@ -72,8 +73,8 @@ export class ProxySchemas {
       const status = error instanceof RegistryRefusal ? error.status : undefined;
       if (!(error instanceof Trouble) || status === 403) throw error;
       const isInvalid = status === 422 || error.code === "schema-invalid";
-      const { rejectedSchemaCode } = this.#call.mode;
-      const code = isInvalid ? ProxyCodes.INVALID_SCHEMA : error.retryable ? ProxyCodes.SCHEMA_LOOKUP_FAILED : rejectedSchemaCode;
+      // HTTP clients retry the status 408 of SCHEMA_LOOKUP_FAILED, so an unknown or incompatible schema gets another code.
+      const code = isInvalid ? ProxyCodes.INVALID_SCHEMA : error.retryable ? ProxyCodes.SCHEMA_LOOKUP_FAILED : ProxyCodes.SCHEMA_REJECTED;
       throw new ProxyError(code, `the schema of the ${named.part} cannot be registered or found: ${error.message}`);
     }
   }
@@ -87,10 +88,9 @@ export class ProxySchemas {
   async encode({ part, id, source }: FoundSchema, inputs: readonly { text: string; name: string }[]): Promise<(Uint8Array | ProxyError)[]> {
     const outputs: (Uint8Array | ProxyError)[] = [];
     const isJsonKey = part === "key" && source.type === "JSON";
-    const { mode } = this.#call;
     // The defaults of a JSON Schema are not filled into a key. They would change its bytes, and so move it to another partition than its
-    // earlier records.
-    const dialect = isJsonKey ? undefined : mode.dialect;
+    // earlier records. Confluent's REST Proxy also reorders the properties, so defaults alone would not give its bytes.
+    const dialect = isJsonKey ? undefined : "rest-proxy";
     while (outputs.length < inputs.length) {
       const some: { text: string; name: string }[] = [];
       let characters = 0;
@@ -108,8 +108,8 @@ export class ProxySchemas {
         if ("value" in result) growthBytes += result.value.length - text.length;
         outputs.push(
           "value" in result
-            ? prefixSchemaId(id, isJsonKey ? mode.rewriteKey(result.value) : result.value)
-            : new ProxyError(mode.misfitCode, `${name} does not fit schema ${id}: ${result.problem}`),
+            ? prefixSchemaId(id, isJsonKey ? rewriteKey(result.value) : result.value)
+            : new ProxyError(ProxyCodes.MALFORMED, `${name} does not fit schema ${id}: ${result.problem}`),
         );
       }
       // Count the bytes that encoding has added against the memory limit. A schema's default values can make a record far larger than its
@@ -123,7 +123,7 @@ export class ProxySchemas {
     if (id !== undefined) return { id };
     if (text === undefined) return this.#registry.readVersion(subject, version ?? "latest");
     const schema = { schemaType: type!, schema: text, references: [] };
-    if (type !== "PROTOBUF" || !this.#call.mode.reusesProtobufIds) return this.#registry.register(subject, schema);
+    if (type !== "PROTOBUF") return this.#registry.register(subject, schema);
     // Look up a Protobuf schema before registering it. Registering would add a new version even if only a map's entry type has a different
     // position among the nested messages. That version's new schema id would change the bytes of record keys, and so their partitions. The
     // order of nested messages does not matter here, because the REST Proxy routes encode only the schema's first message.

@@ -21,8 +21,8 @@ export interface NamedTopic {
  * Returns the tenant's prefix that this user may leave out of topic names, such as "shop.". Returns "" if the user must use the full stored
  * names.
  */
-function getPrefix({ services, user, mode }: ProxyCall): string {
-  const tenant = mode.hasShortNames ? services.authorizer.findTenant(toWho(user)) : undefined;
+function getPrefix({ services, user }: ProxyCall): string {
+  const tenant = services.authorizer.findTenant(toWho(user));
   return tenant === undefined ? "" : toTenantPrefix(tenant.name);
 }
 

@@ -5,7 +5,6 @@
 import { expect } from "bun:test";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import type { DescribedConfig } from "../../../src/client/admin/configs.ts";
 import { WAL_BLOCK_BYTES } from "../../../src/storage/wal/wal-device.ts";
 import { decodeHeader, deviceBytesOf } from "../../../src/storage/wal/wal-format.ts";
 import expectedOfFormat19 from "../../fixtures/release-4b77713a/expected.json";
@@ -45,12 +44,6 @@ async function expectRulesApply(cluster: FixtureBrokers): Promise<void> {
   await expect(cluster.run("produce shop.sales", "no Avro\n")).rejects.toThrow("(invalid-record)");
 }
 
-/** Empty: it is the usual default. */
-async function readProxyMode(cluster: FixtureBrokers): Promise<string[]> {
-  const { configs } = JSON.parse(await cluster.run("config describe broker all --output json")) as { configs: DescribedConfig[] };
-  return configs.filter(({ name }) => name === "rest.proxy.mode").map(({ value, source }) => `${value} (${source})`);
-}
-
 async function countRows(cluster: FixtureBrokers, topic: string, endOffset: number): Promise<object> {
   const { table } = await waitForOffsets(cluster.brokers[0]!, topic, [endOffset]);
   return { rows: Number(table?.rows), errorRows: Number(table?.errorRows) };
@@ -62,10 +55,6 @@ test("the cluster of commit a0c06d0e opens completely, and goes on", async () =>
   await cluster.start({ "upload.interval.ms": "200" });
   expect(await cluster.ask()).toMatchObject(expected.beforeKill);
   await expectRulesApply(cluster);
-
-  expect(await readProxyMode(cluster)).toEqual(["weir-0.2 (default)"]);
-  await cluster.run("config set broker all rest.proxy.mode=confluent");
-  expect(await readProxyMode(cluster)).toEqual(["confluent (dynamic default)"]);
 
   await cluster.run("tenant reopen former");
   expect(await cluster.read("former.notes", "former.fay")).toMatchObject([{ value: "of a closed tenant" }]);
@@ -106,7 +95,6 @@ test("the backup of commit a0c06d0e is restored with its tenants, without the cl
   const configs = expected.inBackup.salesConfigs.configs.map((each) => (each.name === "weir.table" ? { ...each, value: "off" } : each));
   expect(await cluster.ask()).toMatchObject({ ...expected.inBackup, salesConfigs: { configs } });
   await expectRulesApply(cluster);
-  expect(await readProxyMode(cluster)).toEqual(["weir-0.2 (default)"]);
   await cluster.runOffline("audit --scrub", toUrl("restored"));
 });
 
@@ -116,7 +104,6 @@ test("the cluster of commit 6f9a63ef opens completely, and goes on with its link
   await cluster.start({ "upload.interval.ms": "200" });
   expect(await ask(cluster)).toMatchObject(expectedOfFormat17.beforeKill);
   await expect(cluster.runAs("pay.app", "produce shop.orders", "denied\n")).rejects.toThrow("authorization-failed)");
-  expect(await readProxyMode(cluster)).toEqual([]);
   await expect(cluster.run("tenant create trial")).rejects.toThrow("deleted");
 
   await cluster.run("produce clicks", "click 3\n", cluster.source);

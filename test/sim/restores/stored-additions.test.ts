@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { openAuditedCluster } from "../../../src/audit/audited-cluster.ts";
 import { readStartNote } from "../../../src/cluster/takeover/start-notes.ts";
-import { getClusterDefaults } from "../../../src/metadata/maps/cluster-defaults.ts";
+import { refuseStoredMode } from "../../../src/console/rest-proxy/stored-mode.ts";
 import { EVENTS, FAILURES, listEventKeys } from "../../../src/metadata/maps/event-maps.ts";
 import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
 import { ScopedStore } from "../../../src/objectstore/scoped-store.ts";
@@ -21,9 +21,8 @@ const toStore = (stored: typeof objects) => fill(new MemoryStore(operator.vault.
 const { image } = operator.run(({ world }) => openAuditedCluster(toStore(objects), world)).log;
 const { walId } = image.getBroker(3)!;
 
-test("the cluster's default of rest.proxy.mode outlasts the raise of the format", () => {
-  const defaults = Object.fromEntries(getClusterDefaults(image));
-  expect({ format: image.formatLevel, defaults }).toEqual({ format: 17, defaults: { "rest.proxy.mode": "weir-0.2" } });
+test("a stored default of rest.proxy.mode=weir-0.2 stops the produce routes", () => {
+  expect(() => refuseStoredMode(image)).toThrow("rest.proxy.mode=confluent");
 });
 
 test("an offered share is told from an accepted one", () => {

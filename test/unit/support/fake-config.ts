@@ -14,7 +14,6 @@ export function fakeConfig(set: Readonly<Record<string, string>> = {}): Config {
     isSet: (name) => set[name] !== undefined,
     revision: 0,
     getDynamic: () => ({ own: undefined, forAll: undefined }),
-    getClusterDefault: () => undefined,
     getStatic: (name) => set[name],
     isIndirect: () => false,
     listSources: () => new Map(Object.keys(set).map((name) => [name, "the test"])),

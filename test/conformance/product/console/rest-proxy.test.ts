@@ -360,59 +360,19 @@ testIf(hasWeir, weirMissing)(
   300_000,
 );
 
-// It runs last, because it changes the whole cluster. It needs the member of the test before.
+// It runs last, because it changes the whole cluster.
 testIf(hasWeir, weirMissing)(
-  "rest.proxy.mode=weir-0.2 gives the decimals, keys, errors and names of release 0.2.0",
+  "nothing is produced while the cluster has stored rest.proxy.mode=weir-0.2",
   async () => {
-    const setMode = (who: string, mode: string) => broker.run(["config", "set", "broker", who, `rest.proxy.mode=${mode}`]);
-    await expect(setMode("1", "weir-0.2")).rejects.toThrow("All brokers must agree");
-    await expect(setMode("all", "other")).rejects.toThrow("confluent, weir-0.2");
-    await setMode("all", "weir-0.2");
-
-    const amount = { name: "amount", type: { type: "bytes", logicalType: "decimal", precision: 18, scale: 2 } };
-    const value_schema = JSON.stringify({ type: "record", name: "Payment", fields: [amount] });
-    const pay = (value: object) => v2("amounts", "avro", { value_schema, records: [{ value }] });
-    await pay({ amount: "19.90" });
-    await send(v3Path("amounts"), { value: { data: { amount: "12" } } });
-    await pay({ amount: { bytes: "12" } });
-    for (const wrong of [{ amount: "19,90" }, { amount: 1, note: "x" }]) expect(await pay(wrong)).toMatchObject(failure(422, 42203));
-    expect(await readDecoded("amounts")).toEqual(['{"amount":19.90}', '{"amount":12.00}', '{"amount":125.94}']);
-
-    const [schema, data] = [JSON.stringify('{"properties": {"currency": {"default": "EUR"}}}'), '{"p":[19.90,"😀"]}'];
-    await v2("exact", "json", `{"records": [{"key": ${data}, "value": 1}]}`);
-    await send(v3Path("exact"), `{"key": {"type": "JSON", "data": ${data}}, "value": {"type": "JSON", "data": 1}}`);
-    await v2(
-      "exact",
-      "jsonschema",
-      `{"key_schema": ${schema}, "value_schema": ${schema}, "records": [{"key": ${data}, "value": ${data}}]}`,
-    );
-    const { records } = await http.read("exact", "decode=true");
-    expect(records.map(({ key, decodedKey }) => decodedKey?.json ?? key!.data)).toEqual([data, data, data]);
-    expect(records[2]!.decodedValue?.json).toBe(data);
-
-    const [fields, nested] = ["string user = 1; map<string, string> m = 2;", "message I { int32 x = 1; }"];
-    const register = async (body: string) => {
-      const key_schema = `syntax = "proto3"; message K { ${body} }`;
-      return (await v2("baskets", "protobuf", { key_schema, records: [{ key: { user: "u" } }] })).body.key_schema_id;
-    };
-    const firstId = await register(`${fields} ${nested}`);
-    expect(await register(`${nested} ${fields}`)).toBeGreaterThan(firstId);
-
-    await create("tiny", 1, { "max.message.bytes": "1000" });
-    const large = "x".repeat(2000);
-    expect((await v2("tiny", "json", { records: [{ value: 1 }, { value: large }] })).body.offsets[1].error_code).toBe(1);
-    expect(await send(v3Path("tiny"), { value: { type: "STRING", data: large } })).toMatchObject(failure(413, 413));
-    expect(await send(v3Path("tiny"), '{"partition_id": 9} {"partition_id": 0}')).toMatchObject(reported(40402));
-    expect(await v2("tiny", "avro", { value_schema_id: 999, records: [{ value: 1 }] })).toMatchObject(failure(408, 40801));
-
-    const list = async () => (await send("/topics", undefined, as(MEMBER))).body.sort();
-    expect(await list()).toEqual(["shop.items", "shop.orders", "shop.secret", "shop.shop.items"]);
-    await v2("shop.items", "json", { records: [{ value: 1 }] }, as(MEMBER));
-    expect(valuesOf(await http.read("shop.items"))).toEqual(["1"]);
-    expect(await v2("orders", "json", { records: [{ value: 1 }] }, as(MEMBER))).toMatchObject(failure(403, 40301));
-
-    await broker.run(["config", "unset", "broker", "all", "rest.proxy.mode"]);
-    expect(await list()).toContain("orders");
+    const setMode = (mode: string) => broker.run(["config", "set", "broker", "all", `rest.proxy.mode=${mode}`]);
+    await create("amounts");
+    await setMode("weir-0.2");
+    const refusal = failure(500, 50003, "rest.proxy.mode=confluent");
+    expect(await v2("amounts", "json", { records: [{ value: 1 }] })).toMatchObject(refusal);
+    expect(await send(v3Path("amounts"), { value: { type: "JSON", data: 2 } })).toMatchObject(refusal);
+    await setMode("confluent");
+    await v2("amounts", "json", { records: [{ value: 3 }] });
+    expect(valuesOf(await http.read("amounts"))).toEqual(["3"]);
   },
   300_000,
 );

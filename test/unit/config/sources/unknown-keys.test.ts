@@ -14,6 +14,13 @@ test.each([
   expect(refusalOf({ environment: { [variable]: "1" } })).toContain(`did you mean ${meant}?`);
 });
 
+test("rest.proxy.mode is ignored with a warning, unless that would change the amounts of records", () => {
+  expect(warningsOf({ lines: ["rest.proxy.mode=confluent"] })).toBe("these settings have no effect in Weir: rest.proxy.mode");
+  expect(warningsOf({ environment: { WEIR_REST_PROXY_MODE: "confluent" } })).toContain("WEIR_REST_PROXY_MODE");
+  for (const setup of [{ lines: ["rest.proxy.mode=weir-0.2"] }, { environment: { WEIR_REST_PROXY_MODE: "weir-0.2" } }])
+    expect(refusalOf(setup)).toContain("docs/upgrade.md");
+});
+
 describe("a security setting under a wrong name stops the start", () => {
   test.each([
     ["authorizer.classname", "authorizer.class.name"],
