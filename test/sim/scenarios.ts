@@ -1,5 +1,4 @@
 /** What a run is made of: how many clients, how brokers are sized, what breaks and how often. */
-import { FIRST_FORMAT, FORMAT_LEVELS } from "../../src/metadata/cluster-format.ts";
 import type { SeededRandom } from "../unit/support/seeded-random.ts";
 import type { BacklogsPlan } from "./backlogs/scenarios.ts";
 import type { BackupsPlan } from "./backups/scenarios.ts";
@@ -108,10 +107,8 @@ export interface Scenario {
     readonly startsOnce?: boolean;
     /** Brokers keep a process ready for takeovers (`recovery/standby.ts`). */
     readonly hasStandby?: boolean;
-    /** The first broker reads formats up to this one until the faults have healed (`sim-releases.ts`). The operator asks for the newest all the time, and somebody starts the first release. */
-    readonly earlierFormat?: number;
-    /** From this time on, the operator asks for the newest format. */
-    readonly raisesFormatAtMs?: number;
+    /** The brokers write no pages until this time. Then they are killed, and migrate the cluster (`SimNodes.migrate`). */
+    readonly migratesAtMs?: number;
     /** Somebody who can read the bucket speaks as a broker (`sim-outsider.ts`). */
     readonly hasOutsider?: boolean;
     /** Volumes and machines are lost, and the recovery commands run (`disasters.ts`). The clients are those of `sim-recovery.ts`. */
@@ -593,13 +590,6 @@ export const SCENARIOS: readonly Scenario[] = [
       checkpointBatches: 1_000,
       settings: ["merge.interval.ms=3600000"],
     }),
-  },
-  {
-    // A cluster from the first release, in the middle of an upgrade.
-    ...clusterBystanders,
-    name: "cluster-releases",
-    nodes: { ...clusterBystanders.nodes, earlierFormat: FORMAT_LEVELS.acls },
-    pickSizes: (random) => ({ ...pickSizes(random), firstFormat: FIRST_FORMAT }),
   },
   { ...clusterBystanders, name: "cluster-outsider", nodes: { ...clusterBystanders.nodes, hasOutsider: true } },
   clusterRecovery,

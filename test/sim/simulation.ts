@@ -302,22 +302,18 @@ class Simulation {
     if (plan === undefined) return;
     this.#logs.startRoamer();
     const countBrokers = (): number => this.#hosts?.hosts.length ?? plan.count;
-    const highestNodeId = nodes?.count ?? Number.POSITIVE_INFINITY;
     const mayUseWeirCommands = this.#hosts !== undefined;
     this.#operator = new SimOperator(this.#place("operator", undefined, null), {
       ...plan,
       countBrokers,
-      highestNodeId,
       mayUseWeirCommands,
     });
     this.#begin("operator", this.#operator.run());
-    if (this.#nodes !== undefined) this.#startUninvited(this.#nodes);
+    if (nodes?.migratesAtMs !== undefined) this.#begin("migration", this.#nodes!.migrate(nodes.migratesAtMs));
+    if (nodes?.hasOutsider === true) this.#startOutsider(this.#nodes!);
   }
 
-  /** Processes that must not become part of the cluster. */
-  #startUninvited(nodes: SimNodes): void {
-    if (this.#scenario.nodes?.earlierFormat !== undefined) nodes.startFirstRelease();
-    if (this.#scenario.nodes?.hasOutsider !== true) return;
+  #startOutsider(nodes: SimNodes): void {
     const process = nodes.makeProcess("outsider", "outsider");
     const isOver = (): boolean => this.#nemesis.isOver;
     this.#begin(
@@ -335,7 +331,6 @@ class Simulation {
     this.#network.heal(this.#scheduler.nowMs);
     this.#healedMs = this.#scheduler.nowMs;
     this.#brokers.wake();
-    this.#nodes?.upgrade();
     await driver.clock.sleep(1);
   }
 

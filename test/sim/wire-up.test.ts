@@ -21,7 +21,6 @@ const TUNED = [
   "checkpointBatches",
   "loadedStateBytes",
   "rewriteAboveBytes",
-  "firstFormat",
   "pageWidth",
   "tableKeptMs",
   "tableSweepMs",

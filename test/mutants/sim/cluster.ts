@@ -2,7 +2,6 @@
 import type { Mutant } from "../mutant.ts";
 
 const STORAGE = "src/storage/local-storage.ts";
-const REGISTRATION = "src/controller/registration.ts";
 const REGISTRY = "src/partition/partition-registry.ts";
 
 export const CLUSTER_MUTANTS: readonly Mutant[] = [
@@ -242,26 +241,6 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     file: "src/broker/start/device-lock.ts",
     find: "(isShared ? config",
     replace: "(isShared && config.nodeId < 0 ? config",
-  },
-  {
-    name: "format-rises-too-early",
-    scenario: "cluster-releases",
-    harm: "the cluster's format rises while a broker runs that cannot read it, and that broker ends",
-    file: REGISTRATION,
-    find: "state.member.formatLevel >= level",
-    replace: "state.member.formatLevel > 0",
-    // The handler asks the brokers first, so that it can name them.
-    also: [
-      { file: "src/api/handlers/57-update-features.ts", find: "if (older.length > 0) return", replace: "if (older.length < 0) return" },
-    ],
-  },
-  {
-    name: "first-release-joins",
-    scenario: "cluster-releases",
-    harm: "nothing in the log keeps a release that knows only one broker from joining several",
-    file: REGISTRATION,
-    find: "    if (old === undefined && others.length > 0) raiseFormat(evaluation, FORMAT_LEVELS.members);\n",
-    replace: "",
   },
   {
     name: "controllers-fight",

@@ -3,11 +3,9 @@
  * have healed every move must have ended, and a drain must take place.
  *
  *   needless-election  Metadata names another controller, although nothing breaks
- *   uninvited-broker   Metadata lists a broker that the cluster had to refuse
  */
 import { type LedTopic, planDrain } from "../../../src/client/admin/moves.ts";
 import { FAULT_MARKS } from "../../../src/metadata/balance/marks.ts";
-import { FORMAT_FEATURE, NEWEST_FORMAT } from "../../../src/metadata/cluster-format.ts";
 import { MARK_ORDER, type MarkOrder } from "../../../src/protocol/balance-report.ts";
 import { BROKERS_CALL } from "../../../src/protocol/broker-report.ts";
 import {
@@ -22,7 +20,6 @@ import {
   newListPartitionReassignmentsRequest,
 } from "../../../src/protocol/messages/list-partition-reassignments.ts";
 import { metadataApi, newMetadataRequest } from "../../../src/protocol/messages/metadata.ts";
-import { newFeatureUpdateKey, newUpdateFeaturesRequest, updateFeaturesApi } from "../../../src/protocol/messages/update-features.ts";
 import { OWNER_MOVE } from "../../../src/protocol/own-tags.ts";
 import { ConnectionLost, type SimConnection } from "../workloads/sim-client.ts";
 import { type ClientPlace, insist, RETRIABLE } from "../workloads/sim-clients.ts";
@@ -33,12 +30,8 @@ const MARK_PERCENT = 30;
 /** The target has just died, or was not told to this broker yet. */
 const INVALID_REPLICA_ASSIGNMENT = 39;
 const NO_REASSIGNMENT_IN_PROGRESS = 85;
-const INVALID_UPDATE_VERSION = 95;
-const UPGRADE = 1;
 const DRAIN_PERCENT = 20;
 const CANCEL_PERCENT = 15;
-/** The first release has had its chance to join by then. */
-const RAISE_FROM_MS = 10_000;
 const MAX_MOVES = 4;
 /** After the faults. Brokers that have just started take their shares meanwhile. */
 const SETTLE_BOUND_MS = 60_000;
@@ -56,11 +49,8 @@ interface Cluster {
 }
 
 export interface OperatorPlan {
-  /** These three as in `Scenario.nodes`. */
+  /** As in `Scenario.nodes`. */
   readonly commandEveryMs: number;
-  readonly earlierFormat?: number;
-  readonly raisesFormatAtMs?: number;
-  readonly highestNodeId: number;
   /** Most such operators move as `weir cluster` does, and set marks. Kafka's tools assign partitions, which the balancer then leaves alone. */
   readonly mayUseWeirCommands: boolean;
   /** How many brokers should run. */
@@ -71,18 +61,15 @@ export class SimOperator {
   private readonly place: ClientPlace;
   private readonly everyMs: number;
   readonly #plan: OperatorPlan;
-  private readonly raisesFormat: boolean;
   readonly #usesWeirCommands: boolean;
   private controllerId: number | undefined;
   private isStopping = false;
 
   constructor(place: ClientPlace, plan: OperatorPlan) {
-    const { commandEveryMs, earlierFormat } = plan;
     this.#plan = plan;
     this.place = place;
-    this.everyMs = commandEveryMs;
+    this.everyMs = plan.commandEveryMs;
     this.#usesWeirCommands = plan.mayUseWeirCommands && place.process.random.chance(80);
-    this.raisesFormat = earlierFormat !== undefined || plan.raisesFormatAtMs !== undefined;
   }
 
   /** Gives no more commands; `run` ends when the last one was answered. */
@@ -97,8 +84,6 @@ export class SimOperator {
       if (this.isStopping) return;
       await insist(this.place, async (connection) => this.command(connection, this.plan(await this.look(connection))));
       if (this.#usesWeirCommands && random.chance(MARK_PERCENT)) await insist(this.place, (connection) => this.#mark(connection));
-      if (this.raisesFormat && this.place.history.nowMs > (this.#plan.raisesFormatAtMs ?? RAISE_FROM_MS))
-        await insist(this.place, (connection) => this.tryRaiseFormat(connection));
     }
   }
 
@@ -109,7 +94,6 @@ export class SimOperator {
       "a broker is missing",
       async (connection) => (await this.look(connection)).nodeIds.length === this.#plan.countBrokers(),
     );
-    if (this.raisesFormat) await this.within("the newest format is refused", (connection) => this.tryRaiseFormat(connection));
     await this.within("moves are listed still", async (connection) => {
       const request = newListPartitionReassignmentsRequest({ topics: null, timeoutMs: TIMEOUT_MS });
       return (await connection.request(listPartitionReassignmentsApi, 0, request)).topics.length === 0;
@@ -148,8 +132,6 @@ export class SimOperator {
   private async look(connection: SimConnection): Promise<Cluster> {
     const { history } = this.place;
     const { brokers, topics, controllerId } = await connection.request(metadataApi, METADATA_VERSION, newMetadataRequest({ topics: null }));
-    for (const { nodeId } of brokers)
-      if (nodeId > this.#plan.highestNodeId) history.find("uninvited-broker", `Metadata lists broker ${nodeId}`);
     this.controllerId ??= controllerId;
     if (history.isCalm && controllerId !== this.controllerId)
       history.find("needless-election", `broker ${controllerId} is the controller, and nothing has happened to ${this.controllerId}`);
@@ -182,19 +164,6 @@ export class SimOperator {
     const request = newAlterPartitionReassignmentsRequest({ topics: [], timeoutMs: TIMEOUT_MS, unknownTaggedFields });
     await connection.request(alterPartitionReassignmentsApi, 0, request);
     this.place.done("mark");
-  }
-
-  private async tryRaiseFormat(connection: SimConnection): Promise<boolean> {
-    const featureUpdates = [newFeatureUpdateKey({ feature: FORMAT_FEATURE, maxVersionLevel: NEWEST_FORMAT, upgradeType: UPGRADE })];
-    const { errorCode } = await connection.request(
-      updateFeaturesApi,
-      2,
-      newUpdateFeaturesRequest({ featureUpdates, timeoutMs: TIMEOUT_MS }),
-    );
-    this.place.done("raise-format");
-    if (errorCode !== 0 && errorCode !== INVALID_UPDATE_VERSION && !RETRIABLE.has(errorCode))
-      this.place.history.find("unexpected-error", `UpdateFeatures is answered with error ${errorCode}`);
-    return errorCode === 0;
   }
 
   private async command(connection: SimConnection, moves: readonly Move[]): Promise<void> {

@@ -105,15 +105,6 @@ describe("several brokers at once", () => {
     expect(countOwned(3)).toBe(PARTITIONS);
     expectRecords("a");
   });
-
-  test("below format 7 they leave without marks, and wait for no replacement", () => {
-    const [first, second] = begin(hostsOf("s3", 3), { sizes: { firstFormat: 6 }, settings: SMALL });
-    cluster.run(15_000);
-    for (const host of [first, second]) host.cloud.give("spot", 120_000);
-    cluster.runUntil("both have left", () => !isRegistered(first) && !isRegistered(second), 10_000);
-    expect([cluster.image.formatLevel, countOwned(3)]).toEqual([6, PARTITIONS]);
-    expectRecords("a");
-  });
 });
 
 describe("while the others would be overloaded", () => {

@@ -1,5 +1,4 @@
 /** The scenarios with tiny pages. Every time that keeps an object in the bucket is a few seconds long. */
-import { FORMAT_LEVELS } from "../../../src/metadata/cluster-format.ts";
 import type { SeededRandom } from "../../unit/support/seeded-random.ts";
 import { ALL_KINDS, onHosts, pickHostSizes } from "../machines/scenarios.ts";
 import { pickTransactionSizes } from "../scenario-sizes.ts";
@@ -95,13 +94,8 @@ export const PAGE_SCENARIOS: readonly Scenario[] = [
   onOneBroker("compaction", plan(3, 5, { archivists: 0 }), TABLES),
   onNodes("cluster", plan(1, 10), {}),
   onNodes("cluster-compaction", plan(1, 5), {}, TABLES),
-  // The cluster has a past without pages, and an operator raises its format under load.
-  onNodes(
-    "upgrade",
-    plan(1, 5),
-    { raisesFormatAtMs: 40_000 },
-    { pickSizes: withPages(pickTransactionSizes, { firstFormat: FORMAT_LEVELS.pages - 1 }) },
-  ),
+  // The cluster has a past without pages and settled counts. It migrates with records in its WALs and orphans in its bucket.
+  onNodes("upgrade", plan(1, 5), { migratesAtMs: 40_000 }),
   onPageHosts("hosts", plan(2, 10), 3),
   onPageHosts("relays", plan(1, 10), ZONES, {
     relays: { clients: 0, soakShare: 0 },

@@ -13,7 +13,6 @@ import type { Scheduler } from "./scheduler.ts";
 import type { SimCloud } from "./sim-cloud.ts";
 import type { SimDisk } from "./sim-disk.ts";
 import type { SimNetwork } from "./sim-network.ts";
-import { asRelease } from "./sim-releases.ts";
 import { makeSimConfig, makeSimWorld, type SimMachine, type SimWorld, type Sizes } from "./sim-world.ts";
 
 export const KAFKA_PORT = 9092;
@@ -79,8 +78,6 @@ export interface LaunchStep {
   /** As in `makeSimConfig`. */
   readonly settings?: readonly string[];
   readonly machine?: SimMachine;
-  /** The newest format that the broker's release reads (`sim-releases.ts`). Default: it is of this release. */
-  readonly readsFormat?: number | undefined;
   /** Default: it reads no notices. */
   readonly cloud?: SimCloud | undefined;
   readonly isAfterNotice?: boolean;
@@ -95,6 +92,8 @@ export class BrokerLauncher {
   damageReports = 0;
   /** Damage that is reported of these WALs is no finding. */
   readonly damagedWals = new Set<string>();
+  /** While this is false, the processes that start write no pages. */
+  hasPages = true;
   /** As in `WorldParts`. */
   secondBucket: MemoryStore | undefined;
   fastBuckets: readonly FastBucket[] = [];
@@ -133,8 +132,10 @@ export class BrokerLauncher {
       this.logged(process, level, event, message, fields);
     const { secondBucket, fastBuckets, relayedBytes } = this;
     const onRelayed = (way: string, bytes: number): void => void relayedBytes.set(way, (relayedBytes.get(way) ?? 0) + bytes);
+    const { sizes } = this.options;
     return makeSimWorld({
       ...this.options,
+      sizes: this.hasPages ? sizes : { ...sizes, pageWidth: Number.POSITIVE_INFINITY },
       process,
       bucket,
       secondBucket,
@@ -149,8 +150,8 @@ export class BrokerLauncher {
   /** The process begins with the next event. When its start fails it ends, after `onTrouble`. */
   launch(step: LaunchStep): Incarnation {
     const { scheduler, history, sizes } = this.options;
-    const { process, nodeId, readsFormat, cloud, isAfterNotice = false, onTrouble } = step;
-    const world = readsFormat === undefined ? this.makeWorld(step) : asRelease(this.makeWorld(step), readsFormat);
+    const { process, nodeId, cloud, isAfterNotice = false, onTrouble } = step;
+    const world = this.makeWorld(step);
     const incarnation: Incarnation = {
       process,
       world,

@@ -4,8 +4,8 @@
  */
 
 import type { World } from "../../../src/broker/world.ts";
-import { FIRST_FORMAT } from "../../../src/metadata/cluster-format.ts";
 import type { ClusterImage } from "../../../src/metadata/image.ts";
+import { lowerFormat } from "../../unit/support/lower-format.ts";
 import type { SeededRandom } from "../../unit/support/seeded-random.ts";
 import { OwnershipWatch } from "../checkers/ownership-watch.ts";
 import type { HostAndPort, Target } from "../workloads/sim-routes.ts";
@@ -14,7 +14,6 @@ import type { SimProcess } from "./process.ts";
 import type { SimBrokers } from "./sim-cluster.ts";
 import { SimDisk } from "./sim-disk.ts";
 import { type Boot, SimMachines } from "./sim-machines.ts";
-import { EarlierReleases } from "./sim-releases.ts";
 import { makeSimConfig } from "./sim-world.ts";
 import { WatchedBucket } from "./watched-bucket.ts";
 
@@ -39,15 +38,13 @@ export interface SimNode {
   holds: number;
   /** Nobody starts it any more. */
   isGivenUp: boolean;
-  /** As in `LaunchStep`. */
-  readsFormat: number | undefined;
 }
 
 interface NodesOptions {
   readonly count: number;
   readonly startsOnce?: boolean;
   readonly hasStandby?: boolean;
-  readonly earlierFormat?: number;
+  readonly migratesAtMs?: number;
   readonly hostPrefix?: string | undefined;
 }
 
@@ -59,7 +56,6 @@ export class SimNodes implements SimBrokers {
   private readonly options: LauncherOptions;
   private readonly random: SeededRandom;
   private readonly ownership: OwnershipWatch;
-  private readonly releases = new EarlierReleases();
   #boots = 0;
   /** See `Scenario.nodes`. */
   private readonly startsOnce: boolean;
@@ -69,12 +65,13 @@ export class SimNodes implements SimBrokers {
 
   constructor(
     options: LauncherOptions,
-    { count, startsOnce = false, hasStandby = false, earlierFormat, hostPrefix = "node" }: NodesOptions,
+    { count, startsOnce = false, hasStandby = false, migratesAtMs, hostPrefix = "node" }: NodesOptions,
   ) {
     this.startsOnce = startsOnce;
     const sizes = { ...options.sizes, settings: [...(options.sizes.settings ?? []), "cluster.brokers=many"] };
     this.options = { ...options, sizes };
     this.launcher = new BrokerLauncher(this.options);
+    this.launcher.hasPages = migratesAtMs === undefined;
     this.random = this.launcher.random;
     this.bucket = new WatchedBucket(this.makeProcess("bucket", "bucket").clock);
     this.machines = new SimMachines({ ...this.options, launcher: this.launcher, bucket: this.bucket, hasStandby, endsWithParent: false });
@@ -86,7 +83,6 @@ export class SimNodes implements SimBrokers {
       history.disturbedMs = history.nowMs;
       this.moves++;
     });
-    this.ownership.onImage = (image) => this.releases.follow(image.formatLevel);
     const isOneApart = this.random.chance(APART_PERCENT);
     this.nodes = Array.from({ length: count }, (_, index) => {
       const nodeId = index + 1;
@@ -100,7 +96,6 @@ export class SimNodes implements SimBrokers {
         awayUntilMs: 0,
         holds: 0,
         isGivenUp: false,
-        readsFormat: nodeId === 1 ? earlierFormat : undefined,
       };
     });
   }
@@ -143,22 +138,16 @@ export class SimNodes implements SimBrokers {
     for (const node of this.nodes) this.startNode(node);
   }
 
-  /** Somebody starts the first release on the same bucket, with a node id and a volume of its own. */
-  startFirstRelease(): void {
-    const nodeId = this.nodes.length + 1;
-    const process = this.makeProcess(`first-release.${++this.starts}`, `node-${nodeId}`);
-    const disk = new SimDisk(this.options.sizes.diskBytes, true);
-    this.options.faults.strikes.hit("process.first-release");
-    this.launcher.launch({ process, nodeId, bucket: this.bucket, disk, readsFormat: FIRST_FORMAT, onTrouble: () => {} });
-    this.releases.add(process, FIRST_FORMAT);
-  }
-
-  /** Brokers of an earlier release are restarted with this one. */
-  upgrade(): void {
-    for (const node of this.nodes.filter(({ readsFormat }) => readsFormat !== undefined)) {
-      node.readsFormat = undefined;
-      this.drain(node);
-    }
+  /** At `atMs` all processes die, and what they have stored becomes a cluster of a format before pages. The next starts migrate it. */
+  async migrate(atMs: number): Promise<void> {
+    const { clock } = this.makeProcess("migration", "operator");
+    await clock.sleep(atMs);
+    for (const node of this.nodes) this.hold(node);
+    this.restart("upgrade");
+    for (const { machineId } of this.nodes) for (const process of this.machines.listProcesses(machineId)) process.kill("upgrade");
+    await lowerFormat(this.bucket, this.image!.clusterId, clock);
+    this.launcher.hasPages = true;
+    for (const node of this.nodes) this.release(node);
   }
 
   wake(): void {
@@ -246,13 +235,12 @@ export class SimNodes implements SimBrokers {
   private startNode(node: SimNode): void {
     const process = this.makeProcess(`broker-${node.nodeId}.${++this.starts}`, node.host);
     const { bucket } = this;
-    const { nodeId, disk, walPath, readsFormat } = node;
+    const { nodeId, disk, walPath } = node;
     const machine = this.machines.join(process, this.#bootOf(node.machineId), `file:${walPath}`);
     const settings = this.options.sizes.hasZones === true ? [`broker.rack=zone-${nodeId}`] : [];
-    const incarnation = this.launcher.launch({ process, nodeId, bucket, disk, machine, readsFormat, settings, onTrouble: () => {} });
+    const incarnation = this.launcher.launch({ process, nodeId, bucket, disk, machine, settings, onTrouble: () => {} });
     node.current = incarnation;
     process.deathListeners.add(() => this.died(node, process));
-    if (readsFormat !== undefined) this.releases.add(process, readsFormat);
   }
 
   #bootOf(machineId: string): Boot {

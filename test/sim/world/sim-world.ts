@@ -68,8 +68,6 @@ export interface Sizes {
   readonly checkpointBatches: number;
   /** Logs of coordinators above it are rewritten. Default: the server's, which no run comes near. */
   readonly rewriteAboveBytes?: number;
-  /** The format in which the cluster begins. Default: the newest. */
-  readonly firstFormat?: number;
   /** Members of each page. Default: the server's. */
   readonly pageWidth?: number;
   /** As in `World`. */
@@ -131,7 +129,6 @@ export interface SimWorld extends World {
   readonly checkpointBatches: number;
   readonly loadedStateBytes: number | undefined;
   readonly rewriteAboveBytes: number | undefined;
-  readonly firstFormat: number | undefined;
   /** What of the WAL is neither committed nor free, as the broker's metrics say; undefined before it has opened one. */
   getUsedWalBlocks(): number | undefined;
   /** Of a metric that is read when it is scraped, summed over its labels. Undefined: the broker has no such metric. */
@@ -279,7 +276,6 @@ export function makeSimWorld(parts: WorldParts): SimWorld {
     // No run has many producers. In some, evacuations treat every producer state as too large to load.
     loadedStateBytes: sizes.checkpointBatches <= 20 ? 0 : undefined,
     rewriteAboveBytes: sizes.rewriteAboveBytes,
-    firstFormat: sizes.firstFormat,
     pageWidth: sizes.pageWidth,
     tableSweepMs: sizes.tableSweepMs,
     tableKeptMs: sizes.tableKeptMs,

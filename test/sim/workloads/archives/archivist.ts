@@ -3,7 +3,6 @@
  * undeletion and purging. It does one thing at a time, so it knows every offset.
  */
 import { FORK_AT, FORK_SOURCE, UNDELETE_SOURCE } from "../../../../src/config/fork-settings.ts";
-import { allows } from "../../../../src/metadata/cluster-format.ts";
 import type { ClusterImage } from "../../../../src/metadata/image.ts";
 import { Archive, ArchiveLog, type Limits, NO_LIMITS } from "../../checkers/archive-model.ts";
 import { PageTally } from "../../checkers/page-tallies.ts";
@@ -212,7 +211,7 @@ export class Archivist {
     const image = this.#readImage();
     const { topicId } = image.getTopic(source.name)!;
     const committedEnds = source.logs.map(({ partition }) => image.getPartitionState(topicId, partition)!.committedEndOffset);
-    if (allows(image, "pages")) this.#undoable.set(source.name, { source, sinceMs: this.#nowMs, limits: source.limits, committedEnds });
+    this.#undoable.set(source.name, { source, sinceMs: this.#nowMs, limits: source.limits, committedEnds });
   }
 
   async #undelete({ source, sinceMs, limits, committedEnds }: Undoable): Promise<void> {
