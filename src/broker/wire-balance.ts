@@ -3,7 +3,6 @@ import { PeriodicTasks } from "../base/periodic.ts";
 import { Balancer } from "../cluster/balance/balancer.ts";
 import { Participant } from "../cluster/balance/participant.ts";
 import { Planner } from "../cluster/balance/planner.ts";
-import type { ClusterAdmin } from "../cluster/cluster-admin.ts";
 import { AnyBroker } from "../cluster/load/any-broker.ts";
 import { ClusterLoad } from "../cluster/load/cluster-load.ts";
 import { HealthWatch } from "../cluster/load/health-watch.ts";
@@ -38,7 +37,6 @@ export interface BalanceInputs {
   readonly traffic: Pick<ZoneTraffic, "topics">;
   readonly server: Pick<KafkaServer, "listReached" | "applications">;
   readonly moves: MoveQueue;
-  readonly admin: ClusterAdmin;
   /** Returns the fraction of recent time in which the event loop was busy, or undefined if that is not known. */
   readonly readBusyShare: () => number | undefined;
   /** Returns why the balancer should not move more partitions to this broker, or undefined if there is no reason. */
@@ -59,7 +57,7 @@ export interface Balance {
 }
 
 export function wireBalance(inputs: BalanceInputs): Balance {
-  const { config, world, metadata, peers, owned, volume, traffic, server, moves, admin, readBusyShare, getDoubt } = inputs;
+  const { config, world, metadata, peers, owned, volume, traffic, server, moves, readBusyShare, getDoubt } = inputs;
   const { clock, logger, metrics, processor, onBug } = world;
   const { nodeId } = config;
   const { wal, storage, ownership, partitions } = owned;
@@ -95,7 +93,7 @@ export function wireBalance(inputs: BalanceInputs): Balance {
   });
   const reporter = new LoadReporter({ ...common, meter, overhead, producers, watch, load, isRecovering, describeMoves });
   const marks = new OwnMarks({ ...common, onCleared: () => participant.wantShare() });
-  const balancer = new Balancer({ ...common, admin });
+  const balancer = new Balancer(common);
   const planner = new Planner({ ...common, load, balancer, windowMs: config.getNumber("scaling.window.ms") });
   const tasks = new PeriodicTasks(common, LOAD_WORK);
   return {

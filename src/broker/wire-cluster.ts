@@ -132,9 +132,7 @@ export function wireCluster(parts: ServingParts, membership: Membership, holder:
   const access = isShared ? new AccessWatch({ askAuthorizerModes, clock, logger, metrics, onBug }) : undefined;
   const volume = isShared ? wireVolume(parts) : undefined;
   const getDoubt = () => fitness.getDoubt();
-  const balance = isShared
-    ? wireBalance({ ...parts, volume, moves, admin, readBusyShare, getDoubt, idleCores: makeIdleCores(parts) })
-    : undefined;
+  const balance = isShared ? wireBalance({ ...parts, volume, moves, readBusyShare, getDoubt, idleCores: makeIdleCores(parts) }) : undefined;
   const load = balance ?? wireLoneSaturation(parts);
   const fitness: Fitness = wireFitness(parts, balance && { meter: balance.meter });
   membership.followFitness(fitness.store);

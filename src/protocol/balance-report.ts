@@ -47,11 +47,7 @@ export interface Hold<Partition> {
  */
 export interface BalanceReport<Partition = NamedPartition> {
   readonly planner: number;
-  /**
-   * How partitions are balanced. In the mode "joins", partitions move only to brokers that join the cluster. That mode is used if the
-   * cluster's format is too old for balancing by load.
-   */
-  readonly mode: "load" | "joins" | "off";
+  readonly mode: "load" | "off";
   readonly meanUse: number;
   readonly patienceMs: number;
   /** The cluster's utilization and the number of brokers that it needs, for autoscalers. They are null if load reports are missing. */

@@ -10,7 +10,7 @@ import { renderFields, renderJson, renderTable } from "../output.ts";
 import type { BrokerSession } from "./broker-session.ts";
 
 const NAMED_PARTITIONS = 5;
-const MODES = { load: "by load", joins: "only for brokers that join", off: "off" } as const;
+const MODES = { load: "by load", off: "off" } as const;
 
 export async function showBalance({ client, output, print }: BrokerSession, isExplained: boolean): Promise<void> {
   const report = await describeBalance(client, isExplained);

@@ -7,14 +7,11 @@ import type { Clock } from "../../base/clock.ts";
 import { TimeSlices } from "../../base/time-slices.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import { listServing } from "../../metadata/broker-status.ts";
-import { isAnswering, type PeerNetwork } from "../../peer/peer-network.ts";
 import type { BalanceReport } from "../../protocol/balance-report.ts";
 import type { StreamId } from "../../storage/types.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
-import type { ClusterAdmin } from "../cluster-admin.ts";
 import type { AnyBroker } from "../load/any-broker.ts";
 import { WORK } from "../load/load-report.ts";
-import { knowsBalancer } from "./election.ts";
 import { ExileWatch } from "./exile-watch.ts";
 import { explainDelays, explainEmptyZone, explainExiles, explainGaps, explainObstacle, explainUsages, type Hold } from "./explain.ts";
 import { GapWatch } from "./gap-watch.ts";
@@ -31,10 +28,7 @@ import { ZonedTopics } from "./zoned-topics.ts";
 
 export interface BalancerOptions {
   readonly metadata: Pick<BrokerMetadata, "image" | "onChange" | "reach">;
-  readonly peers: Pick<PeerNetwork, "getState">;
   readonly brokers: Pick<AnyBroker, "ask">;
-  /** Used to move partitions away from brokers of earlier releases, which do not support the balancer's own move request (`GIVE`). */
-  readonly admin: Pick<ClusterAdmin, "move" | "listMoves">;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly onBug: (error: unknown) => void;
@@ -139,14 +133,14 @@ export class Balancer {
     if (surveyed.some(({ isMoving }) => isMoving)) {
       this.#moveDelay.postpone();
       this.#gaps.postpone();
-    } else if (situation.isByLoad) {
+    } else {
       this.#moveDelay.observe(situation.usages, situation.mean, clock.monotonicMs());
       const findGapZones = () => situation.findGapZones(new TimeSlices(clock, "the balancer"));
       this.#gaps.observe(findGapZones, metadata.image.parts.topicsById.size, clock.monotonicMs()).catch(onBug);
     }
     if (clock.monotonicMs() < Math.max(this.notBeforeMs, this.#planAgainMs)) return;
     this.#warnOfEmptyZones(situation);
-    const waits = situation.isByLoad ? explainDelays(situation, this.#moveDelay, clock.monotonicMs()) : [];
+    const waits = explainDelays(situation, this.#moveDelay, clock.monotonicMs());
     if (!situation.usages.some(isNewcomer)) this.#logHolds(waits);
     const isHomeDue: IsHomeDue = (zone) => this.#getHomeWaitMs(situation, zone) === 0;
     if (!situation.mayMove(this.#getIsDue(situation), isHomeDue) && this.#listDueGapZones(situation).length === 0) return;
@@ -162,18 +156,18 @@ export class Balancer {
     const { metadata, clock } = this.#options;
     await this.#localTopics.refresh(surveyed);
     const situation = this.#assess(surveyed);
-    const { isByLoad, mean } = situation;
+    const { mean } = situation;
     const isDue = this.#getIsDue(situation);
     const plan = await this.#plan(
       situation,
-      (giver, taker) => isDue(giver, taker) || (isByLoad && giver.isBalanced && isWorthMoving(giver, taker, mean, TOLERANCE)),
+      (giver, taker) => isDue(giver, taker) || (giver.isBalanced && isWorthMoving(giver, taker, mean, TOLERANCE)),
       () => true,
       listOpenZones(situation),
     );
     const gaps = explainGaps(situation, plan.batches, (zone) => this.#getGapWaitMs(situation, zone));
     const away = explainExiles(metadata.image, situation, plan.batches, (zone) => this.#getHomeWaitMs(situation, zone));
-    const pause = this.#explainPause() ?? (await this.#findMoving(surveyed));
-    const waits = isByLoad && plan.batches.length > 0 ? explainDelays(situation, this.#moveDelay, clock.monotonicMs()) : [];
+    const pause = this.#explainPause() ?? findMoving(surveyed);
+    const waits = plan.batches.length > 0 ? explainDelays(situation, this.#moveDelay, clock.monotonicMs()) : [];
     return {
       nextRound: plan.batches.map(({ fromNodeId: from, toNodeId: to, reason, why, partitions }) => ({ from, to, reason, why, partitions })),
       holds: [
@@ -188,12 +182,11 @@ export class Balancer {
   }
 
   #assess(surveyed: readonly Surveyed[]): Situation {
-    const { metadata, peers, clock } = this.#options;
+    const { metadata, clock } = this.#options;
     const reporting = surveyed.map(({ nodeId }) => nodeId).join();
     if (reporting !== this.#parked.reporting) this.#parked = { reporting, nodeIds: new Set() };
     const usages = surveyed.map((each): Usage => (this.#parked.nodeIds.has(each.nodeId) ? { ...each, share: "taken" } : each));
-    const isOldAndThere = (nodeId: number): boolean => !knowsBalancer(metadata.image, nodeId) && isAnswering(peers.getState(nodeId));
-    const situation = new Situation(metadata.image, usages, clock.wallMs(), isOldAndThere, this.#localTopics.ids, this.#zonedTopics.list());
+    const situation = new Situation(metadata.image, usages, clock.wallMs(), this.#localTopics.ids, this.#zonedTopics.list());
     this.#exiles.observe(situation.exiles, clock.monotonicMs());
     return situation;
   }
@@ -219,11 +212,11 @@ export class Balancer {
    * brokers' loads must have differed for some time (`MoveDelay`). That delay is waived for all brokers while a new broker is being filled
    * with partitions.
    */
-  #getIsDue({ isByLoad, usages, mean }: Situation): IsDue {
+  #getIsDue({ usages, mean }: Situation): IsDue {
     const nowMs = this.#options.clock.monotonicMs();
     const isFilling = usages.some((usage) => isNewcomer(usage) && usage.share === "begun");
     return (giver, taker) => {
-      if (!isByLoad || !giver.isBalanced || giver === taker) return false;
+      if (!giver.isBalanced || giver === taker) return false;
       return this.#moveDelay.getWaitMs(giver, taker, nowMs) === 0 || (isFilling && isWorthMoving(giver, taker, mean, FINE_TOLERANCE));
     };
   }
@@ -253,23 +246,9 @@ export class Balancer {
       : undefined;
   }
 
-  async #findMoving(surveyed: readonly Surveyed[]): Promise<Hold | undefined> {
-    const { metadata, peers, admin } = this.#options;
-    const old = listServing(metadata.image).filter(({ nodeId }) => !knowsBalancer(metadata.image, nodeId));
-    const broker =
-      surveyed.find(({ isMoving, marks }) => isMoving || marks.includes("leaving"))?.nodeId ??
-      old.find(({ nodeId }) => peers.getState(nodeId)?.isDraining)?.nodeId ??
-      (old.length === 0 ? undefined : (await admin.listMoves(ASK_WITHIN_MS))[0]?.fromNodeId);
-    if (broker !== undefined) return { rule: "moving", broker, message: `broker ${broker} drains, or has partitions to move` };
-    const failing = surveyed.find(({ isUploadFailing }) => isUploadFailing)?.nodeId;
-    return failing === undefined
-      ? undefined
-      : { rule: "uploads", broker: failing, message: `uploads of broker ${failing} fail, and a move needs them` };
-  }
-
   async #runRound(surveyed: readonly Surveyed[]): Promise<void> {
     const { metadata, clock } = this.#options;
-    const moving = await this.#findMoving(surveyed);
+    const moving = findMoving(surveyed);
     if (moving !== undefined) return this.#logHolds([moving]);
     await this.#localTopics.refresh(surveyed);
     // Catch up with the metadata log, so that the plan includes all moves so far.
@@ -315,18 +294,11 @@ export class Balancer {
 
   /**
    * Asks the broker `fromNodeId` to move the partitions in `batches` to their target brokers. Returns `fromNodeId` if any partition has
-   * moved, and otherwise undefined. For a broker of an earlier release, it is enough that it has accepted a move.
+   * moved, and otherwise undefined.
    */
   async #give(fromNodeId: number, batches: readonly Batch[]): Promise<number | undefined> {
-    const { metadata, brokers, admin } = this.#options;
-    if (knowsBalancer(metadata.image, fromNodeId)) {
-      const moved = await brokers.ask(fromNodeId, GIVE, batches, GIVE_WITHIN_MS);
-      return moved?.some((count) => count > 0) ? fromNodeId : undefined;
-    }
-    const moves = batches.flatMap(({ toNodeId, partitions }) =>
-      partitions.map(({ topicId, partition }) => ({ topicId, partition, toNodeId })),
-    );
-    return (await admin.move(moves, ASK_WITHIN_MS)).includes("accepted") ? fromNodeId : undefined;
+    const moved = await this.#options.brokers.ask(fromNodeId, GIVE, batches, GIVE_WITHIN_MS);
+    return moved?.some((count) => count > 0) ? fromNodeId : undefined;
   }
 
   /** Warns if a topic's `weir.zone` names a zone without a usable broker. The zone's name may be a typo, or the zone may be lost. */
@@ -350,6 +322,15 @@ export class Balancer {
       logger.info("balance.waits", message, { rule, peer: broker, ...hot });
     }
   }
+}
+
+function findMoving(surveyed: readonly Surveyed[]): Hold | undefined {
+  const broker = surveyed.find(({ isMoving, marks }) => isMoving || marks.includes("leaving"))?.nodeId;
+  if (broker !== undefined) return { rule: "moving", broker, message: `broker ${broker} drains, or has partitions to move` };
+  const failing = surveyed.find(({ isUploadFailing }) => isUploadFailing)?.nodeId;
+  return failing === undefined
+    ? undefined
+    : { rule: "uploads", broker: failing, message: `uploads of broker ${failing} fail, and a move needs them` };
 }
 
 function hasNewcomer({ usages }: Situation, zone: string): boolean {

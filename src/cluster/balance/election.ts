@@ -7,17 +7,10 @@
  */
 import { isLeaving } from "../../metadata/balance/marks.ts";
 import { listServing } from "../../metadata/broker-status.ts";
-import { allows } from "../../metadata/cluster-format.ts";
 import type { BrokerState } from "../../metadata/entities.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
 import { FRESH_MS } from "../load/load-report.ts";
-
-/** Returns whether the broker's release supports the balancer's requests between brokers. Earlier releases support none of them. */
-export function knowsBalancer(image: ClusterImage, nodeId: number): boolean {
-  const member = image.getMember(nodeId);
-  return member !== undefined && allows(member, "balance");
-}
 
 /** Returns the node id of the planner, the broker that plans partition moves, as the broker `ownId` sees it. */
 export function findPlanner(image: ClusterImage, peers: Pick<PeerNetwork, "getState">, ownId: number): number | undefined {
@@ -25,7 +18,7 @@ export function findPlanner(image: ClusterImage, peers: Pick<PeerNetwork, "getSt
     const state = peers.getState(nodeId);
     return nodeId === ownId || (state?.isConnected === true && state.silentMs < FRESH_MS && image.getSuspicion(nodeId) === undefined);
   };
-  const candidates = listServing<BrokerState>(image).filter(({ nodeId }) => knowsBalancer(image, nodeId) && isThere(nodeId));
+  const candidates = listServing<BrokerState>(image).filter(({ nodeId }) => isThere(nodeId));
   const rankOf = (broker: BrokerState): number => Number(isLeaving(image, broker));
   return candidates.sort((left, right) => rankOf(left) - rankOf(right) || left.brokerEpoch - right.brokerEpoch)[0]?.nodeId;
 }

@@ -1,7 +1,6 @@
 /** Explains for operators what the partition balancer sees, and why it moves nothing. Pure. */
 import { listMarks } from "../../metadata/balance/marks.ts";
 import { listServing } from "../../metadata/broker-status.ts";
-import { allows, FORMAT_LEVELS, formatUpgradeCommand } from "../../metadata/cluster-format.ts";
 import type { BrokerState } from "../../metadata/entities.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import type { Hold as AnyHold, BalanceReport, BrokerBalance } from "../../protocol/balance-report.ts";
@@ -38,7 +37,7 @@ export function describeLoads(
     };
   };
   return {
-    mode: !surveyed.some(({ isBalanced }) => isBalanced) ? "off" : allows(image, "balance") ? "load" : "joins",
+    mode: surveyed.some(({ isBalanced }) => isBalanced) ? "load" : "off",
     meanUse: findMean(surveyed).short,
     clusterUse: scaling?.cluster.use ?? null,
     brokersWanted: scaling?.cluster.brokersWanted ?? null,
@@ -132,10 +131,6 @@ export function explainDelays({ usages, mean }: Situation, moveDelay: MoveDelay,
 export function explainUsages(image: ClusterImage, surveyed: readonly Usage[]): readonly Hold[] {
   if (!surveyed.some(({ isBalanced }) => isBalanced))
     return [{ rule: "off", message: "auto.leader.rebalance.enable is false on every broker" }];
-  if (!allows(image, "balance")) {
-    const raise = formatUpgradeCommand(FORMAT_LEVELS.balance);
-    return [{ rule: "format", message: `with cluster format ${image.formatLevel}, only brokers that join are filled; run \`${raise}\`` }];
-  }
   const holds = listServing(image).flatMap(({ nodeId }): Hold[] => {
     const usage = surveyed.find((each) => each.nodeId === nodeId);
     if (usage === undefined)

@@ -7,7 +7,6 @@ import { PeriodicTasks } from "../../base/periodic.ts";
 import { ignoreTrouble, Trouble } from "../../base/trouble.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import { readMarkEnd } from "../../metadata/balance/marks.ts";
-import { allows } from "../../metadata/cluster-format.ts";
 import { peerCall } from "../../peer/peer-call.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
 import type { BalanceReport, BalanceRequest } from "../../protocol/balance-report.ts";
@@ -142,7 +141,7 @@ export class Planner {
       isBalanced && (!marks.includes("slow") || (isVolumeSlow === true && isEnding(nodeId)));
     const found = this.#slow.observe(healths, clock.monotonicMs(), clock.wallMs() - Math.max(...markedMs));
     const slow = found.find(({ nodeId }) => mayBeMarked(healths.get(nodeId)!));
-    if (slow === undefined || !allows(image, "balance")) return;
+    if (slow === undefined) return;
     const { nodeId, times } = slow;
     try {
       if ((await metadata.mark(image.getBroker(nodeId)!, "slow", MARK_WITHIN_MS, clock.wallMs() + SLOW_MARK_MS)) !== undefined) return;

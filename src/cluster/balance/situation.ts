@@ -5,9 +5,8 @@
 
 import type { TimeSlices } from "../../base/time-slices.ts";
 import { listServing } from "../../metadata/broker-status.ts";
-import { allows } from "../../metadata/cluster-format.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
-import { type Averages, IDLE_WORK, NO_WORK, type PartitionWork } from "../load/load-report.ts";
+import type { Averages, PartitionWork } from "../load/load-report.ts";
 import { Holdings } from "./holdings.ts";
 import { type Exile, listExiles, planHomecomings } from "./home-zones.ts";
 import { type LoadPlan, planLoad } from "./plan-load.ts";
@@ -50,15 +49,7 @@ export interface PlanRequest {
   readonly askWork: (nodeId: number) => Promise<readonly PartitionWork[] | undefined>;
 }
 
-/** The capacity, in bytes a second, that is assumed for every broker when the balancer evens out partition counts instead of load. */
-const NOMINAL_CAPACITY = 250_000_000;
-
 export class Situation {
-  /**
-   * Whether the balancer moves partitions by their load. It is false if the cluster's metadata format is too old for cordons and pinned
-   * partitions. New brokers then receive partitions by count, and nothing else moves.
-   */
-  readonly isByLoad: boolean;
   readonly usages: readonly Usage[];
   readonly mean: Averages;
   readonly exiles: readonly Exile[];
@@ -68,24 +59,12 @@ export class Situation {
   #holdings: Holdings | undefined;
   #gaps: ReadonlyMap<string, readonly string[]> | undefined;
 
-  /**
-   * `isAnswering` tells whether a broker is reachable. It is needed for brokers of earlier releases, which report no load. `localIds` has
-   * the ids of the topics whose producers stay in their own zones (`local-topics.ts`).
-   */
-  constructor(
-    image: ClusterImage,
-    surveyed: readonly Usage[],
-    wallMs: number,
-    isAnswering: (nodeId: number) => boolean,
-    localIds: ReadonlySet<string>,
-    zonedTopics = image.topics(),
-  ) {
+  /** `localIds` has the ids of the topics whose producers stay in their own zones (`local-topics.ts`). */
+  constructor(image: ClusterImage, usages: readonly Usage[], wallMs: number, localIds: ReadonlySet<string>, zonedTopics = image.topics()) {
     this.#localIds = localIds;
     this.#image = image;
     this.#wallMs = wallMs;
-    this.isByLoad = allows(image, "balance");
-    const isNeeded = this.isByLoad || surveyed.some(isNewcomer);
-    this.usages = this.isByLoad ? surveyed : isNeeded ? this.#countOnly(surveyed, isAnswering) : [];
+    this.usages = usages;
     this.mean = findMean(this.usages);
     this.exiles = listExiles(image, zonedTopics);
   }
@@ -100,7 +79,6 @@ export class Situation {
    * Returns, for each zone, the ids of the topics that have too few partitions there. The first call reads every partition of the cluster.
    */
   listGaps(): ReadonlyMap<string, readonly string[]> {
-    if (!this.isByLoad) return new Map();
     this.#gaps ??= new ZoneSpread(this.#image, this.#localIds).listGaps();
     return this.#gaps;
   }
@@ -153,9 +131,7 @@ export class Situation {
     if (first.length > 0) return { batches: first, obstacles: [] };
     const spread = new ZoneSpread(this.#image, this.#localIds);
     const { gapZones: zones, askWork } = request;
-    const fillings = this.isByLoad
-      ? await planSpread({ usages: this.usages, mean, holdings, spread, gaps: this.listGaps(), zones, askWork })
-      : [];
+    const fillings = await planSpread({ usages: this.usages, mean, holdings, spread, gaps: this.listGaps(), zones, askWork });
     if (fillings.length > 0) return { batches: fillings, obstacles: [] };
     // A new broker may already lead its fair number of partitions, if it started together with the others or received some in a failover.
     const usages = this.usages.map((usage): Usage => {
@@ -169,7 +145,7 @@ export class Situation {
       .filter((giver) => !giver.marks.includes("unwritable") && takers.some((taker) => isDue(giver, taker)))
       .sort((left, right) => request.getStuckMs(left.nodeId) - request.getStuckMs(right.nodeId) || useOf(right) - useOf(left))
       .slice(0, countGivers(usages));
-    const answers = await Promise.all(givers.map(({ nodeId }) => (this.isByLoad ? request.askWork(nodeId) : [])));
+    const answers = await Promise.all(givers.map(({ nodeId }) => askWork(nodeId)));
     const busy = new Map(givers.flatMap(({ nodeId }, index) => (answers[index] === undefined ? [] : [[nodeId, answers[index]] as const])));
     const { batches, obstacles } = planLoad({ usages, mean, holdings, spread, busy, isDue });
     const filled = takers.filter((taker) => isNewcomer(taker) || batches.some(({ toNodeId }) => toNodeId === taker.nodeId));
@@ -188,26 +164,5 @@ export class Situation {
     if (returns.length > 0) return returns;
     const homecomings = planHomecomings(holdings, usages, exiles.map(({ zone }) => zone).filter(isHomeDue));
     return homecomings.length > 0 ? homecomings : planEmptying(holdings, usages);
-  }
-
-  #countOnly(surveyed: readonly Usage[], isAnswering: (nodeId: number) => boolean): readonly Usage[] {
-    return listServing(this.#image).flatMap(({ nodeId, rack }): Usage[] => {
-      const report = surveyed.find((usage) => usage.nodeId === nodeId);
-      if (report === undefined && !isAnswering(nodeId)) return [];
-      const work = this.holdings.count(nodeId, false) * IDLE_WORK;
-      const { share = "taken", isBalanced = true } = report ?? {};
-      return [
-        {
-          nodeId,
-          zone: rack,
-          work: { short: work, long: work },
-          hottest: NO_WORK,
-          capacity: NOMINAL_CAPACITY,
-          marks: [],
-          share,
-          isBalanced,
-        },
-      ];
-    });
   }
 }

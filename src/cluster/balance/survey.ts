@@ -11,7 +11,6 @@ import type { AnyBroker } from "../load/any-broker.ts";
 import { type ClusterStats, FRESH_MS, type LoadReport, SURVEY } from "../load/load-report.ts";
 import { type ScaledBroker, Scaling } from "../load/scaling.ts";
 import { spareBusyBrokers } from "./busy-brokers.ts";
-import { knowsBalancer } from "./election.ts";
 import { assumeSharedLimit } from "./shared-limit.ts";
 import { isStoreTroubled } from "./slow-brokers.ts";
 import type { Usage } from "./usage.ts";
@@ -51,13 +50,12 @@ export class Survey {
 
   async run(): Promise<void> {
     const { metadata, brokers, clock } = this.#options;
-    const asked = listServing<BrokerState>(metadata.image).filter(({ nodeId }) => knowsBalancer(metadata.image, nodeId));
     const atMs = clock.monotonicMs();
     const ask = async ({ nodeId, brokerEpoch }: BrokerState): Promise<void> => {
       const report = await brokers.ask(nodeId, SURVEY, this.#stats, ANSWER_WITHIN_MS);
       if (report) this.#reports.set(nodeId, { report, brokerEpoch, atMs });
     };
-    await Promise.all(asked.map(ask));
+    await Promise.all(listServing<BrokerState>(metadata.image).map(ask));
     for (const [nodeId, kept] of this.#reports) if (atMs - kept.atMs > FRESH_MS) this.#reports.delete(nodeId);
     this.#stats = this.#conclude();
   }

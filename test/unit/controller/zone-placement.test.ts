@@ -2,7 +2,6 @@
 import { expect, test } from "bun:test";
 import { PartitionPlacer } from "../../../src/controller/placement/placement.ts";
 import { type Mark, markNote } from "../../../src/metadata/balance/marks.ts";
-import { NEWEST_FORMAT } from "../../../src/metadata/cluster-format.ts";
 import type { WalState } from "../../../src/metadata/entities.ts";
 import { ClusterImage } from "../../../src/metadata/image.ts";
 import { ImageDraft } from "../../../src/metadata/image-draft.ts";
@@ -26,7 +25,7 @@ function open({ racks, topics = {}, uses, marks = {} }: Scene) {
   const brokers = [...racks].map((rack, index) => ({ nodeId: index + 1, rack: rack === "-" ? undefined : rack }));
   const notes = Object.entries(marks).map(([nodeId, mark]) => markNote({ nodeId: Number(nodeId), brokerEpoch: 1 }, mark, undefined));
   const configs = notes as unknown as RecordBodies["config"][];
-  const image = makeImage({ formatLevel: NEWEST_FORMAT, brokers, topics, configs });
+  const image = makeImage({ brokers, topics, configs });
   const wals = new Map(image.brokers().map(({ nodeId, walId }) => [walId, { nodeId, walId } as WalState]));
   const draft = new ImageDraft(new ClusterImage({ ...image.parts, wals }));
   const loads = uses && new Map(uses.map((use, index) => [index + 1, { work: use * MB, capacity: 100 * MB }]));

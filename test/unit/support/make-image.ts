@@ -16,7 +16,6 @@ export type BrokerPlan = Partial<BrokerState> & { readonly nodeId: number; reado
 
 export interface ImagePlan {
   readonly slot?: number;
-  readonly formatLevel?: number;
   /** By the topic's name. */
   readonly topicConfigs?: Readonly<Record<string, Readonly<Record<string, string>>>>;
   /** Of a partition. The default is 0. */
@@ -40,7 +39,7 @@ const MEMBER: MemberInfo = {
 };
 
 export function makeImage(plan: ImagePlan): ClusterImage {
-  const { slot = 1, formatLevel, brokers, topics = {}, configs = [] } = plan;
+  const { slot = 1, brokers, topics = {}, configs = [] } = plan;
   const empty = emptyParts("cluster");
   const topicsById = CowMap.empty<TopicState>().edit();
   const topicIdsByName = CowMap.empty<string>().edit();
@@ -53,7 +52,7 @@ export function makeImage(plan: ImagePlan): ClusterImage {
   return new ClusterImage({
     ...empty,
     slot,
-    features: new Map(formatLevel === undefined ? [] : [[FORMAT_FEATURE, formatLevel]]),
+    features: new Map([[FORMAT_FEATURE, NEWEST_FORMAT]]),
     brokersById: new Map(brokers.map((plan) => [plan.nodeId, makeBroker(plan)])),
     members: new Map(
       brokers.map(({ nodeId, brokerEpoch = 1, member }) => [nodeId, { nodeId, brokerEpoch, member: { ...MEMBER, ...member } }]),

@@ -153,10 +153,8 @@ export const BrokerList = z
     balance: z
       .object({
         mode: z
-          .enum(["load", "joins", "off", "single", "unknown"])
-          .describe(
-            "The balancer's mode. joins: only for brokers that join. single: cluster.brokers=one. unknown: the balancer does not respond.",
-          ),
+          .enum(["load", "off", "single", "unknown"])
+          .describe("The balancer's mode. single: cluster.brokers=one. unknown: the balancer does not respond."),
         planner: Count.nullable(),
         clusterUse: z.number().nullable(),
         brokersWanted: Count.nullable(),

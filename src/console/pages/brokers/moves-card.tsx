@@ -4,7 +4,6 @@ import { Badge, Card, type Column, Empty, formatAgo, formatDuration, formatInteg
 
 const MODES = {
   load: "The balancer moves partitions by load.",
-  joins: "The balancer only gives partitions to brokers that join. Balancing by load needs a newer cluster format.",
   off: "The balancer is off.",
   single: "There is no balancer.",
   unknown: "The balancer does not respond, so planned moves are not shown.",

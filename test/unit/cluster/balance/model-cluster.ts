@@ -4,12 +4,10 @@
  */
 
 import { type Balance, type BalanceInputs, wireBalance } from "../../../../src/broker/wire-balance.ts";
-import type { MoveRequest } from "../../../../src/cluster/cluster-admin.ts";
 import { IDLE_WORK } from "../../../../src/cluster/load/load-report.ts";
 import { MoveQueue, type MoveQueueOptions } from "../../../../src/cluster/moves/move-queue.ts";
 import { Bandwidth } from "../../../../src/flow/network/bandwidth.ts";
 import { BROKER_MARKS, type Mark, markNote } from "../../../../src/metadata/balance/marks.ts";
-import { NEWEST_FORMAT } from "../../../../src/metadata/cluster-format.ts";
 import type { ClusterImage } from "../../../../src/metadata/image.ts";
 import type { MetadataRecord, RecordBodies } from "../../../../src/metadata/records.ts";
 import type { OwnershipChange } from "../../../../src/partition/ownership.ts";
@@ -27,7 +25,7 @@ export const MB = 1_000_000;
 const HAND_OVER_MS = 200;
 const SAMPLE_S = 2;
 
-export interface ModelOptions extends Pick<ImagePlan, "formatLevel" | "topicConfigs" | "committedEndOffset"> {
+export interface ModelOptions extends Pick<ImagePlan, "topicConfigs" | "committedEndOffset"> {
   readonly brokers: number;
   /** The first owner of each partition. */
   readonly topics: Record<string, number[]>;
@@ -40,8 +38,6 @@ export interface JoinOptions {
   readonly rack?: string;
   readonly machineId?: string;
   readonly settings?: ModelOptions["settings"];
-  /** Its release knows no balancer. */
-  readonly isOld?: boolean;
 }
 
 export interface ModelMove extends StreamId {
@@ -115,14 +111,12 @@ export class ModelCluster {
   }
 
   get image(): ClusterImage {
-    const { formatLevel = NEWEST_FORMAT } = this.#options;
     this.#image ??= makeImage({
       ...this.#options,
-      formatLevel,
       topicConfigs: this.topicConfigs,
-      brokers: Array.from(this.brokers.values(), ({ nodeId, options: { rack, isOld, machineId = "" } }) => ({
+      brokers: Array.from(this.brokers.values(), ({ nodeId, options: { rack, machineId = "" } }) => ({
         ...{ nodeId, brokerEpoch: nodeId, rack },
-        member: { formatLevel: isOld ? formatLevel : NEWEST_FORMAT, machineId },
+        member: { machineId },
       })),
       configs: this.#notes,
       getLeaderEpoch: (topic, partition) => this.#leaderEpochs.get(`${topic}:${partition}`) ?? 0,
@@ -301,7 +295,6 @@ export class ModelCluster {
       logger,
       onBug,
     });
-    if (broker.options.isOld) return;
     const settings = {
       "auto.leader.rebalance.enable": true,
       "scaling.window.ms": 1_800_000,
@@ -310,18 +303,6 @@ export class ModelCluster {
     };
     const read = (name: keyof typeof settings) => settings[name];
     const config = { nodeId, wal: { kind: "block" }, isSet: (name: string) => name in settings, getNumber: read, getBoolean: read };
-    const admin = {
-      listMoves: async () =>
-        [...this.brokers.values()].flatMap((each) => each.moves.list().map((move) => ({ ...move, fromNodeId: each.nodeId }))),
-      move: (requests: readonly (MoveRequest & { toNodeId: number })[]) =>
-        Promise.all(
-          requests.map((move) =>
-            this.get(this.owners[move.topicId]![move.partition]!)
-              .moves.start(move)
-              .then(() => "accepted"),
-          ),
-        ),
-    };
     const { processor, bandwidth, owned } = makeMachine(broker, clock);
     const world = { clock, logger, metrics, processor, bandwidth, onBug };
     broker.balance = wireBalance({
@@ -335,7 +316,6 @@ export class ModelCluster {
       readBusyShare: () => (Number.isNaN(broker.busyShare) ? undefined : broker.busyShare),
       volume: broker.volume,
       moves: broker.moves,
-      admin,
       getDoubt: () => broker.doubt,
     } as unknown as BalanceInputs);
   }

@@ -4,7 +4,6 @@ import type { Batch } from "../../../../src/cluster/balance/round.ts";
 import { Situation } from "../../../../src/cluster/balance/situation.ts";
 import { areUneven, FINE_TOLERANCE, type Usage } from "../../../../src/cluster/balance/usage.ts";
 import { IDLE_WORK, type PartitionWork } from "../../../../src/cluster/load/load-report.ts";
-import { NEWEST_FORMAT } from "../../../../src/metadata/cluster-format.ts";
 import { makeImage } from "../../support/make-image.ts";
 import { SeededRandom } from "../../support/seeded-random.ts";
 
@@ -64,8 +63,8 @@ class RandomCluster {
       const loads = { work: { short: work, long: work }, hottest: { short: hottest, long: hottest }, capacity: CAPACITY };
       return { nodeId, zone, ...loads, marks: [], share: "taken", isBalanced: true };
     });
-    const image = makeImage({ formatLevel: NEWEST_FORMAT, brokers, topics: this.topics });
-    const situation = new Situation(image, usages, 0, () => true, this.localIds);
+    const image = makeImage({ brokers, topics: this.topics });
+    const situation = new Situation(image, usages, 0, this.localIds);
     const { batches } = await situation.plan({
       isDue: (giver, taker) => areUneven(giver, taker, situation.mean, FINE_TOLERANCE),
       isHomeDue: () => true,

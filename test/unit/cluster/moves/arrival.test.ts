@@ -1,7 +1,6 @@
 /** The simulator has the whole check (`sim/machines/late-address.test.ts`). */
 import { expect, test } from "bun:test";
 import { Arrival, type ArrivalOptions } from "../../../../src/cluster/moves/arrival.ts";
-import { NEWEST_FORMAT } from "../../../../src/metadata/cluster-format.ts";
 import { makeImage } from "../../support/make-image.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { onBug } from "../../support/on-bug.ts";
@@ -9,7 +8,7 @@ import { RecordingLogger } from "../../support/recording-telemetry.ts";
 
 test("one failed attempt at a broker's address does not take its partitions, but failures for seconds do", async () => {
   const clock = new ManualClock();
-  const image = makeImage({ formatLevel: NEWEST_FORMAT, brokers: [{ nodeId: 1 }, { nodeId: 2 }], topics: { orders: [1, 2] } });
+  const image = makeImage({ brokers: [{ nodeId: 1 }, { nodeId: 2 }], topics: { orders: [1, 2] } });
   // The mark is still on its way to the metadata log.
   const metadata = { image, brokerEpoch: 1, mark: () => new Promise(() => {}) };
   const peers = { getState: () => ({ isConnected: true, silentMs: 0 }), request: async () => ["PLAINTEXT"], handle: () => {} };

@@ -3,7 +3,6 @@ import { expect, test } from "bun:test";
 import type { Contact, PeerReport } from "../../../../src/cluster/takeover/failure-detector.ts";
 import { type SideReason, TakeoverTasks } from "../../../../src/cluster/takeover/takeover-tasks.ts";
 import type { ProcessCondition } from "../../../../src/machine/neighbours.ts";
-import { FORMAT_FEATURE, NEWEST_FORMAT } from "../../../../src/metadata/cluster-format.ts";
 import { ClusterImage } from "../../../../src/metadata/image.ts";
 import { EMPTY_WAL_NOTES } from "../../../../src/metadata/maps/broker-notes.ts";
 import type { RecordBodies } from "../../../../src/metadata/records.ts";
@@ -72,12 +71,11 @@ test.each([
   ["is held after a notice", "alive", "adopt"],
   ["has ended", "fenceable", "device"],
 ] as const)("a neighbour with a device has stopped with an empty WAL, and its process %s", (_, verdict, kind) => {
-  const { parts } = makeImage({
+  const image = makeImage({
     brokers: [{ nodeId: 1 }, { nodeId: FAILED, listeners: [] }],
     topics: { orders: [FAILED] },
     configs: [EMPTY_WAL_NOTES.record(FAILED, 1) as RecordBodies["config"]],
   });
-  const image = new ClusterImage({ ...parts, features: new Map([[FORMAT_FEATURE, NEWEST_FORMAT]]) });
   const tasks = new TakeoverTasks({
     metadata: { image, brokerEpoch: 1 },
     fencer: { canReach: () => true, isGone: () => verdict !== "alive", assess: () => verdict },

@@ -1,6 +1,5 @@
 import { expect, test } from "bun:test";
 import { findYieldedPages, type PageRules, planPageIns, planPageOuts } from "../../../../src/maintenance/paging/page-plan.ts";
-import { NEWEST_FORMAT } from "../../../../src/metadata/cluster-format.ts";
 import { CowMap } from "../../../../src/metadata/cow-map.ts";
 import { ObjectMap } from "../../../../src/metadata/edits/object-map.ts";
 import type { ObjectState, PartitionState, TopicState } from "../../../../src/metadata/entities.ts";
@@ -64,7 +63,7 @@ function forkedAt(rangeCount: number): Partial<TopicState> {
   return { fork: { sources: [{ topicId: "a", objectNumber: FORK_NUMBER, endOffsets: [rangeCount * SPAN] }] } };
 }
 
-function imageOf(topics: readonly TopicState[], formatLevel = NEWEST_FORMAT): ClusterImage {
+function imageOf(topics: readonly TopicState[]): ClusterImage {
   const [live, hidden, objects] = [CowMap.empty<TopicState>().edit(), CowMap.empty<TopicState>().edit(), new Map<string, ObjectState>()];
   for (const topic of topics) {
     (topic.hidden === undefined ? live : hidden).set(topic.topicId, topic);
@@ -75,7 +74,7 @@ function imageOf(topics: readonly TopicState[], formatLevel = NEWEST_FORMAT): Cl
   }
   const table = ObjectMap.EMPTY.edit();
   for (const state of objects.values()) table.set(state);
-  const { parts } = makeImage({ brokers: [], formatLevel });
+  const { parts } = makeImage({ brokers: [] });
   return new ClusterImage({ ...parts, topicsById: live.done(), hiddenById: hidden.done(), objects: table.done() });
 }
 
@@ -101,9 +100,7 @@ const SHAPES: Record<string, readonly [string, ...string[]]> = {
 };
 for (const [title, [shape, ...runs]] of Object.entries(SHAPES)) test(title, () => expect(plan([logOf("a", shape)])).toEqual(runs));
 
-test("nothing leaves below the format, or of an internal topic", () => {
-  const image = imageOf([logOf("a", "0000000")], 10);
-  expect(planPageOuts(image, { topicId: "a", partition: 0 }, { width: 3 })).toEqual([]);
+test("nothing leaves of an internal topic", () => {
   expect(plan([logOf("a", "0000000")])).toEqual(["3-5"]);
   for (const topic of [{ isInternal: true }, { name: "_schemas" }]) expect(plan([logOf("a", "0000000", {}, topic)])).toEqual([]);
 });
