@@ -1,11 +1,10 @@
 /** Warns when `zone.relay` is set but this broker cannot proxy requests between zones. Otherwise only the bill would show it. */
 import type { Config } from "../config/config.ts";
-import { allows, describeFormatNeed, type FormatSource } from "../metadata/cluster-format.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 
 export interface RelayObstacleOptions {
   readonly config: Pick<Config, "get" | "rack">;
-  readonly metadata: { readonly image: FormatSource; onChange(listener: () => void): unknown };
+  readonly metadata: { onChange(listener: () => void): unknown };
   /** True if the cluster may have other brokers (`cluster.brokers=many`). */
   readonly isShared: boolean;
   readonly logger: Logger;
@@ -17,7 +16,7 @@ export interface RelayObstacleOptions {
  */
 export function logRelayObstacles({ config, metadata, isShared, logger }: RelayObstacleOptions): void {
   const logged = new Set<string>();
-  const log = (cause: "alone" | "rack" | "format", obstacle: string): void => {
+  const log = (cause: "alone" | "rack", obstacle: string): void => {
     if (!logged.has(cause)) logger.warn("zone.relay-off", `zone.relay has no effect: ${obstacle}`, { cause });
     logged.add(cause);
   };
@@ -25,7 +24,6 @@ export function logRelayObstacles({ config, metadata, isShared, logger }: RelayO
     if (config.get("zone.relay").trim() === "none") return;
     if (!isShared) log("alone", "this broker has cluster.brokers=one, so there is no other broker to relay requests to");
     else if (config.rack === undefined) log("rack", "this broker has no zone. Set broker.rack");
-    else if (!allows(metadata.image, "zones")) log("format", describeFormatNeed("zones", "relaying"));
   };
   check();
   metadata.onChange(check);

@@ -8,11 +8,10 @@ import { getHomeZone, listHeldZones } from "../metadata/balance/home-zone.ts";
 import { BROKER_MARKS, listMarks, markNote } from "../metadata/balance/marks.ts";
 import { isPinned, isTopicPinned, PINS } from "../metadata/balance/pins.ts";
 import { isRunning } from "../metadata/broker-status.ts";
-import { allows } from "../metadata/cluster-format.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import type { ImageDraft } from "../metadata/image-draft.ts";
 import { getAssignment } from "../metadata/replica-assignments.ts";
-import { type Change, type ChangeOutcome, type HandedPartition, refused, refusedByFormat } from "./changes.ts";
+import { type Change, type ChangeOutcome, type HandedPartition, refused } from "./changes.ts";
 import type { RecordEditor } from "./removal-rules.ts";
 
 export function setMark(
@@ -20,7 +19,6 @@ export function setMark(
   { nodeId, brokerEpoch, mark, isSet, untilMs }: Extract<Change, { kind: "mark" }>,
 ): ChangeOutcome {
   const { draft } = editor;
-  if (!allows(draft, "balance")) return refusedByFormat(draft, "balance", "A mark");
   const broker = draft.getBroker(nodeId);
   if (broker?.brokerEpoch !== brokerEpoch || !isRunning(broker))
     return refused("broker-changed", `broker ${nodeId} has stopped or restarted`);
@@ -61,6 +59,6 @@ export function pinOwn(editor: RecordEditor, { partitions, untilMs }: Extract<Ch
 /** Pins the partition to its broker until `untilMs`, so that the balancer leaves it there. Undefined removes the pin. */
 export function notePin(editor: RecordEditor, topicId: string, partition: number, untilMs: number | undefined): void {
   const { draft } = editor;
-  if (!allows(draft, "balance") || PINS.get(draft, [topicId, partition]) === untilMs) return;
+  if (PINS.get(draft, [topicId, partition]) === untilMs) return;
   editor.add(PINS.record([topicId, partition], untilMs));
 }

@@ -11,7 +11,6 @@ import { ignoreTrouble, Trouble } from "../base/trouble.ts";
 import { withDeadline } from "../base/waits/deadline.ts";
 import { MIN_DEADLINE_MS } from "../config/limits.ts";
 import type { Mark } from "../metadata/balance/marks.ts";
-import { allows, describeFormatNeed } from "../metadata/cluster-format.ts";
 import type {
   ClusterMetadata,
   ConfigChange,
@@ -249,13 +248,10 @@ export class BrokerMetadata implements ClusterMetadata, ObjectCommitPort, Object
     await this.#changeWithin({ kind: "note-retentions", notes }, deadlineMs);
   }
 
-  /**
-   * The settings for keeping deleted data, so that `weir topic undelete` can restore it. They are undefined if that feature is turned off,
-   * or if the cluster's metadata format is too old for it.
-   */
+  /** The settings for keeping deleted data, so that `weir topic undelete` can restore it. Undefined if that feature is turned off. */
   get #undelete(): UndeleteOptions | undefined {
     const { undelete } = this.#deps;
-    return undelete !== undefined && undelete.keptMs > 0 && allows(this.image, "pages") ? undelete : undefined;
+    return undelete !== undefined && undelete.keptMs > 0 ? undelete : undefined;
   }
 
   createPartitions(changes: readonly TopicGrowth[], deadlineMs: number): Promise<readonly TopicOutcome[]> {
@@ -359,7 +355,7 @@ export class BrokerMetadata implements ClusterMetadata, ObjectCommitPort, Object
    * with a timeout error, but the cordon may still be set later.
    */
   mark({ nodeId, brokerEpoch }: Registered, mark: Mark, deadlineMs: number, untilMs?: number): Promise<string | undefined> {
-    return this.#askToMark({ kind: "mark", nodeId, brokerEpoch, mark, isSet: true, untilMs }, deadlineMs);
+    return this.#ask({ kind: "mark", nodeId, brokerEpoch, mark, isSet: true, untilMs }, deadlineMs);
   }
 
   /**
@@ -367,14 +363,12 @@ export class BrokerMetadata implements ClusterMetadata, ObjectCommitPort, Object
    * controller rejects the change.
    */
   unmark({ nodeId, brokerEpoch }: Registered, mark: Mark, deadlineMs: number): Promise<string | undefined> {
-    return this.#askToMark({ kind: "mark", nodeId, brokerEpoch, mark, isSet: false }, deadlineMs);
+    return this.#ask({ kind: "mark", nodeId, brokerEpoch, mark, isSet: false }, deadlineMs);
   }
 
-  /**
-   * Keeps the balancer from moving these partitions until `untilMs`. It does nothing if the cluster's metadata format is too old for that.
-   */
+  /** Keeps the balancer from moving these partitions until `untilMs`. */
   async pin(partitions: readonly StreamId[], untilMs: number, deadlineMs: number): Promise<void> {
-    if (allows(this.image, "balance")) await this.#changeWithin({ kind: "pin", partitions, untilMs }, deadlineMs);
+    await this.#changeWithin({ kind: "pin", partitions, untilMs }, deadlineMs);
   }
 
   /**
@@ -469,10 +463,6 @@ export class BrokerMetadata implements ClusterMetadata, ObjectCommitPort, Object
     return outcome.accepted.map((accepted) => (accepted ? "accepted" : "gone"));
   }
 
-  get canReplace(): boolean {
-    return allows(this.image, "merging");
-  }
-
   getCompactedEnd({ topicId, partition }: StreamId): number {
     return this.image.getPartitionState(topicId, partition)?.compactedEndOffset ?? 0;
   }
@@ -553,14 +543,6 @@ export class BrokerMetadata implements ClusterMetadata, ObjectCommitPort, Object
   async #ask(change: Change, deadlineMs?: number): Promise<string | undefined> {
     const outcome = await (deadlineMs === undefined ? this.#deps.channel.submit(change) : this.submit(change, deadlineMs));
     return outcome.kind === "refused" ? outcome.message : undefined;
-  }
-
-  /**
-   * Submits a change that cordons or uncordons a broker. If the cluster's metadata format is too old for cordons, it returns an error
-   * message and submits nothing. The controller may then run an older release that does not know such changes.
-   */
-  async #askToMark(change: Change, deadlineMs: number): Promise<string | undefined> {
-    return allows(this.image, "balance") ? this.#ask(change, deadlineMs) : describeFormatNeed("balance", "A mark");
   }
 
   /**

@@ -17,7 +17,6 @@
 
 import type { Mark } from "../metadata/balance/marks.ts";
 import { ByteReader, ByteWriter, DamagedBytes } from "../metadata/byte-codec.ts";
-import { describeFormatNeed, type FormatFeature, type FormatSource } from "../metadata/cluster-format.ts";
 import type {
   ConfigChange,
   ConfigOutcome,
@@ -67,10 +66,7 @@ export interface BrokerRegistration {
   readonly walId: string;
   readonly rack: string | undefined;
   readonly listeners: readonly Listener[];
-  /**
-   * Tells other brokers how to reach the registering broker's process and its WAL. From version 2 of the cluster's storage format on, the
-   * metadata log stores this in a separate record.
-   */
+  /** Tells other brokers how to reach the registering broker's process and its WAL. */
   readonly member: MemberInfo;
   /** If the broker registers with a new WAL, this says which other broker or which bucket will store the replica of that WAL. */
   readonly side?: SideListing | undefined;
@@ -134,7 +130,7 @@ export interface HandedPartition extends StreamId {
  * The reason for a request to change a partition's leader or leader epoch. Times are by the current leader's wall clock.
  * - "operator": An operator moves the partition. The automatic balancer must then leave it in place until `pinUntilMs`.
  * - "balancer": The automatic balancer moves the partition.
- * - "renewal": The leader stays, and only the leader epoch goes up. This needs version 8 of the cluster's storage format.
+ * - "renewal": The leader stays, and only the leader epoch goes up.
  */
 export type MoveCause =
   | { readonly kind: "renewal" }
@@ -624,8 +620,4 @@ function decodeOutcome(reader: ByteReader): ChangeOutcome {
     default:
       throw new DamagedBytes(`outcome kind ${kind}`);
   }
-}
-
-export function refusedByFormat({ formatLevel }: FormatSource, feature: FormatFeature, subject: string): ChangeOutcome {
-  return refused("cluster-format-old", `The cluster has format ${formatLevel}. ${describeFormatNeed(feature, subject)}`);
 }

@@ -9,7 +9,6 @@ import { isInternalTopicName, SCHEMAS_TOPIC } from "../config/topics/topic-names
 import { getHomeZone } from "../metadata/balance/home-zone.ts";
 import { PINS } from "../metadata/balance/pins.ts";
 import { hasLeft, isServing } from "../metadata/broker-status.ts";
-import { allows, FORMAT_LEVELS } from "../metadata/cluster-format.ts";
 import type { ConfigChange, ConfigOutcome, FeatureOutcome, FeatureUpdate, LogStart } from "../metadata/cluster-metadata.ts";
 import { type BrokerState, findForkLimit, type PartitionState } from "../metadata/entities.ts";
 import type { ImageDraft } from "../metadata/image-draft.ts";
@@ -22,7 +21,6 @@ import { TABLE_HOLDS } from "../metadata/maps/table-holds.ts";
 import { findPartitionExcess, isTenantObstructed } from "../metadata/maps/tenant-rules.ts";
 import { forgetHistories, inheritHistory, noteGrowth, noteUndeletion, REPLACED } from "../metadata/maps/topic-history.ts";
 import { FORMER_WAL_PLACES } from "../metadata/maps/wal-places.ts";
-import { OwnResourceType } from "../metadata/own-resources.ts";
 import type { CommittedRangeRecord, Placement, ReplacementRecord } from "../metadata/record-parts.ts";
 import type { MetadataRecord } from "../metadata/records.ts";
 import { isRegistryTopic } from "../metadata/registry-notes.ts";
@@ -39,7 +37,6 @@ import {
   type HandedPartition,
   type LeaveReason,
   refused,
-  refusedByFormat,
   type TopicOutcomeKind,
   type UncleanedRelease,
 } from "./changes.ts";
@@ -247,8 +244,8 @@ export class Evaluation implements DraftEditor {
     const deletion = toDeletionRecord(this, topic, hiddenAtMs);
     for (const record of [deletion, ...(deletion.type === "topic-hidden" ? keepTable(this.draft, topicId) : [])]) this.add(record);
     const pins = PINS.listRemovals(this.draft, (resource) => topicIdOf(resource) === topicId);
-    // This removes the stored replica assignments of every deleted topic, not only of the one being deleted now. An older release leaves
-    // them behind when it deletes a topic.
+    // This removes the stored replica assignments of every deleted topic, not only of the one being deleted now. Old logs have such
+    // assignments left over.
     const isOrphan = (resource: string): boolean => this.draft.getTopic(topicIdOf(resource)) === undefined;
     const lists = ASSIGNMENTS.listRemovals(this.draft, isOrphan);
     for (const record of [...pins, ...lists, ...TABLE_HOLDS.listRemovals(this.draft, isOrphan)]) this.add(record);
@@ -373,7 +370,6 @@ export class Evaluation implements DraftEditor {
    */
   #replaceRanges(change: Extract<Change, { kind: "replace-ranges" }>, { nodeId, walId }: BrokerState): ChangeOutcome {
     const { objectKey, sizeBytes, replacedAtMs, replacements, cleaning: compaction } = change;
-    if (!allows(this.draft, "merging")) return refusedByFormat(this.draft, "merging", "Replacing ranges");
     const used = refuseUsedKey(this, objectKey);
     if (used !== undefined) return used;
     const judged = replacements.map((replacement) =>
@@ -389,7 +385,7 @@ export class Evaluation implements DraftEditor {
   }
 
   #keepUncleaned({ topicId, partition, baseOffset, endOffset }: ReplacementRecord, isCompaction: boolean, replacedAtMs: number): void {
-    if (!allows(this.draft, "uncleaned") || endOffset === baseOffset) return;
+    if (endOffset === baseOffset) return;
     const isStep = isCompaction || touchesUncleaned(this.draft.getTopic(topicId)!.partitions[partition]!, baseOffset);
     if (isStep) this.add({ type: "uncleaned-kept", topicId, partition, baseOffset, endOffset, replacedAtMs });
   }
@@ -468,9 +464,6 @@ export class Evaluation implements DraftEditor {
     // A new tenant is rejected if its name prefix, such as `shop.`, conflicts with an existing topic, group or principal. The controller's
     // response says only "conflict". The requesting broker then retries, and finds the exact cause in its own copy of the metadata.
     if (isTenantObstructed(this.draft, { resource, sets })) return "conflict";
-    // Creating the first ACL upgrades the cluster's metadata format, which keeps older releases from joining. An older release would ignore
-    // ACLs and serve every client.
-    if (!isTopic && resource.type === OwnResourceType.ACL && !tryRaiseFormat(this, FORMAT_LEVELS.acls)) return "old-release";
     for (const { name, expected, value } of sets) {
       if (value === expected) continue;
       if (isTopic) this.add({ type: "topic-config", topicId: resource.topicId, name, value });
@@ -588,7 +581,6 @@ export class Evaluation implements DraftEditor {
   }
 
   #leave(reason: LeaveReason, { nodeId, brokerEpoch, walId }: BrokerState): ChangeOutcome {
-    if (!allows(this.draft, "members")) return refusedByFormat(this.draft, "members", "A cluster of several brokers");
     const left = this.#findTopic((partition) => partition.ownerWalId === walId);
     if (left !== undefined) return refused("broker-owns-partitions", `partitions of ${left} depend on WAL ${walId} of broker ${nodeId}`);
     // A broker that shuts down gracefully may not leave the cluster while it stores replicas of other brokers' WALs. A failed broker may,

@@ -1,22 +1,17 @@
 /** Checks whether a topic can be forked (cloned without copying data) at the requested offsets. It has no side effects. */
 
-import { allows, describeFormatNeed, type FormatSource } from "../metadata/cluster-format.ts";
 import type { TopicFork } from "../metadata/cluster-metadata.ts";
 import { findForkLimit, type TopicState } from "../metadata/entities.ts";
 
-interface ForkSources extends FormatSource {
+interface ForkSources {
   getTopicOrHidden(topicId: string): TopicState | undefined;
 }
 
 export const TABLE_NAME_TAKEN = "Another topic has the name of the deleted topic's table. Set weir.table.name to another name.";
-const NO_WAY_BACK = "Earlier releases cannot open the cluster afterwards.";
 
 /** Returns the reason why the topic cannot be forked, or undefined if it can. */
 export function findForkError(metadata: ForkSources, fork: TopicFork, partitionCount: number): string | undefined {
   const { sourceTopicId, endOffsets, isUncleaned = false } = fork;
-  if (isUncleaned && !allows(metadata, "uncleaned"))
-    return `Nothing can be restored. ${describeFormatNeed("uncleaned", "Keeping what log compaction removes")} ${NO_WAY_BACK}`;
-  if (!allows(metadata, "merging")) return `${describeFormatNeed("merging", "A fork")} ${NO_WAY_BACK}`;
   const source = metadata.getTopicOrHidden(sourceTopicId);
   if (fork.hiddenSource !== undefined) {
     if (source?.hidden === undefined) return "The deleted topic has just been undeleted or removed.";

@@ -21,7 +21,7 @@ import type { BrokerChannel } from "./broker-channel.ts";
 import type { Change, ChangeOutcome } from "./changes.ts";
 
 export interface KeyTrackerDependencies {
-  readonly log: Pick<MetadataLog, "image" | "onImage">;
+  readonly log: Pick<MetadataLog, "image">;
   readonly channel: Pick<BrokerChannel, "submit">;
   readonly writer: Writer;
   readonly clock: Clock;
@@ -71,7 +71,7 @@ export class KeyTracker {
   #reportedMs = Number.NEGATIVE_INFINITY;
 
   constructor(dependencies: KeyTrackerDependencies) {
-    const { writer, random, log, clock, metrics } = dependencies;
+    const { writer, random, clock, metrics } = dependencies;
     this.#deps = dependencies;
     this.#makeKey = makeObjectKeys(writer.brokerEpoch, writer.walId, random);
     this.#tasks = new PeriodicTasks(dependencies);
@@ -82,9 +82,6 @@ export class KeyTracker {
       () => (this.#countUnreported() > 1 ? REPORT_ALONE_AFTER_MS : undefined),
       () => this.#report(),
     );
-    // Wake the task that reports finished uploads after every metadata change. The change may have upgraded the cluster's storage format,
-    // and brokers report their uploads only if that format is new enough.
-    log.onImage(() => this.#loneReports.wake());
     this.#reviews = this.#tasks.every(
       () => (this.#unsettled.size > 0 ? REVIEW_EVERY_MS : undefined),
       () => this.#review(),
@@ -154,7 +151,7 @@ export class KeyTracker {
   /**
    * Returns how many of this broker's uploads are finished but not yet reported to the controller. An upload is finished when its object,
    * and every earlier one, is committed or marked for deletion. For example, if uploads 1 to 5 are finished and 1 to 3 are reported, the
-   * result is 2. It is 0 if the cluster's storage format is too old for these reports.
+   * result is 2. It is 0 if this process was fenced, and its count has been removed since.
    */
   #countUnreported(): number {
     const stored = getSettledCount(this.#deps.log.image, this.#deps.writer);

@@ -17,7 +17,7 @@ import type { TimerHandle } from "../base/clock.ts";
 import { Trouble } from "../base/trouble.ts";
 import { withDeadline } from "../base/waits/deadline.ts";
 import { isRunning } from "../metadata/broker-status.ts";
-import { allows } from "../metadata/cluster-format.ts";
+import type { BrokerState } from "../metadata/entities.ts";
 import type { SlotCopy } from "../metadata/log/metadata-log.ts";
 import { isInUse } from "../metadata/takeovers/remote-wals.ts";
 import { fencedTrouble, takenOverTrouble } from "./broker-channel.ts";
@@ -175,15 +175,15 @@ export class LogPoller {
 
   /**
    * Returns whether the cluster has other brokers, in which case this broker must follow what they write to the metadata log. A stopped
-   * broker counts for as long as its WAL awaits a failover. Version 1 of the metadata format allows only one broker, so with that version
-   * any other registration is outdated.
+   * broker counts for as long as its WAL awaits a failover. A registration without member details is left over from format 1, which allowed
+   * only one broker. Its process cannot run in a migrated cluster.
    */
   #hasOthers(): boolean {
     const { log, nodeId } = this.#deps;
-    if (!allows(log.image, "members")) return false;
+    const mayRun = (broker: BrokerState): boolean => isRunning(broker) && log.image.getMember(broker.nodeId) !== undefined;
     return log.image
       .brokers()
-      .some((broker) => broker.nodeId !== nodeId && (isRunning(broker) || isInUse(log.image.getRemoteWal(broker.walId))));
+      .some((broker) => broker.nodeId !== nodeId && (mayRun(broker) || isInUse(log.image.getRemoteWal(broker.walId))));
   }
 
   async #poll(): Promise<void> {

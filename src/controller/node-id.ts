@@ -1,21 +1,20 @@
 /**
  * Chooses the node id of a broker that is started without one. The id belongs to the broker's WAL from then on.
  *
- * From cluster format 6 on, the id is above every id that was ever registered, so the id of a removed broker is never reused. The lowest
- * free id is chosen in older formats, and when an operator has assigned an id near the end of Kafka's range.
+ * The id is above every id that was ever registered, so the id of a removed broker is never reused. The lowest free id is chosen only when
+ * an operator has assigned an id near the end of Kafka's range.
  *
  * Brokers that start at the same moment *claim* an id by creating the object `meta/node/<node id>` with their WAL's id in it. For example,
  * two brokers both try id 4. One conditional PUT succeeds. The other broker finds a foreign WAL id there, and tries id 5.
  */
 import { Trouble } from "../base/trouble.ts";
-import { allows } from "../metadata/cluster-format.ts";
 import type { ClusterImage } from "../metadata/image.ts";
 import { NODE_PREFIX, nodeIdOf, nodeKey } from "../metadata/log/keys.ts";
 import type { MetadataLog } from "../metadata/log/metadata-log.ts";
 import { createOrRead } from "../objectstore/create-or-read.ts";
 import { listWholeFolder, type ObjectStore } from "../objectstore/object-store.ts";
 
-type NodeIdSource = Pick<ClusterImage, "formatLevel" | "wals">;
+type NodeIdSource = Pick<ClusterImage, "wals">;
 
 /**
  * A new broker's automatic node id is normally above every earlier id. Once the ids reach this value, the lowest free id is chosen instead.
@@ -75,7 +74,6 @@ export async function* listDeadClaims(clusterStore: ObjectStore, image: ClusterI
  * and from `removedNodeId`, the highest id of a removed broker. Returns undefined if this cluster gives new brokers the lowest free id.
  */
 function findHighestNodeId(image: NodeIdSource, removedNodeId: number): number | undefined {
-  if (!allows(image, "sides")) return undefined;
   const highest = [...image.wals()].reduce((most, { nodeId }) => Math.max(most, nodeId), removedNodeId);
   return highest < LAST_RISING_ID ? highest : undefined;
 }

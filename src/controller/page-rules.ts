@@ -2,13 +2,12 @@
  * Decides whether the metadata of old objects may move from memory to a *page* in the bucket, or back (`metadata/pages/README.md`).
  * A page always moves as a whole. The code is deterministic and does no I/O.
  */
-import { allows } from "../metadata/cluster-format.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import { isBelowSettled } from "../metadata/maps/settled-counts.ts";
 import { describePage, hashMembers, toReplacedMember } from "../metadata/pages/page-members.ts";
 import { findPageUsers, findUnsettled, judgeRun } from "../metadata/pages/page-users.ts";
 import type { MetadataRecord } from "../metadata/records.ts";
-import { type Change, type ChangeOutcome, type PageRepair, refused, refusedByFormat } from "./changes.ts";
+import { type Change, type ChangeOutcome, type PageRepair, refused } from "./changes.ts";
 import type { DraftEditor } from "./registration.ts";
 
 type PageOut = Extract<Change, { kind: "page-out" }>;
@@ -29,7 +28,6 @@ export function refuseUsedKey({ draft }: DraftEditor, objectKey: string): Change
 
 export function pageOut(editor: DraftEditor, change: PageOut | PageReplaced, { nodeId, walId }: BrokerState): ChangeOutcome {
   const { objectKey } = change;
-  if (!allows(editor.draft, "pages")) return refusedByFormat(editor.draft, "pages", "A page");
   const used = refuseUsedKey(editor, objectKey);
   if (used !== undefined) return used;
   const written = { objectKey, sizeBytes: change.sizeBytes, nodeId, walId };

@@ -8,7 +8,7 @@ import { hasLeft, isRunning } from "../metadata/broker-status.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import type { ClusterImage } from "../metadata/image.ts";
 import type { ImageDraft } from "../metadata/image-draft.ts";
-import { EMPTY_WAL_NOTES, MEMBER_NOTES, REGION_NOTES } from "../metadata/maps/broker-notes.ts";
+import { EMPTY_WAL_NOTES, REGION_NOTES } from "../metadata/maps/broker-notes.ts";
 import { FORMER_WAL_PLACES } from "../metadata/maps/wal-places.ts";
 import type { MetadataRecord } from "../metadata/records.ts";
 import { listHeldBy } from "../metadata/takeovers/remote-wals.ts";
@@ -79,7 +79,6 @@ export function forgetBroker(editor: RecordEditor, nodeId: number): void {
   editor.add({ type: "broker-removed", nodeId });
   for (const record of markRemovals(editor.draft, nodeId)) editor.add(record);
   EMPTY_WAL_NOTES.remove(editor, nodeId);
-  MEMBER_NOTES.remove(editor, nodeId);
   REGION_NOTES.remove(editor, nodeId);
 }
 

@@ -19,8 +19,7 @@ import type { ChangeOutcome, SweptEpoch } from "./changes.ts";
 import type { RecordEditor } from "./removal-rules.ts";
 
 /**
- * Gives every broker a settled count of 0. This runs once, when the cluster is upgraded to a storage format that has these counts. A broker
- * numbers the objects that it uploads. All objects below its settled count are either recorded in the metadata or marked for deletion. A
+ * Gives every broker a settled count of 0. This runs once, in the migration of a cluster below format 11, which has no such counts. A
  * process that only recovers a failed broker's WAL gets a count too, because it also uploads objects.
  */
 export function beginCounts(editor: RecordEditor): void {

@@ -8,20 +8,18 @@
  */
 
 import { isRunning } from "../metadata/broker-status.ts";
-import { allows } from "../metadata/cluster-format.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import type { ClusterImage } from "../metadata/image.ts";
 import type { ImageDraft } from "../metadata/image-draft.ts";
 import { isInUse, listHeldBy } from "../metadata/takeovers/remote-wals.ts";
 import type { Accusation } from "../metadata/takeovers/takeover-state.ts";
 import type { SideListing } from "../storage/wal/sides/wal-side.ts";
-import { type ChangeOutcome, type Request, refused, refusedByFormat, type TakeoverClaim } from "./changes.ts";
+import { type ChangeOutcome, type Request, refused, type TakeoverClaim } from "./changes.ts";
 import type { RecordEditor } from "./removal-rules.ts";
 
 export function suspect(editor: RecordEditor, accusation: Accusation): ChangeOutcome {
   const { draft } = editor;
   const { nodeId, brokerEpoch } = accusation;
-  if (!allows(draft, "sides")) return refusedByFormat(draft, "sides", "A suspicion");
   const broker = draft.getBroker(nodeId);
   if (broker?.brokerEpoch !== brokerEpoch || !isRunning(broker)) return refused("broker-changed", `broker ${nodeId} has another epoch`);
   if (!draft.takeovers.suspicions.has(nodeId)) editor.add({ type: "broker-suspected", ...accusation });

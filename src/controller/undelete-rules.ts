@@ -3,7 +3,6 @@
  * for making and removing such clones, when a topic is deleted or its retention is shortened. `gc/hidden-expiry.ts` decides when they
  * expire.
  */
-import { allows } from "../metadata/cluster-format.ts";
 import { HiddenCause, type HiddenState, type TopicRetention } from "../metadata/cluster-metadata.ts";
 import type { TopicState } from "../metadata/entities.ts";
 import { TABLE_BINDINGS } from "../metadata/maps/table-bindings.ts";
@@ -23,11 +22,11 @@ export const MAX_FORKS_PER_TOPIC = 4;
 
 /**
  * Returns the metadata record that deletes a topic. If `hiddenAtMs` is given, the topic is only hidden, so that it can be undeleted. The
- * deletion is always permanent for an internal topic, and in a cluster whose data format is too old for undeletion.
+ * deletion is always permanent for an internal topic.
  */
 export function toDeletionRecord({ draft }: DraftEditor, topic: TopicState, hiddenAtMs: number | undefined): MetadataRecord {
   const { topicId } = topic;
-  if (hiddenAtMs === undefined || topic.isInternal || !allows(draft, "pages")) return { type: "topic-deleted", topicId };
+  if (hiddenAtMs === undefined || topic.isInternal) return { type: "topic-deleted", topicId };
   return { type: "topic-hidden", topicId, hidden: describeHidden(topic, HiddenCause.DELETION, hiddenAtMs, draft.slot) };
 }
 
@@ -66,7 +65,7 @@ export function noteFirstRetention(editor: DraftEditor, topicId: string, retenti
 export function noteRetention(editor: DraftEditor, { topicId, retention, fork }: RetentionNote): void {
   const { draft } = editor;
   const topic = draft.getTopic(topicId);
-  if (topic === undefined || topic.isInternal || !allows(draft, "pages")) return;
+  if (topic === undefined || topic.isInternal) return;
   const noted = topic.retention;
   const isForked = fork !== undefined && noted !== undefined && isShorter(retention, noted);
   if (isForked && draft.getTopicOrHidden(fork.topicId) === undefined) {

@@ -17,7 +17,6 @@ import { PeriodicTasks } from "../base/periodic.ts";
 import { TimeSlices } from "../base/time-slices.ts";
 import { Trouble } from "../base/trouble.ts";
 import { getReplacedObjectRetentionMs } from "../config/memory-mode.ts";
-import { allows, formatUpgradeCommand, NEWEST_FORMAT } from "../metadata/cluster-format.ts";
 import { CROWDED, isCrowded } from "../metadata/crowding.ts";
 import type { Ownership } from "../partition/ownership.ts";
 import type { TopicRules } from "../partition/topic-rules.ts";
@@ -30,7 +29,7 @@ import type { MergeLimit } from "./merge-limit.ts";
 import { Reclaimer, type ReclaimerOptions } from "./reclaiming/reclaimer.ts";
 
 export interface MergingOptions extends ReclaimerOptions {
-  readonly metadata: ReclaimerOptions["metadata"] & Pick<ObjectReplacementPort, "canReplace" | "getCompactedEnd">;
+  readonly metadata: ReclaimerOptions["metadata"] & Pick<ObjectReplacementPort, "getCompactedEnd">;
   readonly ownership: Ownership;
   readonly limit: MergeLimit;
   readonly onBug: (error: unknown) => void;
@@ -106,7 +105,6 @@ export class Merging {
    */
   #caughtUpMs: number;
   #checks = 0;
-  #hasToldFormat = false;
 
   constructor(options: MergingOptions) {
     this.#options = options;
@@ -154,16 +152,7 @@ export class Merging {
 
   #check(): Promise<void> {
     this.#checks = (this.#checks + 1) % CHECKS_PER_INTERVAL;
-    return this.#options.metadata.canReplace ? this.#run(this.#checks === 0) : this.#tellFormat();
-  }
-
-  async #tellFormat(): Promise<void> {
-    this.#caughtUpMs = this.#options.clock.monotonicMs();
-    if (this.#hasToldFormat) return;
-    this.#hasToldFormat = true;
-    const command = formatUpgradeCommand(NEWEST_FORMAT);
-    const message = `segment objects are not merged and compacted topics keep all records until the cluster's format is raised: ${command}; earlier releases cannot open the cluster afterwards`;
-    this.#options.logger.warn("merge.format-old", message);
+    return this.#run(this.#checks === 0);
   }
 
   /**
@@ -242,8 +231,7 @@ export class Merging {
    * step of merging, which frees the space of deleted records.
    */
   async #separate(maxBytes: number): Promise<boolean> {
-    const { metadata, logger } = this.#options;
-    if (!allows(metadata.image, "pages")) return false;
+    const { logger } = this.#options;
     const streams = await this.#listStreams(findTierLimits);
     const { result, hasMore } = await this.#mergeRuns(streams, (each) => this.#planSeparation(each), maxBytes);
     if (result !== undefined)

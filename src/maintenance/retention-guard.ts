@@ -4,7 +4,6 @@
  * (`metadata/undelete/topic-retention.ts`). If the copy cannot be made, the current retention check deletes nothing.
  */
 import type { Config } from "../config/config.ts";
-import { allows } from "../metadata/cluster-format.ts";
 import type { ClusterMetadata, RetentionUse, TopicView } from "../metadata/cluster-metadata.ts";
 import { getRetention, isSameRetention, isShorter, toLimits, widen } from "../metadata/undelete/topic-retention.ts";
 import { getUndeleteMs } from "../metadata/undelete/undelete-time.ts";
@@ -34,7 +33,7 @@ export class RetentionGuard {
 
   constructor(options: RetentionGuardOptions) {
     this.#options = options;
-    this.#isOn = getUndeleteMs(options.config) > 0 && allows(options.metadata.image, "pages");
+    this.#isOn = getUndeleteMs(options.config) > 0;
   }
 
   /**

@@ -354,8 +354,7 @@ export interface ClusterMetadata {
   removeHidden(topicIds: readonly string[], deadlineMs: number): Promise<void>;
   /**
    * Records in the metadata log which retention settings the leaders apply to topics. If a topic's retention was shortened, a hidden copy
-   * of the topic is made first, so that `weir topic undelete` can restore the records that now expire. Call this only if the cluster's
-   * metadata format version supports such copies.
+   * of the topic is made first, so that `weir topic undelete` can restore the records that now expire.
    */
   noteRetentions(uses: readonly RetentionUse[], deadlineMs: number): Promise<void>;
   createPartitions(changes: readonly TopicGrowth[], deadlineMs: number): Promise<readonly TopicOutcome[]>;

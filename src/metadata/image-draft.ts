@@ -107,7 +107,7 @@ export class ImageDraft {
     return this.#brokers.all();
   }
 
-  /** The version of the cluster's metadata format, which says which of Weir's features may be used (`cluster-format.ts`). */
+  /** The cluster format (`cluster-format.ts`). */
   get formatLevel(): number {
     return formatLevelOf(this.#features);
   }
@@ -366,6 +366,7 @@ export class ImageDraft {
     this.#requireFormat();
     assert(this.countPartitionsOf(nodeId) === 0, `broker ${nodeId} is removed while it owns partitions`);
     this.#brokers.remove(nodeId);
+    // A log below format 6 does not count removed node ids. Its replay must give the same state as its snapshots.
     if (allows(this, "sides")) this.#takeovers.noteRemoved(nodeId);
   }
 
@@ -589,6 +590,7 @@ export class ImageDraft {
     this.#brokers.set({ ...broker, lastSequence: sequence, lastOutcomes: outcomes });
   }
 
+  /** Asserts that the log had reached the format of a record. The replay of an old log passes through formats below the newest. */
   #requireFormat(feature: FormatFeature = "members"): void {
     assert(allows(this, feature), `a record of cluster format ${FORMAT_LEVELS[feature]} in format ${this.formatLevel}`);
   }

@@ -6,7 +6,7 @@
  * image must have after it. A mismatch is fatal, so a broker whose replay goes wrong notices at once.
  */
 
-import { allows, formatLevelOf, isOwnFeature } from "./cluster-format.ts";
+import { formatLevelOf, isOwnFeature } from "./cluster-format.ts";
 import type { ImageView, PartitionView, TopicView } from "./cluster-metadata.ts";
 import { CowMap } from "./cow-map.ts";
 import { type DottedNames, NO_DOTTED_NAMES, unifyCollisionChars } from "./edits/dotted-names.ts";
@@ -193,7 +193,7 @@ export class ClusterImage implements ImageView {
     const view = gaps === undefined ? owned : { ...owned, ...gaps };
     const completeFromOffset = findForkLimit(state);
     if (completeFromOffset === 0) return view;
-    const purgedEndOffset = allows(this, "uncleaned") ? findPurgedEnd(state) : 0;
+    const purgedEndOffset = findPurgedEnd(state);
     const endOffset = state.compactedEndOffset ?? 0;
     return { ...view, compaction: { completeFromOffset, purgedEndOffset, ...(endOffset < completeFromOffset && { endOffset }) } };
   }
@@ -265,14 +265,14 @@ export class ClusterImage implements ImageView {
 
   /**
    * Returns what a broker reported about its process when it last registered, such as the id of its machine. Returns undefined if that
-   * registration has no such details, as in clusters whose storage format is older than version 2.
+   * registration has no such details, because it was written in format 1.
    */
   getMember(nodeId: number): MemberInfo | undefined {
     const state = this.parts.members.get(nodeId);
     return state !== undefined && state.brokerEpoch === this.getBroker(nodeId)?.brokerEpoch ? state.member : undefined;
   }
 
-  /** The version of the cluster's storage format. It decides which features brokers may use in what they store (`cluster-format.ts`). */
+  /** The cluster format (`cluster-format.ts`). */
   get formatLevel(): number {
     return formatLevelOf(this.parts.features);
   }

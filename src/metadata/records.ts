@@ -4,7 +4,7 @@
  * A record is stored as three varints (type, version and body length), followed by the body. The body has the fields in the order in which
  * `RECORDS` declares them (`layout.ts`).
  *
- * Release 0.1.0 rejects the record types from 18 on. So each of them is written only once the cluster has reached the format version that
+ * Each record type from 18 on appears in a log only after the cluster has reached the format that
  * `cluster-format.ts` names for it.
  *
  * A reader rejects a type or version that it does not know, so that it never acts on a log that it only partly understands. The effect of a

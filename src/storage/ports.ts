@@ -121,11 +121,6 @@ export interface ObjectSummary {
 }
 
 export interface ObjectReplacementPort extends Pick<ObjectCommitPort, "writeOffObject"> {
-  /**
-   * Whether merging and log compaction may replace segment objects. It is false if the version of the cluster's metadata format is too old
-   * to record a replacement.
-   */
-  readonly canReplace: boolean;
   /** Returns undefined if the metadata log does not know the object. */
   describeObject(objectKey: string): ObjectSummary | undefined;
   /** Returns the offset up to which the log is compacted, or 0 if it was never compacted. */

@@ -518,8 +518,6 @@ export const EVENTS = {
   "merge.failed": "Segment objects could not be merged. The line gives the reason. It is retried.",
   "merge.damaged":
     "A part of a segment object is damaged or missing. Merging leaves it where it is. Restore the object from the bucket's versions or a backup.",
-  "merge.format-old":
-    "Segment objects are not merged and compacted topics keep all records, because this cluster was created by an earlier release. The line names the command that allows it.",
   "compaction.done": "A partition was compacted, which keeps the newest record of each key. The line has the sizes.",
   "compaction.failed": "A partition could not be compacted. The line gives the reason. It is retried, less often if it keeps failing.",
   "compaction.keyless-removed":

@@ -17,7 +17,6 @@ import { ignoreTrouble, keepTrouble } from "../../base/trouble.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import { getOwnRegistration, hasMark, isLeaving, isProvenFaulty } from "../../metadata/balance/marks.ts";
 import { listServing } from "../../metadata/broker-status.ts";
-import { allows } from "../../metadata/cluster-format.ts";
 import type { BrokerState } from "../../metadata/entities.ts";
 import { peerCall } from "../../peer/peer-call.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
@@ -95,7 +94,7 @@ export class MissingKeys {
     const { metadata } = this.#options;
     await this.#compare();
     const own = getOwnRegistration(this.#options);
-    if (this.#tasks.isClosed || !allows(metadata.image, "balance") || hasMark(metadata.image, own, "keyless") === this.shouldShed) return;
+    if (this.#tasks.isClosed || hasMark(metadata.image, own, "keyless") === this.shouldShed) return;
     if (this.shouldShed) await metadata.mark(own, "keyless", MARK_WITHIN_MS);
     else await metadata.unmark(own, "keyless", MARK_WITHIN_MS);
   }

@@ -8,7 +8,6 @@ import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import { isFaulty } from "../../metadata/balance/marks.ts";
 import { changeQuarantine } from "../../metadata/balance/quarantines.ts";
 import { listServing } from "../../metadata/broker-status.ts";
-import { allows } from "../../metadata/cluster-format.ts";
 import type { BrokerState } from "../../metadata/entities.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import { writerEpochOf } from "../../metadata/log/keys.ts";
@@ -149,5 +148,5 @@ export class StoreChecks {
  * can no longer be cleaned up as an abandoned upload (`isSettled`).
  */
 function mayBeLive(image: ClusterImage, key: string): boolean {
-  return image.getObject(key) !== undefined || (allows(image, "pages") && writerEpochOf(key) !== undefined && isSettled(image, key));
+  return image.getObject(key) !== undefined || (writerEpochOf(key) !== undefined && isSettled(image, key));
 }

@@ -20,7 +20,6 @@ import { ignoreTrouble, type Trouble } from "../../base/trouble.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import { changeQuarantine, type Quarantine, readQuarantine } from "../../metadata/balance/quarantines.ts";
 import { listServing } from "../../metadata/broker-status.ts";
-import { allows } from "../../metadata/cluster-format.ts";
 import { isInUse } from "../../metadata/takeovers/remote-wals.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
 import type { Condition, Conditions } from "../../protocol/causes/conditions.ts";
@@ -161,7 +160,7 @@ export class StoreFitness {
     const run = (fault: StoreFault, step: () => Promise<void>): void =>
       void this.#tasks.nowAndEvery(
         () => STEP_MS[fault.isTroubled ? "troubled" : "calm"],
-        () => this.#try(step),
+        () => step().catch(ignoreTrouble),
       );
     run(this.#writes, () => this.#stepWrites());
     run(this.#reads, () => this.#reads.step());
@@ -226,10 +225,6 @@ export class StoreFitness {
     const { key, bytes } = this.#options.stalls.find("reads") ?? this.#read;
     this.#read = { key, bytes };
     return { mark: "unreadable", key, bytes };
-  }
-
-  async #try(step: () => Promise<void>): Promise<void> {
-    if (allows(this.#options.metadata.image, "balance")) await step().catch(ignoreTrouble);
   }
 
   async #stepWrites(): Promise<void> {

@@ -17,7 +17,6 @@ import { ignoreTrouble, keepTrouble } from "../../base/trouble.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import { getOwnRegistration, hasMark, isFaulty, isLeaving, isOutOfReach } from "../../metadata/balance/marks.ts";
 import { listServing } from "../../metadata/broker-status.ts";
-import { allows } from "../../metadata/cluster-format.ts";
 import type { BrokerState } from "../../metadata/entities.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import { shareMachine } from "../../metadata/machines.ts";
@@ -149,8 +148,8 @@ export class Arrival {
    * Starts checking that connections to this broker's advertised address really reach this broker. Call it when the broker begins to serve.
    */
   start(): void {
-    const { metadata, predecessor, dnsTtlMs, clock } = this.#options;
-    if (allows(metadata.image, "balance") && this.#listOwners().length > 0) {
+    const { predecessor, dnsTtlMs, clock } = this.#options;
+    if (this.#listOwners().length > 0) {
       const sinceMs = clock.monotonicMs();
       const notBeforeMs = sinceMs + (predecessor === "other-place" ? dnsTtlMs : 0);
       this.#wait = { mark: "unproven", sinceMs, notBeforeMs, failing: undefined, isMarked: false };

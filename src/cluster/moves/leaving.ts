@@ -14,7 +14,6 @@ import type { Clock, TimerHandle } from "../../base/clock.ts";
 import { type PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
 import { Trouble } from "../../base/trouble.ts";
 import { getOwnRegistration, hasMark, isLeaving } from "../../metadata/balance/marks.ts";
-import { allows } from "../../metadata/cluster-format.ts";
 import type { BrokerState } from "../../metadata/entities.ts";
 import { listNeighbours, shareMachine } from "../../metadata/machines.ts";
 import { type Giver, handOverAll, hasReceivers, isEmpty, listReceivers, MARK_WITHIN_MS } from "./departure.ts";
@@ -223,7 +222,7 @@ export class Leaving {
   async #markNeighbours({ endsMs }: LeaveOrder): Promise<void> {
     const { metadata, nodeId, clock } = this.#options;
     const { image } = metadata;
-    if (!allows(image, "balance") || listReceivers(this.#options).every((id) => shareMachine(image, nodeId, id))) return;
+    if (listReceivers(this.#options).every((id) => shareMachine(image, nodeId, id))) return;
     const unmarked = listNeighbours(image, nodeId).filter((other) => !isLeaving(image, other) && !hasMark(image, other, "notice"));
     const untilMs = clock.wallMs() + Math.max(0, endsMs - clock.monotonicMs()) + MARKED_AFTER_END_MS;
     for (const neighbour of unmarked) this.#marked.set(neighbour.nodeId, neighbour);

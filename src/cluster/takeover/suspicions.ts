@@ -6,8 +6,7 @@
  * 3. If the log has no response after `takeover.wait.ms`, broker 2 may be failed over.
  *
  * This file opens suspicions, responds to those against this broker, and says when a suspect's time is up.
- * It writes nothing while the cluster's format version is below 6. It also writes nothing until this broker serves clients, because a
- * broker's first metadata change must be the one that records its WAL as open.
+ * It writes nothing until this broker serves clients, because a broker's first metadata change must record its WAL as open.
  */
 import { longestPauseMs } from "../../base/backoff.ts";
 import type { Clock } from "../../base/clock.ts";
@@ -15,7 +14,6 @@ import { Trouble } from "../../base/trouble.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import type { Fencer } from "../../machine/fencer.ts";
 import { isServing } from "../../metadata/broker-status.ts";
-import { allows } from "../../metadata/cluster-format.ts";
 import type { BrokerState } from "../../metadata/entities.ts";
 import type { Suspicion } from "../../metadata/takeovers/takeover-state.ts";
 import type { Counter, Logger, Metrics } from "../../telemetry/telemetry.ts";
@@ -176,7 +174,6 @@ export class Suspicions {
   update(reports: readonly PeerReport[]): void {
     const { metadata, nodeId } = this.#options;
     const { image } = metadata;
-    if (!allows(image, "sides")) return;
     this.#followLog();
     this.#reports = reports;
     for (const report of reports) this.#noteContact(report);

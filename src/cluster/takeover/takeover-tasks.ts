@@ -15,7 +15,6 @@ import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import type { RecoveringBrokerVerdict } from "../../machine/evacuation-order.ts";
 import type { Fencer } from "../../machine/fencer.ts";
 import { isRunning, isServing } from "../../metadata/broker-status.ts";
-import { allows } from "../../metadata/cluster-format.ts";
 import type { BrokerState } from "../../metadata/entities.ts";
 import { isEmptyWalNoted } from "../../metadata/maps/broker-notes.ts";
 import type { MemberInfo } from "../../metadata/record-parts.ts";
@@ -175,7 +174,7 @@ export class TakeoverTasks {
     const { metadata, nodeId } = this.#options;
     const { image } = metadata;
     const own = image.getBroker(nodeId);
-    if (!allows(image, "sides") || own === undefined || !isServing(own) || !isEmptyWalNoted(image, broker)) return undefined;
+    if (own === undefined || !isServing(own) || !isEmptyWalNoted(image, broker)) return undefined;
     const trusted = this.#reports.filter((report) => image.getSuspicion(report.broker.nodeId) === undefined);
     const turnMs = isMajority(countReached(trusted), trusted) ? this.#getHashRank(broker) * SIDE_RANK_MS : LONG_WAIT_MS;
     return { kind: "adopt", waitMs: graceMs + turnMs };

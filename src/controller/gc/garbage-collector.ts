@@ -20,7 +20,6 @@
 import type { Crc32c } from "../../base/crc32c.ts";
 import { PeriodicTasks } from "../../base/periodic.ts";
 import { keepTrouble } from "../../base/trouble.ts";
-import { allows } from "../../metadata/cluster-format.ts";
 import type { CowMap } from "../../metadata/cow-map.ts";
 import type { ObjectState } from "../../metadata/entities.ts";
 import { isSettled } from "../../metadata/maps/settled-counts.ts";
@@ -225,7 +224,7 @@ export class GarbageCollector {
     const width = this.#deps.pageWidth ?? REPLACED_PER_PAGE;
     const { signal } = this.#tasks;
     const { image } = log;
-    if (!allows(image, "pages") || image.garbage.size < width) return;
+    if (image.garbage.size < width) return;
     const settled = image.garbage.values().filter(({ object, replacedAtMs }) => replacedAtMs !== undefined && isSettled(image, object.key));
     const chosen = [...chooseReplaced(settled, { width, retentionMs, nowMs: clock.latestWallMs() }).take(MAX_PAGE_WRITES_PER_PASS)];
     try {

@@ -11,7 +11,7 @@
  * 4. A fenced process that still runs may upload more. So epoch 40 is swept again an hour later, and only then forgotten.
  *
  * A committed object can be missing from the metadata in memory too, if its metadata was moved to a page.
- * So in a cluster with pages, each broker stores a *settled count*: all its objects with a lower sequence number are committed or marked
+ * So each broker stores a *settled count*: all its objects with a lower sequence number are committed or marked
  * for deletion. The sweep skips those objects, and skips an epoch that has no such count (rules D2 and D3 of `metadata/pages/README.md`).
  *
  * If the controller stops before the second sweep, the next controller continues. In a cluster with remote WAL replicas, every broker may
@@ -20,7 +20,6 @@
 
 import { type PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
 import { ignoreTrouble } from "../../base/trouble.ts";
-import { allows } from "../../metadata/cluster-format.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import {
   DATA_PREFIX,
@@ -144,10 +143,9 @@ export class OrphanSweep {
    */
   async #note(last: readonly SweptEpoch[], first: readonly EndedEpoch[]): Promise<boolean> {
     const { log, channel, clock } = this.#deps;
-    const hasCounts = allows(log.image, "pages");
-    const change = noteEpochSweeps(log.image, hasCounts ? [] : last.map(({ epoch }) => epoch), first, clock.latestWallMs());
+    const change = noteEpochSweeps(log.image, first, clock.latestWallMs());
     const changes: Change[] = change.sets.length === 0 ? [] : [{ kind: "alter-configs", change }];
-    if (hasCounts && last.length > 0) changes.push({ kind: "forget-epochs", swept: last });
+    if (last.length > 0) changes.push({ kind: "forget-epochs", swept: last });
     const outcomes = await Promise.all(changes.map((each) => channel.submit(each).catch(ignoreTrouble)));
     return outcomes.every((outcome) => outcome?.kind === "done" || (outcome?.kind === "config" && outcome.outcome === "done"));
   }
@@ -181,7 +179,7 @@ async function* listOrphans(
  * that has never had a second broker has none. The current settings are not consulted, because parcels may remain from earlier settings.
  */
 function mayHaveParcels(image: ClusterImage): boolean {
-  return allows(image, "zones") && (image.brokers().length > 1 || image.removedNodeId > 0);
+  return image.brokers().length > 1 || image.removedNodeId > 0;
 }
 
 /**
@@ -201,7 +199,7 @@ export function isOrphan(key: string, image: ClusterImage): boolean {
   if (parcel !== undefined) return hasEnded(parcel.brokerEpoch, image);
   const epoch = writerEpochOf(key);
   if (epoch === undefined || image.getObject(key) !== undefined) return false;
-  if (allows(image, "pages") && findSettledCount(image, key) === undefined) return false;
+  if (findSettledCount(image, key) === undefined) return false;
   if (isBelowSettled(image, key)) return false;
   return hasEnded(epoch, image) || listUnsweptWriters(image, epoch).includes(parseWriterKey(key)?.walPart ?? "");
 }

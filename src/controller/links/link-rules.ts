@@ -3,7 +3,6 @@
  * that the controller is building.
  */
 import { assert } from "../../base/assert.ts";
-import { allows } from "../../metadata/cluster-format.ts";
 import type { TopicFork } from "../../metadata/cluster-metadata.ts";
 import type { LinkEdit, LinkedTopicEdit } from "../../metadata/links/link-edits.ts";
 import {
@@ -20,7 +19,7 @@ import {
 import { isResourceOfLink, LINKED_PERMISSIONS } from "../../metadata/links/linked-permissions.ts";
 import { PRODUCER_ID_FLOOR } from "../../metadata/maps/producer-id-floor.ts";
 import { findCopy, hasOnlyCopies, isCopy, LINKED_TOPICS, type LinkedTopic } from "../../metadata/topics/copied-topics.ts";
-import { type ChangeOutcome, refused, refusedByFormat } from "../changes.ts";
+import { type ChangeOutcome, refused } from "../changes.ts";
 import type { DraftEditor } from "../registration.ts";
 import type { RecordEditor } from "../removal-rules.ts";
 import { adoptSchemas } from "./adopt-schemas.ts";
@@ -29,7 +28,6 @@ import { beginResync, cancelResync, finishResync, type TopicMaker } from "./resy
 type Edit<Op extends LinkEdit["op"]> = Extract<LinkEdit, { readonly op: Op }>;
 
 export function editLinks(editor: DraftEditor, edit: LinkEdit, maker: TopicMaker): ChangeOutcome {
-  if (!allows(editor.draft, "links")) return refusedByFormat(editor.draft, "links", "A link");
   switch (edit.op) {
     case "begin-resync":
       return LINKS.get(editor.draft, edit.link) === undefined ? unknownLink(edit.link) : beginResync(editor, edit);

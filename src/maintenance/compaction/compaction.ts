@@ -41,7 +41,7 @@ import { CompactionNotes } from "./compaction-notes.ts";
 import { type CompactionPlan, compactPartition, type PartitionCompactionOptions, scanHorizons } from "./partition-compaction.ts";
 
 export interface CompactionOptions extends PartitionCompactionOptions, PeriodicOptions {
-  readonly metadata: ClusterMetadata & Pick<ObjectReplacementPort, "canReplace" | "getCompactedEnd">;
+  readonly metadata: ClusterMetadata & Pick<ObjectReplacementPort, "getCompactedEnd">;
   readonly ownership: Ownership;
   readonly opener: Pick<PageOpener, "uncover">;
   readonly partitions: PartitionRegistry;
@@ -244,11 +244,11 @@ export class Compaction {
    * `log.cleaner.backoff.ms`.
    */
   async #runRound(finishedMs: Map<StreamKey, number>): Promise<boolean> {
-    const { metadata, clock } = this.#options;
+    const { clock } = this.#options;
     const sinceMs = clock.monotonicMs() - this.#intervalMs;
     const done = new Set([...finishedMs].flatMap(([key, atMs]) => (atMs > sinceMs ? [key] : [])));
     let hasMore = false;
-    while (metadata.canReplace && !this.#tasks.isClosed) {
+    while (!this.#tasks.isClosed) {
       const due = (await this.#listDueAfterUpload(done.size === 0)).filter(({ stream }) => !done.has(streamKey(stream)));
       if (due.length === 0) return hasMore;
       const listedMs = clock.monotonicMs();
@@ -260,7 +260,7 @@ export class Compaction {
           if (await this.#takeTurn(next)) hasMore = true;
           else finishedMs.set(key, clock.monotonicMs());
           const isOld = clock.monotonicMs() - listedMs >= LIST_AGAIN_MS;
-          if (isOld || !metadata.canReplace || this.#tasks.isClosed) return;
+          if (isOld || this.#tasks.isClosed) return;
         }
       };
       await Promise.all(Array.from({ length: this.#runsAtOnce }, work));

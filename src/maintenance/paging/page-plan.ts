@@ -4,7 +4,6 @@
  */
 import { assert } from "../../base/assert.ts";
 import { SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";
-import { allows } from "../../metadata/cluster-format.ts";
 import { findCheckpointEnd } from "../../metadata/edits/topic-fork.ts";
 import type { TopicState } from "../../metadata/entities.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
@@ -77,7 +76,7 @@ interface Relative {
 export function planPageOuts(image: ClusterImage, stream: StreamId, rules: PageRules): readonly (readonly RangeEntry[])[] {
   const topic = image.getTopicOrHidden(stream.topicId);
   const log = topic?.partitions[stream.partition];
-  if (topic === undefined || log === undefined || log.ranges.count <= rules.width || !allows(image, "pages")) return [];
+  if (topic === undefined || log === undefined || log.ranges.count <= rules.width) return [];
   const ranges = [...log.ranges];
   const verdicts = ranges.map(makeJudge(image, topic, stream.partition, rules));
   const runs: (readonly RangeEntry[])[] = [];

@@ -11,7 +11,6 @@ import { type PeriodicOptions, PeriodicTasks } from "../../base/periodic.ts";
 import { TimeSlices } from "../../base/time-slices.ts";
 import { Trouble } from "../../base/trouble.ts";
 import type { Config } from "../../config/config.ts";
-import { allows } from "../../metadata/cluster-format.ts";
 import { CROWDED, isCrowded } from "../../metadata/crowding.ts";
 import type { TopicState } from "../../metadata/entities.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
@@ -102,8 +101,7 @@ export class Paging {
    * pages. A page that cannot be loaded is retried by the next call.
    */
   async pageIn(): Promise<void> {
-    const { metadata, ownership, clock, logger } = this.#options;
-    if (!allows(metadata.image, "pages")) return;
+    const { ownership, clock, logger } = this.#options;
     const due = new Set<string>();
     const slices = new TimeSlices(clock, "paging");
     let pageCount = 0;
@@ -124,7 +122,6 @@ export class Paging {
    */
   async pageOut(): Promise<void> {
     const { metadata, clock, logger } = this.#options;
-    if (!allows(metadata.image, "pages")) return;
     const done = { pageCount: 0, rangeCount: 0 };
     let toldMs = clock.monotonicMs();
     const tell = (message: string): void => {

@@ -1,5 +1,5 @@
 /**
- * A mark cordons a broker, which keeps partitions away from it. Marks need cluster format 7, and end with the broker's registration.
+ * A mark cordons a broker, which keeps partitions away from it. Marks end with the broker's registration.
  *
  * | mark       | set by                                        | the broker is assigned                              |
  * |------------|-----------------------------------------------|-----------------------------------------------------|

@@ -1,7 +1,7 @@
 /**
  * Stores, for each relay, the leaders that it cannot reach. A relay is a broker that forwards the requests of its zone's clients
  * to leaders in other zones. Each proxy writes its own list, which is valid only for its current broker epoch. The stored value is
- * `BROKER_EPOCH;NODE_ID,NODE_ID`. The list needs version 8 of the cluster's metadata format.
+ * `BROKER_EPOCH;NODE_ID,NODE_ID`.
  */
 import type { BrokerView, ConfigChange } from "../cluster-metadata.ts";
 import { type ConfigSource, MetadataMap } from "../maps/metadata-map.ts";

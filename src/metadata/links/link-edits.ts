@@ -110,7 +110,7 @@ export type LinkEdit =
 
 /**
  * The controller's rejection of a change to a cluster link. Nothing was changed. The codes are "link-exists", "link-unknown",
- * "link-has-topics", "link-topic-exists", "link-topic-invalid", "link-conflict" and "cluster-format-old".
+ * "link-has-topics", "link-topic-exists", "link-topic-invalid" and "link-conflict".
  */
 export interface LinkRefusal {
   readonly code: string;

@@ -13,9 +13,8 @@ function declareNote<Value>(name: string, codec: Codec<Value>): MetadataMap<numb
 }
 
 /**
- * Maps each broker to the details of its process, such as its address. It is used only while the cluster has the oldest metadata format
- * (1). From format 2 on, the details are stored as `broker-member` records in the metadata log. An entry with the broker's current epoch
- * also shows that the broker can read format 2.
+ * Maps each broker to the details of its process, such as its address. Only a cluster of format 1 has these entries. Its migration converts
+ * them to `broker-member` records.
  */
 export const MEMBER_NOTES = declareNote<MemberState>("member", {
   format(state) {

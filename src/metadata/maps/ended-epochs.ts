@@ -3,8 +3,8 @@
  * the metadata log. The log entry that ends an epoch also adds it to this list, so that any later controller finds it. The controller
  * searches the bucket twice for the epoch's orphans, and then removes the epoch (`controller/gc/orphan-sweep.ts`).
  *
- * Earlier releases end epochs without listing them. To detect that, each election also stores the new controller epoch. For example, the
- * controller of epoch 8 finds that the stored epoch is 6. So the controller of epoch 7 ran an earlier release, and all ended broker epochs
+ * Old logs have epochs that ended without being listed. To detect that, each election also stores the new controller epoch. For example,
+ * the controller of epoch 8 finds that the stored epoch is not 7. So the controller of epoch 7 listed nothing, and all ended broker epochs
  * are searched once.
  *
  * In a cluster with remote WAL replicas, every broker may be replaced between the two searches. So in such a cluster the list also stores
@@ -50,9 +50,8 @@ export function endedEpochNote(epoch: EndedEpoch): MetadataRecord {
 
 /**
  * Returns the metadata records that store a newly elected controller's epoch.
- * If the stored epoch is not the previous controller's (`epochBefore`), that controller ran an older release. Older releases also do not
- * record which broker processes have ended. So an extra record then makes garbage collection search for the uncommitted objects of all
- * ended broker processes.
+ * If the stored epoch is not the previous controller's (`epochBefore`), the log is old, and does not list the broker epochs that have
+ * ended. An extra record then makes garbage collection search for the uncommitted objects of all of them.
  */
 export function electionNotes(source: ConfigSource, epochBefore: number, epoch: number): readonly MetadataRecord[] {
   const election = ELECTED_EPOCH.record(CONTROLLER, epoch);
@@ -73,15 +72,12 @@ export function isAwaitingSweep(epoch: number, source: ConfigSource): boolean {
 }
 
 /**
- * Returns the metadata change that records the progress of garbage collection. When a broker epoch ends, the bucket is searched twice for
- * objects that the broker uploaded but never committed. The metadata lists the epochs that still need a search.
- * - The epochs in `swept` have had their first search. The change stores `nowMs` as its time.
- * - The epochs in `forgotten` need no more searches. The change removes them from the list.
- * Epochs that are not on the list are ignored.
+ * Returns the metadata change that stores `nowMs` as the time of the first search for the orphans of the epochs in `swept`. Epochs that
+ * are not on the list are ignored.
  */
-export function noteEpochSweeps(source: ConfigSource, forgotten: readonly EndedEpoch[], swept: readonly EndedEpoch[], nowMs: number) {
-  const edits = [...forgotten.map((epoch) => [epoch, undefined] as const), ...swept.map((epoch) => [epoch, { firstAtMs: nowMs }] as const)];
-  const noted = edits.filter(([epoch]) => ENDED_EPOCHS.get(source, epoch) !== undefined);
+export function noteEpochSweeps(source: ConfigSource, swept: readonly EndedEpoch[], nowMs: number) {
+  const listed = swept.filter((epoch) => ENDED_EPOCHS.get(source, epoch) !== undefined);
+  const noted = listed.map((epoch) => [epoch, { firstAtMs: nowMs }] as const);
   return ENDED_EPOCHS.change(source, RESOURCE, noted);
 }
 

@@ -81,7 +81,7 @@ export function isBelowSettled(source: ConfigSource, key: string): boolean {
 /**
  * Returns whether the object `key` is safe from the cleanup of orphans, which are objects that were uploaded but never recorded in the
  * metadata log. It is safe if its sequence number is below its broker's upload counter, or if no counter is stored for its broker epoch any
- * more. The result is meaningful only in cluster format 11 or later.
+ * more. A cluster below format 11 has no counters, so there the result means nothing.
  */
 export function isSettled(source: ConfigSource, key: string): boolean {
   return findSettledCount(source, key) === undefined || isBelowSettled(source, key);

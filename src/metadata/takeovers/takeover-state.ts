@@ -1,6 +1,6 @@
 /**
  * The metadata for failovers (takeovers) between machines: the remote replicas (sides) of WALs, suspected brokers, and node ids that are
- * not assigned again. All of it exists from cluster format 6 on. The rules are in
+ * not assigned again. The rules are in
  * `docs/decisions/0017-sides-and-takeovers-between-machines.md`.
  */
 import type { SideListing } from "../../storage/wal/sides/wal-side.ts";

@@ -23,19 +23,11 @@ export const CLUSTER_RULES: readonly Mutant[] = [
     tests: CONTROLLER_TESTS,
   },
   {
-    name: "earlier-release-not-asked",
+    name: "format-rises-too-early",
     harm: "the cluster's format rises while a broker runs that cannot read it, and that broker ends",
     file: "src/controller/registration.ts",
-    find: "    const old = findOldRelease(draft, others);",
-    replace: "    const old = findOldRelease(draft, []);",
-    tests: CONTROLLER_TESTS,
-  },
-  {
-    name: "earlier-release-joins",
-    harm: "nothing in the log keeps an earlier release from joining several brokers",
-    file: "src/controller/registration.ts",
-    find: "    if (old === undefined && others.length > 0) raiseFormat(evaluation, FORMAT_LEVELS.members);\n",
-    replace: "",
+    find: "state.member.formatLevel >= level",
+    replace: "state.member.formatLevel > 0",
     tests: CONTROLLER_TESTS,
   },
   {

@@ -80,7 +80,7 @@ export const PAGE_RULES: readonly Mutant[] = [
     name: "page-d3-swept-without-count",
     harm: "a slow second sweeper deletes paged records",
     file: "src/controller/gc/orphan-sweep.ts",
-    find: '  if (allows(image, "pages") && findSettledCount(image, key) === undefined) return false;\n',
+    find: "  if (findSettledCount(image, key) === undefined) return false;\n",
     replace: "",
     tests: RULES,
   },

@@ -3,15 +3,14 @@ import { logRelayObstacles } from "../../../src/cluster/relay-obstacles.ts";
 import { RecordingLogger } from "../support/recording-telemetry.ts";
 
 test.each([
-  [{ isShared: true, rack: "a", formatLevel: 8 }, []],
-  [{ isShared: true, rack: "a", formatLevel: 7 }, ["weir features upgrade weir.format=8"]],
-  [{ isShared: true, rack: undefined, formatLevel: 8 }, ["Set broker.rack"]],
-  [{ isShared: false, rack: "a", formatLevel: 8 }, ["cluster.brokers=one"]],
-])("%j is logged once when zone.relay is set at run time", ({ isShared, rack, formatLevel }, expected) => {
+  [{ isShared: true, rack: "a" }, []],
+  [{ isShared: true, rack: undefined }, ["Set broker.rack"]],
+  [{ isShared: false, rack: "a" }, ["cluster.brokers=one"]],
+])("%j is logged once when zone.relay is set at run time", ({ isShared, rack }, expected) => {
   const logger = new RecordingLogger();
   const listeners: (() => void)[] = [];
   let relay = "none";
-  const metadata = { image: { formatLevel }, onChange: (listener: () => void) => listeners.push(listener) };
+  const metadata = { onChange: (listener: () => void) => listeners.push(listener) };
   logRelayObstacles({ config: { get: () => relay, rack }, metadata, isShared, logger });
   expect(logger.events).toEqual([]);
   relay = "reads";

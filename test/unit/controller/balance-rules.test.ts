@@ -4,7 +4,6 @@ import type { BrokerMetadata } from "../../../src/controller/broker-metadata.ts"
 import type { MoveCause } from "../../../src/controller/changes.ts";
 import { listMarks, type Mark } from "../../../src/metadata/balance/marks.ts";
 import { PINS } from "../../../src/metadata/balance/pins.ts";
-import { FORMAT_LEVELS, NEWEST_FORMAT } from "../../../src/metadata/cluster-format.ts";
 import { OwnResourceType } from "../../../src/metadata/own-resources.ts";
 import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
 import { ManualClock } from "../support/manual-clock.ts";
@@ -21,9 +20,9 @@ class Cluster {
   topicId = "";
   #seed = 0;
 
-  static async create(partitions: number, firstFormat = NEWEST_FORMAT): Promise<Cluster> {
+  static async create(partitions: number): Promise<Cluster> {
     const cluster = new Cluster();
-    await cluster.start(1, firstFormat);
+    await cluster.start(1);
     cluster.topicId = await cluster.run(createTopic(cluster.get(1), "t", partitions));
     for (const nodeId of [2, 3]) await cluster.start(nodeId);
     return cluster;
@@ -37,11 +36,11 @@ class Cluster {
     return this.brokers.get(nodeId)!;
   }
 
-  async start(nodeId: number, firstFormat = NEWEST_FORMAT): Promise<void> {
+  async start(nodeId: number): Promise<void> {
     const { store, clock } = this;
     this.brokers.set(
       nodeId,
-      await this.run(startBroker({ store, clock, nodeId, firstFormat, seed: ++this.#seed, snapshotEverySlots: 2, rack: RACKS[nodeId] })),
+      await this.run(startBroker({ store, clock, nodeId, seed: ++this.#seed, snapshotEverySlots: 2, rack: RACKS[nodeId] })),
     );
   }
 
@@ -156,13 +155,6 @@ test("the balancer's move of a topic with weir.balance=false is refused", async 
   const sets = [{ name: "weir.balance", expected: undefined, value: "false" }];
   await cluster.run(cluster.get(1).alterConfigs([{ resource: { kind: "topic", topicId: cluster.topicId }, sets }], DEADLINE_MS));
   expect(await cluster.handOver([0], 2, BALANCER)).toEqual([1]);
-});
-
-test("below format 7 a mark is refused with the command that raises it, and a manual move pins nothing", async () => {
-  const cluster = await Cluster.create(1, FORMAT_LEVELS.sides);
-  expect(await cluster.mark(2, "operator")).toContain("weir features upgrade weir.format=7");
-  expect(await cluster.handOver([0], 2, { kind: "operator", pinUntilMs: 5_000 })).toEqual([2]);
-  expect([...(await cluster.readImage()).configuredResources(OwnResourceType.PIN)]).toEqual([]);
 });
 
 test.each([

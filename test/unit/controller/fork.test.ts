@@ -7,10 +7,10 @@ import { ManualClock } from "../support/manual-clock.ts";
 import { commitRange, createTopic, DEADLINE_MS, drive, objectCommit, openCluster, startBroker } from "./cluster-harness.ts";
 
 /** A topic of two partitions, with [0, 10), [10, 20) and [20, 30) in three objects and a checkpoint in the second one. */
-async function startWorld(firstFormat?: number) {
+async function startWorld() {
   const clock = new ManualClock();
   const store = new MemoryStore(clock);
-  const broker = await drive(clock, startBroker({ store, clock, ...(firstFormat === undefined ? {} : { firstFormat }) }));
+  const broker = await drive(clock, startBroker({ store, clock }));
   const source = await drive(clock, createTopic(broker, "source", 2));
   const commit = (topicId: string, index: number, more = {}) => {
     const ranges = [0, 1].map((partition) => commitRange(topicId, partition, 10 * index, 10 * index + 10, more));
@@ -198,9 +198,4 @@ test("a topic is not forked where log compaction would leave the fork without re
   expect(await compact(2, 30, 35)).toEqual([true]);
   expect(await fork("open", source, [30, 30])).toMatchObject({ message: expect.stringContaining("complete below offset 35") });
   await expectSameAfterRestart(world);
-});
-
-test("a cluster of an earlier format has no forks", async () => {
-  const { fork, source } = await startWorld(3);
-  expect(await fork("f", source, [30, 30])).toMatchObject({ kind: "invalid-fork", message: expect.stringContaining("weir.format=4") });
 });

@@ -1,5 +1,5 @@
 // Slow: `npm test` leaves this file to CI.
-/** Several brokers in one metadata log: the format that they need, who gets partitions, and how a broker gives them away and goes. */
+/** Several brokers in one metadata log: who gets partitions, and how a broker gives them away and goes. */
 import { describe, expect, test } from "bun:test";
 import type { Trouble } from "../../../src/base/trouble.ts";
 import { BrokerChannel } from "../../../src/controller/broker-channel.ts";
@@ -8,10 +8,7 @@ import { catchUp } from "../../../src/controller/catch-up.ts";
 import type { Change, HandedPartition, Request } from "../../../src/controller/changes.ts";
 import { Controller } from "../../../src/controller/controller.ts";
 import { NEWEST_FORMAT } from "../../../src/metadata/cluster-format.ts";
-import type { ConfigChange } from "../../../src/metadata/cluster-metadata.ts";
 import { MetadataLog } from "../../../src/metadata/log/metadata-log.ts";
-import { OwnResourceType } from "../../../src/metadata/own-resources.ts";
-import type { MetadataRecord } from "../../../src/metadata/records.ts";
 import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
 import { ScopedStore } from "../../../src/objectstore/scoped-store.ts";
 import { propose, registered } from "../metadata/metadata-harness.ts";
@@ -32,14 +29,13 @@ import {
   startBroker,
 } from "./cluster-harness.ts";
 
-/** Begun by the first release, so that the format is seen rising. */
 class Bucket {
   readonly clock = new ManualClock();
   readonly store = new MemoryStore(this.clock);
   #seed = 0;
 
   start(nodeId: number, options: Partial<HarnessOptions> = {}): Promise<BrokerMetadata> {
-    return this.drive(startBroker({ store: this.store, clock: this.clock, nodeId, seed: ++this.#seed, firstFormat: 1, ...options }));
+    return this.drive(startBroker({ store: this.store, clock: this.clock, nodeId, seed: ++this.#seed, ...options }));
   }
 
   async startAll(...nodeIds: number[]): Promise<BrokerMetadata[]> {
@@ -49,7 +45,7 @@ class Bucket {
     return brokers;
   }
 
-  /** The log without a broker: what an earlier release writes goes through it, and what a remote controller sees. */
+  /** The log without a broker: old records are written through it, and what a remote controller sees. */
   async openLog(clusterId: string) {
     const store = new ScopedStore(this.store, clusterId);
     const deps = { store, clock: this.clock, random: new SeededRandom(++this.#seed), logger: new RecordingLogger(), crc32c: tableCrc32c };
@@ -80,69 +76,11 @@ function listOwn(broker: BrokerMetadata, topicId: string, walId: string): readon
   );
 }
 
-describe("the cluster format", () => {
-  test("stays at 1 while one node id alone registers, and rises with the second, which then knows the first", async () => {
-    const bucket = new Bucket();
-    await bucket.start(1);
-    const first = await bucket.start(1);
-    expect([first.image.formatLevel, first.image.getMember(1)]).toEqual([1, undefined]);
-    const second = await bucket.start(2);
-    expect(second.image.formatLevel).toBe(2);
-    expect([1, 2].map((nodeId) => second.image.getMember(nodeId)?.formatLevel)).toEqual([NEWEST_FORMAT, NEWEST_FORMAT]);
-    expect(second.image.parts.configs.has(OwnResourceType.BROKER_NOTE)).toBe(false);
-  });
-
-  test("does not rise while another broker may run an earlier release; the refusal names it, and it may restart", async () => {
-    const bucket = new Bucket();
-    const first = await bucket.start(1);
-    const { log } = await bucket.openLog(first.image.clusterId);
-    // An earlier release registers again, and leaves no note.
-    const old = { ...registered(1), listeners: LISTENERS } as ReturnType<typeof registered>;
-    expect(await bucket.drive(propose(log, 1, old))).toBe("won");
-    const refusal = await bucket.start(2).then(
-      () => undefined,
-      (error: Trouble) => error,
-    );
-    expect([refusal?.code, refusal?.exitCode]).toEqual(["cluster-old-release", 2]);
-    expect(refusal?.message).toContain("node.id=1 (PLAINTEXT://127.0.0.1:9092)");
-    await bucket.start(1);
-    expect((await bucket.start(2)).image.formatLevel).toBe(2);
-  });
-});
-
-describe("the first ACL", () => {
-  const change = (name: string): ConfigChange => ({
-    resource: { kind: "other", type: OwnResourceType.ACL, name: "2:3:t" },
-    sets: [{ name, expected: undefined, value: "1" }],
-  });
-
-  test("raises the cluster format to 3, also of a cluster of one, which keeps its member", async () => {
-    for (const nodeIds of [[1], [1, 2]]) {
-      const bucket = new Bucket();
-      const [first] = await bucket.startAll(...nodeIds);
-      expect(await bucket.drive(first!.alterConfigs([change("a"), change("b")], DEADLINE_MS))).toEqual(["done", "done"]);
-      expect(first!.image.formatLevel).toBe(3);
-      expect(nodeIds.map((nodeId) => first!.image.getMember(nodeId)?.formatLevel)).toEqual(nodeIds.map(() => NEWEST_FORMAT));
-      expect([...first!.image.configuredResources(OwnResourceType.BROKER_NOTE)]).toEqual([]);
-    }
-  });
-
-  test("is refused while another broker runs a release that would not check it", async () => {
-    const bucket = new Bucket();
-    const [first] = await bucket.startAll(1, 2);
-    const { log } = await bucket.openLog(first!.image.clusterId);
-    const old = { ...registered(3), listeners: LISTENERS } as ReturnType<typeof registered>;
-    const member: MetadataRecord = {
-      type: "broker-member",
-      nodeId: 3,
-      brokerEpoch: log.image.slot + 1,
-      member: { ...MEMBER, formatLevel: 2 },
-    };
-    expect(await bucket.drive(propose(log, 3, old, member))).toBe("won");
-    const again = await bucket.start(1);
-    expect(await bucket.drive(again.alterConfigs([change("a")], DEADLINE_MS))).toEqual(["old-release"]);
-    expect([again.image.formatLevel, [...again.image.configuredResources(OwnResourceType.ACL)]]).toEqual([2, []]);
-  });
+test("the cluster format does not rise above what a running broker reads", async () => {
+  const bucket = new Bucket();
+  const [first] = await bucket.startAll(1, 2);
+  expect(await bucket.drive(first!.raiseFormat(NEWEST_FORMAT + 1, DEADLINE_MS))).toBe(false);
+  expect(first!.image.formatLevel).toBe(NEWEST_FORMAT);
 });
 
 test("a log of a cluster format that only a newer release knows is refused", async () => {
@@ -153,7 +91,7 @@ test("a log of a cluster format that only a newer release knows is refused", asy
   await expect(bucket.start(1)).rejects.toMatchObject({ code: "metadata-format-unknown", exitCode: 2 });
 });
 
-test("a cluster that an earlier release used with two node ids, one after the other, is as quiet as any other with one broker", async () => {
+test("a cluster with a second registration that is left over from format 1 is as quiet as any other with one broker", async () => {
   const bucket = new Bucket();
   const { log } = await bucket.openLog((await bucket.start(1)).image.clusterId);
   for (const nodeId of [2, 1]) {
@@ -162,7 +100,7 @@ test("a cluster that an earlier release used with two node ids, one after the ot
   }
   const counted = countRequests(bucket.store);
   const broker = await bucket.start(1, { store: counted.store, allowSeveralBrokers: false });
-  expect([broker.image.formatLevel, broker.image.brokers().length]).toEqual([1, 2]);
+  expect(broker.image.brokers()).toHaveLength(2);
   await bucket.clock.advance(120_000);
   counted.requests = 0;
   await bucket.clock.advance(3_600_000);
@@ -405,7 +343,10 @@ describe("a remote controller", () => {
     const { image } = await bucket.start(1);
     const open = async (nodeId: number) => {
       const deps = await bucket.openLog(image.clusterId);
-      return { ...deps, controller: new Controller({ ...deps, nodeId, metrics: NO_METRICS, allowSeveralBrokers: true, firstFormat: 1 }) };
+      return {
+        ...deps,
+        controller: new Controller({ ...deps, nodeId, metrics: NO_METRICS, allowSeveralBrokers: true, firstFormat: NEWEST_FORMAT }),
+      };
     };
     return { bucket, own: await open(7), remote: await open(8) };
   }

@@ -9,12 +9,7 @@ import { countRequests, drive, openCluster, startBroker } from "./cluster-harnes
 class Bucket {
   readonly clock = new ManualClock();
   readonly store = new MemoryStore(this.clock);
-  readonly #firstFormat: number;
   #seed = 0;
-
-  constructor(firstFormat = 6) {
-    this.#firstFormat = firstFormat;
-  }
 
   async open(nodeId: OpenClusterOptions["nodeId"]): Promise<number> {
     const { store, clock } = this;
@@ -23,20 +18,17 @@ class Bucket {
 
   start(nodeId: OpenClusterOptions["nodeId"], walId: string): ReturnType<typeof startBroker> {
     const { store, clock } = this;
-    return startBroker({ store, clock, nodeId, walId, seed: ++this.#seed, firstFormat: this.#firstFormat });
+    return startBroker({ store, clock, nodeId, walId, seed: ++this.#seed });
   }
 }
 
-test.each([
-  [5, [1, 3, 4]],
-  [6, [3, 4, 5]],
-])("format %d: brokers that start at once get node ids of their own, and keep them through their registration", async (format, ids) => {
-  const bucket = new Bucket(format);
+test("brokers that start at once get node ids of their own, and keep them through their registration", async () => {
+  const bucket = new Bucket();
   const { clock } = bucket;
   await drive(clock, bucket.start(2, "wal-given"));
   const wals = ["wal-a", "wal-b", "wal-c"];
   const first = await drive(clock, Promise.all(wals.map((ofWal) => bucket.open({ ofWal }))));
-  expect(first.toSorted()).toEqual(ids);
+  expect(first.toSorted()).toEqual([3, 4, 5]);
   expect(await drive(clock, Promise.all(wals.map((ofWal) => bucket.open({ ofWal }))))).toEqual(first);
   for (const ofWal of wals) await drive(clock, bucket.start({ ofWal }, ofWal));
   expect(await drive(clock, Promise.all(wals.map((ofWal) => bucket.open({ ofWal }))))).toEqual(first);

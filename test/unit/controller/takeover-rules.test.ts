@@ -16,20 +16,15 @@ const CHANGED = { code: "registration-changed" };
 class Cluster {
   readonly clock = new ManualClock();
   readonly store = new MemoryStore(this.clock);
-  readonly firstFormat: number;
   #seed = 0;
-
-  constructor(firstFormat = 6) {
-    this.firstFormat = firstFormat;
-  }
 
   run<T>(work: Promise<T>): Promise<T> {
     return drive(this.clock, work);
   }
 
   open(nodeId = 99) {
-    const { store, clock, firstFormat } = this;
-    return this.run(openCluster({ store, clock, nodeId, firstFormat, seed: ++this.#seed, snapshotEverySlots: 2 }));
+    const { store, clock } = this;
+    return this.run(openCluster({ store, clock, nodeId, seed: ++this.#seed, snapshotEverySlots: 2 }));
   }
 
   async register(nodeId: number, options: Partial<RegisterOptions> = {}): Promise<BrokerMetadata> {
@@ -164,13 +159,6 @@ test("the partitions of a retired WAL are spread over brokers that registered be
   expect(await cluster.run(second.adopt(1))).toBeUndefined();
   expect([0, 1, 2, 3].map((partition) => second.image.getPartition(topicId, partition)?.ownerNodeId)).toEqual([2, 3, 2, 3]);
   expect(statusOf(second.image.getBroker(1)!)).toBe("left");
-});
-
-test("a cluster of format 5 stores neither a side nor a suspicion", async () => {
-  const cluster = new Cluster(5);
-  const [first, second] = [await cluster.start(1, { side: undefined }), await cluster.start(2, { side: undefined })];
-  await expect(cluster.start(3)).rejects.toThrow("needs cluster format 6");
-  expect(await cluster.run(second.suspect({ nodeId: 1, brokerEpoch: first.brokerEpoch, reachedCount: 1 }))).toContain("format 5");
 });
 
 test("a takeover spreads each topic, also when one broker has far fewer partitions than another", async () => {

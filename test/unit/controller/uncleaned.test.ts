@@ -11,7 +11,7 @@ import { commitRange, createTopic, DEADLINE_MS, drive, objectCommit, openCluster
 
 const HOUR_MS = 3_600_000;
 
-async function startWorld(more: { readonly firstFormat?: number; readonly snapshotEverySlots?: number } = {}) {
+async function startWorld(more: { readonly snapshotEverySlots?: number } = {}) {
   const clock = new ManualClock();
   const store = new MemoryStore(clock);
   const broker = await drive(clock, startBroker({ store, clock, garbageGraceMs: HOUR_MS, ...more }));
@@ -105,14 +105,6 @@ test("the cleaned end does not fall when a former owner ends a shorter run", asy
   await replace("clean", 10, 20);
   await replace("clean", 0, 10);
   expect(broker.getCompactedEnd({ topicId, partition: 0 })).toBe(20);
-});
-
-test("under format 4 nothing is kept and no aborted transaction is forgotten", async () => {
-  const { upload, replace, tryRestore, purgedEnd } = await startWorld({ firstFormat: 4 });
-  await upload();
-  await replace("clean", 0, 10);
-  expect(await tryRestore()).toMatchObject({ kind: "invalid-fork", message: expect.stringContaining("weir.format=5") });
-  expect(purgedEnd()).toBe(0);
 });
 
 test("an audit says that only a restore needs a replaced object", async () => {

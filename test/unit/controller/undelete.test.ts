@@ -92,12 +92,8 @@ test("a compacted topic comes back without its steps, also if its fork limit lie
   await expectSameImage();
 });
 
-test("nothing is kept below the cluster format, or of an internal topic", async () => {
-  const { clock, broker, topicId, remove, shorten } = await startWorld({ firstFormat: 10 });
-  await shorten(topicId);
-  await remove(topicId);
-  expect(referencesOf(broker)).toEqual([0, 0]);
-  expect(await drive(clock, broker.raiseFormat(11, DEADLINE_MS))).toBe(true);
+test("nothing is kept of an internal topic", async () => {
+  const { clock, broker, remove } = await startWorld();
   for (const name of ["__consumer_offsets", "empty"]) await remove(await drive(clock, createTopic(broker, name)));
   expect(listHidden(broker).map(({ name }) => name)).toEqual(["empty"]);
 });

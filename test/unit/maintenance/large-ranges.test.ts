@@ -1,7 +1,6 @@
 // Slow: `npm test` leaves this file to CI.
 /** Large ranges are written once, and end up alone in their objects: a whole broker under the virtual clock. A range is large from 8 KiB on. */
 import { expect, test } from "bun:test";
-import { FORMAT_LEVELS } from "../../../src/metadata/cluster-format.ts";
 import { isMergedKey } from "../../../src/storage/upload/object-keys.ts";
 import { AgingBroker, DAY_MS, labelOf, MINUTE_MS } from "../../bench/storage-cost/aging-broker.ts";
 import { fetchAll } from "../../support/raw-client.ts";
@@ -87,17 +86,3 @@ test.each([
     { "retention.ms": String(retentionMs) },
   ),
 );
-
-test("they are not copied until the cluster's format has pages", () => {
-  const broker = new AgingBroker();
-  // The wire-up hands the whole world to the metadata log, which has this option.
-  Object.assign(broker.world, { firstFormat: FORMAT_LEVELS.pages - 1 });
-  const work = async (): Promise<void> => {
-    await broker.restart(SETTINGS);
-    for (const topic of TOPICS) await broker.createTopic(topic);
-    await upload(broker, [LARGE, LARGE], () => broker.restart(SETTINGS));
-    await broker.clock.sleep(5 * MINUTE_MS);
-    expect(describeRanges(broker)).toBe("L+ L+");
-  };
-  return broker.time.run(work());
-});

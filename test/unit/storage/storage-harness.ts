@@ -129,8 +129,6 @@ export class FakeMetadata implements ObjectCommitPort, ObjectReplacementPort, Co
     });
   }
 
-  readonly canReplace = true;
-
   getCompactedEnd(): number {
     return 0;
   }

@@ -29,7 +29,6 @@ const FAILURE = { atMs: 0, count: 1, firstAtMs: 0, brokerEpoch: 1, status: "lost
 class Cluster {
   readonly clock = new ManualClock();
   readonly store = new MemoryStore(this.clock);
-  firstFormat = 13;
   #seed = 0;
 
   run<T>(work: Promise<T>): Promise<T> {
@@ -37,8 +36,8 @@ class Cluster {
   }
 
   open(nodeId = 99) {
-    const { store, clock, firstFormat } = this;
-    return this.run(openCluster({ store, clock, nodeId, firstFormat, seed: ++this.#seed, snapshotEverySlots: 5 }));
+    const { store, clock } = this;
+    return this.run(openCluster({ store, clock, nodeId, seed: ++this.#seed, snapshotEverySlots: 5 }));
   }
 
   async register(nodeId: number, options: Partial<RegisterOptions>): Promise<BrokerMetadata> {
@@ -136,9 +135,8 @@ test("a failure whose end an earlier release has not noted is no warning", () =>
   expect(checkFailure(FAILURE, { ...broker, isFenced: true })).toBeUndefined();
 });
 
-test("sides, suspicions, marks, formats and lost WALs are events once", async () => {
+test("sides, suspicions, marks and lost WALs are events once", async () => {
   const cluster = new Cluster();
-  cluster.firstFormat = 12;
   const owner = await cluster.start(1, { side: inBucket(1) });
   const other = await cluster.start(2);
   for (const side of [onPeer(2, 2), inBucket(3), inBucket(3), onPeer(4, 2)]) await cluster.run(owner.setSide(side));
@@ -148,12 +146,11 @@ test("sides, suspicions, marks, formats and lost WALs are events once", async ()
   await twice(() => owner.answerSuspicion());
   await twice(() => other.mark(registration, "slow", DEADLINE_MS));
   await twice(() => other.mark(registration, "unproven", DEADLINE_MS));
-  await twice(() => other.raiseFormat(13, DEADLINE_MS));
   await cluster.run(createTopic(other, "orders", 4));
   await cluster.run((await cluster.actAs(2, { walId: "memory" })).abandonWal("wal-2"));
   const { story, events } = await cluster.report();
   const ofFirst = ["wal-degraded", "wal-restored", "suspected", "answered", "marked"].map((kind) => `1 ${kind}`);
-  expect(story.slice(2)).toEqual([...ofFirst, "null format-raised", "2 failed", "2 wal-abandoned"]);
+  expect(story.slice(2)).toEqual([...ofFirst, "2 failed", "2 wal-abandoned"]);
   expect(events[0]).toMatchObject({ severity: "error", details: { walId: "wal-2" } });
 });
 

@@ -2,7 +2,6 @@
 import { afterEach, describe, expect, test } from "bun:test";
 import { DeletionRate } from "../../../../src/controller/gc/deletion-rate.ts";
 import { deleteAtLimitedRate } from "../../../../src/controller/gc/limited-deletion.ts";
-import { FORMAT_LEVELS } from "../../../../src/metadata/cluster-format.ts";
 import { HOUR_MS, MINUTE_MS, NEVER, PagedWorld, unavailable } from "../pages/paged-world.ts";
 
 let world: PagedWorld;
@@ -109,11 +108,12 @@ describe("replaced objects", () => {
     expect([world.broker.image.garbage.size, await countPages()]).toEqual([4, 0]);
   });
 
-  test("stay in the image below the format that has pages, and afterwards if they are due soon", async () => {
-    world = await new PagedWorld().start(options, { firstFormat: FORMAT_LEVELS.pages - 1 });
+  test("stay in the image after a migration if they are due soon", async () => {
+    const withoutPages = { ...options, pageWidth: Number.POSITIVE_INFINITY };
+    world = await new PagedWorld().start(withoutPages);
     await world.replace(await world.fill("old", 8));
     await world.pass(190 * MINUTE_MS);
-    await world.drive(world.broker.raiseFormat(FORMAT_LEVELS.pages, HOUR_MS));
+    await world.migrate(options);
     await world.pass(5 * MINUTE_MS);
     expect([world.broker.image.garbage.size, await countPages()]).toEqual([8, 0]);
   });

@@ -30,8 +30,8 @@ export class JudgedCluster {
   readonly #keyMakers = new Map<number, MakeObjectKey>();
   #serial = 0;
 
-  constructor(level = NEWEST_FORMAT, nodeIds = [1]) {
-    this.decide((evaluation) => evaluation.add({ type: "cluster-format", level }));
+  constructor(nodeIds = [1]) {
+    this.decide((evaluation) => evaluation.add({ type: "cluster-format", level: NEWEST_FORMAT }));
     this.register(...nodeIds);
   }
 

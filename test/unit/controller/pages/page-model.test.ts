@@ -23,7 +23,7 @@ type Job = Generator<undefined, void>;
 type Stored = { readonly records: Set<string> } | { readonly members: readonly PageMember[] };
 
 class History {
-  readonly cluster = new JudgedCluster(undefined, NODE_IDS);
+  readonly cluster = new JudgedCluster(NODE_IDS);
   readonly bucket = new Map<string, Stored>();
   /** What has happened, so that the test can tell that the histories are no idle ones. */
   readonly reached = new Set<string>();

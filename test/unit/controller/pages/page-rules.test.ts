@@ -2,12 +2,12 @@
 import { beforeEach, describe, expect, test } from "bun:test";
 import type { ChangeOutcome } from "../../../../src/controller/changes.ts";
 import { isOrphan } from "../../../../src/controller/gc/orphan-sweep.ts";
-import { signOff } from "../../../../src/controller/registration.ts";
-import { FORMAT_LEVELS } from "../../../../src/metadata/cluster-format.ts";
+import { migrate, signOff } from "../../../../src/controller/registration.ts";
 import { parcelKey } from "../../../../src/metadata/log/keys.ts";
 import { endedEpochNote } from "../../../../src/metadata/maps/ended-epochs.ts";
 import { isSettled, listUnsweptEpochs, SETTLED_COUNTS } from "../../../../src/metadata/maps/settled-counts.ts";
 import { type PageMember, toReplacedMember } from "../../../../src/metadata/pages/page-members.ts";
+import { listLoweringRecords } from "../../support/lower-format.ts";
 import { JudgedCluster } from "./judged-cluster.ts";
 
 const DONE: ChangeOutcome = { kind: "done" };
@@ -122,13 +122,6 @@ describe("paging out", () => {
     forget(epoch, "wal-1");
     pageOut();
   });
-
-  test("needs the format that has pages", () => {
-    cluster = new JudgedCluster(FORMAT_LEVELS.pages - 1);
-    topic = cluster.create()!;
-    cluster.commit(cluster.makeKey(), [topic]);
-    expect(codeOf(cluster.pageOut(cluster.makeKey(), topic, cluster.getRanges(topic)))).toBe("cluster-format-old");
-  });
 });
 
 describe("paging in", () => {
@@ -224,7 +217,7 @@ describe("settled counts", () => {
     cluster.register(1);
     forget(epoch, "wal-1");
     cluster.decide((evaluation) => evaluation.add(endedEpochNote(undefined)));
-    cluster.ask({ kind: "raise-format", level: FORMAT_LEVELS.pages });
+    cluster.decide(migrate);
     expect([members[0]!.object.key, parcelKey(epoch, 1)].map((key) => isOrphan(key, cluster.image))).toEqual([false, true]);
   });
 
@@ -248,8 +241,8 @@ describe("settled counts", () => {
     expect(SETTLED_COUNTS.get(cluster.image, epoch)).toBeUndefined();
   });
 
-  test.each([2, FORMAT_LEVELS.pages - 1])("raising the format from %d gives a count to running and unswept epochs only", (level) => {
-    cluster = new JudgedCluster(level);
+  test("the migration gives a count to running and unswept epochs only", () => {
+    cluster = new JudgedCluster();
     const unswept = cluster.image.slot;
     const lost = cluster.makeKey();
     const running = cluster.register(1);
@@ -257,8 +250,11 @@ describe("settled counts", () => {
     cluster.decide((evaluation) => signOff(evaluation, { kind: "sign-off", nodeId: 2, brokerEpoch: stopped, isWalEmpty: true }));
     const signedOff = cluster.image.slot;
     cluster.settle();
+    cluster.decide((evaluation) => {
+      for (const record of listLoweringRecords(cluster.image)) evaluation.add(record);
+    });
     expect(getCounts(running)).toEqual({ none: 0 });
-    cluster.ask({ kind: "raise-format", level: FORMAT_LEVELS.pages });
+    cluster.decide(migrate);
     expect([unswept, running, stopped, signedOff].map(getCounts)).toEqual([{}, { "wal-1": 0 }, {}, { none: 0 }]);
     expect([isOrphan(lost, cluster.image), isSettled(cluster.image, lost)]).toEqual([true, false]);
   });

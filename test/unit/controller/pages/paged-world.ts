@@ -6,9 +6,19 @@ import type { RangeEntry } from "../../../../src/metadata/range-run.ts";
 import { MemoryStore } from "../../../../src/objectstore/memory-store.ts";
 import type { KeptObject, ListPage } from "../../../../src/objectstore/object-store.ts";
 import { storeTrouble } from "../../../../src/objectstore/troubles.ts";
+import { lowerFormat } from "../../support/lower-format.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { NO_METRICS, RecordingLogger } from "../../support/recording-telemetry.ts";
-import { commitRange, createTopic, DEADLINE_MS, drive, type HarnessOptions, objectCommit, startBroker } from "../cluster-harness.ts";
+import {
+  commitRange,
+  createTopic,
+  DEADLINE_MS,
+  drive,
+  type HarnessOptions,
+  objectCommit,
+  openCluster,
+  startBroker,
+} from "../cluster-harness.ts";
 
 export const MINUTE_MS = 60_000;
 export const HOUR_MS = 3_600_000;
@@ -55,6 +65,15 @@ export class PagedWorld {
     const metrics = { ...NO_METRICS, observedGauge: (name: string, _: string, read: () => number) => void this.#gauges.set(name, read) };
     this.broker = await this.drive(startBroker({ store, clock, logger, seed: ++this.#seed, more: { metrics, ...more }, ...options }));
     return this;
+  }
+
+  /** Kills the broker, and turns what it has stored into a cluster without settled counts. The next broker migrates that. */
+  async migrate(more: Partial<OpenClusterOptions> = {}): Promise<void> {
+    const { clock, store } = this;
+    await this.close();
+    await this.drive(lowerFormat(store, this.broker.image.clusterId, clock));
+    await this.drive((await this.drive(openCluster({ store, clock, seed: ++this.#seed }))).submit({ kind: "migrate" }));
+    await this.start(more);
   }
 
   close(): Promise<void> {

@@ -3,9 +3,8 @@ import { afterEach, describe, expect, test } from "bun:test";
 import { ignoreTrouble, Trouble } from "../../../../src/base/trouble.ts";
 import type { Change, ChangeOutcome } from "../../../../src/controller/changes.ts";
 import { KeyTracker } from "../../../../src/controller/key-tracker.ts";
-import { FORMAT_LEVELS } from "../../../../src/metadata/cluster-format.ts";
 import { parseWriterKey } from "../../../../src/metadata/log/keys.ts";
-import { noteEpochSweeps, readEndedEpochs } from "../../../../src/metadata/maps/ended-epochs.ts";
+import { ENDED_EPOCHS, readEndedEpochs } from "../../../../src/metadata/maps/ended-epochs.ts";
 import { isSettled, SETTLED_COUNTS } from "../../../../src/metadata/maps/settled-counts.ts";
 import { EndlessRetry } from "../../../../src/objectstore/endless-retry.ts";
 import { ScopedStore } from "../../../../src/objectstore/scoped-store.ts";
@@ -108,7 +107,7 @@ test("a key that has met a full queue is written off, unless its job sends it ag
     if (change.kind === "write-off-object") writtenOff.push(change.objectKey);
     return { kind: "done" };
   };
-  const log = { image: broker.image, onImage: () => new DisposableStack() };
+  const log = { image: broker.image };
   const writer = { brokerEpoch: broker.brokerEpoch, walId: "wal-1" };
   const keys = new KeyTracker({ log, channel: { submit }, writer, clock, logger, random: new SeededRandom(1), metrics: NO_METRICS, onBug });
   const send = (objectKey: string) =>
@@ -154,12 +153,14 @@ describe("the orphan sweep", () => {
     expect([...seen]).toEqual([`0 ${epoch} false`, "undefined  true"]);
   });
 
-  test("removes a count whose note went while the format was raised", async () => {
-    world = await new PagedWorld().start({}, { firstFormat: FORMAT_LEVELS.pages - 1 });
+  test("removes an empty count whose note is gone, which a raise of the format may have left", async () => {
+    world = await new PagedWorld().start();
     const epoch = world.broker.brokerEpoch;
-    const { broker } = await world.start();
-    const forgetting = noteEpochSweeps(broker.image, [epoch], [], 0);
-    await world.drive(Promise.all([broker.raiseFormat(FORMAT_LEVELS.pages, HOUR_MS), broker.alterConfigs([forgetting], HOUR_MS)]));
+    await world.start();
+    await world.migrate();
+    const { broker } = world;
+    const notes = readEndedEpochs(broker.image).map((each) => [each, undefined] as const);
+    await world.drive(broker.alterConfigs([ENDED_EPOCHS.change(broker.image, "", notes)], HOUR_MS));
     expect([readEndedEpochs(broker.image), SETTLED_COUNTS.get(broker.image, epoch)]).toEqual([[], new Map()]);
     await world.pass(2 * HOUR_MS);
     expect(SETTLED_COUNTS.get(broker.image, epoch)).toBeUndefined();
@@ -168,13 +169,13 @@ describe("the orphan sweep", () => {
     expect(broker.image.slot).toBe(slot);
   });
 
-  test("goes on with an epoch that ended before the format was raised", async () => {
-    world = await new PagedWorld().start({}, { firstFormat: FORMAT_LEVELS.pages - 1 });
+  test("goes on with an epoch that ended before the migration", async () => {
+    world = await new PagedWorld().start();
     const epoch = world.broker.brokerEpoch;
     const topicId = await world.fill("topic", 4);
     await world.upload();
     await world.start();
-    await world.drive(world.broker.raiseFormat(FORMAT_LEVELS.pages, HOUR_MS));
+    await world.migrate();
     await world.pass(2 * HOUR_MS);
     expect([(await world.listKeys()).length, SETTLED_COUNTS.get(world.broker.image, epoch)]).toEqual([4, undefined]);
     await world.pageOut(topicId, 4);

@@ -55,7 +55,7 @@ function openDue(
     random: new SeededRandom(1),
     jobs: makeTestJobs({ clock: api.services.clock, crc32c: loadAddon().crc32c }),
     ranges,
-    metadata: Object.assign(metadata, { canReplace: true, getCompactedEnd: () => 0 }),
+    metadata: Object.assign(metadata, { getCompactedEnd: () => 0 }),
     rewriter: {} as Rewriter,
     isMergedSoon: () => true,
     upload: async () => {},
