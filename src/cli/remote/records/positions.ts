@@ -3,15 +3,14 @@
 import { invalidValue } from "../../../base/trouble.ts";
 import { parseAmount } from "../../../base/units.ts";
 import { EARLIEST, LATEST } from "../../../client/consumer.ts";
-import { isTimeOfDay, tryParseTimeOfDay, tryRewriteDateOutput } from "./time-forms.ts";
+import { isTimeOfDay, tryParseDateOutput, tryParseTimeOfDay } from "./time-forms.ts";
 
 /** A position in a partition: an offset, or a timestamp as in ListOffsets. The timestamp is a time in ms, `EARLIEST` or `LATEST`. */
 export type Place = { readonly kind: "place"; readonly timestamp: bigint } | { readonly kind: "offset"; readonly offset: bigint };
 
 const TIME_FORMS = "a time such as 2026-05-01T12:00:00Z or 03:00, or @MILLISECONDS";
-/** Matches the accepted forms of a date and time. `Date.parse` alone would accept almost any text. */
-const TIME =
-  /^(\d{4}-\d\d-\d\d)(?:[T ]\d\d?:\d\d(?::\d\d(?:\.\d+)?)?(?: ?[AP]M)? ?(Z|UTC|GMT|[ECMP][SD]T|(?:UTC|GMT)?[+-]\d\d(?::?\d\d)?)?)?$/i;
+/** Matches a date, with an optional time and zone. Names of zones such as CST are not accepted, because they are ambiguous. */
+const TIME = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d?:\d\d(?::[0-5]\d(?:\.\d+)?)?) ?(?:(Z|UTC|GMT)|([+-]\d\d(?::?\d\d)?))?)?$/i;
 const LAST_TIME_MS = 8_640_000_000_000_000n;
 
 /** Parses "beginning", "latest", an offset ("17"), a time, or a duration before `nowMs` ("-1h"). */
@@ -49,12 +48,13 @@ export function parseTime(
   { remedy = `use ${TIME_FORMS}`, isFuture = false }: TimeOptions = {},
 ): bigint {
   if (!isFuture && /^-\d/.test(text)) return parseAgo(option, text, nowMs);
-  const timeMs = tryParseTimeOfDay(text, nowMs, isFuture);
-  return timeMs === undefined ? parseDated(option, tryRewriteDateOutput(option, text) ?? text, remedy) : BigInt(Math.max(0, timeMs));
+  const timeMs = tryParseTimeOfDay(text, nowMs, isFuture) ?? tryParseDateOutput(option, text) ?? parseDated(option, text, remedy);
+  if (timeMs < 0) throw invalidValue(option, text, "the times of records begin in 1970");
+  return BigInt(timeMs);
 }
 
 /** Parses a date, a date with a time, or @MILLISECONDS. A time without a zone is local, and a date alone is in UTC. */
-function parseDated(option: string, text: string, remedy: string): bigint {
+function parseDated(option: string, text: string, remedy: string): bigint | number {
   if (/^@\d{1,16}$/.test(text) && BigInt(text.slice(1)) <= LAST_TIME_MS) {
     const timeMs = BigInt(text.slice(1));
     // A value of ten digits is rejected, because it is probably in seconds, as `date +%s` prints them.
@@ -65,13 +65,20 @@ function parseDated(option: string, text: string, remedy: string): bigint {
       `@ takes milliseconds, so this is ${showTime(timeMs)}; write ${text}000 for ${showTime(timeMs * 1000n)}`,
     );
   }
-  const [, date] = TIME.exec(text.trim()) ?? [];
+  const [, date, clock, utc, offset] = TIME.exec(text.trim()) ?? [];
   if (date === undefined) throw invalidValue(option, text, remedy);
   if (!isInCalendar(date)) throw invalidValue(option, text, `the calendar has no day ${date}`);
-  const timeMs = Date.parse(text.trim());
-  if (Number.isNaN(timeMs)) throw invalidValue(option, text, remedy);
-  if (timeMs < 0) throw invalidValue(option, text, "the times of records begin in 1970");
-  return BigInt(timeMs);
+  const zone = offset ?? (clock === undefined || utc !== undefined ? "UTC" : Temporal.Now.timeZoneId());
+  const read = (disambiguation: "earlier" | "later"): number => {
+    try {
+      const time = Temporal.PlainDate.from(date).toPlainDateTime(clock?.replace(/^\d:/, "0$&"));
+      return time.toZonedDateTime(zone, { disambiguation }).epochMilliseconds;
+    } catch {
+      throw invalidValue(option, text, remedy);
+    }
+  };
+  if (read("earlier") === read("later")) return read("earlier");
+  throw invalidValue(option, text, `a change of the clocks in ${zone} skips or repeats this time; add Z or an offset such as +01:00`);
 }
 
 function isInCalendar(date: string): boolean {
@@ -87,21 +94,13 @@ export function showTimeOf(place: Place): string | undefined {
 }
 
 /**
- * Returns a message that says which UTC time `text` was taken for, if `text` has a date and a time but no time zone. Otherwise it returns
- * undefined.
- */
-export function explainZone(text: string): string | undefined {
-  const [, date, zone] = TIME.exec(text.trim()) ?? [];
-  if (date === undefined || date === text.trim() || zone !== undefined) return undefined;
-  return `"${text}" names no time zone, and is read as ${showTime(BigInt(Date.parse(text.trim())))}`;
-}
-
-/**
  * Returns a message that says which UTC time `text` was taken for, if it is only a time of day, or lacks a time zone. Otherwise it returns
  * undefined. `understood` is the time that was parsed from `text`.
  */
 export function explainTime(text: string, understood: string | undefined): string | undefined {
-  return isTimeOfDay(text) ? `"${text}" is read as ${understood}` : explainZone(text);
+  if (isTimeOfDay(text)) return `"${text}" is read as ${understood}`;
+  const [, , clock, utc, offset] = TIME.exec(text.trim()) ?? [];
+  return clock === undefined || (utc ?? offset) !== undefined ? undefined : `"${text}" names no time zone, and is read as ${understood}`;
 }
 
 /**

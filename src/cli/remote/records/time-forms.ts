@@ -5,17 +5,9 @@
 import { invalidValue } from "../../../base/trouble.ts";
 
 const DAY_MS = 86_400_000;
-const MONTHS = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
 const TIME_OF_DAY = /^([01]?\d|2[0-3]):([0-5]\d)(?::([0-5]\d))? ?(Z|UTC)?$/i;
-const CLOCK = String.raw`(?<clock>\d\d:\d\d:\d\d(?: [AP]M)?) (?<zone>\S+)`;
-/**
- * The patterns of two outputs of the `date` command: "Tue Jan 5 14:00:00 UTC 2027" (the default), and "Tue, 05 Jan 2027 14:00:00 +0000"
- * (`date -R`).
- */
-const DATE_OUTPUTS = [
-  new RegExp(String.raw`^\w{3} (?<month>\w{3}) +(?<day>\d\d?) ${CLOCK} (?<year>\d{4})$`),
-  new RegExp(String.raw`^\w{3},? +(?<day>\d\d?) (?<month>\w{3}) (?<year>\d{4}) ${CLOCK}$`),
-];
+/** Matches "Tue Jan 5 14:00:00 UTC 2027" of `date`, and "Tue, 05 Jan 2027 14:00:00 +0000" of `date -R`. */
+const DATE_OUTPUT = /^(?=.* \d{4}\b)\w{3},? +(?:\w{3} +)?(\d\d?) (?:\w{3} \d{4} )?\d\d:\d\d:\d\d(?: [AP]M)? (\S+)(?: \d{4})?$/;
 
 export const isTimeOfDay = (text: string): boolean => TIME_OF_DAY.test(text);
 
@@ -32,18 +24,15 @@ export function tryParseTimeOfDay(text: string, nowMs: number, isFuture: boolean
   return zone === undefined ? date.setDate(date.getDate() + days) : todayMs + days * DAY_MS;
 }
 
-/**
- * Rewrites the output of `date` to the form "2027-01-05 14:00:00 UTC", or returns undefined for other text. Throws the Trouble "usage" for
- * an ambiguous time zone name.
- */
-export function tryRewriteDateOutput(option: string, text: string): string | undefined {
-  const parts = DATE_OUTPUTS.map((form) => form.exec(text.trim())?.groups).find((groups) => groups !== undefined);
-  const { year = "", month = "", day = "", clock = "", zone = "" } = parts ?? {};
-  if (!MONTHS.includes(month)) return undefined;
+/** Parses the output of `date`, or returns undefined for other text. Throws the Trouble "usage" for an ambiguous time zone name. */
+export function tryParseDateOutput(option: string, text: string): number | undefined {
+  const [, day, zone] = DATE_OUTPUT.exec(text.trim()) ?? [];
+  if (zone === undefined) return undefined;
   // Only UTC, GMT and numeric offsets are accepted, because other zone names are ambiguous. CST, for example, is a zone in America and one
   // in China.
-  if (!/^(?:UTC|GMT|[+-]\d\d(?:\d\d)?)$/.test(zone))
+  if (!/^(?:UTC|GMT|[+-][01]\d(?:[0-5]\d)?)$/.test(zone))
     throw invalidValue(option, text, `names of zones such as ${zone} are not unique; use the output of \`date -R\` or \`date -u\``);
-  const offset = /^[+-]/.test(zone) ? zone.padEnd(5, "0") : zone;
-  return `${year}-${String(MONTHS.indexOf(month) + 1).padStart(2, "0")}-${day.padStart(2, "0")} ${clock} ${offset}`;
+  const timeMs = Date.parse(text.replace(/ [+-]\d\d\b/, "$&00"));
+  // `Date.parse` alone would accept February 30 as a day of March.
+  return !Number.isNaN(timeMs) && new Date(text.replace(zone, "UTC")).getUTCDate() === Number(day) ? timeMs : undefined;
 }

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { explainZone, parsePlace, parseTime, refuseTimeAsOffset } from "../../../../../src/cli/remote/records/positions.ts";
+import { explainTime, parsePlace, parseTime, refuseTimeAsOffset } from "../../../../../src/cli/remote/records/positions.ts";
 
 const parse = (text: string) => parsePlace("--from", text, 10_000_000);
 const withRemedy = (remedy: string) => expect.objectContaining({ code: "usage", remedy: expect.stringContaining(remedy) });
@@ -19,6 +19,11 @@ test.each([
   ["2026-04-31T12:00:00Z", "no day 2026-04-31"],
   ["2026-13-01 10:00", "no day 2026-13-01"],
   ["2026-05-01T25:00:00Z", "a time such as"],
+  ["2026-05-01 12:00 CST", "a time such as"],
+  ["01/02/2026", "a time such as"],
+  ["Mon Feb 30 12:00:00 UTC 2026", "a time such as"],
+  ["Mon Feb 2 25:00:00 UTC 2026", "a time such as"],
+  ["Mon Feb 2 12:00:00 +9999 2026", "date -R"],
   ["2026-05-01 (noon)", "a time such as"],
   ["1969-12-31T23:59:59.999Z", "begin in 1970"],
   ["@1798300000", "write @1798300000000 for 2026-12-26T15:46:40Z"],
@@ -28,15 +33,32 @@ test.each([
 });
 
 test("a place can be a time of day or the output of date, and only a delivery looks ahead", () => {
-  expect(["01:00Z", "Thu Jan  1 01:00:00 UTC 1970"].map(parse)).toEqual(Array(2).fill({ kind: "place", timestamp: 3_600_000n }));
+  const outputs = [
+    "Thu Jan  1 01:00:00 UTC 1970",
+    "Thu Jan  1 01:00:00 PM +12 1970",
+    "Thu, 01 Jan 1970 06:30:00 +0530",
+    "Thu 01 Jan 1970 01:00:00 AM GMT",
+  ];
+  for (const text of ["01:00Z", ...outputs]) expect(parse(text)).toEqual({ kind: "place", timestamp: 3_600_000n });
   expect(parseTime("--deliver-at", "01:00Z", 10_000_000, { isFuture: true })).toBe(90_000_000n);
   expect(() => parseTime("--deliver-at", "-1h", 10_000_000, { isFuture: true })).toThrow("--deliver-at");
   expect(() => parse("Thu Jan  1 01:00:00 CST 1970")).toThrow("--from");
 });
 
 test("a time without a zone is explained", () => {
-  expect(explainZone("2026-05-01 12:00")).toContain(new Date(2026, 4, 1, 12).toISOString().slice(0, 19));
-  expect(["2026-05-01T12:00Z", "2026-05-01"].map(explainZone)).toEqual([undefined, undefined]);
+  expect(explainTime("2026-05-01 12:00", "noon")).toEndWith("names no time zone, and is read as noon");
+  expect(["2026-05-01T12:00Z", "2026-05-01 12:00+01", "2026-05-01"].map((text) => explainTime(text, ""))).toEqual(Array(3).fill(undefined));
+});
+
+test("a local time is rejected if a change of the clocks skips or repeats it", () => {
+  const before = Temporal.Now.timeZoneId();
+  process.env.TZ = "Europe/Berlin";
+  try {
+    expect(parse("2026-05-01 9:00")).toEqual(parse("2026-05-01T07:00Z"));
+    for (const text of ["2026-03-29 02:30", "2026-10-25T02:30"]) expect(() => parse(text)).toThrow(withRemedy("skips or repeats"));
+  } finally {
+    process.env.TZ = before;
+  }
 });
 
 test("a number that looks like a time is an offset only where a partition has reached it", () => {
