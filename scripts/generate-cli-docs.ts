@@ -22,7 +22,7 @@ const CONVENTIONS = `## Values
 | --- | --- | --- |
 | duration | \`500ms\`, \`90s\`, \`10min\`, \`1h30m\`, \`"3 days"\`, \`2w\` | A number alone has the unit in the name of its option or setting. Months and years are rejected. So is \`6m\` for how long data is kept: write \`6min\` |
 | size | \`500MB\`, \`1.5GiB\` | kB, MB, GB and TB are powers of 1,000. KiB, MiB, GiB and TiB are powers of 1,024. \`1G\` is rejected |
-| time | \`2026-05-01T12:00:00Z\`, \`@1777636800000\` | A time without a zone is local, and a date alone is in UTC. After \`@\` come milliseconds. \`--from\`, \`--to\` and \`--at\` also take a time ago, such as \`-1h\` |
+| time | \`2026-05-01T12:00:00Z\`, \`"2026-05-01 14:00+02:00"\`, \`03:00\`, \`@1777636800000\`, the output of \`date -u\` or \`date -R\` | A time without a zone is local, and a date alone is in UTC. Names of zones such as CST are rejected. So is a date with a local time that a change of the clocks skips or repeats. After \`@\` come milliseconds. \`--from\`, \`--to\` and \`--at\` also take a time ago, such as \`-1h\` |
 | offset | \`1000\` | A number that looks like a time is rejected, unless a partition has reached it |
 
 These commands reject what has two readings. That includes an option or a setting with two different values. It also includes a number without a unit that is below 1,000 or looks like seconds, as in \`retention.ms=30\`, \`retention.ms=604800\`, \`retention.bytes=50\` and \`--wait 60\`. A unit says what is meant: \`30ms\`.
@@ -33,9 +33,16 @@ Names are used as they are given. A warning names a space at the end, an invisib
 Output shows the control characters of names escaped. On a terminal, \`weir config\` asks before a change that deletes records. Elsewhere it only warns.
 On a terminal, work that lasts more than a second shows its progress, and so does the wait for a broker.
 
+## Text files
+
+Files of settings, passwords, schemas and offsets are UTF-8. A file with a byte order mark may also be UTF-16, as Windows PowerShell writes it. Lines may end with CRLF.
+Invalid bytes cause an error that names their line. That includes a properties file in Latin-1, which Java accepts. Convert it with \`iconv -f latin1 -t utf-8\`.
+If Java must read the same file, write its accents as escapes, such as \`\\u00fc\` for ü.
+
 ## Records as lines
 
-\`weir produce\` drops a byte order mark and the carriage return at the end of a line, and turns UTF-16 into UTF-8. Other bytes stay as they are, and \`--raw\` keeps all.
+\`weir produce\` drops a byte order mark and the carriage return at the end of a line. It turns UTF-16 with a byte order mark into UTF-8, and rejects a first line of UTF-16 without one.
+Other bytes stay as they are. \`--raw\` keeps all, so use it for binary records, which can begin like a byte order mark.
 With \`--key-separator\`, it skips empty lines. A line that cannot be stored ends the command. The error names that line and the number of stored records.
 \`--split none\` writes all of stdin as one record, and \`--split array\` one for each item of a JSON array. Both read up to 100 MiB. Without them, indented JSON causes a warning.
 A key goes to [the partition that the topic's other producers choose](topics.md#keys-and-partitions).

@@ -2,12 +2,13 @@
 import { readFileSync } from "node:fs";
 import { hideSecrets } from "../base/hide-secrets.ts";
 import { decodeTextFile } from "../base/text/text-file.ts";
-import { codeOf, messageOf, Trouble } from "../base/trouble.ts";
+import { codeOf, messageOf, mistake, Trouble } from "../base/trouble.ts";
 
 /** Reads the properties file that `option` names. Throws the Trouble "config-file-unreadable" (exit code 2) if it cannot be read. */
 export function readPropertiesFile(option: string, path: string): { readonly path: string; readonly text: string } {
+  let bytes: Uint8Array;
   try {
-    return { path, text: decodeTextFile(readFileSync(path)) };
+    bytes = readFileSync(path);
   } catch (cause) {
     throw new Trouble({
       code: "config-file-unreadable",
@@ -18,4 +19,8 @@ export function readPropertiesFile(option: string, path: string): { readonly pat
       cause,
     });
   }
+  return {
+    path,
+    text: decodeTextFile(bytes, (problem, remedy) => mistake("config-file-unreadable", `${option} ${path} ${problem}`, remedy)),
+  };
 }

@@ -107,13 +107,14 @@ function readOptions(text: string): ReadonlyMap<string, string> {
  * the password itself instead of a path.
  */
 export function readPassword(file: string, user: string): string {
-  let password: string;
+  let bytes: Uint8Array;
   try {
-    password = decodeSecret(readFileSync(file));
+    bytes = readFileSync(file);
   } catch (error) {
     const reason = `the password cannot be read from the password-file of ${user}: ${describeFileError(error)}`;
     throw mayBeLate(refuse(reason, "name a file that this user can read"));
   }
+  const password = decodeSecret(bytes, (problem, remedy) => refuse(`${file} ${problem}`, remedy));
   if (password === "") throw refuse(`${file} is empty`, "write the password into it");
   return password;
 }

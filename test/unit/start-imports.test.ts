@@ -6,6 +6,7 @@ import { repositoryRoot } from "../support/tools.ts";
 
 const LOADED_AT_START = [
   "@bufbuild/protobuf/wire",
+  "@exodus/bytes/encoding-lite.js",
   "bun:ffi",
   "commander",
   "node:crypto",

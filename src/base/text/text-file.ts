@@ -1,7 +1,23 @@
-/** Decodes text files in the encodings that editors save. */
-const UTF8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+/**
+ * Turns the bytes of users' files into text. A byte order mark selects UTF-8 or UTF-16, and a file without one is UTF-8. No encoding is
+ * guessed. The console's pages import this file too.
+ */
+import { getBOMEncoding } from "@exodus/bytes/encoding-lite.js";
 
-/** Decodes UTF-8, or returns undefined if the bytes are not valid UTF-8. A byte-order mark stays in the text. */
+/** Creates the caller's error. `problem` follows the name of the file, as in "is not valid UTF-8 in line 3". */
+export type Fail = (problem: string, remedy: string) => Error;
+
+const UTF8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+const UTF8_MARK_BYTES = 3;
+const LINE_FEED = 0x0a;
+const REMEDY = "save it as UTF-8";
+const ZERO_BYTES = "has zero bytes, like UTF-32 or like UTF-16 without a byte order mark";
+/** Matches a first line of UTF-16 without a byte order mark. It is rejected, because it would otherwise be stored like binary data. */
+const UNMARKED_UTF16 = /^(?:[\t\r -~\xa0-\xff]\0)+\n\0|^\0(?:[\t\r -~\xa0-\xff]\0)+\n|^\0?(?:[\t\r -~\xa0-\xff]\0){4,}[^\0]?$/;
+
+const createDecoder = (head: Uint8Array, fatal: boolean) => new TextDecoder((getBOMEncoding(head) ?? "utf-8") as "utf-8", { fatal });
+
+/** Decodes UTF-8, or returns undefined if the bytes are not valid UTF-8. A byte order mark stays in the text. */
 export function tryDecodeUtf8(bytes: Uint8Array): string | undefined {
   try {
     return UTF8.decode(bytes);
@@ -10,15 +26,53 @@ export function tryDecodeUtf8(bytes: Uint8Array): string | undefined {
   }
 }
 
-/**
- * Decodes a text file. A byte-order mark selects UTF-8 or UTF-16, and is removed. Without one the file is read as UTF-8. A file that is not
- * valid in its encoding is read as ISO-8859-1, as in Java.
- */
-export function decodeTextFile(bytes: Uint8Array): string {
-  const encoding = bytes[0] === 0xff && bytes[1] === 0xfe ? "utf-16le" : bytes[0] === 0xfe && bytes[1] === 0xff ? "utf-16be" : "utf-8";
+/** Decodes a file in which only ASCII parts matter, such as the blocks of a PEM file. Invalid bytes become U+FFFD. */
+export const decodeLossily = (bytes: Uint8Array): string => createDecoder(bytes, false).decode(bytes);
+
+/** Decodes a text file, and removes its byte order mark. The error for invalid bytes shows no content, because that may be a secret. */
+export function decodeTextFile(bytes: Uint8Array, fail: Fail): string {
+  const decoder = createDecoder(bytes, true);
+  let text: string;
   try {
-    return new TextDecoder(encoding, { fatal: true }).decode(bytes);
+    text = decoder.decode(bytes);
   } catch {
-    return Buffer.from(bytes).toString("latin1");
+    const line = decodeLossily(bytes)
+      .split("\uFFFD", 1)[0]!
+      .split(/\r\n?|\n/).length;
+    throw fail(`is not valid ${decoder.encoding.toUpperCase()} in line ${line}`, REMEDY);
   }
+  if (text.includes("\0")) throw fail(ZERO_BYTES, REMEDY);
+  return text;
+}
+
+/** Removes the byte order mark of a stream, and converts UTF-16 to UTF-8. Other bytes pass unchanged, because records may be binary. */
+export async function* toUtf8(chunks: AsyncGenerator<Uint8Array>, fail: Fail): AsyncGenerator<Uint8Array> {
+  let head: Uint8Array = new Uint8Array();
+  // A typed line can be shorter than a byte order mark, and must not wait for the next line.
+  while (head.length < UTF8_MARK_BYTES && !head.includes(LINE_FEED)) {
+    const { done, value } = await chunks.next();
+    if (done) break;
+    head = head.length === 0 ? value : new Uint8Array(await new Blob([head, value] as Uint8Array<ArrayBuffer>[]).arrayBuffer());
+  }
+  const encoding = getBOMEncoding(head);
+  if (encoding === null && UNMARKED_UTF16.test(String.fromCharCode(...head.subarray(0, 4096)))) throw fail(ZERO_BYTES, REMEDY);
+  if (encoding === null || encoding === "utf-8") {
+    yield head.subarray(encoding === null ? 0 : UTF8_MARK_BYTES);
+    return yield* chunks;
+  }
+  const decoder = createDecoder(head, true);
+  const convert = (chunk?: Uint8Array): Uint8Array => {
+    let text: string;
+    try {
+      text = decoder.decode(chunk, { stream: chunk !== undefined });
+    } catch {
+      throw fail("has the byte order mark of UTF-16, but invalid bytes follow", REMEDY);
+    }
+    if (text.includes("\0")) throw fail(ZERO_BYTES, REMEDY);
+    return new TextEncoder().encode(text);
+  };
+  yield convert(head);
+  for await (const chunk of chunks) yield convert(chunk);
+  // This call throws if the stream has ended within a character.
+  convert();
 }

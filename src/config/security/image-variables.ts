@@ -288,13 +288,14 @@ export class ImageVariables {
    */
   #readFile(variable: string, path: string, directory?: string): SetValue {
     this.used.add(variable);
-    let value: string;
+    let bytes: Uint8Array;
     try {
-      value = decodeSecret(this.#files.read(path));
+      bytes = this.#files.read(path);
     } catch (error) {
       const remedy = `set it to the name of a file${directory === undefined ? "" : ` in ${directory}`} that this user may read`;
       throw mayBeLate(ignoredSecurity(`the file that ${variable} names cannot be read: ${describeFileError(error)}`, remedy));
     }
+    const value = decodeSecret(bytes, (problem, remedy) => ignoredSecurity(`the file that ${variable} names ${problem}`, remedy));
     return this.#providers.resolve(variable, { value, source: sourceOfVariable(variable), isIndirect: true });
   }
 }

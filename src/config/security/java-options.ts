@@ -57,14 +57,14 @@ export class JaasFile {
     this.#path = location.value.replace(/^file:(\/\/(?=\/))?/, "");
     this.#source = location.source;
     this.#properties = properties;
-    let text: string;
+    let bytes: Uint8Array;
     try {
-      text = decodeTextFile(files.read(this.#path));
+      bytes = files.read(this.#path);
     } catch (error) {
       const remedy = `name a file that this user may read, or remove -D${JAAS_PROPERTY}`;
       throw mayBeLate(this.#fail(`cannot be read: ${describeFileError(error)}`, remedy));
     }
-    const parsed = parseJaasFile(text);
+    const parsed = parseJaasFile(decodeTextFile(bytes, (problem, remedy) => this.#fail(problem, remedy)));
     if ("mistake" in parsed) {
       const form = 'write each section as NAME { CLASS required OPTION="VALUE"; }; and comments with // or /* */';
       throw this.#fail(`has a mistake in line ${parsed.line}: ${parsed.mistake}`, form);

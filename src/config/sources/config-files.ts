@@ -1,6 +1,6 @@
 /** The files that settings point to: secrets of providers, JAAS files and the files of container images. */
 import { readFileSync, realpathSync } from "node:fs";
-import { decodeTextFile } from "../../base/text/text-file.ts";
+import { decodeTextFile, type Fail } from "../../base/text/text-file.ts";
 import { codeOf } from "../../base/trouble.ts";
 
 /** Reads the files that settings refer to. Both methods throw the operating system's error. Messages show only its `code`. */
@@ -33,6 +33,6 @@ export function exists(files: ConfigFiles, path: string): boolean {
 }
 
 /** The secret in a file, without the byte-order mark and the final empty lines that editors and `echo` add. */
-export function decodeSecret(bytes: Uint8Array): string {
-  return decodeTextFile(bytes).replace(/[\r\n]\s*$/, "");
+export function decodeSecret(bytes: Uint8Array, fail: Fail): string {
+  return decodeTextFile(bytes, fail).replace(/[\r\n]\s*$/, "");
 }

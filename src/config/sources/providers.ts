@@ -139,9 +139,11 @@ export class ConfigProviders {
     if (path === "") throw fail("it has no path", `write \${${alias}:${kind === "file" ? "FILE:KEY" : "DIRECTORY:FILE"}}`);
     if (kind === "dir") {
       if (name.includes(sep)) throw fail(`${name} is not the name of a file in ${path}`, `write \${${alias}:DIRECTORY:FILE}`);
-      return decodeSecret(this.#readFile(join(path, name), limit, fail));
+      const file = join(path, name);
+      return decodeSecret(this.#readFile(file, limit, fail), (problem, remedy) => fail(`${file} ${problem}`, remedy));
     }
-    const found = parseProperties(decodeTextFile(this.#readFile(path, limit, fail)), path).findLast(({ key }) => key === name);
+    const text = decodeTextFile(this.#readFile(path, limit, fail), (problem, remedy) => fail(`${path} ${problem}`, remedy));
+    const found = parseProperties(text, path).findLast(({ key }) => key === name);
     if (found === undefined) throw fail(`${path} has no key ${name}`, `add the line ${name}=VALUE to it`);
     return found.value;
   }

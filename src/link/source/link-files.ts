@@ -5,7 +5,7 @@
  */
 import { join } from "node:path";
 import { decodeTextFile } from "../../base/text/text-file.ts";
-import { keepTrouble, nonRetryable, type Trouble } from "../../base/trouble.ts";
+import { keepTrouble, nonRetryable, type Trouble, usage } from "../../base/trouble.ts";
 import { type ClientSettings, type ClientSettingsInput, readClientSettings } from "../../client/settings/client-settings.ts";
 import type { TokenWorld } from "../../client/settings/token-source.ts";
 import { describeFileError, exists } from "../../config/sources/config-files.ts";
@@ -91,13 +91,14 @@ export class LinkFiles {
       contents.set(each, bytes);
       return bytes;
     };
-    let text: string;
+    let bytes: Uint8Array;
     try {
-      text = decodeTextFile(read(path));
+      bytes = read(path);
     } catch (error) {
       throw missing(`cannot read ${path}: ${describeFileError(error)}`);
     }
     try {
+      const text = decodeTextFile(bytes, (problem, remedy) => usage(`it ${problem}`, remedy));
       const world = { environment: secrets.environment, files: { read, getRealPath: (each: string) => secrets.files.getRealPath(each) } };
       const given = { bootstrapServer: undefined, properties: [], file: { path, text }, defaults: getLinkDefaults(name) };
       return { settings: readClientSettings({ ...given, world, readFile: read, tokenWorld: { askWeb, clock, getGssapi } }), contents };

@@ -76,8 +76,9 @@ async function readCredentialFile(path: string): Promise<JsonObject> {
       `${NAME_A_FILE} The broker's user must be allowed to read it.`,
     );
   });
-  const file = tryParseJson(decodeTextFile(bytes));
-  if (!isObject(file)) throw new SourceError("missing", `${path} is not a JSON object`, `${NAME_A_FILE} P12 keys are not supported.`);
+  const remedy = `${NAME_A_FILE} P12 keys are not supported.`;
+  const file = tryParseJson(decodeTextFile(bytes, (problem) => new SourceError("missing", `${path} ${problem}`, remedy)));
+  if (!isObject(file)) throw new SourceError("missing", `${path} is not a JSON object`, remedy);
   return file;
 }
 

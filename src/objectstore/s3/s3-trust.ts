@@ -6,7 +6,7 @@ import { X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { getCACertificates } from "node:tls";
 import { readProcessEnvironment } from "../../base/system/process-environment.ts";
-import { decodeTextFile } from "../../base/text/text-file.ts";
+import { decodeLossily } from "../../base/text/text-file.ts";
 import { codeOf, messageOf, Trouble } from "../../base/trouble.ts";
 import type { S3Access } from "./s3-access.ts";
 
@@ -22,7 +22,7 @@ export function readAwsAuthorities(path = readProcessEnvironment().AWS_CA_BUNDLE
   if (path === undefined || path === "") return undefined;
   let certificates: readonly string[];
   try {
-    const blocks = decodeTextFile(readFileSync(path)).match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? [];
+    const blocks = decodeLossily(readFileSync(path)).match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? [];
     if (blocks.length === 0) throw new Error("it holds no PEM certificate");
     certificates = blocks.map((block) => new X509Certificate(block).toString().trim());
   } catch (error) {

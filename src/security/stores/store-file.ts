@@ -4,7 +4,7 @@
  * reverse. No error quotes the text, which may be a key.
  */
 
-import { decodeTextFile } from "../../base/text/text-file.ts";
+import { decodeLossily } from "../../base/text/text-file.ts";
 import { mayBeLate, messageOf } from "../../base/trouble.ts";
 import { Asn1 } from "./asn1.ts";
 import { readJks } from "./jks.ts";
@@ -61,7 +61,7 @@ export function readStoreFile(path: string, { ofFile, ofText }: SettingNames, re
       `convert it: keytool -importkeystore -srckeystore ${path} -srcstoretype JCEKS -destkeystore ${path}.p12 -deststoretype PKCS12`,
     );
   }
-  const text = decodeTextFile(bytes);
+  const text = decodeLossily(bytes);
   if (text.includes(PEM_BEGIN)) return { name, format: "PEM", blocks: findPemBlocks(text) };
   if (bytes[0] === DER_SEQUENCE) {
     refuseOtherDer(name, path, bytes);

@@ -38,13 +38,14 @@ check("a user registers, checks, compares, produces by, and deletes schemas", as
   await page.goto("/schemas");
   await click("Register the first schema");
   await page.getByLabel("Subject", { exact: true }).fill(ODD);
-  const buffer = Buffer.from(
-    '{"type": "record", "name": "Address", "doc": "Stra\xdfe \x80", "fields": [{"name": "city", "type": "string"}]}',
-    "latin1",
-  );
-  await page.locator("input[type=file]").setInputFiles({ name: "address.avsc", mimeType: "text/plain", buffer });
-  await page.getByText("is read as Windows-1252").waitFor();
-  expect(await schema.inputValue()).toContain("Straße €");
+  const text = '{"type": "record", "name": "Address", "doc": "Straße", "fields": [{"name": "city", "type": "string"}]}';
+  const choose = (buffer: Buffer) =>
+    page.locator("input[type=file]").setInputFiles({ name: "address.avsc", mimeType: "text/plain", buffer });
+  await choose(Buffer.from(text, "latin1"));
+  await page.getByText("is not valid UTF-8 in line 1").waitFor();
+  await choose(Buffer.from(`\uFEFF${text}`, "utf16le"));
+  await page.getByText("is not valid UTF-8 in line 1").waitFor({ state: "hidden" });
+  expect(await schema.inputValue()).toBe(text);
   await click("Register");
   await page.getByRole("heading", { name: ODD }).waitFor();
 

@@ -3,7 +3,6 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { decodeTextFile } from "../../../src/base/text/text-file.ts";
 import { Trouble } from "../../../src/base/trouble.ts";
 import { readClientSettings } from "../../../src/client/settings/client-settings.ts";
 import { loadConfig } from "../../../src/config/load-config.ts";
@@ -125,8 +124,7 @@ describe.skipIf(!hasStoreTools)(`stores (${noStoreTools})`, () => {
 
     test("an umlaut in each spelling of a properties file", () => {
       files.exportPkcs12("broker", "umlaut.p12", "Grüße");
-      for (const encoding of ["utf8", "latin1"] as const)
-        expectIdentity(decodeTextFile(Buffer.from(store("umlaut.p12", "Grüße"), encoding)));
+      expectIdentity(store("umlaut.p12", "Grüße"));
       expectIdentity(store("umlaut.p12", "Gr\\u00fc\\u00dfe"));
       // This is what Java makes of a properties file in UTF-8.
       files.exportPkcs12("broker", "misread.p12", Buffer.from("Grüße").toString("latin1"));
@@ -217,9 +215,10 @@ describe.skipIf(!hasStoreTools)(`stores (${noStoreTools})`, () => {
       expect(() => ofCommand("ssl.crl.location=@revoked.pem")).toThrow("ssl.crl.location");
     });
 
-    test("a byte-order mark, CRLF, UTF-16, and \\n as two characters", () => {
+    test("a byte-order mark, CRLF, UTF-16, a comment in Latin-1, and \\n as two characters", () => {
       const windows = `\uFEFF${files.read("broker.both").replaceAll("\n", "\r\n")}`;
-      for (const content of [windows, Buffer.from(windows, "utf16le"), files.read("broker.both").replaceAll("\n", "\\n")]) {
+      const commented = Buffer.from(`friendlyName: Zürich\n${files.read("broker.both")}`, "latin1");
+      for (const content of [windows, Buffer.from(windows, "utf16le"), commented, files.read("broker.both").replaceAll("\n", "\\n")]) {
         files.write("saved.pem", content);
         expectIdentity(store("saved.pem"));
       }

@@ -10,16 +10,18 @@ const LONGEST = 1000;
 /** Reads and validates a password. It comes from stdin if `file` is undefined or "-". Rejects with the error code "usage". */
 export async function readNewPassword(file: string | undefined): Promise<string> {
   const isStdin = file === undefined || file === "-";
-  const password = !isStdin ? readFile(file) : process.stdin.isTTY ? await askTwice() : decodeSecret(await Bun.stdin.bytes());
+  const fail = (problem: string, remedy: string) => usage(`the password ${problem}`, remedy);
+  const password =
+    isStdin && process.stdin.isTTY ? await askTwice() : decodeSecret(isStdin ? await Bun.stdin.bytes() : readFile(file), fail);
   if (password === "") throw usage("the password is empty", "type one, name a file with --password-file, or use --generate");
   if (/\p{Cc}/u.test(password)) throw usage("the password has several lines or a control character", "give only the password");
   if (password.length > LONGEST) throw usage(`the password has more than ${LONGEST} characters`, "give only the password");
   return password;
 }
 
-function readFile(file: string): string {
+function readFile(file: string): Uint8Array {
   try {
-    return decodeSecret(readFileSync(file));
+    return readFileSync(file);
   } catch (error) {
     // The error does not show the path, because users sometimes pass the password itself to `--password-file`.
     throw usage(`the file of --password-file cannot be read: ${describeFileError(error)}`, "name a file that this user can read");

@@ -2,10 +2,10 @@
  * Reads and writes the CSV that `kafka-consumer-groups.sh --reset-offsets --export` prints. For one group, Kafka writes `topic,partition,offset`. For
  * several groups, it writes `group,topic,partition,offset`. It writes no header, and it quotes long names and names with special characters.
  *
- * People edit such a file in a spreadsheet. So a header, empty rows, separators at the end of a line, and semicolons or tabs as separators
- * are accepted too. Every other line is a row or an error.
+ * Empty rows and commas at the end of a line are accepted too, because spreadsheets write them. Every other line is a row or an error.
  */
 import { readFileSync } from "node:fs";
+import { CsvError, type Info, parse } from "csv-parse/sync";
 import { spellName } from "../../../base/text/name-doubt.ts";
 import { decodeTextFile } from "../../../base/text/text-file.ts";
 import { codeOf, messageOf, mistake, type Trouble, usage } from "../../../base/trouble.ts";
@@ -27,8 +27,6 @@ export interface OffsetsFile {
   readonly skipped: readonly OffsetRow[];
 }
 
-const COLUMNS = ["group", "topic", "partition", "offset"];
-const SEPARATORS = [",", ";", "\t"];
 const SHAPES = "write each line as TOPIC,PARTITION,OFFSET, or each as GROUP,TOPIC,PARTITION,OFFSET, without separators in numbers";
 const MAX_SHOWN_CHARACTERS = 80;
 
@@ -46,24 +44,18 @@ export function readOffsetsFile(path: string, group: string | undefined): Offset
   } catch (error) {
     throw usage(`cannot read --from-file ${path}: ${codeOf(error) ?? messageOf(error)}`, "name a CSV file that this user may read");
   }
-  return parseOffsetsFile(path === "-" ? "stdin" : path, decodeTextFile(bytes), group);
+  const name = path === "-" ? "stdin" : path;
+  const text = decodeTextFile(bytes, (problem, remedy) => mistake("invalid-offsets-file", `${name} ${problem}`, remedy));
+  return parseOffsetsFile(name, text, group);
 }
 
 export function parseOffsetsFile(path: string, text: string, group: string | undefined): OffsetsFile {
-  const lines = text
-    .split(/\r\n|\r|\n/)
-    .map((content, index) => ({ content, line: index + 1 }))
-    .filter(({ content }) => !/^[\s,;]*$/.test(content));
-  const first = lines[0]?.content ?? "";
-  const separator = SEPARATORS.find((each) => [3, 4].includes(trySplitCells(first, each, 3)?.length ?? 0)) ?? ",";
-  const firstCells = trySplitCells(first, separator, 3)?.map((cell) => cell.toLowerCase()) ?? [];
-  const usual = COLUMNS.slice(firstCells.length === 4 ? 0 : 1);
-  const hasHeader = usual.every((name) => firstCells.includes(name)) && firstCells.length === usual.length;
-  const columns = hasHeader ? firstCells : usual;
+  const lines = splitLines(path, text);
+  const columns = lines[0]?.cells.length === 4 ? ["group", "topic", "partition", "offset"] : ["topic", "partition", "offset"];
   const rows = new Map<string, OffsetRow>();
-  for (const { content, line } of lines.slice(hasHeader ? 1 : 0)) {
+  for (const { line, content, cells } of lines) {
     const reject = (problem: string, remedy: string) => badLine(path, line, problem, remedy);
-    const row = { line, ...parseRow(content, separator, columns, group, reject) };
+    const row = { line, ...parseRow(content, cells, columns, group, reject) };
     const earlier = rows.getOrInsert(JSON.stringify([row.group, row.topic, row.partition]), row);
     if (earlier.offset !== row.offset)
       throw reject(
@@ -94,18 +86,18 @@ export function renderOffsetsFile(rows: readonly Pick<OffsetRow, "topic" | "part
 
 function parseRow(
   content: string,
-  separator: string,
+  cells: readonly string[],
   columns: readonly string[],
   namedGroup: string | undefined,
   reject: (problem: string, remedy: string) => Trouble,
 ): Omit<OffsetRow, "line"> {
   // A line that begins with # is rejected. Otherwise a row that someone has commented out, such as `#billing,orders,0,5`, would be read as
   // one of the group "#billing". A real name that begins with # is quoted in Kafka's export.
-  if (content.trimStart().startsWith("#")) throw reject("the file cannot have comments", "delete the line, or put a name with # in quotes");
-  const cells = trySplitCells(content, separator, columns.length);
-  if (cells === undefined)
-    throw reject("a quote is misplaced or not closed", 'put the whole field in quotes, and write a quote in it as ""');
-  if (cells.length !== columns.length) throw reject(`${show(content)} does not have the fields ${columns.join(separator)}`, SHAPES);
+  if (content.startsWith("#")) throw reject("the file cannot have comments", "delete the line, or put a name with # in quotes");
+  if (cells.length < 3 && /[;\t]/.test(content)) throw reject("its fields are separated by semicolons or tabs", "separate them by commas");
+  if (cells.some((cell) => /^partition$/i.test(cell)) && !cells.some((cell) => /^\d+$/.test(cell)))
+    throw reject("the file cannot have a header", `delete it, and ${SHAPES}`);
+  if (cells.length !== columns.length) throw reject(`${show(content)} does not have the fields ${columns.join(",")}`, SHAPES);
   const getCell = (column: string): string => {
     const cell = cells[columns.indexOf(column)]!;
     if (cell === "") throw reject(`the ${column} is empty`, SHAPES);
@@ -121,18 +113,21 @@ function parseRow(
   return { group, topic: getCell("topic"), partition, offset };
 }
 
-/**
- * Splits a line as RFC 4180 says, and drops the spaces outside quotes. Empty cells at the end are dropped, as long as `leastCells` remain.
- * The result is undefined if a quote is misplaced.
- */
-function trySplitCells(content: string, separator: string, leastCells: number): readonly string[] | undefined {
-  const pattern = new RegExp(`(?: *"((?:[^"]|"")*)" *|([^"${separator}]*))(${separator}|$)`, "y");
-  const cells: string[] = [];
-  for (;;) {
-    const [, quoted, plain = "", end] = pattern.exec(content) ?? [];
-    if (end === undefined) return undefined;
-    cells.push(quoted?.replaceAll('""', '"') ?? plain.trim());
-    if (end === "") return cells.slice(0, Math.max(leastCells, cells.findLastIndex((cell) => cell !== "") + 1));
+/** Splits the text into rows that are not empty. It drops the spaces outside quotes, and the empty cells after the third. */
+function splitLines(path: string, text: string) {
+  const options = { record_delimiter: ["\r\n", "\n", "\r"], trim: true, relax_column_count: true, skip_records_with_empty_values: true };
+  try {
+    const rows = parse(text, { ...options, info: true, raw: true }) as unknown as { record: string[]; raw: string; info: Info }[];
+    return rows.map(({ record, raw, info }) => {
+      const cells = record.slice(0, Math.max(3, record.findLastIndex((cell) => cell !== "") + 1));
+      return { line: info.lines, content: raw.trim(), cells };
+    });
+  } catch (error) {
+    if (!(error instanceof CsvError)) throw error;
+    const remedy = 'separate the fields by commas, put a whole field in quotes, and write a quote in it as ""';
+    // An open quote is noticed only at the end of the text. `raw` has the text from the start of its row.
+    const line = text.slice(0, text.lastIndexOf(String(error.raw).trim())).split(/\r\n?|\n/).length;
+    throw badLine(path, line, "a quote is misplaced or not closed", remedy);
   }
 }
 

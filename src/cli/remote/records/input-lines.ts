@@ -1,7 +1,4 @@
-/**
- * Splits the input of `weir produce` into lines. It accepts text as editors and shells save it, with a byte order mark, CRLF or UTF-16.
- * Bytes that are not text pass unchanged.
- */
+/** Splits the input of `weir produce` into lines. Bytes that are not text pass unchanged. */
 import { isUtf8 } from "node:buffer";
 import type { Clock } from "../../../base/clock.ts";
 import { tryParseJson } from "../../../base/text/json.ts";
@@ -13,20 +10,16 @@ import { asBuffer, trimLine } from "../../../client/records/record-lines.ts";
 export type Chunks = AsyncIterable<Uint8Array>;
 /** Consecutive lines of the input. A line is undefined if it has become part of a later one. */
 export type Lines = readonly (Uint8Array | undefined)[];
-type Encoding = "bytes" | "utf-16le" | "utf-16be";
 
 const LINE_FEED = 0x0a;
 const CARRIAGE_RETURN = 0x0d;
 const OPEN_OBJECT = 0x7b;
 const LINE_END = Uint8Array.of(LINE_FEED);
-const UTF8_MARK = Buffer.from("\uFEFF");
 /**
  * The maximum size of an input line of `weir produce`. It equals Kafka's default of `socket.request.max.bytes`, so a longer line would not
  * fit into a request.
  */
 const MAX_LINE_BYTES = 100 * 1024 * 1024;
-/** The most bytes at the start of the input that are examined to detect its encoding. */
-const HEAD_BYTES = 64 * 1024;
 /** How much of a pipe `readAhead` collects, and how long it waits for that. */
 const AHEAD = { bytes: 32 * 1024 * 1024, ms: 2000 };
 
@@ -146,70 +139,4 @@ export async function* readWhole(chunks: Chunks, isArray: boolean): AsyncGenerat
   const bad = items.findIndex((item) => !isUtf8(item) || tryParseJson(item.toString()) === undefined);
   if (bad >= 0) throw usage(`item ${bad + 1} of the array is not JSON in UTF-8`, "correct the input");
   if (items.length > 0) yield items;
-}
-
-/**
- * Removes a byte order mark, and converts UTF-16 to UTF-8. For invalid UTF-16, it yields the valid part and then throws the Trouble
- * "usage".
- */
-export async function* toUtf8(chunks: Chunks): AsyncGenerator<Uint8Array> {
-  let pending: Buffer = Buffer.alloc(0);
-  let encoding: Encoding | undefined;
-  function* convert(isEnd: boolean): Generator<Uint8Array> {
-    if (encoding === undefined) {
-      encoding = chooseEncoding(pending, isEnd);
-      if (encoding === undefined) return;
-      const mark = encoding === "bytes" ? UTF8_MARK : toUnits("\uFEFF", encoding);
-      while (pending.subarray(0, mark.length).equals(mark)) pending = pending.subarray(mark.length);
-    }
-    if (encoding === "bytes") {
-      yield pending;
-      pending = Buffer.alloc(0);
-      return;
-    }
-    const text = fromUnits(pending, encoding).replace(/[\ud800-\udbff]$/, "");
-    // A NUL character counts as invalid, like an unpaired surrogate. It shows that the input is UTF-32, whose first bytes look like UTF-16.
-    const badAt = text.search(/[\p{Cs}\0]/u);
-    yield Buffer.from(badAt < 0 ? text : text.slice(0, badAt));
-    pending = pending.subarray(2 * text.length);
-    if (badAt >= 0 || (isEnd && pending.length > 0))
-      throw usage("it is not UTF-16, although the input begins so", "save the input as UTF-8, or keep its bytes with --raw");
-  }
-  for await (const chunk of chunks) {
-    pending = pending.length === 0 ? Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length) : Buffer.concat([pending, chunk]);
-    yield* convert(false);
-  }
-  yield* convert(true);
-}
-
-function toUnits(text: string, encoding: Encoding): Buffer {
-  const units = Buffer.from(text, "utf16le");
-  return encoding === "utf-16be" ? units.swap16() : units;
-}
-
-/** Decodes UTF-16. It keeps unpaired surrogates, which a TextDecoder would replace. An odd byte at the end is left out. */
-function fromUnits(bytes: Buffer, encoding: Encoding): string {
-  const units = Buffer.from(bytes.subarray(0, bytes.length - (bytes.length % 2)));
-  return (encoding === "utf-16be" ? units.swap16() : units).toString("utf16le");
-}
-
-/**
- * Detects the input's encoding from its first bytes, or returns undefined if more bytes are needed. Binary records can begin like UTF-16,
- * so the first line must also end with a UTF-16 line feed.
- */
-function chooseEncoding(all: Buffer, isEnd: boolean): Encoding | undefined {
-  const head = all.subarray(0, HEAD_BYTES);
-  const isFinal = isEnd || head.length === HEAD_BYTES;
-  const mayBeMarked = head.length < UTF8_MARK.length && head.equals(UTF8_MARK.subarray(0, head.length));
-  if (!isFinal && (mayBeMarked || (head.length === 1 && head[0] !== LINE_FEED))) return undefined;
-  for (const encoding of ["utf-16le", "utf-16be"] as const) {
-    const text = fromUnits(head, encoding);
-    const isMarked = text.startsWith("\uFEFF");
-    // Without a byte order mark, the input is taken for UTF-16 only if its first line then decodes to printable characters below U+0100.
-    if (!isMarked && !/^[\t\r -~\xa0-\xff]+(?:\n|$)/.test(text)) continue;
-    if (text.includes("\n")) return encoding;
-    if (!isFinal) return undefined;
-    if (head.length % 2 === 0 && !head.includes(LINE_FEED) && (isMarked || text.length > 3)) return encoding;
-  }
-  return "bytes";
 }

@@ -3,13 +3,14 @@
  * applies.
  */
 import { isUtf8 } from "node:buffer";
+import { toUtf8 } from "../../../base/text/text-file.ts";
 import { keepTrouble, usage } from "../../../base/trouble.ts";
 import { describeMissingPartition, looksExported, parseRecordLine, trimLine } from "../../../client/records/record-lines.ts";
 import type { RecordHeader } from "../../../protocol/records.ts";
 import type { RecordPart } from "../../../schema/wire-format.ts";
 import { type KeepsPart, LineEncoder } from "../schemas/encode-lines.ts";
 import type { OpenSchemas, SchemaArguments } from "../schemas/produce-schemas.ts";
-import { type Chunks, joinDocuments, type Lines, readInput, readLines, readWhole, toUtf8 } from "./input-lines.ts";
+import { type Chunks, joinDocuments, type Lines, readInput, readLines, readWhole } from "./input-lines.ts";
 import type { ReadRecords } from "./line-sender.ts";
 import { type LineLayout, parseEachLine, splitLines } from "./text-lines.ts";
 
@@ -34,6 +35,8 @@ export interface InputArguments {
 }
 
 const [CARRIAGE_RETURN, SPACE, TAB] = [0x0d, 0x20, 0x09];
+
+const badEncoding = (problem: string, remedy: string) => usage(`the input ${problem}`, `${remedy}, or keep its bytes with --raw`);
 
 /** Returns the parts of a record that the input can have. */
 export function listParts({ layout }: Pick<InputArguments, "layout">): readonly RecordPart[] {
@@ -73,7 +76,7 @@ export class ProduceInput {
 
   #split(open: () => Chunks): AsyncIterable<Lines> {
     const { isRaw, split, layout } = this.#args;
-    const chunks = isRaw ? readInput(open) : toUtf8(readInput(open));
+    const chunks = isRaw ? readInput(open) : toUtf8(readInput(open), badEncoding);
     if (split === "array" || split === "none") return readWhole(chunks, split === "array");
     const lines = readLines(chunks, isRaw);
     const isValue = layout !== "json" && (layout.keySeparator ?? layout.headers) === undefined;

@@ -36,7 +36,7 @@ async function judge(registry: RegistryClient, subject: string, schema: Schema, 
 export async function checkSchema(session: BrokerSession, name: string, file: SchemaFile, normalize: boolean): Promise<void> {
   const registry = openRegistry(session);
   const { subject, version } = parseVersionName("<subject>", name);
-  const verdict = await judge(registry, subject, await readSchemaFile(registry, subject, file, session.warn), version, normalize);
+  const verdict = await judge(registry, subject, await readSchemaFile(registry, subject, file), version, normalize);
   await session.print(renderVerdict(session, subject, verdict));
   if (!verdict.isCompatible) throw incompatible(name);
 }
@@ -48,7 +48,7 @@ export async function registerSchema(session: BrokerSession, subject: string, fi
   if (parseVersionName("<subject>", subject).version !== undefined && !(await unlessRefused(registry.listVersions(subject), 404))) {
     throw invalidValue("<subject>", subject, "leave the version out, because the registry assigns it");
   }
-  const schema = await readSchemaFile(registry, subject, file, session.warn);
+  const schema = await readSchemaFile(registry, subject, file);
   const registered = await registry.register(subject, schema, normalize).catch(async (error: unknown) => {
     if (!(error instanceof RegistryRefusal) || error.problems.length === 0) throw error;
     await session.print(renderVerdict(session, subject, { isCompatible: false, messages: [error.message], problems: error.problems }));

@@ -44,8 +44,7 @@ export async function openSchemas(
   const choose = async (part: RecordPart, { name, id, file }: PartSchema): Promise<SchemaChoice> => {
     const subject = `${topic.name}-${part}`;
     if (id !== undefined) return { subject, id };
-    if (file !== undefined)
-      return { subject, id: (await registry.register(subject, await readSchemaFile(registry, subject, file, session.warn))).id };
+    if (file !== undefined) return { subject, id: (await registry.register(subject, await readSchemaFile(registry, subject, file))).id };
     const given = parseVersionName(`--${part}-schema`, name ?? "");
     return given.version === undefined ? schemas.chooseVersion(part, given.subject) : { subject: given.subject, version: given.version };
   };

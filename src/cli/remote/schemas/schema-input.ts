@@ -1,7 +1,7 @@
-/** Parses the input of `weir schema`: version names, references, and schema files in the encodings that editors save. */
+/** Parses the input of `weir schema`: version names, references, and schema files. */
 import { extname } from "node:path";
 import { tryParseJson } from "../../../base/text/json.ts";
-import { tryDecodeSchema } from "../../../base/text/schema-text.ts";
+import { decodeTextFile } from "../../../base/text/text-file.ts";
 import { codeOf, invalidValue, messageOf, mistake, usage } from "../../../base/trouble.ts";
 import type { Reference, Schema } from "../../../client/registry/answers.ts";
 import { qualifyReference, type RegistryClient, type VersionName } from "../../../client/registry/registry-client.ts";
@@ -33,11 +33,9 @@ export function parseVersionName(option: string, text: string): { readonly subje
   throw invalidValue(option, text, "a version is a number of at least 1, or latest");
 }
 
-/** Decodes the bytes of a schema file. Throws the Trouble "usage" if the file is empty or is not text. */
-export function decodeSchemaText(name: string, bytes: Uint8Array, warn: (text: string) => void): string {
-  const { text, warning } = tryDecodeSchema(bytes) ?? {};
-  if (text === undefined) throw usage(`${name} is not a text file`, "name a schema, saved as UTF-8");
-  if (warning !== undefined) warn(`${name} ${warning}`);
+/** Decodes a schema file, with LF line endings. Throws the Trouble "usage" if the file is empty or is not text. */
+export function decodeSchemaText(name: string, bytes: Uint8Array): string {
+  const text = decodeTextFile(bytes, (problem, remedy) => usage(`${name} ${problem}`, remedy)).replace(/\r+\n?/g, "\n");
   if (text.trim() === "") throw usage(`${name} is empty`, "name a file with a schema");
   return text;
 }
@@ -90,17 +88,12 @@ async function readBytes(name: string, path: string): Promise<Uint8Array> {
 }
 
 /** Reads a schema file for `subject`, determines its type, and resolves its references. Rejects with a Trouble. */
-export async function readSchemaFile(
-  registry: RegistryClient,
-  subject: string,
-  file: SchemaFile,
-  warn: (text: string) => void,
-): Promise<Schema> {
+export async function readSchemaFile(registry: RegistryClient, subject: string, file: SchemaFile): Promise<Schema> {
   const { path, options } = file;
   const given = file.type === undefined ? undefined : SCHEMA_TYPES.find((type) => type === file.type?.toUpperCase());
   if (file.type !== undefined && given === undefined) throw invalidValue(options.type, file.type, "use avro, protobuf or json");
   const name = path === "-" ? "the standard input" : path;
-  const schema = decodeSchemaText(name, await readBytes(name, path), warn);
+  const schema = decodeSchemaText(name, await readBytes(name, path));
   const schemaType = given ?? inferType(path, schema);
   if (schemaType === undefined) throw usage(`the type of the schema in ${name} is not clear`, `add ${options.type} avro, protobuf or json`);
   const references: Reference[] = [];

@@ -121,7 +121,7 @@ async function readSides(
     if (previous === undefined) throw usage(`${escapeControls(named.name)} has no earlier version`, "name another version, or use --file");
     return [await readSide(registry, subject, previous), named];
   }
-  const read = await readSchemaFile(registry, subject, file, session.warn);
+  const read = await readSchemaFile(registry, subject, file);
   const { references, metadata, ruleSet } = named.schema;
   const keepsReferences = read.references.length === 0 && read.schemaType === named.schema.schemaType;
   const [cache, decoder] = [new SchemaCache(registry), openCommandDecoder()];

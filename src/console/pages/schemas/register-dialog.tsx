@@ -1,6 +1,6 @@
 /** Checks and registers a schema, under a new subject or as the next version of one. */
 import { useEffect, useRef, useState } from "preact/hooks";
-import { tryDecodeSchema } from "../../../base/text/schema-text.ts";
+import { decodeTextFile } from "../../../base/text/text-file.ts";
 import type { SchemaVersion } from "../../api/schemas/subject-schemas.ts";
 import {
   ApiError,
@@ -117,7 +117,6 @@ export function RegisterDialog({ subject: given, from, onRegistered, onClose }: 
     from?.references.map((each) => ({ ...each, version: each.version > 0 ? `${each.version}` : "" })) ?? [];
   const [form, setForm] = useState({ subject: given, type: from?.type ?? "AVRO", text: from?.text ?? "", references });
   const [last, setLast] = useState<{ form: typeof form; outcome: Outcome }>();
-  const [fileWarning, setFileWarning] = useState<string>();
   const checking = useAction();
   const [picker, result] = [useRef<HTMLInputElement>(null), useRef<HTMLDivElement>(null)];
   useEffect(() => result.current?.scrollIntoView({ block: "nearest" }), [last]);
@@ -156,9 +155,8 @@ export function RegisterDialog({ subject: given, from, onRegistered, onClose }: 
     if (file === undefined) return;
     try {
       if (file.size > MAX_FILE_BYTES) throw new Error(`the file has ${formatBytes(file.size)}, which is too large for a schema`);
-      const { text, warning } = tryDecodeSchema(new Uint8Array(await file.arrayBuffer())) ?? {};
-      if (text === undefined) throw new Error("the file is not text");
-      setFileWarning(warning && `The file ${warning}. Check its accents and symbols.`);
+      const fail = (problem: string, remedy: string) => new Error(`the file ${problem}; ${remedy}`);
+      const text = decodeTextFile(new Uint8Array(await file.arrayBuffer()), fail).replace(/\r+\n?/g, "\n");
       change({ text, type: TYPES_OF_FILES[file.name.split(".").at(-1) ?? ""] ?? form.type });
     } catch (error) {
       setLast({ form, outcome: toOutcome(error) });
@@ -197,7 +195,6 @@ export function RegisterDialog({ subject: given, from, onRegistered, onClose }: 
         label="Schema"
         value={form.text}
         onChange={(text) => change({ text })}
-        warning={fileWarning}
         placeholder={EXAMPLES[form.type]}
         rows={13}
         autoFocus={given !== ""}

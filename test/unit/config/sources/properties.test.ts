@@ -1,6 +1,5 @@
 /** Java's .properties syntax, as a table. */
 import { describe, expect, test } from "bun:test";
-import { decodeTextFile } from "../../../../src/base/text/text-file.ts";
 import { Trouble } from "../../../../src/base/trouble.ts";
 import { parseProperties } from "../../../../src/config/sources/properties.ts";
 
@@ -63,23 +62,8 @@ describe("Java .properties", () => {
 
   test("a malformed unicode escape names its line", () => {
     expect(() => parseProperties("a=1\nb=\\u12g4", "server.properties")).toThrow(Trouble);
-    expect(() => parseProperties("a=1\nb=\\u12g4", "server.properties")).toThrow("server.properties line 2");
-  });
-});
-
-describe("files as editors save them", () => {
-  const text = "broker.rack=Zürich\r\nnum.partitions=3\r\n";
-  const utf16 = Buffer.from(`\ufeff${text}`, "utf16le");
-  test.each([
-    ["UTF-8", Buffer.from(text)],
-    ["UTF-8 with a byte-order mark", Buffer.from(`\ufeff${text}`)],
-    ["ISO-8859-1, as Java reads it", Buffer.from(text, "latin1")],
-    ["UTF-16, little-endian", utf16],
-    ["UTF-16, big-endian", Buffer.from(utf16).swap16()],
-  ])("%s", (_, bytes) => {
-    expect(parseProperties(decodeTextFile(bytes), "file").map(({ key, value }) => [key, value])).toEqual([
-      ["broker.rack", "Zürich"],
-      ["num.partitions", "3"],
-    ]);
+    expect(() => parseProperties("# c:\\users\r\nb=\\u12g4\nc=1", "server.properties")).toThrow(
+      /^server.properties line 2: malformed \\uXXXX escape$/,
+    );
   });
 });

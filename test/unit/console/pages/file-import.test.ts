@@ -23,7 +23,7 @@ test("every encoding gives the same lines with their numbers, also across pieces
   const long = `{${"😀".repeat(300_000)}}`;
   const text = `{ü}\r\n\r\n${long}\r\n \r\n{z}`;
   const utf16 = (more: string) => Buffer.from(more, "utf16le");
-  for (const bytes of [Buffer.from(text), Buffer.from(`\uFEFF${text}\r\n\r\n`), utf16(text), utf16(`\uFEFF${text}`).swap16()]) {
+  for (const bytes of [Buffer.from(text), Buffer.from(`\uFEFF${text}\r\n\r\n`), utf16(`\uFEFF${text}`), utf16(`\uFEFF${text}`).swap16()]) {
     const work = new FileImport(new Blob([bytes]), 3);
     const { sent } = await run(work);
     expect([

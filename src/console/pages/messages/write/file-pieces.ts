@@ -2,6 +2,7 @@
  * Splits an imported file of JSON lines into request bodies, called pieces. Only one piece is in memory at a time. The broker parses the
  * lines.
  */
+import { toUtf8 } from "../../../../base/text/text-file.ts";
 
 const LINE_FEED = 0x0a;
 const MARK = [0xef, 0xbb, 0xbf];
@@ -14,37 +15,9 @@ export interface Piece {
   /** The number of the piece's first line in the file, counted from 1. */
   readonly firstLine: number;
   /** The lines without their line feeds. A blank line has length 0. */
-  readonly lines: readonly Uint8Array<ArrayBuffer>[];
+  readonly lines: readonly Uint8Array[];
   /** How much of the file has been read, from 0 to 1. */
   readonly share: number;
-}
-
-/**
- * Detects UTF-16 from the first two bytes of a file. That works without a byte order mark too, because JSON begins with an ASCII character,
- * which has a zero byte in UTF-16.
- */
-function findUtf16([first, second]: Uint8Array): string | undefined {
-  if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return "utf-16le";
-  return (first === 0xfe && second === 0xff) || (first === 0 && second !== 0) ? "utf-16be" : undefined;
-}
-
-async function* readAsUtf8(file: Blob): AsyncGenerator<readonly [bytes: Uint8Array<ArrayBuffer>, share: number]> {
-  let decoder: TextDecoder | undefined;
-  for (let at = 0; at < file.size; at += PIECE_BYTES) {
-    const read = await file
-      .slice(at, at + PIECE_BYTES)
-      .arrayBuffer()
-      .catch(() => Promise.reject(new Error("the file cannot be read. If it has changed, choose it again")));
-    let bytes = new Uint8Array(read);
-    const encoding = at === 0 ? findUtf16(bytes) : undefined;
-    if (encoding !== undefined) decoder = new TextDecoder(encoding as "utf-16", { fatal: true });
-    try {
-      if (decoder !== undefined) bytes = new TextEncoder().encode(decoder.decode(bytes, { stream: at + PIECE_BYTES < file.size }));
-    } catch {
-      throw new Error("the file begins as UTF-16 and does not go on so. Save it as UTF-8");
-    }
-    yield [bytes, Math.min(1, (at + PIECE_BYTES) / file.size)];
-  }
 }
 
 /** Returns whether a line has only byte order marks and white space, by the same rule as the broker's `trimLine`. */
@@ -57,16 +30,27 @@ function isBlank(line: Uint8Array): boolean {
 export async function* readPieces(file: Blob): AsyncGenerator<Piece> {
   let firstLine = 1;
   /** The pieces of a line whose end has not been read yet. */
-  let parts: Uint8Array<ArrayBuffer>[] = [];
-  for await (const [bytes, share] of readAsUtf8(file)) {
-    const lines: Uint8Array<ArrayBuffer>[] = [];
+  let parts: Uint8Array[] = [];
+  let share = 0;
+  async function* readChunks(): AsyncGenerator<Uint8Array> {
+    for (let at = 0; at < file.size; at += PIECE_BYTES) {
+      const read = await file
+        .slice(at, at + PIECE_BYTES)
+        .arrayBuffer()
+        .catch(() => Promise.reject(new Error("the file cannot be read. If it has changed, choose it again")));
+      share = Math.min(1, (at + PIECE_BYTES) / file.size);
+      yield new Uint8Array(read);
+    }
+  }
+  for await (const bytes of toUtf8(readChunks(), (problem, remedy) => new Error(`the file ${problem}; ${remedy}`))) {
+    const lines: Uint8Array[] = [];
     for (let from = 0; from <= bytes.length; ) {
       const found = bytes.indexOf(LINE_FEED, from);
       const end = found < 0 ? bytes.length : found;
       parts.push(bytes.subarray(from, end));
       from = end + 1;
       if (found < 0 && share < 1) break;
-      const line = parts.length === 1 ? parts[0]! : new Uint8Array(await new Blob(parts).arrayBuffer());
+      const line = parts.length === 1 ? parts[0]! : new Uint8Array(await new Blob(parts as Uint8Array<ArrayBuffer>[]).arrayBuffer());
       lines.push(isBlank(line) ? line.subarray(0, 0) : line);
       parts = [];
     }

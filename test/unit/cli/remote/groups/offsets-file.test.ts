@@ -19,14 +19,11 @@ test("Kafka's export of several groups keeps every character of their names", ()
 });
 
 test.each([
-  "topic,partition,offset\r\norders,1,20\r\n",
-  "Offset,Group,Topic,Partition\n20,billing,orders,1",
-  "orders;1;20\n;;\n",
-  "orders\t1\t20\r",
+  "orders,1,20\r\n,,\r\n",
+  "orders,1,20\r",
   "orders,1,20,\n",
   "orders,1,20\norders,1,20, ,\n",
   "billing,orders,1,20,\nbilling,orders,1,20\n",
-  "topic;partition;offset;\norders;1;20;",
   ' orders , "1" , 20 ',
   "orders,1,20\norders,1,20\n",
 ])("a spreadsheet's form of a row gives that row: %j", (text) => {
@@ -54,15 +51,19 @@ test.each([
   ["orders,1,", "the offset is empty"],
   [",1,5", "the topic is empty"],
   ["orders,0,6", "orders:0 has offset 6 here, and 5 in line 1"],
-  ["topic,partition,offset", '"partition" is not a valid partition'],
+  ["topic,partition,offset", "the file cannot have a header"],
+  ["Offset,Group,Topic,Partition", "the file cannot have a header"],
+  ["orders;1;20", "its fields are separated by semicolons or tabs"],
+  ["orders\t1\t20", "its fields are separated by semicolons or tabs"],
   ["#orders,1,5", "the file cannot have comments"],
-  ['"orders,1,5', "a quote is misplaced"],
+  ['"orders,1,5\norders,2,5', "a quote is misplaced"],
+  ['"orders";1;5', "a quote is misplaced"],
 ])("the line %j is an error that names the line", (line, problem) => {
-  expect(() => read(`orders,0,5\n\n${line}\n`, "billing")).toThrow(failure(`line 3 of plan.csv: ${problem}`));
+  expect(() => read(`orders,0,5\r\n,,\r\n${line}\n`, "billing")).toThrow(failure(`line 3 of plan.csv: ${problem}`));
 });
 
 test("a file that gives no offset to a known group is an error", () => {
-  for (const text of ["", "\n\n", "topic,partition,offset\n"]) expect(() => read(text, "billing")).toThrow(failure("has no offsets"));
+  for (const text of ["", "\n\n", ",,\n"]) expect(() => read(text, "billing")).toThrow(failure("has no offsets"));
   expect(() => read("orders,0,5")).toThrow(failure("line 1 of plan.csv: it names no group"));
   expect(() => read("orders,0,1,234", "billing")).toThrow(failure('no line has group "billing"'));
 });

@@ -19,16 +19,9 @@ test("a version follows the last colon, except for those of a context", () => {
 test("a file is read as editors save it", () => {
   const text = '{"doc":\n"ü €"}\n';
   const windows = text.replaceAll("\n", "\r\n");
-  const utf16 = (mark: string) => Buffer.from(mark + windows, "utf16le");
-  const warnings: string[] = [];
-  const decode = (bytes: Uint8Array): string => decodeSchemaText("f", bytes, (warning) => warnings.push(warning));
-  for (const bytes of [Buffer.from(`\uFEFF${windows}`), utf16("\uFEFF"), utf16(""), utf16("\uFEFF").swap16(), utf16("").swap16()]) {
-    expect(decode(bytes)).toBe(text);
-  }
-  expect(warnings).toEqual([]);
-  expect(decode(Buffer.from(text.replace("€", "\x80"), "latin1"))).toBe(text);
-  expect(warnings).toEqual(["f is not UTF-8, and is read as Windows-1252"]);
-  expect(() => decode(Buffer.from("PK\x03\x04\0\0"))).toThrow("f is not a text file");
+  const decode = (bytes: Uint8Array): string => decodeSchemaText("f", bytes);
+  for (const encoding of ["utf8", "utf16le"] as const) expect(decode(Buffer.from(`\uFEFF${windows}`, encoding))).toBe(text);
+  expect(() => decode(Buffer.from(text.replace("€", "\x80"), "latin1"))).toThrow("f is not valid UTF-8 in line 2");
   expect(() => decode(Buffer.from("\uFEFF \n"))).toThrow("f is empty");
 });
 
