@@ -23,6 +23,7 @@ export const ADVANCED_SETTINGS: readonly SettingName[] = [
   "sweep.interval.ms",
   "wal.write.method",
   "takeover.standby.enable",
+  "upgrade.accept.effects",
   "max.pending.requests.per.connection",
   "cloud.metadata.url",
   "segment.zstd.yield",

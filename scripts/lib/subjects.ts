@@ -5,7 +5,7 @@ import { ScriptFailure } from "./process.ts";
 export type Subjects = Readonly<Record<string, string>>;
 
 export const SETTING_SUBJECTS: Subjects = {
-  "Cluster and failover": "cluster. brokers advertised. peer. takeover. drain. cloud",
+  "Cluster and failover": "cluster. brokers advertised. peer. takeover. drain. cloud upgrade.",
   "Write-ahead log": "wal",
   "Object store": "object. upload. segment. merge. replaced. deleted. sweep.",
   "Memory and requests": "ring. request. block. catch. max. memory.",

@@ -32,7 +32,7 @@ import type { RegisteredParts } from "./parts.ts";
 import type { Service } from "./services.ts";
 import { enableHttpLogins } from "./wire-http.ts";
 
-export function wireTenantLookup(metadata: RegisteredParts["metadata"]): TenantLookup {
+export function wireTenantLookup(metadata: Pick<RegisteredParts["metadata"], "image">): TenantLookup {
   return new ImageTenants(metadata);
 }
 

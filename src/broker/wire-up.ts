@@ -65,7 +65,7 @@ import { migrateCluster } from "./start/migration.ts";
 import { checkMovedDisk } from "./start/moved-disk.ts";
 import { StartRetry } from "./start/start-retry.ts";
 import { openCluster, probeStore, readOrFormatHeader, reportOtherWals, tryReadHeader } from "./start/start-steps.ts";
-import { type MachineWals, retireSurplusWals } from "./start/surplus-wals.ts";
+import { type MachineWals, refuseOccupiedMigration, retireSurplusWals } from "./start/surplus-wals.ts";
 import { clearFormerWal, isDeviceNeeded, prepareEvacuator, renewWal, saveFoundReplicas } from "./start/wal-renewal.ts";
 import { StepTimes } from "./step-times.ts";
 import { wireTables } from "./tables/wire-tables.ts";
@@ -289,6 +289,7 @@ async function prepareRegistration({ config, world }: FirstParts, lock: DeviceLo
   start.onNodeId?.(cluster.nodeId);
   const step = { config, world, cluster, header: foundHeader };
   await checkMovedDisk(step, foundDevice);
+  await refuseOccupiedMigration(step);
   await migrateCluster(step, retry);
   const wasDeviceNeeded = isDeviceNeeded(cluster.image, foundHeader);
   await saveFoundReplicas(step, foundDevice, retry);

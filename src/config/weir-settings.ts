@@ -477,6 +477,14 @@ export const WEIR_SETTINGS = [
     "File for ACL denials, administrative actions and logins to the console (events such as `acl.refused`, `admin.action` and `console.login`). Empty: they are in the ordinary log.",
   ),
   ours(
+    "upgrade.accept.effects",
+    "int",
+    "0",
+    "Accepts that the migration of an old cluster to this format level gives stored ACLs or settings a new effect. Without it, such a start stops, and names the entries and the level. It accepts no migration to another level. See docs/upgrade.md.",
+    { min: 0 },
+    "low",
+  ),
+  ours(
     "takeover.standby.enable",
     "boolean",
     "true",

@@ -12,7 +12,7 @@
  * A broker that is suspected of having failed counts as absent without a ping. A broker that is shutting down counts as absent too.
  * Otherwise two brokers that stop together would pass their partitions back and forth.
  *
- * `controller.ts` calls this code before it places partitions. `recovery/outside-presence.ts` does the check for processes that have no
+ * `controller.ts` calls this code before it places partitions. `outside-presence.ts` does the check for processes that have no
  * connections to the brokers.
  */
 

@@ -28,6 +28,7 @@ import type {
   TopicRetention,
 } from "../metadata/cluster-metadata.ts";
 import type { BrokerState } from "../metadata/entities.ts";
+import type { ClusterImage } from "../metadata/image.ts";
 import { readList } from "../metadata/layout.ts";
 import type { LinkEdit } from "../metadata/links/link-edits.ts";
 import type { HttpAddress } from "../metadata/maps/broker-notes.ts";
@@ -408,8 +409,8 @@ export type Request =
   | { readonly kind: "repair-pages"; readonly repairs: readonly PageRepair[] }
   /** Pauses the retention of all topics (`metadata/maps/paused-retention.ts`). `weir restore` writes the metadata log entry itself. */
   | { readonly kind: "pause-retention" }
-  /** Migrates a cluster of an old format (`broker/start/migration.ts`). The process writes the metadata log entry itself. */
-  | { readonly kind: "migrate" }
+  /** Migrates a cluster of an old format, if `mayMigrate` agrees. The process writes the metadata log entry itself. */
+  | { readonly kind: "migrate"; readonly mayMigrate: (image: ClusterImage) => boolean }
   | {
       readonly kind: "changes";
       readonly nodeId: number;
@@ -445,6 +446,7 @@ export type Verdict =
    */
   | { readonly kind: "unretired" }
   | { readonly kind: "signed-off" }
+  | { readonly kind: "migrated" }
   /** The controller has ignored a broker's request, because it is a late duplicate of an earlier one. Nobody waits for this response. */
   | { readonly kind: "stale" }
   | { readonly kind: "outcomes"; readonly outcomes: readonly ChangeOutcome[] }

@@ -17,7 +17,7 @@ import { type Random, randomUuid } from "../base/random.ts";
 import { Trouble } from "../base/trouble.ts";
 import { noteWork } from "../base/work/loop-work.ts";
 import { hasLeft } from "../metadata/broker-status.ts";
-import { FIRST_FORMAT } from "../metadata/cluster-format.ts";
+import { FIRST_FORMAT, needsMigration } from "../metadata/cluster-format.ts";
 import { SUPPORTED_FEATURES } from "../metadata/features.ts";
 import type { ClusterImage } from "../metadata/image.ts";
 import { ImageDraft } from "../metadata/image-draft.ts";
@@ -262,9 +262,12 @@ export class Controller {
       case "pause-retention":
         for (const record of pauseRetention(evaluation.draft.topics())) evaluation.add(record);
         return { kind: "outcomes", outcomes: [] };
-      case "migrate":
+      case "migrate": {
+        const { image } = this.#deps.log;
+        if (!needsMigration(image) || !request.mayMigrate(image)) return { kind: "outcomes", outcomes: [] };
         migrate(evaluation);
-        return { kind: "outcomes", outcomes: [] };
+        return { kind: "migrated" };
+      }
       case "changes":
         return applyChanges(evaluation, request);
     }

@@ -8,15 +8,7 @@ import { mistake, Trouble } from "../base/trouble.ts";
 import { markNote, markRemovals } from "../metadata/balance/marks.ts";
 import { readQuarantine } from "../metadata/balance/quarantines.ts";
 import { hasLeft, isRunning, RESTORE_WAL_ID } from "../metadata/broker-status.ts";
-import {
-  allows,
-  allowsBucket,
-  describeFormatNeed,
-  FIRST_FORMAT,
-  FORMAT_LEVELS,
-  needsMigration,
-  SERVED_FORMAT,
-} from "../metadata/cluster-format.ts";
+import { allows, allowsBucket, describeFormatNeed, FIRST_FORMAT, FORMAT_LEVELS, SERVED_FORMAT } from "../metadata/cluster-format.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import type { ImageDraft } from "../metadata/image-draft.ts";
 import {
@@ -203,7 +195,7 @@ export function tryRaiseFormat(evaluation: DraftEditor, level: number): boolean 
 
 /** Raises a cluster of an old format to the one that this release serves. */
 export function migrate(evaluation: DraftEditor): void {
-  if (needsMigration(evaluation.draft)) raiseFormat(evaluation, SERVED_FORMAT);
+  raiseFormat(evaluation, SERVED_FORMAT);
 }
 
 /**

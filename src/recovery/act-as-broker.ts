@@ -8,6 +8,7 @@
 import { assert } from "../base/assert.ts";
 import { mistake } from "../base/trouble.ts";
 import { getCommittedPosition, limitSizes, type OwnedPartitions, openOwnWal, ownPartitions } from "../broker/owned-partitions.ts";
+import { migrateCluster } from "../broker/start/migration.ts";
 import type { StepTimes } from "../broker/step-times.ts";
 import type { Undo } from "../broker/undo.ts";
 import type { World } from "../broker/world.ts";
@@ -23,7 +24,7 @@ import type { RemoteWal } from "../metadata/takeovers/takeover-state.ts";
 import type { WalPosition } from "../storage/types.ts";
 import type { WalDevice } from "../storage/wal/wal-device.ts";
 import type { WalHeader } from "../storage/wal/wal-format.ts";
-import { watchFence } from "./existing-cluster.ts";
+import { getStartRetry, watchFence } from "./existing-cluster.ts";
 
 export interface ActingWal {
   readonly header: WalHeader;
@@ -95,6 +96,7 @@ export async function actAsBroker(options: ActAsBrokerOptions, undo: Undo): Prom
     const message = `WAL ${walId} belongs to broker ${claimedBy.nodeId}, not to ${nodeId}`;
     throw mistake("wal-foreign", message, "start the broker with its own WAL: its partitions wait for that");
   }
+  await migrateCluster(options, getStartRetry(world));
   const config = new LiveConfig(options.config);
   limitSizes(config, world, wal.header);
   const wasKnown = cluster.image.getWal(walId) !== undefined;

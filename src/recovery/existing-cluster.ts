@@ -1,13 +1,13 @@
 /** Opens a cluster's metadata in the bucket without ever creating a cluster, for the commands that recover a failed broker. */
 import { mistake } from "../base/trouble.ts";
 import { confirmAskedId } from "../broker/start/asked-id-check.ts";
+import { checkFromOutside } from "../broker/start/outside-presence.ts";
 import { StartRetry } from "../broker/start/start-retry.ts";
 import type { Undo } from "../broker/undo.ts";
 import type { World } from "../broker/world.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
 import { type OpenedCluster, openClusterMetadata } from "../controller/open-cluster-metadata.ts";
 import { findClusterId } from "../metadata/log/cluster-id.ts";
-import { checkFromOutside } from "./outside-presence.ts";
 
 /**
  * Each process's policy for retrying object store requests. The policy remembers whether the store has ever responded. Once it has, a

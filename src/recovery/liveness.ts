@@ -7,8 +7,9 @@
  * - If no address can be reached, a firewall or a changed address may be the cause. The command then watches the metadata log, and fails if
  *   the broker writes to it.
  *
- * From cluster format 6 on, the command also writes a metadata log entry that asks an unreachable broker for a sign of life (a suspicion).
- * Even an idle broker must respond to that.
+ * The command also writes a metadata log entry that asks an unreachable broker for a sign of life (a suspicion). Even an idle broker must
+ * respond to that. These checks precede a migration, which would silence a broker of an old release. A cluster below format 6 cannot store
+ * a suspicion.
  */
 
 import { mistake } from "../base/trouble.ts";

@@ -6,6 +6,7 @@
  * shows that some of the records cannot be recovered.
  */
 import { mistake, Trouble } from "../base/trouble.ts";
+import { checkFromOutside } from "../broker/start/outside-presence.ts";
 import { Undo } from "../broker/undo.ts";
 import type { World } from "../broker/world.ts";
 import type { Config } from "../config/config.ts";
@@ -14,7 +15,6 @@ import { isRunning } from "../metadata/broker-status.ts";
 import { isInUse } from "../metadata/takeovers/remote-wals.ts";
 import { listUploadedReplicas } from "../storage/wal/sides/uploaded-replica.ts";
 import { describeSide } from "../storage/wal/sides/wal-side.ts";
-import { checkFromOutside } from "./outside-presence.ts";
 import { reachBucket } from "./wal-sources.ts";
 
 /** The WAL of a broker whose machine is lost, if it can be recovered from a replica elsewhere. */

@@ -5,6 +5,7 @@
  */
 import { Trouble } from "../base/trouble.ts";
 import { getAskedId } from "../broker/start/asked-id-check.ts";
+import { migrateCluster } from "../broker/start/migration.ts";
 import { Undo } from "../broker/undo.ts";
 import type { World } from "../broker/world.ts";
 import type { Config } from "../config/config.ts";
@@ -61,16 +62,14 @@ export async function restoreCluster(
     const transactions = await listOpenTransactions({ config, world, cluster, walIds: wals.map(({ walId }) => walId) });
     if (!accept({ clusterId: image.clusterId, wals, recoverable, transactions })) return;
     await liveness.refuseWriting();
+    await migrateCluster({ config, world, cluster }, getStartRetry(world));
     await getStartRetry(world).run("pausing retention", () => cluster.submit({ kind: "pause-retention" }));
     // The lost brokers' WALs are recovered from their replicas in parallel, because each recovery may first wait 10 s to see whether its
     // broker is still alive.
     const evacuations = await Promise.allSettled(recoverable.map(({ nodeId }) => evacuate(config, world, { nodeId })));
     for (const evacuation of evacuations) if (evacuation.status === "rejected") throw evacuation.reason;
-    // The brokers are recorded as stopped in reverse order of their registration. In version 1 of the cluster's metadata format, no other
-    // broker can register while the one that registered last still counts as running.
-    const brokers = image.brokers().toSorted((left, right) => right.brokerEpoch - left.brokerEpoch);
     const troubles: Trouble[] = [];
-    for (const { nodeId, brokerEpoch } of brokers) {
+    for (const { nodeId, brokerEpoch } of image.brokers()) {
       const walIds = wals.filter((wal) => wal.nodeId === nodeId).map(({ walId }) => walId);
       if (walIds.length === 0) continue;
       try {

@@ -156,8 +156,8 @@ async function yieldToAttempt(step: PlanStep, { attempt }: RemoteWal, hasDevice:
 
 /**
  * Checks that a broker is really down before its WAL is recovered, and rejects if it is alive. The check connects to the broker's
- * listeners. From version 6 of the cluster's metadata format on, it also asks the broker to respond through the metadata log. It is used
- * for WALs without a remote replica.
+ * listeners, and asks the broker to respond through the metadata log. It is used for WALs without a remote replica. It precedes a
+ * migration, and a cluster below format 6 cannot store that request.
  */
 async function refuseLiving(step: PlanStep): Promise<void> {
   const { world, image, broker } = step;

@@ -164,8 +164,7 @@ export const EVENTS = {
   "quota.altered": "Client quotas were changed. The line names their users, clients or addresses.",
   "quota.alter-failed": "Client quotas could not be changed, because the metadata log could not be written in time.",
   "feature.updated": "A client raised or lowered the finalized level of a feature.",
-  "feature.format-effect":
-    "The cluster format was raised, and stored ACLs or settings have another effect now. The line names the first 100.",
+  "feature.format-effect": "The cluster was migrated, and stored ACLs or settings have another effect now. The line names the first 100.",
   "feature.format-old":
     "`share.version` or `streams.version` was raised, but has no effect yet. Run `weir features upgrade weir.format=9`.",
   "feature.update-failed": "Feature levels could not be changed, because the metadata log could not be written in time.",

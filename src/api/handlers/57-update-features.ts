@@ -10,8 +10,7 @@
  * are stored in any cluster format, because tools raise all features at once. If the format is too old for them to take effect, the
  * response has no error, but a message that says so.
  *
- * `weir.format` is Weir's own feature, which lets an upgraded cluster store newer formats. Kafka's clients do not see it
- * (`own/format-report.ts`). When it is raised, the response names the stored ACLs and configs whose effect changes (`format-effects.ts`).
+ * `weir.format` is Weir's own feature, the cluster format. Kafka's clients do not see it (`own/format-report.ts`).
  *
  * If several features of one request are invalid, the first in the request is reported. Kafka reports the first in a hash table.
  */
@@ -29,7 +28,7 @@ import {
   SUPPORTED_FEATURES,
 } from "../../metadata/features.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
-import { FORMAT_EFFECTS, type FormatEffect, UpgradeType } from "../../protocol/feature-update.ts";
+import { UpgradeType } from "../../protocol/feature-update.ts";
 import {
   type FeatureUpdateKey,
   newUpdatableFeatureResult,
@@ -39,20 +38,13 @@ import {
   updateFeaturesApi,
 } from "../../protocol/messages/update-features.ts";
 import type { ApiError } from "../answers.ts";
-import { listFormatEffects, summarizeEffect } from "../format-effects.ts";
 import { BaseHandler } from "../handler.ts";
 import { retryConflicts } from "../retry-conflicts.ts";
 import type { ApiServices } from "../services.ts";
 
-type Services = Pick<ApiServices, "admin" | "clock" | "config" | "logger" | "metadata" | "tenants">;
+type Services = Pick<ApiServices, "admin" | "clock" | "config" | "logger" | "metadata">;
 
 const ASK_BROKERS_WITHIN_MS = 2_000;
-const MAX_LOGGED_ITEMS = 100;
-/**
- * The maximum number of ACLs or configs that the response's message lists for each effect of a format upgrade. The message must fit into a
- * protocol string.
- */
-const MAX_NOTED_ITEMS = 5;
 const ATTEMPTS = { subject: "features", failedEvent: "feature.update-failed" } as const;
 
 export class UpdateFeaturesHandler extends BaseHandler<Services, UpdateFeaturesRequest, UpdateFeaturesResponse> {
@@ -61,19 +53,10 @@ export class UpdateFeaturesHandler extends BaseHandler<Services, UpdateFeaturesR
   readonly maxVersion = 2;
 
   async handle(request: UpdateFeaturesRequest): Promise<UpdateFeaturesResponse> {
-    const effects = await this.#findEffects(request);
     const error = await this.#update(request);
     if (error !== undefined) return newUpdateFeaturesResponse({ errorCode: error.code, errorMessage: error.message });
     const results = request.featureUpdates.map(({ feature }) => newUpdatableFeatureResult({ feature, errorMessage: "NONE" }));
     const { metadata, logger } = this.services;
-    if (effects.length > 0) {
-      for (const effect of request.validateOnly ? [] : effects) {
-        const { level, code, items } = effect;
-        logger.warn("feature.format-effect", summarizeEffect(effect, MAX_LOGGED_ITEMS), { level, code, count: items.length });
-      }
-      const errorMessage = effects.map((effect) => summarizeEffect(effect, MAX_NOTED_ITEMS)).join(" ");
-      return { ...newUpdateFeaturesResponse({ errorMessage, results }), unknownTaggedFields: FORMAT_EFFECTS.write(effects) };
-    }
     const asksForQueues = request.featureUpdates.some(({ feature, maxVersionLevel }) => needsQueuesFormat(feature) && maxVersionLevel > 0);
     const note = asksForQueues ? findQueuesFormatError(metadata.image) : undefined;
     if (note !== undefined && !request.validateOnly) logger.warn("feature.format-old", note);
@@ -82,15 +65,6 @@ export class UpdateFeaturesHandler extends BaseHandler<Services, UpdateFeaturesR
 
   override refuse(_request: UpdateFeaturesRequest, { code, message }: ApiError): UpdateFeaturesResponse {
     return newUpdateFeaturesResponse({ errorCode: code, errorMessage: message });
-  }
-
-  async #findEffects({ featureUpdates }: UpdateFeaturesRequest): Promise<readonly FormatEffect[]> {
-    const format = featureUpdates.find(({ feature }) => feature === FORMAT_FEATURE);
-    if (format === undefined) return [];
-    const { metadata, config, tenants } = this.services;
-    // Catch up with the metadata log first. A moment ago, another broker may have stored an ACL whose effect changes with the new format.
-    await metadata.readOn();
-    return listFormatEffects(metadata.image, config, tenants, format.maxVersionLevel);
   }
 
   async #update({ featureUpdates, validateOnly, timeoutMs }: UpdateFeaturesRequest): Promise<ApiError | undefined> {
@@ -124,6 +98,7 @@ export class UpdateFeaturesHandler extends BaseHandler<Services, UpdateFeaturesR
     if (level < FIRST_FORMAT || level > NEWEST_FORMAT) return invalid(`This release supports ${FIRST_FORMAT}-${NEWEST_FORMAT}.`);
     if (upgradeType !== UpgradeType.UPGRADE) return invalid("It never goes back.");
     const { metadata, admin, logger } = this.services;
+    if (level <= metadata.image.formatLevel) return undefined;
     // The format cannot be raised while a broker runs a release that does not support it. The controller enforces that. It is also checked
     // here, so that the error can name those brokers, and so that a dry run finds them.
     const older = (await admin.describeBrokers(ASK_BROKERS_WITHIN_MS))

@@ -110,9 +110,9 @@ function dropEntries(editor: RecordEditor): void {
 }
 
 /**
- * Replaces the original cluster's brokers with one stopped placeholder broker that leads all partitions. The metadata format version is not
- * raised, so the release that wrote the backup can open the restored cluster. In old format versions the former brokers and WALs cannot be
- * removed, so they stay.
+ * Replaces the original cluster's brokers with one stopped placeholder broker that leads all partitions. The format is not raised, because
+ * the first start migrates the cluster and checks the effects of that. An old format has no records that remove brokers or WALs, so they
+ * stay.
  */
 function replaceBrokers(editor: RecordEditor, nodeId: number, clusterId: string): void {
   const { draft } = editor;

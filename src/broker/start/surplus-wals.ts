@@ -9,8 +9,10 @@
  */
 import { keepTrouble, Trouble } from "../../base/trouble.ts";
 import { getWalKind, tryWalKindAt } from "../../config/wal-kinds.ts";
+import { findOccupation, occupiedTrouble } from "../../controller/sole-broker.ts";
 import { WAL_IN_USE_EXIT_CODE } from "../../machine/evacuator-process.ts";
 import { isRunning } from "../../metadata/broker-status.ts";
+import { needsMigration } from "../../metadata/cluster-format.ts";
 import type { BrokerState } from "../../metadata/entities.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import { isRebootOf } from "../../metadata/maps/reboots.ts";
@@ -73,6 +75,19 @@ export async function retireSurplusWals(step: RenewalStep, wals: MachineWals, re
     ),
   );
   return { retiredIds: found.filter((_, index) => retired[index]).map(({ nodeId }) => nodeId), kept };
+}
+
+/**
+ * Rejects with "cluster-occupied" before a migration, so that a start with a wrong `node.id` changes nothing. The registration checks that
+ * too, but later. A former broker of this machine is left to that check, because its WAL is uploaded in between.
+ */
+export async function refuseOccupiedMigration(step: RenewalStep): Promise<void> {
+  const { image, nodeId, clusterStore } = step.cluster;
+  if (!needsMigration(image) || step.config.get("cluster.brokers") === "many") return;
+  const neighbourIds = listFormerNeighbours(step).map((neighbour) => neighbour.nodeId);
+  const occupation = findOccupation(image, nodeId, neighbourIds);
+  if (occupation !== undefined && !neighbourIds.includes(occupation.by.nodeId))
+    throw await occupiedTrouble(occupation, nodeId, clusterStore);
 }
 
 /** Returns the leftover WALs that can be uploaded, and adds those that cannot to `kept`. */

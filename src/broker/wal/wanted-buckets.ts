@@ -1,12 +1,10 @@
 /** Derives from `wal` and `zone.buckets` which buckets this broker's WAL uses, and how often it writes to them. */
 
-import { mistake, type Trouble } from "../../base/trouble.ts";
 import type { WantedBucket } from "../../cluster/sides/bucket-preference.ts";
 import type { Config } from "../../config/config.ts";
 import { parseObjectStore } from "../../config/storage-urls.ts";
 import { usesZoneBuckets } from "../../config/wal-kinds.ts";
 import { getExpressIntervalMs, listSideBuckets, ZONE_BUCKET_TIMING } from "../../config/zones/zone-buckets.ts";
-import { allowsBucket, FORMAT_LEVELS, type FormatSource, formatUpgradeCommand } from "../../metadata/cluster-format.ts";
 import type { SideTiming } from "../../storage/wal/sides/bucket-side.ts";
 import { CLUSTER_STORE } from "../../storage/wal/sides/wal-side.ts";
 
@@ -49,22 +47,6 @@ export function tryFindNewAddress(config: BucketsConfig, logged: string): string
   if (logged === CLUSTER_STORE || stores.includes(logged)) return undefined;
   const getName = (store: string): string => parseObjectStore(store, "wal").name;
   return stores.find((store) => getName(store) === getName(logged));
-}
-
-/**
- * Returns an error if a bucket URL in `wal` or `zone.buckets` has a scheme or option that the cluster's metadata format is too old to
- * store. Otherwise it returns undefined.
- */
-export function findBucketFormatTrouble(config: BucketsConfig, image: FormatSource): Trouble | undefined {
-  const store = listSweptBuckets(config).find((each) => !allowsBucket(image, each));
-  if (store === undefined) return undefined;
-  const key = config.zoneBuckets.some((bucket) => bucket.store === store) ? "zone.buckets" : "wal";
-  const { name } = parseObjectStore(store, key);
-  return mistake(
-    "cluster-format-old",
-    `${name} in ${key} needs cluster format ${FORMAT_LEVELS.clouds} for its scheme or an option, and this cluster has format ${image.formatLevel}`,
-    `restart every broker with this release and its former \`${key}\`, run \`${formatUpgradeCommand(FORMAT_LEVELS.clouds)}\`, and change \`${key}\` afterwards`,
-  );
 }
 
 /** Returns a message that says why the WAL has no zone bucket to use. */

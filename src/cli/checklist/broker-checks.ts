@@ -1,6 +1,5 @@
 /** The rows of the checklist about the brokers themselves: their number, zones, health, releases, storage and limits. */
 import { groupByMachine, nameBrokers } from "../../client/admin/machines.ts";
-import { formatUpgradeCommand } from "../../metadata/cluster-format.ts";
 import type { BrokerReportFields } from "../../protocol/broker-report.ts";
 import { type Check, failed, ok, unknown, warning } from "../doctor/doctor-rows.ts";
 import { counted } from "../output.ts";
@@ -29,7 +28,6 @@ export function checkBrokers(facts: ClusterFacts): readonly Check[] {
     ofReports("zones", checkZones),
     checkHealth("health", facts),
     ofReports("release", checkRelease),
-    checkFormat("format", facts),
     ...[WAL, BUCKET, BUCKET_TLS, OPEN_FILES].map((rule) => judgeEachBroker(facts, rule)),
   ];
 }
@@ -84,14 +82,6 @@ function checkRelease(check: string, reports: readonly BrokerReportFields[]): Ch
   if (new Set(known.map(({ text }) => text)).size > 1) return failed(check, describeByBroker(known), "finish the rolling upgrade");
   const silent = reports.filter(({ version, commit }) => !version || !commit).map(({ id }) => ({ id, text: "its release is not known" }));
   return silent.length > 0 ? unknown(check, describeByBroker(silent), null) : ok(check, `all brokers run ${known[0]?.text}`);
-}
-
-function checkFormat(check: string, { format }: ClusterFacts): Check {
-  if (format instanceof Unread) return unread(check, format);
-  const { name, level, maxVersion } = format;
-  if (level >= maxVersion) return ok(check, `${name} is ${level}, the newest`);
-  const remedy = `when no broker needs to go back to an earlier release, run \`${formatUpgradeCommand(maxVersion)}\``;
-  return failed(check, `${name} is ${level}, and the newest is ${maxVersion}`, remedy);
 }
 
 const WAL: BrokerRule = {

@@ -8,7 +8,7 @@ import type { Judgement } from "../../client/admin/attention.ts";
 import type { ClusterState } from "../../client/admin/read-attention.ts";
 import { parseObjectStore } from "../../config/storage-urls.ts";
 import type { StorePlace } from "../../objectstore/kinds/store-kind.ts";
-import type { BrokerReportFields, FormatReport } from "../../protocol/broker-report.ts";
+import type { BrokerReportFields } from "../../protocol/broker-report.ts";
 import type { Acl } from "../../security/acl.ts";
 
 /** Stands for a fact that could not be read. */
@@ -62,7 +62,6 @@ export interface ClusterFacts {
   /** The facts about each broker, except those that have left the cluster. The list is never empty. */
   readonly brokers: Read<readonly BrokerFacts[]>;
   readonly health: Read<Judgement & Pick<ClusterState, "findings">>;
-  readonly format: Read<FormatReport>;
   /** The ACLs that allow something to `User:ANONYMOUS` or `User:*`. */
   readonly publicAcls: Read<readonly Acl[]>;
 }

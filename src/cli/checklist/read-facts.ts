@@ -9,7 +9,7 @@ import { keepTrouble, unlessTrouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
 import { findAcls } from "../../client/admin/acl-requests.ts";
 import { askBrokersById } from "../../client/admin/ask-brokers.ts";
-import { describeBrokers, unsupported } from "../../client/admin/brokers.ts";
+import { describeBrokers } from "../../client/admin/brokers.ts";
 import { describeConfigs } from "../../client/admin/configs.ts";
 import { readAttention } from "../../client/admin/read-attention.ts";
 import { askPart } from "../../client/bug-report/broker-parts.ts";
@@ -17,10 +17,8 @@ import { ReportRun } from "../../client/bug-report/report-run.ts";
 import type { ClientConnection, Place } from "../../client/client-connection.ts";
 import { expectSuccess } from "../../client/client-troubles.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
-import { askBroker } from "../../client/own-calls.ts";
 import { HIDDEN } from "../../config/sources/harmless-values.ts";
 import { parseObjectStore } from "../../config/storage-urls.ts";
-import { FORMAT_CALL } from "../../protocol/broker-report.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
 import { describeClusterApi, newDescribeClusterRequest } from "../../protocol/messages/describe-cluster.ts";
 import { EVERY_USER, PatternType, Permission } from "../../security/acl.ts";
@@ -56,14 +54,13 @@ export async function readClusterFacts(client: KafkaClient, timeoutMs: number): 
   const connect = (): KafkaClient => run.makeClient([place]);
   const publicFilters = [ANONYMOUS, EVERY_USER].map((principal) => ({ ...ANY_ALLOW, principal }));
   const cluster = collect(run, "cluster", describeCluster(connect()));
-  const [described, brokers, health, format, publicAcls] = await Promise.all([
+  const [described, brokers, health, publicAcls] = await Promise.all([
     cluster,
     readBrokers(run, connect(), cluster),
     collect(run, "health", readHealth(connect())),
-    collect(run, "format", readFormat(connect())),
     collect(run, "ACLs", findAcls(connect(), publicFilters)),
   ]);
-  return { clusterId: described instanceof Unread ? described : described.clusterId, brokers, health, format, publicAcls };
+  return { clusterId: described instanceof Unread ? described : described.clusterId, brokers, health, publicAcls };
 }
 
 /**
@@ -90,12 +87,6 @@ async function readHealth(client: KafkaClient) {
     const { judgement, findings } = await readAttention(client, await askBrokersById(client, { isSurveyed: true }));
     if (findHealthGap(judgement) === undefined || attempt === HEALTH_ATTEMPTS) return { ...judgement, findings };
   }
-}
-
-async function readFormat(client: KafkaClient) {
-  const format = await askBroker(await client.any(), FORMAT_CALL, null, "the format cannot be read");
-  if (format === undefined) throw unsupported("report its format");
-  return format;
 }
 
 /**

@@ -1,13 +1,14 @@
 /** `weir doctor`: whether this broker's settings are compatible with the cluster whose metadata log is in the bucket. */
 
 import { confirmAskedId, getAskedId } from "../../broker/start/asked-id-check.ts";
-import { findBucketFormatTrouble } from "../../broker/wal/wanted-buckets.ts";
+import { describeEffect, listFormatEffects } from "../../broker/start/format-effects.ts";
+import { acceptsEffects, EFFECTS_REMEDY, listOldBrokers } from "../../broker/start/migration.ts";
 import type { World } from "../../broker/world.ts";
 import type { Config } from "../../config/config.ts";
 import { parseTopicValue } from "../../config/topic-settings.ts";
 import { usesPeers } from "../../config/wal-kinds.ts";
 import { listServing } from "../../metadata/broker-status.ts";
-import { allows, FORMAT_FEATURE, FORMAT_LEVELS, formatUpgradeCommand, NEWEST_FORMAT } from "../../metadata/cluster-format.ts";
+import { needsMigration, SERVED_FORMAT } from "../../metadata/cluster-format.ts";
 import type { BrokerView } from "../../metadata/cluster-metadata.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import { findClusterId } from "../../metadata/log/cluster-id.ts";
@@ -15,28 +16,22 @@ import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
 import { type Check, failed, failedBy, ok, warning } from "./doctor-rows.ts";
 
-/**
- * Checks that the cluster's format version allows remote WAL replicas, and returns the result as a row of the `weir doctor` report. There
- * is no row if replicas are allowed but this broker uses none. `image` is the cluster metadata, or undefined if there is no cluster yet.
- */
-export function checkFormat(
-  { walRemote }: Pick<Config, "walRemote">,
-  image: Pick<ClusterImage, "slot" | "formatLevel"> | undefined,
-): readonly Check[] {
+/** Says whether the next start migrates the cluster, and what follows from that. `image` is undefined if there is no cluster yet. */
+export function checkMigration(config: Config, image: ClusterImage | undefined): readonly Check[] {
+  if (image === undefined || !needsMigration(image)) return [];
   const check = "cluster format";
-  const level = image === undefined || image.slot === 0 ? NEWEST_FORMAT : image.formatLevel;
-  if (allows({ formatLevel: level }, "sides"))
-    return walRemote === undefined ? [] : [ok(check, `${FORMAT_FEATURE} ${level} allows a remote WAL replica`)];
-  const detail = `${FORMAT_FEATURE} is ${level}, and a WAL with a remote replica needs ${FORMAT_LEVELS.sides}`;
-  if (walRemote === undefined) return [ok(check, detail)];
-  const raise = formatUpgradeCommand(FORMAT_LEVELS.sides);
-  return [failed(check, detail, `run every broker with this release and its former wal, and then run \`${raise}\``)];
-}
-
-/** Returns a failed row if the cluster's format level is too old for the buckets in `wal` and `zone.buckets`, and otherwise no row. */
-export function checkBucketFormat(config: Config, image: ClusterImage | undefined): readonly Check[] {
-  const trouble = image === undefined || image.slot === 0 ? undefined : findBucketFormatTrouble(config, image);
-  return trouble === undefined ? [] : [failedBy("cluster format", trouble, "")];
+  const detail = `the next start migrates the cluster from format ${image.formatLevel} to ${SERVED_FORMAT}, and there is no way back to a release before 0.7.0`;
+  const rows = [warning(check, detail, "if you may want to go back, make a backup or a copy of the bucket and the WALs first")];
+  const oldIds = listOldBrokers(image).map(({ nodeId }) => nodeId);
+  if (oldIds.length > 0) {
+    const old = `brokers of a release before 0.7.0 have not recorded a stop: ${oldIds.join(", ")}`;
+    rows.push(warning(check, old, "stop all brokers before you start one with this release"));
+  }
+  for (const effect of listFormatEffects(image, config, config.nodeId)) {
+    const described = describeEffect(effect, effect.items.length);
+    rows.push(acceptsEffects(config) ? ok(check, `accepted: ${described}`) : failed(check, described, EFFECTS_REMEDY));
+  }
+  return rows;
 }
 
 /** Returns whether relaying of records between zones is turned on for this broker, for the cluster or for any topic. */

@@ -30,7 +30,7 @@ import { endWithBug, writeLine } from "../terminal.ts";
 import { checkAdvertised } from "./doctor-advertised.ts";
 import { checkDevice, checkFileSystem, checkStore, warnOfMemory } from "./doctor-checks.ts";
 import { checkCloud } from "./doctor-cloud.ts";
-import { asksForRelaying, checkAskedId, checkBucketFormat, checkFormat, checkRack } from "./doctor-cluster.ts";
+import { asksForRelaying, checkAskedId, checkMigration, checkRack } from "./doctor-cluster.ts";
 import { checkConnect, checkConsole, checkSingleSignOn } from "./doctor-console.ts";
 import { checkDirectRequests } from "./doctor-direct.ts";
 import { checkFindings } from "./doctor-findings.ts";
@@ -201,8 +201,7 @@ async function tryStore(config: BrokerConfig, world: World): Promise<StoreFindin
   try {
     const store = await world.openObjectStore();
     const rows = await checkStore(config.objectStore, store, world, world.crc32c);
-    const cluster =
-      (isShared(config) || isSupervised(config)) && rows[0]?.verdict === "ok" ? await tryCluster(config, store, world) : { rows: [] };
+    const cluster = rows[0]?.verdict === "ok" ? await tryCluster(config, store, world) : { rows: [] };
     const asked = rows[0]?.verdict === "ok" ? await checkAskedId(config, store, world) : [];
     const found = rows[0]?.verdict === "ok" ? await findClusterId({ ...world, store }).catch(ignoreTrouble) : undefined;
     await store.close();
@@ -216,8 +215,8 @@ async function tryCluster(config: BrokerConfig, store: ObjectStore, world: World
   try {
     const { clusterId, exists } = await findClusterId({ ...world, store });
     const image = exists ? (await openAuditedCluster(store, world)).log.image : undefined;
-    const ofBuckets = checkBucketFormat(config, image);
-    return { rows: ofBuckets.length > 0 ? ofBuckets : checkFormat(config, image), clusterId, image };
+    const rows = checkMigration(config, image);
+    return isShared(config) || isSupervised(config) ? { rows, clusterId, image } : { rows };
   } catch (error) {
     return { rows: [failedBy("metadata log", error, "run `weir audit`")] };
   }

@@ -4,6 +4,7 @@
  * nothing.
  */
 import { formatHostAndPort } from "../../base/ip-address.ts";
+import { shakeHands } from "../../broker/start/outside-presence.ts";
 import { type AddressState, askListeners } from "../../broker/start/peer-check.ts";
 import type { World } from "../../broker/world.ts";
 import type { Config } from "../../config/config.ts";
@@ -12,7 +13,6 @@ import type { Routes } from "../../machine/routes.ts";
 import { findPeerListener, isRunning } from "../../metadata/broker-status.ts";
 import type { BrokerState } from "../../metadata/entities.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
-import { shakeHands } from "../../recovery/outside-presence.ts";
 import { type Check, failed, ok, warning } from "./doctor-rows.ts";
 
 const WITHIN_MS = 2_000;

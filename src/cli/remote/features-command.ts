@@ -1,11 +1,11 @@
 /** `weir features`: shows the cluster's feature levels, and raises or lowers them while the cluster runs (UpdateFeatures). */
 
-import { escapeControls, usage } from "../../base/trouble.ts";
+import { usage } from "../../base/trouble.ts";
 import type { ClientConnection } from "../../client/client-connection.ts";
 import { expectSuccess } from "../../client/client-troubles.ts";
 import { askBroker } from "../../client/own-calls.ts";
 import { FORMAT_CALL } from "../../protocol/broker-report.ts";
-import { FORMAT_EFFECTS, UpgradeType } from "../../protocol/feature-update.ts";
+import { UpgradeType } from "../../protocol/feature-update.ts";
 import type { ApiVersionsResponse } from "../../protocol/messages/api-versions.ts";
 import { describeClusterApi } from "../../protocol/messages/describe-cluster.ts";
 import { newFeatureUpdateKey, newUpdateFeaturesRequest, updateFeaturesApi } from "../../protocol/messages/update-features.ts";
@@ -72,7 +72,7 @@ export async function changeFeatures(
 ): Promise<void> {
   const { client, output, print } = session;
   const wanted = named === "latest" ? named : named.map(parseLevel);
-  const { changed, note, effects } = await client.retrying(async () => {
+  const { changed, note } = await client.retrying(async () => {
     const connection = await client.any();
     const known = listFeatures(connection);
     const levels = wanted === "latest" ? known.map(({ name, maxVersion }) => ({ name, level: maxVersion })) : wanted;
@@ -83,9 +83,8 @@ export async function changeFeatures(
     const answer = await connection.request(updateFeaturesApi, request, { min: FIRST_WITH_UPGRADE_TYPE });
     expectSuccess(answer, "no feature level was changed");
     const features = levels.map(({ name, level }) => ({ name, from: known.find((each) => each.name === name)?.level ?? null, level }));
-    // Weir also uses `errorMessage` in a successful response, as a note for the user. The note says that a feature level has no effect
-    // until the cluster format is upgraded, or it summarizes what the change does.
-    return { changed: features, note: answer.errorMessage || undefined, effects: FORMAT_EFFECTS.read(answer) };
+    // A broker of 0.7.0 in a cluster of an old format puts a note for the user into a successful response.
+    return { changed: features, note: answer.errorMessage || undefined };
   });
   const lines = changed.map(({ name, from, level }) => {
     // `from`, the previous level, is null for Weir's cluster format. Previous levels come from ApiVersions, which does not list the cluster
@@ -94,9 +93,8 @@ export async function changeFeatures(
     if (from === level) return `${name} is at ${level} already\n`;
     return isDryRun ? `${name} can go from ${from} to ${level}\n` : `${name} went from ${from} to ${level}\n`;
   });
-  if (note !== undefined && effects === undefined) lines.push(`${note}\n`);
-  for (const { message, items } of effects ?? []) lines.push(`${message}:\n${items.map((item) => `  ${escapeControls(item)}\n`).join("")}`);
-  await print(output === "json" ? renderJson({ features: changed, dryRun: isDryRun, note, effects }) : lines.join(""));
+  if (note !== undefined) lines.push(`${note}\n`);
+  await print(output === "json" ? renderJson({ features: changed, dryRun: isDryRun, note }) : lines.join(""));
 }
 
 /** Parses a text such as "group.version=1". Throws a Trouble with exit code 2. */

@@ -203,7 +203,7 @@ async function expectClosedConsole(reader: Reader, { clients }: Hosts): Promise<
 /** The application's user may not describe the cluster, so nothing about it can be called `ok`. */
 async function expectUnknownWithoutPermission(reader: Reader, { clients }: Hosts): Promise<void> {
   const rows: Check[] = JSON.parse(await reader.type(clients, "! weir cluster checklist --output json --command-config shop.properties"));
-  expect(rows.filter(({ check, verdict }) => verdict !== "unknown" && check !== "format")).toEqual([]);
+  expect(rows.filter(({ verdict }) => verdict !== "unknown")).toEqual([]);
   expect(rows.find(({ check }) => check === "client tls")?.detail).toBe("it needs DESCRIBE on the cluster");
 }
 

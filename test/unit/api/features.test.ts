@@ -73,15 +73,18 @@ test("the format of an upgraded cluster is raised alone, never back, and only wh
   expect(await call(NEWEST_FORMAT, 1)).toMatchObject({ errorCode: 0 });
   expect(await call(NEWEST_FORMAT + 1, 1)).toMatchObject({ errorCode: ErrorCodes.INVALID_UPDATE_VERSION });
   expect(await call(1, 2)).toMatchObject({ errorCode: ErrorCodes.INVALID_UPDATE_VERSION });
+  api.metadata.formatLevel = NEWEST_FORMAT - 1;
   api.metadata.readableFormat = NEWEST_FORMAT - 1;
   expect((await call(NEWEST_FORMAT, 1)).errorMessage).toContain("Upgrade all brokers");
   api.metadata.failure = new Trouble({ code: "metadata-timeout", message: "no controller", retryable: true });
   expect(await call(NEWEST_FORMAT, 1)).toMatchObject({ errorCode: ErrorCodes.REQUEST_TIMED_OUT });
 });
 
-test("a dry run of the raise is refused too while a broker of an earlier release runs, and names that broker", async () => {
+test("a registered broker that cannot read a level blocks a dry run of the raise too, unless the cluster has that level", async () => {
   const api = new ApiHarness();
   api.admin.formatLevels.set(1, NEWEST_FORMAT - 1);
+  expect(await api.callOverWire(updateFeaturesApi, 2, request(FORMAT_FEATURE, NEWEST_FORMAT, 1))).toMatchObject({ errorCode: 0 });
+  api.metadata.formatLevel = NEWEST_FORMAT - 1;
   const answer = await api.callOverWire(updateFeaturesApi, 2, { ...request(FORMAT_FEATURE, NEWEST_FORMAT, 1), validateOnly: true });
   expect(answer.errorMessage).toEndWith("Not upgraded: broker 1.");
 });

@@ -1,5 +1,4 @@
 import { expect, test } from "bun:test";
-import { findBucketFormatTrouble } from "../../../src/broker/wal/wanted-buckets.ts";
 import { parseObjectStore, parseWalSides, renderWalSides } from "../../../src/config/storage-urls.ts";
 import { parseZoneBuckets } from "../../../src/config/zones/zone-buckets.ts";
 import { allowsBucket, FORMAT_LEVELS } from "../../../src/metadata/cluster-format.ts";
@@ -40,19 +39,6 @@ test("the metadata log names a bucket that an earlier release cannot open only f
       sinceFormat: true,
     });
   for (const store of ["", "s3://fast/weir?region=r&endpoint=http://host&pathStyle=true"]) expect(allowsBucket(BEFORE, store)).toBe(true);
-});
-
-test.each(NEW_BUCKETS)("a start with %s is refused below format 15, with the setting and the remedy", (store) => {
-  const configs = {
-    wal: { walRemote: parseWalSides(store, "test").remote, zoneBuckets: [], rack: undefined },
-    "zone.buckets": { walRemote: undefined, zoneBuckets: parseZoneBuckets(`a=${store}`, "test", "s3://cluster"), rack: "a" },
-  };
-  for (const [key, config] of Object.entries(configs)) {
-    const trouble = findBucketFormatTrouble(config, BEFORE);
-    expect(trouble?.message).toContain(`in ${key} needs cluster format 15`);
-    expect(trouble?.remedy).toContain("weir features upgrade weir.format=15");
-    expect(findBucketFormatTrouble(config, SINCE)).toBeUndefined();
-  }
 });
 
 test("a bucket that the metadata log records must name its account, because other brokers have their own environment", () => {

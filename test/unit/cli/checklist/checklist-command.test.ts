@@ -107,7 +107,7 @@ test("a broker whose settings cannot be read makes each row about settings unkno
 });
 
 test("no row is ok if nothing can be read, and each has the reason", () => {
-  const cluster = { clusterId: DENIED, brokers: DENIED, health: DENIED, format: DENIED, publicAcls: DENIED };
+  const cluster = { clusterId: DENIED, brokers: DENIED, health: DENIED, publicAcls: DENIED };
   const rows = judgeChecklist(cluster, { ...makeBackup(), newest: DENIED });
   expect(new Set(rows.map(({ verdict, detail }) => `${verdict}: ${detail}`))).toEqual(new Set([`unknown: ${DENIED.reason}`]));
   expect(summarize(rows)).toEqual({ line: `Of ${rows.length} checks, 0 failed and ${rows.length} could not be made.`, exitCode: 1 });
@@ -127,9 +127,8 @@ test("a warning alone leaves the exit code at 0", () => {
   expect(summarize(judgeChecklist(cluster, makeBackup())).exitCode).toBe(0);
 });
 
-test("an old format and an unhealthy cluster fail, and health without a broker's stats is unknown", () => {
+test("an unhealthy cluster fails, and health without a broker's stats is unknown", () => {
   const ready = makeCluster();
-  expect(judge({ ...ready, format: { name: "weir.format", level: 16, minVersion: 1, maxVersion: 17 } })).toEqual(failed("format"));
   const withHealth = (status: "healthy" | "degraded" | "unknown", code: string): ClusterFacts => ({
     ...ready,
     health: {

@@ -57,7 +57,6 @@ export function makeCluster(third: BrokerChange = {}): ClusterFacts {
     clusterId: "ours",
     brokers: [makeBroker(1), makeBroker(2), makeBroker(3, third)],
     health: { health: { status: "healthy", headline: "The cluster is healthy", reasons: [] }, attention: [], findings: [] },
-    format: { name: "weir.format", level: 17, minVersion: 1, maxVersion: 17 },
     publicAcls: [],
   };
 }

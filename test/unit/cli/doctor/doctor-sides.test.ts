@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import type { ConnectionEvents } from "../../../../src/base/transport.ts";
-import { checkFormat, checkRack } from "../../../../src/cli/doctor/doctor-cluster.ts";
+import { checkRack } from "../../../../src/cli/doctor/doctor-cluster.ts";
 import { checkAdvertisedHosts, checkPeers } from "../../../../src/cli/doctor/doctor-peers.ts";
 import { judgePutLatency, judgeRegions, judgeThroughput } from "../../../../src/cli/doctor/doctor-sides.ts";
 import type { BrokerView } from "../../../../src/metadata/cluster-metadata.ts";
@@ -12,15 +12,6 @@ import { ManualClock } from "../../support/manual-clock.ts";
 
 const GIB = 1024 ** 3;
 const PEER = { walRemote: { kind: "peer" } } as const;
-
-test("a remote side fails before the raise of the format, with the command that raises it", () => {
-  const old = { slot: 9, formatLevel: 5 };
-  expect(checkFormat(PEER, old)).toMatchObject([{ verdict: "failed", remedy: expect.stringContaining("upgrade weir.format=6") }]);
-  expect(checkFormat({ walRemote: undefined }, old)).toMatchObject([{ verdict: "ok", detail: expect.stringContaining("is 5") }]);
-  for (const image of [undefined, { slot: 0, formatLevel: 1 }, { slot: 9, formatLevel: 6 }]) {
-    expect(checkFormat(PEER, image)).toMatchObject([{ verdict: "ok" }]);
-  }
-});
 
 test("peer: needs broker.rack, and a serving broker with another one", () => {
   const judge = (rack: string | undefined, ...racks: string[]) => {

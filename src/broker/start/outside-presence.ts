@@ -1,17 +1,17 @@
 /**
- * Checks whether a broker is alive and may receive partitions. The recovery commands need this, because they have no connections to the
- * brokers.
+ * Checks whether a broker is alive and may receive partitions. The recovery commands and the migration need this, because they have no
+ * connections to the brokers.
  *
  * For a broker on this machine, the state of its process decides. Any other broker must complete a TLS handshake at its `peer.listener`,
  * with the certificate that it registered. Only the registered process can do that, and only while it runs.
  */
 
-import type { Clock } from "../base/clock.ts";
-import { withDeadline } from "../base/waits/deadline.ts";
-import type { World } from "../broker/world.ts";
-import { type CheckPresence, PRESENCE_WITHIN_MS } from "../controller/absence.ts";
-import { findPeerListener, type PeerListener } from "../metadata/broker-status.ts";
-import type { PeerTransport } from "../peer/peer-transport.ts";
+import type { Clock } from "../../base/clock.ts";
+import { withDeadline } from "../../base/waits/deadline.ts";
+import { type CheckPresence, PRESENCE_WITHIN_MS } from "../../controller/absence.ts";
+import { findPeerListener, type PeerListener } from "../../metadata/broker-status.ts";
+import type { PeerTransport } from "../../peer/peer-transport.ts";
+import type { World } from "../world.ts";
 
 const IGNORED = { data: () => {}, drained: () => {}, ended: () => {} };
 
