@@ -33,7 +33,6 @@ import { declareTableMetrics } from "../src/table/commit/table-metrics.ts";
 import { declareHoldMetrics } from "../src/table/hold/table-hold.ts";
 import { declareJobMetrics } from "../src/table/jobs/job-metrics.ts";
 import { LoopPauses } from "../src/telemetry/loop-pauses.ts";
-import { OLDER_METRIC_NAMES } from "../src/telemetry/older-names.ts";
 import { declareProcessMetrics } from "../src/telemetry/process-metrics.ts";
 import type { Logger, Metrics } from "../src/telemetry/telemetry.ts";
 import { KAFKA_BEANS, LABELS, UNSTABLE_METRICS } from "./lib/metric-notes.ts";
@@ -81,8 +80,6 @@ class DeclarationRecorder implements Metrics {
 
   private note(metric: DeclaredMetric): void {
     if (!this.declared.has(metric.name)) this.declared.set(metric.name, metric);
-    const olderName = OLDER_METRIC_NAMES.get(metric.name);
-    if (olderName !== undefined) this.note({ ...metric, name: olderName, help: `The older name of \`${metric.name}\`.` });
   }
 }
 

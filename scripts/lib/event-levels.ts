@@ -3,7 +3,6 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { Glob } from "bun";
 import type { EventName } from "../../src/telemetry/events.ts";
-import { OLDER_EVENT_NAMES } from "../../src/telemetry/older-names.ts";
 import { repositoryRoot } from "./process.ts";
 
 const LEVELS = ["debug", "info", "warn", "error"] as const;
@@ -43,6 +42,5 @@ export function readEventLevels(): (event: string) => readonly Level[] {
     for (const [, a, b, level] of text.matchAll(VARIABLE)) found.add(`${a} ${level}`).add(`${b} ${level}`);
     for (const [pattern, level] of HELPERS) for (const [, event] of text.matchAll(pattern)) found.add(`${event} ${level}`);
   }
-  const newNames = new Map<string, string>([...OLDER_EVENT_NAMES].map(([name, olderName]) => [olderName, name]));
-  return (event) => LEVELS.filter((level) => found.has(`${newNames.get(event) ?? event} ${level}`));
+  return (event) => LEVELS.filter((level) => found.has(`${event} ${level}`));
 }

@@ -51,7 +51,7 @@ export const EVENT_SUBJECTS: Subjects = {
   Failover:
     "peer. suspicion. takeover. recovery. partitions. broker.fenced broker.lease- broker.unconfirmed broker.woken broker.cannot- broker.yields",
   Balancing:
-    "balance. share.wanted share.taken partition.handed- partition.move- partition.pin- partition.reassign- broker.marked broker.unmarked broker.saturated broker.unsaturated broker.unreachable broker.awaits- broker.misses- broker.clients-",
+    "balance. partition.handed- partition.move- partition.pin- partition.reassign- broker.marked broker.unmarked broker.saturated broker.unsaturated broker.unreachable broker.awaits- broker.misses- broker.clients-",
   "Write-ahead log": "wal.",
   "Object store and uploads": "store. credentials. upload. objects. work. cluster.",
   Metadata: "metadata. controller. pages.",

@@ -61,6 +61,8 @@ export interface ConnectionOptions {
   readonly reword?: (trouble: Trouble) => Trouble;
   /** Called for each request. The result is disposed when the request ends. */
   readonly onRequest?: () => Disposable;
+  /** Checks the server after the login. If it rejects, the connection is closed. */
+  readonly checkServer?: ((connection: ClientConnection) => Promise<void>) | undefined;
 }
 
 /**
@@ -168,6 +170,7 @@ export class ClientConnection {
     try {
       connection.versions = await connection.#negotiate();
       if (options.login !== undefined) await connection.#logIn(options.login);
+      if (options.checkServer !== undefined) await options.checkServer(connection);
       return connection;
     } catch (error) {
       connection.close();

@@ -3,7 +3,6 @@
 import { isUntrustedCertificate } from "../base/tls-options.ts";
 import { Trouble } from "../base/trouble.ts";
 import { ERROR_CAUSE, type ErrorCause } from "../protocol/causes/error-causes.ts";
-import { tryReadOldCause } from "../protocol/causes/old-wordings.ts";
 import { ErrorCodes, errorInfo } from "../protocol/error-codes.ts";
 import type { Tagged } from "../protocol/own-tags.ts";
 import {
@@ -91,11 +90,8 @@ export function expectSuccess(
   subject: string | Task,
 ): void {
   if (result === undefined) throw kafkaTrouble(ErrorCodes.UNKNOWN_SERVER_ERROR, subject);
-  if (result.errorCode !== ErrorCodes.NONE) throw kafkaTrouble(result.errorCode, subject, result.errorMessage, false, tryReadCause(result));
-}
-
-export function tryReadCause(result: Tagged & { readonly errorMessage?: string | null }): ErrorCause | undefined {
-  return ERROR_CAUSE.read(result) ?? tryReadOldCause(result.errorMessage);
+  if (result.errorCode !== ErrorCodes.NONE)
+    throw kafkaTrouble(result.errorCode, subject, result.errorMessage, false, ERROR_CAUSE.read(result));
 }
 
 /** Makes the retryable Trouble for a connection that was refused, timed out, was closed, or does not speak the Kafka protocol. */

@@ -35,11 +35,8 @@ export interface AccessWatchOptions {
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly onBug: (error: unknown) => void;
-  /**
-   * Returns the authorizer modes by node id, including this broker's. Brokers that do not respond are missing, and older releases report no
-   * mode.
-   */
-  readonly askAuthorizerModes: (deadlineMs: number) => Promise<ReadonlyMap<number, string | undefined>>;
+  /** Returns the authorizer modes by node id, including this broker's. Brokers that do not respond are missing. */
+  readonly askAuthorizerModes: (deadlineMs: number) => Promise<ReadonlyMap<number, string>>;
 }
 
 export class AccessWatch {
@@ -85,9 +82,9 @@ export class AccessWatch {
   }
 }
 
-function describeDifference(modes: ReadonlyMap<number, string | undefined>): string | undefined {
-  const known = [...modes].filter(([, mode]) => mode !== undefined).sort(([left], [right]) => left - right);
-  const byMode = [...Map.groupBy(known, ([, mode]) => mode ?? "")];
+function describeDifference(modes: ReadonlyMap<number, string>): string | undefined {
+  const known = [...modes].sort(([left], [right]) => left - right);
+  const byMode = [...Map.groupBy(known, ([, mode]) => mode)];
   if (byMode.length < 2) return undefined;
   return byMode
     .map(([mode, same]) => {

@@ -69,13 +69,10 @@ export interface BrokerReport {
   readonly busyShare?: number | undefined;
   /**
    * What the broker knows of the failovers of other brokers: for each WAL that awaits recovery, what the recovery is waiting for. It is
-   * undefined if the broker does not respond, or runs an earlier release.
+   * undefined if the broker does not respond.
    */
   readonly waits?: readonly KnownWait[] | undefined;
-  /**
-   * Which of the broker's storage paths are on a file system in memory. It is undefined if the broker does not respond, or runs an earlier
-   * release.
-   */
+  /** Which of the broker's storage paths are on a file system in memory. It is undefined if the broker does not respond. */
   readonly inMemory?: MemoryStorage | undefined;
   readonly machine?: MachineName | undefined;
 }

@@ -19,14 +19,13 @@ import { isInUse } from "../metadata/takeovers/remote-wals.ts";
 import { type PeerCall, peerCall } from "../peer/peer-call.ts";
 import { isAnswering, type PeerNetwork } from "../peer/peer-network.ts";
 import type { BalanceReport, BalanceRequest } from "../protocol/balance-report.ts";
-import { SOME_EARLY_VERSION, type WalReport } from "../protocol/broker-report.ts";
+import type { WalReport } from "../protocol/broker-report.ts";
 import type { WalWait } from "../protocol/waits/wal-wait.ts";
 import type { StreamId } from "../storage/types.ts";
 import type { AuthorizerMode } from "./access-watch.ts";
 import type { BrokerCondition, BrokerReport, ClusterAdmin, MoveOutcome, MoveRequest, OngoingMove } from "./cluster-admin.ts";
 import { listPeers } from "./membership.ts";
 import type { MoveQueue, PartitionMove } from "./moves/move-queue.ts";
-import { tryFindEarlyVersion } from "./releases.ts";
 import type { SideManager } from "./sides/side-manager.ts";
 import type { OfflinePartitions } from "./takeover/offline-partitions.ts";
 import { findWalWait, type KnownWait } from "./takeover/wal-waits.ts";
@@ -68,30 +67,24 @@ interface Status {
   readonly startedAtMs: number;
   readonly moves: readonly PartitionMove[];
   readonly isLeaving: boolean;
-  /** True while a new broker is taking over its fair share of the cluster's partitions. Only older releases send this field. */
-  readonly hasClaimed?: boolean;
-  /** The broker's authorizer mode. Older releases do not send it. */
-  readonly stance?: string;
+  /** The broker's authorizer mode. */
+  readonly stance: string;
   /**
-   * The broker's configured remote WAL replica. The kinds `express:` and `auto:` are never sent here, because older releases cannot read
-   * them. They are sent in `isExpress` and `auto` instead. For `auto:`, the sender also sets a field that older releases understand:
-   * `isExpress` if it uses zone buckets, and otherwise this field with the kind `peer`.
+   * The broker's configured remote WAL replica. On the wire, `express:` is `isExpress`, and `auto:` is `auto`. Beside `auto`, the sender
+   * sets `isExpress` if it uses zone buckets, and otherwise this field with the kind `peer`.
    */
   readonly walRemote?: Exclude<WalRemoteConfig, SideBucket> | Omit<Extract<WalRemoteConfig, SideBucket>, "headerOptions">;
   readonly isExpress?: true;
   readonly auto?: { readonly reason?: string | undefined };
-  /** Why the WAL's remote replica stays on a slow or cordoned broker. Missing before version 0.4.0. */
+  /** Why the WAL's remote replica stays on a slow or cordoned broker. */
   readonly sideObstacle?: string | undefined;
-  /** The version and git commit of Weir that the broker runs. Missing before version 0.2.0. */
-  readonly build?: Build;
-  /** The share of time in which the broker's event loop is busy. Missing before version 0.4.0. */
+  /** The version and git commit of Weir that the broker runs. */
+  readonly build: Build;
+  /** The share of time in which the broker's event loop is busy. */
   readonly busyShare?: number | undefined;
-  /**
-   * The WALs of failed brokers whose failover the broker knows about, each with what the failover is waiting for. Missing before version
-   * 0.4.0.
-   */
-  readonly waits?: readonly KnownWait[];
-  /** Which of the broker's storage paths are on a file system in memory. Missing before version 0.5.0. */
+  /** The WALs of failed brokers whose failover the broker knows about, each with what the failover is waiting for. */
+  readonly waits: readonly KnownWait[];
+  /** Which of the broker's storage paths are on a file system in memory. */
   readonly inMemory?: MemoryStorage | undefined;
 }
 
@@ -199,10 +192,9 @@ export class PeerClusterAdmin implements ClusterAdmin {
       const status = statuses.get(nodeId);
       const walPlace = nameWal(image, broker, this.#options.config.objectStore.vendor, status?.isExpress);
       const condition = conditionOf(broker, status);
-      const { startedAtMs, slot, features, busyShare, waits, sideObstacle, inMemory } = status ?? {};
+      const { startedAtMs, slot, features, build, busyShare, waits, sideObstacle, inMemory } = status ?? {};
       const [walRemote, sideReason] = [status && readWalRemote(status), status?.auto?.reason];
       const formatLevel = image.getMember(nodeId)?.formatLevel;
-      const build = status && (status.build ?? { version: tryFindEarlyVersion(formatLevel) ?? SOME_EARLY_VERSION, commit: null });
       const ofWal = { walId, walPlace, walRemote, sideReason, sideObstacle, waits };
       return {
         nodeId,
@@ -236,7 +228,7 @@ export class PeerClusterAdmin implements ClusterAdmin {
     return reportWals(image, config.objectStore, brokers, config.zoneBuckets, (nodeId, walId) => findWalWait(evidence, nodeId, walId));
   }
 
-  async listStances(deadlineMs: number): Promise<ReadonlyMap<number, string | undefined>> {
+  async listStances(deadlineMs: number): Promise<ReadonlyMap<number, string>> {
     return new Map([...(await this.#askAll(deadlineMs))].map(([nodeId, { stance }]) => [nodeId, stance]));
   }
 

@@ -6,11 +6,10 @@
  * scrapes the target only once even if it asks several brokers.
  */
 import { formatHostAndPort } from "../base/ip-address.ts";
-import { MOST_BROKERS } from "../config/limits.ts";
 import { isLoopbackHost } from "../config/values.ts";
 import { hasLeft, isRunning } from "../metadata/broker-status.ts";
 import type { ClusterImage } from "../metadata/image.ts";
-import { HTTP_NOTES, type HttpAddress } from "../metadata/maps/broker-notes.ts";
+import { HTTP_NOTES } from "../metadata/maps/broker-notes.ts";
 import { checkFailure, FAILURES, listFailures, RECENT_MS } from "../metadata/maps/event-maps.ts";
 
 export interface ScrapeTarget {
@@ -18,7 +17,7 @@ export interface ScrapeTarget {
   readonly labels: { readonly broker_id: string; readonly rack: string; readonly machine: string };
 }
 
-type Image = Pick<ClusterImage, "brokers" | "getBroker" | "getMember" | "getConfigs" | "configuredResources">;
+type Image = Pick<ClusterImage, "brokers" | "getBroker" | "getConfigs" | "configuredResources">;
 
 export interface TargetsRequest {
   /** The node id of the broker that serves this request for the list of targets. */
@@ -36,9 +35,12 @@ export function listScrapeTargets(image: Image, { nodeId: ownId, nowMs, callerHo
   for (const nodeId of listExpected(image, nowMs)) {
     const broker = image.getBroker(nodeId);
     const runs = broker !== undefined && isRunning(broker);
-    const note = HTTP_NOTES.get(image, nodeId);
-    const isNoted = note !== undefined && (!runs || note.brokerEpoch === broker.brokerEpoch);
-    const { machine, host, port } = isNoted ? note : guessAddress(image, nodeId, ownId);
+    // A broker without a stored address gets a host name that never resolves, so that the alert reports it too.
+    const { machine, host, port } = HTTP_NOTES.get(image, nodeId) ?? {
+      machine: `broker-${nodeId}.invalid`,
+      host: "",
+      port: own?.port ?? 0,
+    };
     if (port === 0) continue;
     // A loopback address is listed only if Prometheus runs on the same machine. Elsewhere, 127.0.0.1:8080 would be some other program.
     const isUsable = isLoopbackHost(host) ? isLoopbackHost(callerHost) && machine === own?.machine : !EVERY_INTERFACE.has(host);
@@ -62,21 +64,4 @@ function listExpected(image: Image, nowMs: number): ReadonlySet<number> {
     ([nodeId, failure]) => checkFailure(failure, image.getBroker(nodeId))?.status === "lost" && nowMs - failure.atMs < RECENT_MS,
   );
   return new Set([...[...members.filter(isRunning), ...members].map(({ nodeId }) => nodeId), ...lost.map(([nodeId]) => nodeId)]);
-}
-
-/**
- * Guesses the HTTP address of a broker that has not stored it in the cluster metadata, such as a broker of release 0.4.0. That broker
- * probably has the same configuration as this one, and `brokers=N` increments all ports together. For example, if this broker has Kafka
- * port 9092 and HTTP port 8080, a broker with Kafka port 9093 has HTTP port 8081. If not even its host is known, the result has a host name
- * that never resolves.
- */
-function guessAddress(image: Image, nodeId: number, ownId: number): HttpAddress {
-  const [listener, ownListener] = [nodeId, ownId].map((id) => image.getBroker(id)?.listeners[0]);
-  const own = HTTP_NOTES.get(image, ownId);
-  const distance = listener && ownListener ? listener.port - ownListener.port : 0;
-  return {
-    machine: image.getMember(nodeId)?.peerHost || listener?.host || `broker-${nodeId}.invalid`,
-    host: own !== undefined && isLoopbackHost(own.host) ? own.host : "",
-    port: (own?.port ?? 0) + (Math.abs(distance) < MOST_BROKERS ? distance : 0),
-  };
 }

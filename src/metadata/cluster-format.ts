@@ -20,7 +20,7 @@ export const SERVED_FORMAT = 19;
 
 /**
  * Maps each feature to the lowest version of the metadata format (the cluster format) that allows it. Features that are new in the same
- * release share one version (`cluster/releases.ts`).
+ * release share one version.
  */
 export const FORMAT_LEVELS = {
   /**

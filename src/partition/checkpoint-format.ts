@@ -17,9 +17,8 @@
  *    +    32A  (2) per aborted transaction, by last offset: producer id (8), first offset (8), last offset (8), last stable offset (8)
  *   end     4  CRC32C of everything before
  *
- * Only version 2 has the fields marked (2). A partition without transactions still writes version 1, so that a release without support
- * for transactions can read it. A reader rejects a wrong magic, an unknown version and a wrong checksum. Offsets are always stored in
- * full, and never as 32-bit deltas.
+ * Only version 2 has the fields marked (2). A partition without transactions writes version 1. A reader rejects a wrong magic, an unknown
+ * version and a wrong checksum. Offsets are always stored in full, and never as 32-bit deltas.
  */
 import { assert } from "../base/assert.ts";
 import type { Crc32c } from "../base/crc32c.ts";

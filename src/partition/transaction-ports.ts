@@ -22,10 +22,7 @@ export interface TransactionMarker {
    * transaction's batches is then rejected (KIP-890).
    */
   readonly transactionVersion: 0 | 1 | 2;
-  /**
-   * The time of the coordinator's PrepareCommit record. A backup uses it to recognize the markers of one transaction. Brokers of release
-   * 0.1 do not send it.
-   */
+  /** The time of the coordinator's PrepareCommit record. A backup uses it to recognize the markers of one transaction. */
   readonly commitMs?: number | undefined;
   /** If set, the marker ends only the transaction that began at this offset. A coordinator never sets it. */
   readonly onlyFirstOffset?: number;

@@ -10,8 +10,7 @@ import { nonRetryable } from "../base/trouble.ts";
 import { decodeBody, encodeBody, type Renames } from "./body-codec.ts";
 
 /**
- * The version of the protocol between brokers. Version 2 has the same messages as version 1. It promises that each kind of request has its
- * own limit on open requests (`open-calls.ts`).
+ * The version of the protocol between brokers. It promises that each kind of request has its own limit on open requests (`open-calls.ts`).
  */
 export const PROTOCOL_VERSION = 2;
 export const FRAME_HEADER_BYTES = 4;

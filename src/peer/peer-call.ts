@@ -96,12 +96,9 @@ export interface PulseAnswer extends Pulse {
   readonly isCutOff?: true;
   /** Set if the sender is stopping, and wants no partitions or WAL replicas. */
   readonly isDraining?: true;
-  /**
-   * Set if the sender's network is saturated, or was recently. A saturated network loses pings too. Earlier releases do not send this
-   * field.
-   */
+  /** Set if the sender's network is saturated, or was recently. A saturated network loses pings too. */
   readonly isBusy?: true;
-  /** The latency of the sender's WAL volume. Earlier releases do not report it. */
+  /** The latency of the sender's WAL volume. */
   readonly volume?: VolumePulse;
 }
 

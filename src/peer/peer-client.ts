@@ -67,8 +67,6 @@ export class PeerClient {
   private readonly parts: ClientParts;
   private readonly open = new Map<number, OpenRequest>();
   private readonly calls = new OpenCalls();
-  /** The protocol version that both ends speak. It is 0 until the peer has said hello. */
-  private version = 0;
   private nextId = 0;
   /** Requests made while the connection is being opened. */
   private early: Uint8Array[] = [];
@@ -112,7 +110,7 @@ export class PeerClient {
    */
   getState(overdueMs: number): PeerState {
     const silentMs = this.pingedAtMs === undefined ? 0 : this.parts.clock.monotonicMs() - this.pingedAtMs - overdueMs;
-    return { isConnected: this.isConnected, silentMs: Math.max(0, silentMs), limitsEachKind: this.version >= 2, ...this.#pulse };
+    return { isConnected: this.isConnected, silentMs: Math.max(0, silentMs), ...this.#pulse };
   }
 
   request<Request, Reply>(kind: PeerCall<Request, Reply>, body: NoInfer<Request>, deadlineMs: number): Promise<Reply> {
@@ -233,7 +231,6 @@ export class PeerClient {
     }
     this.timer?.cancel();
     this.state = "connected";
-    this.version = version;
     this.connectedAtMs = this.parts.clock.monotonicMs();
     this.isMissed = false;
     this.isReported = false;

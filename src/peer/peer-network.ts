@@ -24,11 +24,6 @@ export interface PeerPlace {
 export interface PeerState extends PulseAnswer {
   readonly isConnected: boolean;
   /**
-   * Whether the other broker has a separate request limit for each kind of request, so that one kind cannot delay the others. A broker of
-   * release 0.3 has one limit for all kinds.
-   */
-  readonly limitsEachKind?: boolean;
-  /**
    * The time for which a ping has been without a response, or 0 if none is outstanding. Time in which this process itself was too busy to
    * read does not count.
    */

@@ -21,8 +21,8 @@ export type Survival = "nothing" | "process" | "machine" | "zone" | "all-machine
 export interface WaitingWal {
   readonly walId: string;
   readonly partitions: number;
-  /** Why the partitions have no leader. Brokers before version 0.4.0 do not send it. */
-  readonly wait?: WalWait;
+  /** Why the partitions have no leader. */
+  readonly wait: WalWait;
 }
 
 /**
@@ -39,12 +39,12 @@ export interface WalReport {
   readonly caveat: string | null;
   /**
    * True if acknowledged records depend on a file or device that exists only in memory, such as on tmpfs. `caveat` names that file or
-   * device. Brokers before version 0.5.0 do not send this field.
+   * device.
    */
   readonly needsMemory?: true;
   /** Why the WAL is not replicated as its broker's configuration asks, as text for people. It is null if the WAL is not degraded. */
   readonly degraded: string | null;
-  /** The machine-readable form of `degraded`. Brokers before version 0.4.0 do not send it. */
+  /** The machine-readable form of `degraded`. */
   readonly degradation?: Degradation | undefined;
   /**
    * If the setting `wal` has `auto:`, the broker chooses between another broker and a zone bucket for the WAL's remote replica. This text
@@ -60,23 +60,14 @@ export interface WalReport {
   readonly waiting: readonly WaitingWal[];
 }
 
-/** The version that is shown for a release before 0.2.0 whose exact version cannot be determined. */
-export const SOME_EARLY_VERSION = "0.1.x";
-
-/**
- * The release and the git commit that a broker runs. A field is null if the broker does not respond, or if its release does not know its
- * commit.
- */
+/** The release and the git commit that a broker runs. They are null if the broker does not respond. */
 export interface BuildReport {
   readonly version: string | null;
   readonly commit: string | null;
 }
 
-/**
- * The report about one broker. The fields of `WalReport` and `BuildReport` are optional, because brokers of earlier releases do not send
- * them.
- */
-export interface BrokerReportFields extends Partial<WalReport>, Partial<BuildReport> {
+/** The report about one broker. `weir cluster brokers` also makes one for each broker of Apache Kafka, which has no `WalReport`. */
+export interface BrokerReportFields extends Partial<WalReport>, BuildReport {
   readonly id: number;
   readonly rack: string | null;
   readonly state: string;
@@ -84,27 +75,31 @@ export interface BrokerReportFields extends Partial<WalReport>, Partial<BuildRep
   readonly walId: string;
   /** The wall time at which the broker started, or null if it does not respond. */
   readonly sinceMs: number | null;
-  /**
-   * The number of partitions that the broker leads, including those of topics that the client may not describe. Earlier releases do not
-   * send it.
-   */
-  readonly partitions?: number;
-  /**
-   * The reasons for which the broker is cordoned or avoided, such as "operator" (see `metadata/balance/marks.ts`). Earlier releases do not
-   * send them.
-   */
-  readonly marks?: readonly string[];
-  /**
-   * The share of time for which the broker's event loop is busy, from 0 to 1, or null if that is unknown. Earlier releases do not send it.
-   */
-  readonly busyShare?: number | null;
-  /** The host name or address of the broker's machine, for display, or null if that is unknown. Missing before version 0.5.0. */
-  readonly machine?: string | null;
-  /**
-   * An id that is the same for all brokers of one machine, and changes at a reboot. Null if it is unknown. Missing before version 0.5.0.
-   */
-  readonly machineId?: string | null;
+  /** The number of partitions that the broker leads, including those of topics that the client may not describe. */
+  readonly partitions: number;
+  /** The reasons for which the broker is cordoned or avoided, such as "operator" (see `metadata/balance/marks.ts`). */
+  readonly marks: readonly string[];
+  /** The share of time for which the broker's event loop is busy, from 0 to 1, or null if that is unknown. */
+  readonly busyShare: number | null;
+  /** The host name or address of the broker's machine, for display, or null if that is unknown. */
+  readonly machine: string | null;
+  /** An id that is the same for all brokers of one machine, and changes at a reboot. Null if it is unknown. */
+  readonly machineId: string | null;
 }
+
+/** The fields of a broker about which nothing is known, such as one that is no longer registered. */
+export const UNKNOWN_BROKER = {
+  wal: "",
+  walId: "",
+  sinceMs: null,
+  partitions: 0,
+  marks: [],
+  version: null,
+  commit: null,
+  busyShare: null,
+  machine: null,
+  machineId: null,
+} as const;
 
 export const BROKERS_CALL = ownCall(10_100, EMPTY, json<readonly BrokerReportFields[]>());
 

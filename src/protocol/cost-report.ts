@@ -7,12 +7,12 @@ export interface TopicCostFields {
   readonly producedBytes: number;
   /** Bytes of record batches in the object store, before Weir's compression. */
   readonly storedBytes: number;
-  /** The stored bytes after Weir's compression. Brokers of earlier releases omit this field and the two fields below it. */
-  readonly objectBytes?: number;
+  /** The stored bytes after Weir's compression. */
+  readonly objectBytes: number;
   /** The size of the files in the current snapshot of the topic's Iceberg table. */
-  readonly tableBytes?: number;
+  readonly tableBytes: number;
   /** The number of Iceberg tables that are missing from `tableBytes`, because their size is not known now. */
-  readonly unknownTables?: number;
+  readonly unknownTables: number;
 }
 
 /** The zone name that is used for a client that names no zone, or names a zone without a broker. */
@@ -68,8 +68,8 @@ export interface TopicZoneFields {
    * reduce their cross-zone traffic. The field is absent if there are none.
    */
   readonly shareFetched?: RecordPathFields;
-  /** The part of `produced` that is in batches with a key. Brokers of earlier releases do not send it. */
-  readonly keyedBytes?: number;
+  /** The part of `produced` that is in batches with a key. */
+  readonly keyedBytes: number;
   /** The parts of `produced.crossed` and `fetched.crossed` that went over the lanes of relays. Absent if there are none. */
   readonly onLanes?: LaneByteFields;
   /** The topic's part of `ZoneCostFields.parcels`, by its bytes. */
@@ -103,8 +103,8 @@ export interface ExpressWalFields {
   readonly bytes: number;
   readonly intervalMs: number;
   readonly prices: ZoneBucketPriceFields;
-  /** The share of `bytes` that a replica on a peer sends, or would send. Brokers of earlier releases omit it, and send all. */
-  readonly sentShare?: number;
+  /** The share of `bytes` that a replica on a peer sends, or would send. */
+  readonly sentShare: number;
 }
 
 /** The bytes that a broker has written to its streams to other zones, before and after compression. */
@@ -137,11 +137,10 @@ export interface ZoneCostFields {
   readonly topics: readonly TopicZoneFields[];
   /** How many relay objects (parcels) are needed if one object may hold records of several topics. */
   readonly parcels: ParcelCountFields;
-  /** Brokers of earlier releases omit it. */
-  readonly parcelDelay?: ParcelDelayFields;
-  /** The estimated usage of an `express:` WAL. It is absent if the broker is of an earlier release, or its cloud has no zone buckets. */
+  readonly parcelDelay: ParcelDelayFields;
+  /** The estimated usage of an `express:` WAL. It is absent if the broker's cloud has no zone buckets. */
   readonly expressWal?: ExpressWalFields;
-  /** Brokers of earlier releases omit these two. */
+  /** These two are absent at a broker without peers. */
   readonly walStream?: StreamCountFields;
   readonly relay?: RelayCostFields;
 }
@@ -149,10 +148,8 @@ export interface ZoneCostFields {
 /** The costs of one broker since it started. */
 export interface CostReportFields {
   readonly elapsedMs: number;
-  /**
-   * The storage service whose prices apply unless settings override them, such as "S3". A broker of an earlier release does not send it.
-   */
-  readonly service?: string;
+  /** The storage service whose prices apply unless settings override them, such as "S3". */
+  readonly service: string;
   readonly requests: { readonly writes: number; readonly reads: number; readonly deletions: number };
   /** The number of `requests.writes` that store the WAL in a bucket. It is absent if there are none. */
   readonly walWrites?: number;
@@ -162,7 +159,7 @@ export interface CostReportFields {
   readonly prices: { readonly writes: number; readonly reads: number; readonly storage: number };
   /** The costs by topic, only for the partitions that this broker leads. */
   readonly topics: readonly TopicCostFields[];
-  /** The traffic between zones. It is absent if the broker has no zone, or is of an earlier release. */
+  /** The traffic between zones. It is absent if the broker has no zone. */
   readonly zones?: ZoneCostFields;
   /** The usage of zone buckets, which is not included in `requests` and `sentBytes`. Absent if the broker has no `zone.buckets`. */
   readonly zoneBuckets?: ZoneBucketFields;
@@ -181,7 +178,7 @@ export function perMonth(dollars: number, { elapsedMs }: Pick<CostReportFields, 
  * Returns what a WAL replica costs in dollars, in a zone bucket (`express`) and on a broker in another zone (`peer`). `zonePrice` is what
  * a GB of the WAL costs between zones, which is the fee for its compressed bytes.
  */
-export function priceReplica({ puts, bytes, prices }: Omit<ExpressWalFields, "intervalMs">, zonePrice: number) {
+export function priceReplica({ puts, bytes, prices }: Pick<ExpressWalFields, "puts" | "bytes" | "prices">, zonePrice: number) {
   const gigabytes = bytes / GIGABYTE;
   return { express: (puts / 1_000) * prices.writes + gigabytes * (prices.writtenGb + prices.crossedGb), peer: gigabytes * zonePrice };
 }

@@ -28,9 +28,6 @@ export interface OpenTransactionFields {
   readonly coordinator: number | null;
   /** The time until the transaction times out. It is null if it has no timeout, or if that is not known. */
   readonly timesOutInMs: number | null;
-  /**
-   * The transaction's start time, as its coordinator has recorded it. Together with the producer id, it identifies the transaction. Earlier
-   * releases leave it out.
-   */
+  /** The transaction's start time, as its coordinator has recorded it. Together with the producer id, it identifies the transaction. */
   readonly startTimestampMs?: number | undefined;
 }

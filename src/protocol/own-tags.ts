@@ -119,7 +119,7 @@ export function checked<Request>(read: (fields: Record<string, unknown>) => Requ
 /**
  * A tagged field of AlterPartitionReassignments, which `weir cluster move` and `weir cluster drain` send. The request then names one broker
  * for each partition. That broker becomes the leader, and the replication factor does not change. With `isDrain`, the partitions are not
- * pinned to their new brokers. Brokers of earlier releases ignore the tag, but handle such a request in the same way.
+ * pinned to their new brokers.
  */
 export const OWNER_MOVE = ownField<{ readonly isDrain: boolean }>(10_102, {
   encode: ({ isDrain }) => (isDrain ? Uint8Array.of(1) : new Uint8Array()),

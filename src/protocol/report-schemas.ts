@@ -1,6 +1,7 @@
 /**
  * The Zod schemas for those parts of the brokers' reports that the HTTP API returns unchanged. The TypeScript types are derived from them,
- * so a new field appears in the OpenAPI document too. A new field must be optional, because brokers of earlier releases do not send it.
+ * so a new field appears in the OpenAPI document too. A new field must be optional, because a broker that is not upgraded yet does not send
+ * it.
  *
  * Outside `console/`, import from this file only with `import type`. Brokers and commands then start without loading Zod.
  */

@@ -32,7 +32,7 @@ export interface StatsRequest {
   readonly hasMoves?: boolean | undefined;
   /** Also requests a summary of each topic in `topics`, with its number of records and its cleanup policy. */
   readonly hasSummaries?: boolean | undefined;
-  /** Requests the history of a topic, or with null that of all topics that the client may describe. */
+  /** Requests the history of a topic, or with null that of all topics that the client may describe. It needs `span`. */
   readonly history?: string | null | undefined;
   /** Requests only the lag history of this consumer group. It needs `span`. */
   readonly group?: string | undefined;
@@ -70,8 +70,8 @@ export interface SurveyFields {
   readonly topics: number;
   readonly partitions: number;
   readonly offlinePartitions: number;
-  /** The names of the topics whose restore is not finished. Missing before version 0.5.0. */
-  readonly restoring?: readonly string[];
+  /** The names of the topics whose restore is not finished. */
+  readonly restoring: readonly string[];
   readonly uploadedBytes: number;
 }
 
@@ -92,8 +92,8 @@ export interface FailingFields extends NamedPartition {
   readonly count: number;
   /** The offset that cannot be read, or null if the partition cannot be opened at all. */
   readonly offset: number | null;
-  /** The code of the error (a Trouble) that keeps the partition from being opened or read. Missing before version 0.5.0. */
-  readonly code?: string;
+  /** The code of the error (a Trouble) that keeps the partition from being opened or read. */
+  readonly code: string;
   readonly reason: string;
   readonly remedy: string | null;
 }
@@ -115,35 +115,28 @@ export interface ClientStateFields {
   readonly application?:
     | { readonly principal: string; readonly clientId: string; readonly host: string; readonly items: number; readonly isRejected: boolean }
     | undefined;
-  /** The topic that has the most, if the state belongs to partitions. Brokers before version 0.6.0 do not send it. */
+  /** The topic that has the most, if the state belongs to partitions. */
   readonly topic?: { readonly name: string; readonly items: number } | undefined;
 }
 
 export interface VitalFields {
   readonly version: string;
-  /** The git commit of the broker's build. Brokers before version 0.2.0 do not send it. */
-  readonly commit?: string;
+  /** The git commit of the broker's build. */
+  readonly commit: string;
   /** The problems that /readyz?strict reports. Each makes the cluster unhealthy. */
   readonly problems: readonly string[];
-  /**
-   * Whether the broker is ready. Brokers before version 0.4.0 do not send this field. Such a broker counts as not ready if it reports any
-   * problem.
-   */
-  readonly isReady?: boolean;
+  readonly isReady: boolean;
   readonly warnings: readonly string[];
-  /**
-   * The entries of `problems` and `warnings`, with their causes. Brokers before version 0.4.0 do not send this field, so read it through
-   * `readConditions`.
-   */
-  readonly conditions?: Conditions;
+  /** The entries of `problems` and `warnings`, with their causes. */
+  readonly conditions: Conditions;
   /**
    * Counts the partitions that cannot yet serve the records which they had before the broker started. `unopened` counts those that are not
-   * open yet, and `held` those that are blocked because their data is damaged. Brokers before version 0.4.0 do not send it.
+   * open yet, and `held` those that are blocked because their data is damaged.
    */
-  readonly recovered?: { readonly unopened: number; readonly held: number };
+  readonly recovered: { readonly unopened: number; readonly held: number };
   readonly connections: number;
-  /** How much state the broker keeps for its clients, by kind, with the limits. Missing before version 0.5.0. */
-  readonly clientState?: readonly ClientStateFields[];
+  /** How much state the broker keeps for its clients, by kind, with the limits. */
+  readonly clientState: readonly ClientStateFields[];
   readonly walUsedBytes: number;
   readonly walCapacityBytes: number;
   /** The upper bounds of the latency buckets. There is one more bucket, for latencies above the last bound. */
@@ -158,7 +151,7 @@ export interface VitalFields {
   readonly failing?: FailingFields | undefined;
   /**
    * The number of partitions that this broker leads and that keep rejecting writes although their logs work. One of them is named as an
-   * example, with the reason. Missing before version 0.5.0.
+   * example, with the reason.
    */
   readonly rejecting?: (NamedPartition & { readonly count: number; readonly reason: string | null }) | undefined;
   /**
@@ -184,14 +177,13 @@ export interface HistoryFields {
   readonly rows: readonly (readonly number[])[];
   /**
    * The boundaries of the history's time intervals, as numbers of 10 s steps: the start of each interval, and then the end of the last one.
-   * Earlier releases send neither this nor `ownership`.
    */
-  readonly borders?: readonly number[] | undefined;
+  readonly borders: readonly number[];
   /**
    * `partitions` is the current number of partitions of the requested topics, and `owned` is how many of them this broker leads. `changes`
    * lists how `owned` has changed over time.
    */
-  readonly ownership?: { readonly partitions: number; readonly owned: number; readonly changes: readonly OwnershipStep[] } | undefined;
+  readonly ownership: { readonly partitions: number; readonly owned: number; readonly changes: readonly OwnershipStep[] };
 }
 
 /**
@@ -222,7 +214,7 @@ export interface StatsReport {
   readonly rates: RateFields;
   readonly tailBytes: number;
   readonly topics: readonly TopicRowFields[];
-  /** The summaries of the requested topics. Earlier releases leave them out. */
+  /** The summaries of the requested topics. */
   readonly summaries?: readonly TopicSummaryFields[] | undefined;
   readonly survey?: SurveyFields | undefined;
   /** The broker's health. It is sent only if the client has DESCRIBE on the cluster. */

@@ -16,7 +16,7 @@ interface Query {
   readonly topicId: string;
   readonly partition: number;
   readonly groupId?: string;
-  /** If set, the leader also starts to measure the age of this group's oldest unfinished record. Earlier releases ignore the field. */
+  /** If set, the leader also starts to measure the age of this group's oldest unfinished record. */
   readonly watchedGroupId?: string;
 }
 

@@ -2,7 +2,6 @@
  * Every log event with its meaning. The names are fixed, because scripts wait for them. A test compares the list with the events that are
  * logged.
  */
-import type { OlderEventName } from "./older-names.ts";
 
 export const EVENTS = {
   "broker.started":
@@ -232,7 +231,7 @@ export const EVENTS = {
   "group.loaded": "The groups of a partition of `__consumer_offsets` are loaded and served.",
   "group.unloaded": "The groups of a partition are no longer served here. After a planned move this is no warning.",
   "group.move-not-told":
-    "The new coordinator of a partition did not receive its members' session state, for example because it runs an earlier release. Absent members stay for a whole session timeout.",
+    "The new coordinator of a partition did not receive its members' session state. Absent members stay for a whole session timeout.",
   "group.load-waits": "Groups cannot be loaded yet, because their records cannot be read now. Loading is retried.",
   "group.load-failed":
     "A partition of `__consumer_offsets` contains a batch that cannot be decoded. Its groups are not served. Loading is retried.",
@@ -303,7 +302,7 @@ export const EVENTS = {
   "transaction.reconciled":
     "A transaction that a lost WAL had left open was committed or aborted. `outcome` says which. See [Transactions](restore.md#transactions).",
   "transaction.in-doubt":
-    "A transaction that a lost WAL may have left open cannot be ended yet, usually because its coordinator is offline or runs an earlier release. Consumers with `read_committed` wait for it. It is retried.",
+    "A transaction that a lost WAL may have left open cannot be ended yet, usually because its coordinator is offline. Consumers with `read_committed` wait for it. It is retried.",
   "transaction.ids-expired": "Transactional ids were removed, because they were not used for `transactional.id.expiration.ms`.",
   "transaction.not-stored": "The state of a transaction is too large for one batch of `__transaction_state`. It was not written.",
   "coordinator.rewritten":
@@ -493,8 +492,6 @@ export const EVENTS = {
   "broker.unsaturated": "This broker keeps up again, and its whole capacity counts.",
   "balance.wanted": "A broker has joined the cluster, or has come back. It takes its share of the partitions from the others.",
   "balance.taken": "The broker has its share of the partitions. The line says how many it requested.",
-  "share.wanted": "The older name of `balance.wanted`. The broker writes both lines.",
-  "share.taken": "The older name of `balance.taken`. The broker writes both lines.",
   "partition.closed": "A partition log was closed. The line gives the reason.",
   "partition.opened-in-background":
     "After a start or a move, the broker has opened its partitions before clients asked for them. The message says if it has stopped at its memory limit.",
@@ -557,8 +554,7 @@ export const EVENTS = {
   "topic.grow-failed": "Partitions could not be added to a topic.",
 } as const satisfies Readonly<Record<string, string>>;
 
-/** The event names that code may log. The former names of renamed events are excluded, because the logger adds those lines itself. */
-export type EventName = Exclude<keyof typeof EVENTS, OlderEventName>;
+export type EventName = keyof typeof EVENTS;
 
 /**
  * The log events about denied operations and administrative changes. If the setting `audit.log` names a file, they are written there

@@ -8,7 +8,6 @@
 import type { Clock } from "../base/clock.ts";
 import { AUDIT_EVENTS, type EventName } from "./events.ts";
 import { rateLimitOf, subjectOf } from "./log-rate-limits.ts";
-import { OLDER_EVENT_NAMES } from "./older-names.ts";
 import type { LogFields, Logger, LogLevel } from "./telemetry.ts";
 
 export const LOG_LEVELS = ["debug", "info", "warn", "error"] as const satisfies readonly LogLevel[];
@@ -85,12 +84,6 @@ export class StructuredLogger implements Logger {
   }
 
   #log(level: LogLevel, event: EventName, message: string, fields: LogFields | undefined): void {
-    this.#writeOrCount(level, event, message, fields);
-    const olderName = OLDER_EVENT_NAMES.get(event);
-    if (olderName !== undefined) this.#writeOrCount(level, olderName, message, fields);
-  }
-
-  #writeOrCount(level: LogLevel, event: string, message: string, fields: LogFields | undefined): void {
     // A separate audit log file gets every audit event, whatever the level of the ordinary log.
     const isAudited = this.#options.writeAudit !== undefined && AUDIT_EVENTS.has(event);
     // A change of the level is always written, because it explains why other lines are missing.

@@ -8,7 +8,6 @@ import type * as client from "prom-client";
 import { assert } from "../base/assert.ts";
 import type { TimeSlices } from "../base/time-slices.ts";
 import { HistogramFamily } from "./histogram-family.ts";
-import { OLDER_METRIC_NAMES } from "./older-names.ts";
 import type { Counter, FamilyReader, Gauge, Histogram, Metrics, ObservedFamily, Series } from "./telemetry.ts";
 
 /**
@@ -93,10 +92,6 @@ export class PrometheusMetrics implements Metrics {
     for (const [name, { family }] of this.#families) {
       const samples = typeof family === "function" ? await listSamples(family(), slices) : await family.get();
       texts.set(name, await this.#format(samples, slices));
-    }
-    for (const [name, olderName] of OLDER_METRIC_NAMES) {
-      const lines = texts.get(name);
-      if (lines !== undefined) texts.set(olderName, lines.replace(new RegExp(`^(# HELP |# TYPE )?${name}`, "gm"), `$1${olderName}`));
     }
     for (const read of this.#familyReaders) {
       for (const family of [...(await read(slices))]) {

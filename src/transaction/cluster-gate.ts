@@ -27,11 +27,10 @@ interface VerifyBody extends VerificationRequest {
   /** The highest coordinator epoch of the producer's markers in these partitions, or -1. It is absent if the sender does not know it. */
   readonly markerEpoch?: number;
   /**
-   * True if the coordinator may delay its reply until the producer's previous transaction has ended. That transaction's marker invalidates
-   * the sender's verification guard, so the sender must be able to verify again. Weir 0.2 cannot do that, and would fail the producer's
-   * offset commit with the fatal INVALID_TXN_STATE. So its brokers do not set this field.
+   * True if the coordinator may delay its reply until the producer's previous transaction has ended. It is false above the limit of
+   * `hold-limit.ts`.
    */
-  readonly mayBeHeld?: boolean;
+  readonly mayBeHeld: boolean;
 }
 
 /**
@@ -55,18 +54,17 @@ const ASK_AGAIN_MS = 20;
 
 export class ClusterGate implements TransactionGate {
   private readonly options: ClusterGateOptions;
-  readonly #sent: HoldLimit;
+  readonly #sent = new HoldLimit();
   readonly #retries: RetryDelay;
 
   constructor(options: ClusterGateOptions) {
     this.options = options;
-    this.#sent = new HoldLimit(options.peers);
     this.#retries = new RetryDelay(options.clock);
-    const received = new HoldLimit(options.peers);
+    const received = new HoldLimit();
     options.peers.handle(
       VERIFY,
       (from, request) =>
-        request.mayBeHeld === true
+        request.mayBeHeld
           ? received.run(from, (mayBeHeld) => options.local.verify(request, mayBeHeld))
           : options.local.verify(request, false),
       (request, codes) => this.#isSafeIfStale(request, codes),
@@ -103,7 +101,7 @@ export class ClusterGate implements TransactionGate {
     );
   }
 
-  #addMarkerEpoch(request: VerificationRequest): VerifyBody {
+  #addMarkerEpoch(request: VerificationRequest): Omit<VerifyBody, "mayBeHeld"> {
     let markerEpoch = -1;
     for (const { topicId, partition } of request.partitions) {
       const log = this.options.partitions.find(topicId, partition);

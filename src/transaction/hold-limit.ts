@@ -5,28 +5,16 @@
  * for a busy transactional id gets CONCURRENT_TRANSACTIONS at once, as in Kafka.
  */
 import { OPEN_TRANSACTION_CALLS_MAX } from "../peer/open-calls.ts";
-import type { PeerNetwork } from "../peer/peer-network.ts";
 
 export const HELD_MAX = OPEN_TRANSACTION_CALLS_MAX / 2;
-/**
- * The reduced limit on waiting verification requests that applies if the other broker runs Weir 0.3. That release stops reading from the
- * connection at 256 open requests of all kinds, and then does not answer pings either.
- */
-export const HELD_WITH_SHARED_LIMIT_MAX = 128;
 
 export class HoldLimit {
-  readonly #peers: Pick<PeerNetwork, "getState">;
   /** For each other broker's node id, the number of verifications in flight that are allowed to wait for a busy transactional id. */
   readonly #counts = new Map<number, number>();
 
-  constructor(peers: Pick<PeerNetwork, "getState">) {
-    this.#peers = peers;
-  }
-
   async run<Reply>(nodeId: number, verify: (mayBeHeld: boolean) => Promise<Reply>): Promise<Reply> {
     const count = this.#counts.get(nodeId) ?? 0;
-    const isFull = count >= HELD_WITH_SHARED_LIMIT_MAX && (count >= HELD_MAX || this.#peers.getState(nodeId)?.limitsEachKind !== true);
-    if (isFull) return verify(false);
+    if (count >= HELD_MAX) return verify(false);
     this.#counts.set(nodeId, count + 1);
     try {
       return await verify(true);

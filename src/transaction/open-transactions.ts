@@ -26,8 +26,8 @@ interface Known {
   readonly producerId: number;
   readonly isEnding: boolean;
   readonly ageMs: number;
-  /** The wall-clock start of the transaction. Brokers of earlier releases leave it out. */
-  readonly startTimestampMs?: number;
+  /** The wall-clock start of the transaction. */
+  readonly startTimestampMs: number;
   readonly timeoutMs: number;
   readonly partitions: readonly TopicPartition[];
 }

@@ -111,7 +111,7 @@ export class TopicTraffic {
     return this.#parts.parcels.delay;
   }
 
-  get expressWal(): Omit<ExpressWalFields, "prices"> {
+  get expressWal(): Omit<ExpressWalFields, "prices" | "sentShare"> {
     return { puts: this.#walObjects.puts, bytes: this.#walObjects.bytes, intervalMs: this.#parts.expressMs };
   }
 

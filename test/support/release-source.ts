@@ -1,5 +1,5 @@
 /** The source of a published release, from the checkout's history. */
-import type { Release } from "../../src/cluster/releases.ts";
+import type { Release } from "./releases.ts";
 import { mustRunTool, runTool } from "./tools.ts";
 
 /** `folder` must exist. */

@@ -48,8 +48,6 @@ export function readTopicSettings(config: Config, configs: ReadonlyMap<string, s
 
 export function logEvents(logger: Logger, structured: StructuredLogger): void {
   logger.info("balance.taken", "");
-  // @ts-expect-error: only the logger writes an older name.
-  logger.info("share.taken", "");
   // @ts-expect-error
   logger.debug("typo", "");
   // @ts-expect-error

@@ -4,7 +4,6 @@
  * and never the client.
  */
 import type { ErrorCause } from "../../protocol/causes/error-causes.ts";
-import { tryReadOldCause } from "../../protocol/causes/old-wordings.ts";
 import type { Explanation } from "./explanation.ts";
 
 const reasons = new WeakMap<object, string>();
@@ -48,10 +47,17 @@ export function attachCause(part: object, cause: ErrorCause): void {
   causes.set(part, cause);
 }
 
-/**
- * Returns the machine-readable cause that a handler has attached to an error in a response. If there is none, it parses the cause from the
- * error message. That is needed for responses from a leader that runs an earlier release, or from the source cluster of a cluster link.
- */
+/** Returns the machine-readable cause that a handler has attached to an error in a response, or else the one that its message names. */
 export function findCause(part: object): ErrorCause | undefined {
-  return causes.get(part) ?? tryReadOldCause((part as { readonly errorMessage?: string | null }).errorMessage);
+  return causes.get(part) ?? tryReadSourceCause((part as { readonly errorMessage?: string | null }).errorMessage ?? "");
+}
+
+/** The source of a cluster link sends only a text. The first pattern is Weir's, and the other two are Apache Kafka's. */
+function tryReadSourceCause(message: string): ErrorCause | undefined {
+  // The rest of this message may quote the record's value, which operators must not see.
+  if (/^Record \d+ of the batch is invalid\. /.test(message))
+    return { kind: "schema-rejected", detail: "The link's source has rejected one." };
+  if (message.includes("Compacted topic cannot accept message without key")) return { kind: "key-missing" };
+  const underlying = /Underlying error: ([A-Z_]+)$/.exec(message)?.[1];
+  return underlying === undefined ? undefined : { kind: "transaction-unverified", underlying };
 }

@@ -106,8 +106,8 @@ export async function verifyAppends(
       codes[index] === ErrorCodes.NONE && append.guard !== NO_GUARD && startVerification(append, adds, clock) !== append.guard;
     if (adds && concerned.some(isVoided) && ++voidedCount < MAX_VERIFICATIONS) continue;
     if (adds && codes.includes(ErrorCodes.CONCURRENT_TRANSACTIONS) && clock.monotonicMs() < deadlineMs) {
-      // The producer's previous transaction is still ending. A current coordinator waits for that, but one that runs Weir 0.2 returns
-      // CONCURRENT_TRANSACTIONS. Retrying here is cheaper than making the client resend the request.
+      // The producer's previous transaction is still ending. The coordinator usually waits for that, but not above its limit of held
+      // requests. Retrying here is cheaper than making the client resend the request.
       await clock.sleep(config.getNumber("add.partitions.to.txn.retry.backoff.ms"));
       continue;
     }

@@ -46,10 +46,9 @@ export function decodeProduceHead(bytes: Uint8Array): ProduceHead {
 const listAnswers = ({ responses }: ProduceResponse): PartitionProduceResponse[] => responses.flatMap((topic) => topic.partitionResponses);
 
 /**
- * Encodes a leader's Produce response for the relay that has forwarded the request. If errors have machine-readable causes
- * (`ErrorCause`), a JSON array is appended to the Kafka response, with a cause or null for each partition. A relay that runs Weir 0.3.0
- * ignores those bytes. A tagged field would not work: such a relay would pass it on to its client, and Produce versions below 9 have no
- * tagged fields.
+ * Encodes a leader's Produce response for the relay that has forwarded the request. If errors have machine-readable causes (`ErrorCause`),
+ * a JSON array is appended to the Kafka response, with a cause or null for each partition. A tagged field would not work, because Produce
+ * versions below 9 have none.
  */
 export function encodeProduceAnswer(response: ProduceResponse, apiVersion: number): Uint8Array {
   const writer = new Writer();

@@ -1,10 +1,9 @@
 /** Reports this broker's part of the topics' traffic history, for the web console's charts. */
 
 import { forEachInSlices } from "../../base/collections/in-slices.ts";
-import { HISTORY_STEPS, type HistoryFields, type HistorySpan, STEP_MS } from "../../protocol/stats-report.ts";
+import type { HistoryFields, HistorySpan } from "../../protocol/stats-report.ts";
 import { startReport } from "../own/own-service.ts";
 import type { ApiServices } from "../services.ts";
-import { FINE_STEPS } from "./stats-sampler.ts";
 import type { StatsSources } from "./stats-sources.ts";
 
 /**
@@ -16,11 +15,8 @@ export async function reportTopicHistory(
   { sampler, ownershipLog }: StatsSources,
   topicIds: readonly string[],
   isTotal: boolean,
-  asked: HistorySpan | undefined,
+  span: HistorySpan,
 ): Promise<HistoryFields> {
-  // A client of an earlier release sends no time span, and assumes that each row covers 10 s. So it gets only the recent history, which is
-  // kept at that resolution.
-  const span = asked ?? { endStep: Math.floor(clock.wallMs() / STEP_MS), steps: isTotal ? HISTORY_STEPS : FINE_STEPS };
   const { borders, rows } = isTotal ? sampler.readTotals(span) : sampler.readTopics(topicIds, span);
   // Read the list of gained and lost partitions before the first await, so that it matches the metadata snapshot `image`.
   const changes = ownershipLog.list(new Set(topicIds));
@@ -32,10 +28,5 @@ export async function reportTopicHistory(
       if (image.getPartition(topicId, partition)?.ownerNodeId === config.nodeId) owned++;
     }
   });
-  return {
-    firstStep: asked ? ownershipLog.firstStep : Math.max(ownershipLog.firstStep, borders[0]!),
-    rows,
-    borders,
-    ownership: { partitions, owned, changes },
-  };
+  return { firstStep: ownershipLog.firstStep, rows, borders, ownership: { partitions, owned, changes } };
 }

@@ -108,7 +108,8 @@ export async function reportStats(
           oldFormat: request.isSurveyed ? findOldFormat(asked) : undefined,
         }
       : undefined,
-    history: request.history === undefined ? undefined : await reportHistory(asked, request.history, request.span),
+    history:
+      request.history === undefined || request.span === undefined ? undefined : await reportHistory(asked, request.history, request.span),
   };
 }
 
@@ -156,7 +157,7 @@ async function reportSurvey({ services: { metadata, admin }, survey }: Asked): P
   return { clusterId: metadata.image.clusterId, topics: topicIds.length, partitions, offlinePartitions, restoring, uploadedBytes };
 }
 
-async function reportHistory(asked: Asked, name: string | null, span: HistorySpan | undefined): Promise<HistoryFields | undefined> {
+async function reportHistory(asked: Asked, name: string | null, span: HistorySpan): Promise<HistoryFields | undefined> {
   const report = (topicIds: readonly string[], isTotal = false) => reportTopicHistory(asked.services, asked.stats, topicIds, isTotal, span);
   if (name !== null) {
     const topic = asked.findByName(name);

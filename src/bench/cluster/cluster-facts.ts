@@ -70,7 +70,7 @@ export interface ClusterFacts {
 
 const cut = (text: string): string => cutText(text, MAX_CHARACTERS);
 const NOT_WEIR = nonRetryable("not-weir", "the server is not Weir");
-const NOT_REPORTED = nonRetryable("server-unsupported", "the brokers run an earlier release of Weir");
+const NOT_REPORTED = nonRetryable("server-unsupported", "the brokers do not report it");
 const DENIED = nonRetryable("cluster-authorization-failed", "the user lacks DESCRIBE on the cluster, or is a tenant's member");
 const LATE = nonRetryable("timeout", "the cluster did not respond in time");
 const TOO_SHORT = nonRetryable("too-short", "the run was too short to tell, and needs at least 30 s");
@@ -204,10 +204,8 @@ export class ClusterWatch {
     const connection = await (nodeId === undefined ? this.#client.any() : this.#client.broker(nodeId));
     const isOffered = connection.versions.apiKeys.some(({ apiKey }) => apiKey === describeClusterApi.key);
     const answer = isOffered ? await askBroker(connection, call, question, "the cluster cannot be described") : undefined;
-    if (answer !== undefined) this.#about = { ...this.#about, server: "weir" };
-    else if (this.#about.server === "weir") throw NOT_REPORTED;
-    // Every release of Weir supports BROKERS_CALL. So a server that does not support it is not Weir.
-    else throw (call as unknown) === BROKERS_CALL ? NOT_WEIR : NOT_REPORTED;
+    if (answer === undefined) throw this.#about.server === "weir" ? NOT_REPORTED : NOT_WEIR;
+    this.#about = { ...this.#about, server: "weir" };
     return answer;
   }
 

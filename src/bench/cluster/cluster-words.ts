@@ -26,7 +26,7 @@ const FACT_NAMES = { brokers: "the brokers", versions: "versions and WALs", even
 export const showDollars = (dollars: number): string =>
   `$${dollars.toLocaleString("en", { minimumFractionDigits: 2, maximumFractionDigits: 2 })}`;
 
-/** Returns a text such as "Weir 0.4.0, 3 brokers in 3 zones". */
+/** Returns a text such as "Weir 0.8.0, 3 brokers in 3 zones". */
 export function describeServer({ server, brokers, features }: ClusterFacts): string {
   const versions = new Set(brokers.flatMap((broker) => broker.versions.map((version) => version.split(" ")[0])));
   const level = features["metadata.version"] ?? 0;

@@ -2,7 +2,7 @@
 
 import { planTopic } from "../../api/topics/topic-creation.ts";
 import { findUndeleteBlocker } from "../../api/topics/topic-undelete.ts";
-import { messageOf, Trouble } from "../../base/trouble.ts";
+import { messageOf } from "../../base/trouble.ts";
 import { ControllerLinkEditor } from "../../controller/links/controller-link-editor.ts";
 import { LinkAdmin } from "../../link/admin/link-admin.ts";
 import { LinkController } from "../../link/controller/link-controller.ts";
@@ -20,7 +20,6 @@ import { HomeBucket } from "../../link/source/home-bucket.ts";
 import type { NewTopic } from "../../metadata/cluster-metadata.ts";
 import type { LinkEditor } from "../../metadata/links/link-edits.ts";
 import { readBucketIdentity } from "../../metadata/log/bucket-identity.ts";
-import { findKeepingObstacle } from "../../metadata/undelete/kept-tables.ts";
 import type { Registry } from "../../registry/registry.ts";
 import { type ServingParts, toCommonOptions } from "../parts.ts";
 import type { Services } from "../services.ts";
@@ -59,8 +58,7 @@ export function wireLinks(inputs: LinkInputs, services: Services): LinkServices 
   inputs.coordinators.deadLetters.forwardWith(forwardLetters(forwarder, metadata));
   const groups = wireGroups(inputs, { sources, clusterCopies }, services);
   const permissions = new PermissionsTask({ metadata, editor, authorizer: security.authorizer, logger: world.logger });
-  const findsEarlyBroker = () => findsEarlyRelease(inputs);
-  const resync = new Resync({ ...common, peers, sources, loadTable: inputs.tables.loadOwn, findsEarlyBroker });
+  const resync = new Resync({ ...common, peers, sources, loadTable: inputs.tables.loadOwn });
   wireSchemas(registry, clusterCopies);
   const schemas = new SchemasTask({ ...common, registry });
   const ports: LinkPorts = {
@@ -98,20 +96,7 @@ function wireLinkController(
 
 async function prepareUndelete(inputs: LinkInputs, topicIds: readonly string[]): Promise<string | undefined> {
   const describeFailure = (error: unknown) => `The newest records could not be uploaded for an undeletion: ${messageOf(error)}`;
-  const findTableObstacle = () => findKeepingObstacle(inputs.metadata.image, topicIds);
   return (
-    findUndeleteBlocker(inputs) ?? inputs.cluster.admin.uploadTopics(topicIds, PEERS_DEADLINE_MS).then(findTableObstacle, describeFailure)
+    findUndeleteBlocker(inputs) ?? inputs.cluster.admin.uploadTopics(topicIds, PEERS_DEADLINE_MS).then(() => undefined, describeFailure)
   );
-}
-
-/**
- * Returns whether any broker runs a release before 0.2.0, which would lose Iceberg tables when a cluster link is resynced. Those releases
- * are recognized because they report no git commit. Rejects if the controller does not respond, because the controller's release decides
- * whether a table survives.
- */
-async function findsEarlyRelease({ cluster, metadata }: LinkInputs): Promise<boolean> {
-  const brokers = await cluster.admin.describeBrokers(PEERS_DEADLINE_MS);
-  if (brokers.some(({ nodeId, build }) => nodeId === metadata.image.controllerNodeId && build === undefined))
-    throw new Trouble({ code: "link-controller-silent", message: "the controller has not responded", retryable: true });
-  return brokers.some(({ build }) => build?.commit === null);
 }

@@ -1,6 +1,6 @@
 /**
- * Reads the facts for `weir cluster checklist`, and changes nothing. It uses only requests that brokers of release 0.3.0 support too. A
- * fact whose request is denied, late or unsupported becomes an `Unread` with the cause. The other facts are still read.
+ * Reads the facts for `weir cluster checklist`, and changes nothing. A fact whose request is denied, late or unsupported becomes an
+ * `Unread` with the cause. The other facts are still read.
  */
 import { Backup } from "../../backup/backup.ts";
 import { samplePoint } from "../../backup/sample-point.ts";

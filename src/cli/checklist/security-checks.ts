@@ -9,7 +9,6 @@ import { isLoopbackHost, splitList } from "../../config/values.ts";
 import { type Acl, EVERY_USER, WILDCARD } from "../../security/acl.ts";
 import { describe } from "../../security/acl-text.ts";
 import { AclResource } from "../../security/authorizer.ts";
-import { RENEWAL_DAYS } from "../../security/certificate-dates.ts";
 import { type Check, failed } from "../doctor/doctor-rows.ts";
 import { counted } from "../output.ts";
 import { ANONYMOUS, type BrokerFacts, type ClusterFacts, findSamples, pickSettings, type Read, tryParse, Unread } from "./facts.ts";
@@ -125,15 +124,13 @@ function hasNoCertificate(broker: BrokerFacts): boolean {
   return !kafka.some(({ securityProtocol }) => securityProtocol.endsWith("SSL")) && !http.some((text) => /^https:/i.test(text));
 }
 
-/**
- * Returns a fault if a broker's TLS certificate is due for renewal, as the alert WeirCertificateExpires does. Releases up to 0.4.0 do not
- * report when a renewal is due. For them, the fault is an expiry in less than `RENEWAL_DAYS`.
- */
+/** Returns a fault if a broker's TLS certificate is due for renewal, as the alert WeirCertificateExpires does. */
 function findExpiryFault(broker: BrokerFacts): Fault {
   return ifRead(findSamples(broker, "weir_certificate_expiry_seconds"), (seconds) => {
     const days = Math.min(...seconds) / DAY_SECONDS;
     const due = findSamples(broker, "weir_certificate_renewal_due_seconds");
-    if (due instanceof Unread ? days >= RENEWAL_DAYS : Math.min(...due) > 0) return undefined;
+    if (due instanceof Unread) return due;
+    if (Math.min(...due) > 0) return undefined;
     return days <= 0 ? "a certificate has expired" : `a certificate expires within ${counted(Math.ceil(days), "day")}`;
   });
 }

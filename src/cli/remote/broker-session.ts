@@ -14,6 +14,7 @@ import { askBrokersById } from "../../client/admin/ask-brokers.ts";
 import { findOwnTenant } from "../../client/admin/tenants/tenants.ts";
 import { KafkaClient, type KafkaClientOptions } from "../../client/kafka-client.ts";
 import { dependsOnMembership, findMemberRemedy } from "../../client/member-remedies.ts";
+import { refuseOldBroker } from "../../client/oldest-broker.ts";
 import type { HttpRegistry } from "../../client/registry/over-http.ts";
 import { type ClientSettings, type OwnProperties, readClientSettings } from "../../client/settings/client-settings.ts";
 import type { RegistryRequest } from "../../client/settings/registry-settings.ts";
@@ -117,7 +118,13 @@ export async function withBroker(
 ): Promise<number> {
   const output = parseOutput(flags.output);
   const settings = readSubcommandSettings(flags, use, ownKeys);
-  const client = makeClient(settings);
+  // One check is enough, so that later connections need no extra round trip.
+  let isChecked = false;
+  const checkServer: KafkaClientOptions["checkServer"] = async (connection) => {
+    if (!isChecked) await refuseOldBroker(connection);
+    isChecked = true;
+  };
+  const client = makeClient({ ...settings, checkServer });
   try {
     return (await subcommand({ client, registry: settings.registry, properties: settings.properties, output, print: printAll, warn })) ?? 0;
   } catch (error) {
@@ -144,7 +151,7 @@ export function makeClient({
   registry: _,
   properties: _properties,
   ...settings
-}: ClientSettings & Pick<KafkaClientOptions, "namePrefix" | "usesShortNames">): KafkaClient {
+}: ClientSettings & Pick<KafkaClientOptions, "checkServer" | "namePrefix" | "usesShortNames">): KafkaClient {
   // `holdsProcess` makes pending timers keep the process alive. Otherwise it could exit while a request waits to be retried.
   const clock = new SystemClock({ holdsProcess: true });
   const transport = new BunTransport(endWithBug);

@@ -2,15 +2,15 @@
 import { Trouble } from "../../base/trouble.ts";
 import { askBrokersById } from "../../client/admin/ask-brokers.ts";
 import { type Judgement, judgeFailures } from "../../client/admin/attention.ts";
-import { addBuilds } from "../../client/admin/broker-builds.ts";
 import { unsupported } from "../../client/admin/brokers.ts";
 import { addFailures, hasFailed, readClusterEvents } from "../../client/admin/cluster-events.ts";
 import { groupByMachine } from "../../client/admin/machines.ts";
 import { readAttention } from "../../client/admin/read-attention.ts";
 import { formatPlace } from "../../client/client-connection.ts";
 import { expectSuccess } from "../../client/client-troubles.ts";
-import { BROKERS_CALL, type BrokerReportFields } from "../../protocol/broker-report.ts";
-import { describeClusterApi, newDescribeClusterRequest } from "../../protocol/messages/describe-cluster.ts";
+import type { KafkaClient } from "../../client/kafka-client.ts";
+import { BROKERS_CALL, type BrokerReportFields, UNKNOWN_BROKER } from "../../protocol/broker-report.ts";
+import { type DescribeClusterResponse, describeClusterApi, newDescribeClusterRequest } from "../../protocol/messages/describe-cluster.ts";
 import { renderFields, renderJson, renderTable } from "../output.ts";
 import { writeLine } from "../terminal.ts";
 import type { BrokerSession } from "./broker-session.ts";
@@ -99,7 +99,7 @@ export interface BrokersOptions {
  * show dashes.
  */
 export async function listBrokers({ client, output, print }: BrokerSession, { wide: isWide, byMachine }: BrokersOptions): Promise<void> {
-  const { cluster, topics, failures, connection } = await client.retrying(async () => {
+  const { cluster, reported, reports, failures, connection } = await client.retrying(async () => {
     const connection = await client.any();
     const request = (version: number) =>
       newDescribeClusterRequest({ includeFencedBrokers: version >= 2, unknownTaggedFields: BROKERS_CALL.request.write(null) });
@@ -107,44 +107,21 @@ export async function listBrokers({ client, output, print }: BrokerSession, { wi
     expectSuccess(answer, "the cluster cannot be described");
     const reported = BROKERS_CALL.answer.read(answer);
     const history = reported && (await readClusterEvents(client, { limit: 0 }));
-    // If every broker's report has its partition count, no Metadata request is sent to count the leaders. That request would not work on a
-    // broker that is cut off from the cluster, which names no leaders.
-    const hasCounts = reported?.every(({ partitions }) => partitions !== undefined) === true;
-    return { cluster: answer, topics: hasCounts ? [] : await client.owners(null), failures: history?.failures ?? [], connection };
+    const reports = reported ?? (await describeKafkaBrokers(client, answer));
+    return { cluster: answer, reported, reports, failures: history?.failures ?? [], connection };
   });
-  const leaders = topics.flatMap(({ partitions }) => partitions.map(({ leaderId }) => leaderId));
-  const reported = BROKERS_CALL.answer.read(cluster);
-  const reports =
-    (reported && (await addBuilds(client, reported))) ??
-    cluster.brokers.map(
-      ({ brokerId, rack, isFenced }): BrokerReportFields => ({
-        id: brokerId,
-        rack,
-        state: isFenced ? "fenced" : "serving",
-        wal: "",
-        walId: "",
-        sinceMs: null,
-      }),
-    );
-  if (byMachine && reports.some(({ machineId }) => machineId === undefined)) throw unsupported("say which brokers share a machine");
+  if (byMachine && reported === undefined) throw unsupported("say which brokers share a machine");
   const ordered = byMachine ? groupByMachine(reports).flat() : reports;
-  const rows = addFailures(ordered, failures).map(({ sinceMs, wal, walId, partitions, ...report }) => {
+  const rows = addFailures(ordered, failures).map(({ sinceMs, wal, walId, ...report }) => {
     const place = cluster.brokers.find(({ brokerId }) => brokerId === report.id);
     return {
       ...report,
       hasFailed: hasFailed(report),
       host: place?.host ?? null,
       port: place?.port ?? null,
-      // Prefer the partition count that the broker reports. A count from Metadata would miss the topics that this user may not describe.
-      partitions: partitions ?? leaders.filter((leaderId) => leaderId === report.id).length,
       wal: wal === "" ? null : wal,
       walId: walId === "" ? null : walId,
       since: sinceMs === null ? null : new Date(sinceMs).toISOString(),
-      version: report.version ?? null,
-      commit: report.commit ?? null,
-      busyShare: report.busyShare ?? null,
-      machine: report.machine ?? null,
-      machineId: report.machineId ?? null,
     };
   });
   if (output === "json") await print(renderJson(rows));
@@ -167,8 +144,6 @@ export async function listBrokers({ client, output, print }: BrokerSession, { wi
         ...(isWide ? [busy] : []),
       ];
     });
-    // Do not add a column to the default output. The column NOTE contains spaces, so scripts find VERSION and COMMIT by counting from the
-    // end of the line. A new column must be enabled by a flag, such as `--wide`.
     const columns = ["broker", "address", "rack", "partitions", "state", "wal", "since", ...WAL_COLUMNS, "version", "commit"];
     await print(renderTable([...(byMachine ? ["machine"] : []), ...columns, ...(isWide ? ["busy"] : [])], cells));
     const recent = judgeFailures(failures, reports);
@@ -176,4 +151,12 @@ export async function listBrokers({ client, output, print }: BrokerSession, { wi
     if (recent.length > 0) writeLine(2, `\nFailures of the last day:\n${renderAttention(recent)}`);
   }
   connection.expectNotCutOff();
+}
+
+async function describeKafkaBrokers(client: KafkaClient, { brokers }: DescribeClusterResponse): Promise<readonly BrokerReportFields[]> {
+  const leaders = (await client.owners(null)).flatMap(({ partitions }) => partitions.map(({ leaderId }) => leaderId));
+  return brokers.map(({ brokerId: id, rack, isFenced }) => {
+    const partitions = leaders.filter((leaderId) => leaderId === id).length;
+    return { ...UNKNOWN_BROKER, id, rack, state: isFenced ? "fenced" : "serving", partitions };
+  });
 }

@@ -106,15 +106,13 @@ async function alter(session: BrokerSession, request: ChangeRequest, changes: Se
 }
 
 /**
- * Warns of brokers on which a change of `logger.level` has no effect yet. A level that was set with `--broker-logger` overrides it, and
- * release 0.2.0 ignores the change. A broker that does not respond is skipped.
+ * Warns of brokers on which a change of `logger.level` has no effect yet. A level that was set with `--broker-logger` overrides it. A
+ * broker that does not respond is skipped.
  */
 async function warnOfLoggers({ client, warn }: BrokerSession, { resourceName }: Resource): Promise<void> {
   const nodeIds = resourceName === "" ? ((await client.listBrokers().catch(ignoreTrouble)) ?? []) : [resourceName];
   const warnOfOne = async (nodeId: number | string): Promise<void> => {
     const configs = await tryInTime(client.options.clock, readConfigs(client, findResource("broker", String(nodeId))));
-    if (configs?.some(({ name, isReadOnly }) => name === "logger.level" && isReadOnly))
-      warn(`broker ${nodeId} runs an earlier release, so it keeps the level of its configuration file until it is upgraded`);
     const level = configs?.find(({ name, source }) => name === "logger.level" && source === "broker logger");
     if (level === undefined) return;
     const remedy = `kafka-configs.sh --alter --broker-logger ${nodeId} --delete-config root`;

@@ -56,5 +56,5 @@ async function listOwners(client: KafkaClient, holderId: number): Promise<readon
 function explain({ id, state, obstacle }: BrokerReportFields): string {
   if (state !== "serving") return `broker ${id} is ${state}, and a takeover may need the replica`;
   if (obstacle !== undefined) return obstacle;
-  return `it has not moved within ${WAIT_MS / 1_000} s; see wal.side-declined in the log of broker ${id}, which needs release 0.4.0`;
+  return `it has not moved within ${WAIT_MS / 1_000} s; see wal.side-declined in the log of broker ${id}`;
 }

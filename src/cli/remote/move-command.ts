@@ -130,7 +130,7 @@ async function countRemaining(client: KafkaClient, nodeId: number, visible: read
   const reports = await askBroker(await client.any(), BROKERS_CALL, null, failure);
   const reported = reports?.find(({ id }) => id === nodeId)?.partitions;
   if (reported !== undefined) return reported;
-  // Earlier releases and Apache Kafka report no partition count. DescribeLogDirs is used instead, because it names all topics.
+  // Apache Kafka reports no partition count. DescribeLogDirs is used instead, because it names all topics.
   const dirs = await (await client.broker(nodeId)).request(describeLogDirsApi, newDescribeLogDirsRequest({ topics: null }));
   expectNone(dirs.errorCode, failure);
   const names = new Set(visible.map(({ name }) => name));

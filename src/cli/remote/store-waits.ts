@@ -5,7 +5,6 @@
 
 import type { Clock } from "../../base/clock.ts";
 import type { Condition } from "../../protocol/causes/conditions.ts";
-import { readConditions } from "../../protocol/causes/old-wordings.ts";
 import type { StatsReport } from "../../protocol/stats-report.ts";
 
 type Reports = readonly (readonly [broker: number, report: Pick<StatsReport, "vitals">])[];
@@ -50,8 +49,6 @@ export function watchStoreWaits(clock: Pick<Clock, "schedule">, readReports: Rea
 /** Finds a broker's report of trouble with the object store. A problem on any broker takes precedence over a warning. */
 function findStoreCondition(reports: Reports): (Condition & { readonly broker: number }) | undefined {
   return (["problems", "warnings"] as const)
-    .flatMap((kind) =>
-      reports.flatMap(([broker, { vitals }]) => (vitals ? readConditions(vitals)[kind] : []).map((found) => ({ ...found, broker }))),
-    )
+    .flatMap((kind) => reports.flatMap(([broker, { vitals }]) => (vitals?.conditions[kind] ?? []).map((found) => ({ ...found, broker }))))
     .find(({ cause }) => cause === "store" || cause === "store-full");
 }

@@ -15,9 +15,9 @@ const MARK_NOTES: Readonly<Record<string, string>> = {
   keyless: "keyless: it has no keys for OAUTHBEARER",
 };
 
-/** Returns the cells for `WAL_COLUMNS`. The report's fields are optional, because earlier releases report none of them. */
+/** Returns the cells for `WAL_COLUMNS`. They are empty for Apache Kafka. */
 export function renderWalCells(report: Partial<WalReport> & Pick<BrokerReportFields, "id" | "marks">): readonly Cell[] {
-  const { id, sides = [], survives, caveat, degraded, reason, obstacle, takeover, waiting = [], marks = [] } = report;
+  const { id, sides = [], survives, caveat, degraded, reason, obstacle, takeover, waiting = [], marks } = report;
   const notes = [
     ...marks.map((mark) => MARK_NOTES[mark] ?? mark),
     ...(takeover ? [renderTakeover(takeover)] : []),
@@ -30,7 +30,7 @@ export function renderWalCells(report: Partial<WalReport> & Pick<BrokerReportFie
 }
 
 function renderWaiting(nodeId: number, { walId, partitions, wait }: WaitingWal): string {
-  const note = wait && tryWordWait(wait, { nodeId, walId })?.note;
+  const note = tryWordWait(wait, { nodeId, walId })?.note;
   return `${partitions === 1 ? "1 partition waits" : `${partitions} partitions wait`} for WAL ${walId}${note ? `: ${note}` : ""}`;
 }
 

@@ -15,7 +15,6 @@ import { startListing } from "../start-listing.ts";
 const ANSWER_WITHIN_MS = 1_500;
 const NO_ANSWER = "it does not respond";
 const NO_NODE = -1;
-const NO_STATS = "it runs an earlier release";
 
 export interface MissingBroker {
   readonly id: number;
@@ -66,7 +65,7 @@ export async function askBrokers(kafka: KafkaClient, question: StatsRequest, fin
   for (const [at, id] of otherIds.entries()) {
     const answer = answers[at];
     const report = answer && (await STATS_CALL.answer.readInSlices(answer, () => startListing(kafka.options)));
-    if (report === undefined) missing.push({ id, reason: answer === undefined ? NO_ANSWER : NO_STATS });
+    if (report === undefined) missing.push({ id, reason: NO_ANSWER });
     else reports.set(id, report);
   }
   return { home, reports, missing };

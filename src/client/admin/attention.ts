@@ -2,7 +2,6 @@
 
 import type { BrokerReportFields } from "../../protocol/broker-report.ts";
 import type { ConditionCause } from "../../protocol/causes/conditions.ts";
-import { readConditions } from "../../protocol/causes/old-wordings.ts";
 import type { BrokerFailure } from "../../protocol/report-schemas.ts";
 import type { VitalFields } from "../../protocol/stats-report.ts";
 import type { Attention, NamedApplication } from "./result-schemas.ts";
@@ -27,7 +26,7 @@ export interface Judgement {
 
 const FULL_WAL_SHARE = 0.8;
 const NAMED_RESTORES = 5;
-const FALLBACK_CAUSES = new Set<ConditionCause | undefined>(["side-fallback", "side-degraded", "side-too-large"]);
+const FALLBACK_CAUSES = new Set<ConditionCause | undefined>(["side-fallback", "side-too-large"]);
 const SEVERITIES = ["error", "warning", "info"] as const;
 const DOCTOR = "Run weir doctor on its machine. It receives partitions again when the object store has worked there for a while.";
 const FIND_CAUSE = "Look for the cause in its log and on its machine.";
@@ -63,16 +62,7 @@ export interface ClusterFacts {
           number,
           Pick<
             VitalFields,
-            | "clientState"
-            | "problems"
-            | "isReady"
-            | "warnings"
-            | "conditions"
-            | "recovered"
-            | "failing"
-            | "rejecting"
-            | "walUsedBytes"
-            | "walCapacityBytes"
+            "clientState" | "isReady" | "conditions" | "recovered" | "failing" | "rejecting" | "walUsedBytes" | "walCapacityBytes"
           >
         >;
       }
@@ -144,7 +134,7 @@ function judgeBrokers(
     const vitals = cluster.vitals.get(broker.id);
     // A degraded WAL can be reported twice: in the cluster's list of brokers, and in the affected broker's own warnings. In that case only
     // the broker's warning is shown, because it gives the reason.
-    const isWarnedOf = vitals && readConditions(vitals).warnings.some(({ cause }) => FALLBACK_CAUSES.has(cause));
+    const isWarnedOf = vitals?.conditions.warnings.some(({ cause }) => FALLBACK_CAUSES.has(cause));
     judgeBroker(isWarnedOf ? { ...broker, degraded: null } : broker, note);
     judgeVitals(broker.id, vitals, note);
     const reason = broker.state === "serving" ? missing.find(({ id }) => id === broker.id)?.reason : undefined;
@@ -179,7 +169,7 @@ export function judgeFailures(failures: readonly BrokerFailure[], brokers: reado
   return listed.sort(bySeverity);
 }
 
-function judgeBroker({ id, state, takeover, degraded, degradation, survives, marks = [] }: BrokerReportFields, note: Note): void {
+function judgeBroker({ id, state, takeover, degraded, degradation, survives, marks }: BrokerReportFields, note: Note): void {
   if (state === "silent") note("error", "broker-silent", `Broker ${id} does not respond.`, "Check its machine and its log.");
   if (state === "draining") note("info", "broker-leaving", `Broker ${id} is handing over its partitions before it stops.`);
   if (takeover?.phase === "suspected") note("warning", "takeover", `Broker ${id} is suspected to have failed.`);
@@ -199,10 +189,10 @@ function judgeBroker({ id, state, takeover, degraded, degradation, survives, mar
 
 function judgeVitals(id: number, vitals: ReturnType<NonNullable<ClusterFacts["cluster"]>["vitals"]["get"]>, note: Note): void {
   if (vitals === undefined) return;
-  for (const { text, cause } of readConditions(vitals).problems) {
+  for (const { text, cause } of vitals.conditions.problems) {
     // Every problem that makes /readyz?strict fail is reported with the code "broker-unready", even if the broker still serves clients.
     // Scripts match that code.
-    const state = vitals.isReady === true ? "serves clients, but has a problem" : "is not ready";
+    const state = vitals.isReady ? "serves clients, but has a problem" : "is not ready";
     note("error", "broker-unready", `Broker ${id} ${state}: ${text.replace(/\.$/, "")}.`, cause && STORE_REMEDIES[cause]);
   }
   if (vitals.failing !== undefined) {
@@ -226,9 +216,9 @@ function judgeVitals(id: number, vitals: ReturnType<NonNullable<ClusterFacts["cl
       remedy,
     );
   }
-  for (const { text, cause } of readConditions(vitals).warnings)
+  for (const { text, cause } of vitals.conditions.warnings)
     note("warning", "broker-warning", `Broker ${id} warns: ${text}.`, cause && SIDE_OUTLOOKS[cause]);
-  for (const { severity, message, remedy } of judgeClientState(id, vitals.clientState ?? []))
+  for (const { severity, message, remedy } of judgeClientState(id, vitals.clientState))
     note(severity, "client-state-full", message, remedy);
   const share = vitals.walUsedBytes / vitals.walCapacityBytes;
   if (share < FULL_WAL_SHARE) return;

@@ -50,9 +50,5 @@ export async function orderMark(client: KafkaClient, order: MarkOrder): Promise<
 }
 
 export function unsupported(what: string): Trouble {
-  return nonRetryable(
-    "server-unsupported",
-    `the server cannot ${what}: it is an earlier release of Weir, or another product`,
-    "upgrade the brokers",
-  );
+  return nonRetryable("server-unsupported", `the server cannot ${what}`, "only Weir's brokers can, so check --bootstrap-server");
 }

@@ -1,7 +1,13 @@
 /** What has happened in a cluster: its events, and the failures of its brokers. */
 
 import { nonRetryable } from "../../base/trouble.ts";
-import { type BrokerReportFields, EVENTS_CALL, type EventRequest, type EventsReport } from "../../protocol/broker-report.ts";
+import {
+  type BrokerReportFields,
+  EVENTS_CALL,
+  type EventRequest,
+  type EventsReport,
+  UNKNOWN_BROKER,
+} from "../../protocol/broker-report.ts";
 import { newUnregisterBrokerRequest, unregisterBrokerApi } from "../../protocol/messages/unregister-broker.ts";
 import type { BrokerFailure } from "../../protocol/report-schemas.ts";
 import { expectSuccess } from "../client-troubles.ts";
@@ -34,10 +40,9 @@ export function addFailures(brokers: readonly BrokerReportFields[], failures: re
  */
 export function listRemoved(brokers: readonly BrokerReportFields[], failures: readonly BrokerFailure[]): ListedBroker[] {
   const ids = new Set(brokers.map(({ id }) => id));
-  const empty = { state: "left", wal: "", walId: "", sinceMs: null, partitions: 0, marks: [] };
   return failures
     .filter((failure) => isMissed(failure) && !ids.has(failure.broker))
-    .map((failure) => ({ ...empty, id: failure.broker, rack: failure.rack, failure }));
+    .map((failure) => ({ ...UNKNOWN_BROKER, state: "left", id: failure.broker, rack: failure.rack, failure }));
 }
 
 /** Returns whether the failure is recent, and its broker has neither come back nor been replaced. */

@@ -1,17 +1,17 @@
 /** Computes what the object store costs: in total, for each produced GB, for a month at the present rate, and by topic. */
 
-import { mistake } from "../../base/trouble.ts";
 import { COSTS_CALL, type CostReportFields, GIGABYTE, perMonth } from "../../protocol/cost-report.ts";
 import type { OwnCall } from "../../protocol/own-tags.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 import { askBroker } from "../own-calls.ts";
 import { type Task, task } from "../plain-errors.ts";
+import { unsupported } from "./brokers.ts";
 import { type Spent, sumZoneBucketCosts } from "./zones/zone-bucket-costs.ts";
 import { sumZoneCosts } from "./zones/zone-costs.ts";
 
 /**
  * Sends the cost request `call` to every broker, and returns their reports. It does not retry, and rejects with a Trouble. `what` names the
- * report in the error for a broker that is too old to support it.
+ * report in the error for a server that is not Weir.
  */
 export async function readFromAllBrokers<Report>(client: KafkaClient, call: OwnCall<null, Report>, what: string): Promise<Report[]> {
   const read = async (nodeId: number): Promise<Report> => {
@@ -20,7 +20,7 @@ export async function readFromAllBrokers<Report>(client: KafkaClient, call: OwnC
       area: "costs",
     };
     const report = await askBroker(await client.broker(nodeId), call, null, failure);
-    if (report === undefined) throw mistake("usage", `broker ${nodeId} does not report ${what}`, "upgrade it to this release of Weir");
+    if (report === undefined) throw unsupported(`report ${what}`);
     return report;
   };
   return Promise.all((await client.listBrokers()).map(read));
@@ -49,8 +49,8 @@ export function sumCosts(reports: readonly CostReportFields[], onlyTopic?: strin
   const requestDollars = spent.reduce((total, { dollars }) => total + dollars, 0);
   const monthlyRequests = spent.reduce((total, { dollarsPerMonth }) => total + dollarsPerMonth, 0);
   const topics = new Map<string, { producedBytes: number; objectBytes: number; tableBytes: number; storageDollars: number }>();
-  for (const { topics: ofBroker, objectShare, prices } of reports) {
-    for (const { name, producedBytes, storedBytes, objectBytes = storedBytes * objectShare, tableBytes = 0 } of ofBroker) {
+  for (const { topics: ofBroker, prices } of reports) {
+    for (const { name, producedBytes, objectBytes, tableBytes } of ofBroker) {
       if (name !== (onlyTopic ?? name)) continue;
       const topic = topics.getOrInsertComputed(name, () => ({ producedBytes: 0, objectBytes: 0, tableBytes: 0, storageDollars: 0 }));
       topic.producedBytes += producedBytes;
@@ -70,7 +70,7 @@ export function sumCosts(reports: readonly CostReportFields[], onlyTopic?: strin
   rows.sort((left, right) => right.dollarsPerMonth - left.dollarsPerMonth || left.name.localeCompare(right.name));
   const storageDollars = [...topics.values()].reduce((total, topic) => total + topic.storageDollars, 0);
   const zones = onlyTopic === undefined ? sumZoneCosts(reports) : undefined;
-  const service = reports.find((report) => report.service !== undefined)?.service;
+  const service = reports[0]?.service;
   return {
     ...(service === undefined ? {} : { service }),
     /** The number of seconds that the costs cover. Each broker measures from its start, and this is the shortest of those times. */

@@ -44,43 +44,35 @@ export async function readLagAttention(
 ): Promise<UnnamedFinding[]> {
   const ask = async (nodeId: number) => askBroker(await kafka.broker(nodeId), LAG_FINDINGS_CALL, filter);
   const reports = await Promise.all(brokers.map((id) => tryInTime(kafka.options.clock, ask(id))));
-  const findings = judgeLag(
-    reports.filter((report) => report !== undefined),
-    filter,
-    shown,
-  );
+  const answered = reports.filter((report) => report !== undefined);
+  const findings = judgeLag(answered, shown);
   const unchecked = brokers.filter((_, at) => reports[at] === undefined).sort((left, right) => left - right);
   if (unchecked.length === 0) return findings;
   const message = `The groups and transactions of ${unchecked.length === 1 ? "broker" : "brokers"} ${unchecked.join(", ")} were not checked.`;
-  const remedy = "A broker that is busy or runs an earlier release does not report them.";
+  const remedy = "A broker that is busy does not report them.";
   return [...findings, { severity: "info", code: "findings-partial", message, remedy, broker: null }];
 }
 
-/** Turns the brokers' reports into findings. The filter is applied again here, because brokers of earlier releases ignore it. */
-export function judgeLag(reports: readonly LagFindings[], { group, topic }: FindingsRequest = {}, shown?: number): UnnamedFinding[] {
+/** Turns the brokers' reports into findings. */
+export function judgeLag(reports: readonly LagFindings[], shown?: number): UnnamedFinding[] {
   // A transaction is reported by the leader of each of its partitions. `groupTransactions` merges those reports below.
   const open = reports
     .flatMap(({ transactions }) => transactions)
-    .filter((each) => group === undefined && (topic === undefined || each.topic === topic))
     .sort((left, right) => weighTransaction(right) - weighTransaction(left) || comparePartitions(left, right));
   const ofGroups = describeGroups(
     reports.flatMap((report) => report.groups).filter(isKnown),
-    reports.flatMap((report) => report.history ?? []),
-  ).filter((each) => (group === undefined || each.group === group) && (topic === undefined || each.topic === topic));
+    reports.flatMap((report) => report.history),
+  );
   const omitted = new Map<string, number>();
-  for (const report of reports.filter(({ isFiltered }) => isFiltered === true || (group ?? topic) === undefined)) {
+  for (const report of reports) {
     for (const [kind, code] of Object.entries(CODES))
       omitted.set(code, (omitted.get(code) ?? 0) + (report.omitted[kind as FindingKind] ?? 0));
   }
   return shortenFindings([...groupTransactions(open).map(([first]) => describeTransaction(first!)), ...ofGroups], shown, omitted);
 }
 
-/**
- * Returns whether this release can build the message for a reported problem. A broker of another release may report an unknown kind of
- * problem, or omit a field that the message needs.
- */
-const isKnown = (finding: GroupFindingFields): boolean =>
-  finding.kind in GROUP_CODES && (finding.kind !== "rebalancing" || "restarts" in finding);
+/** A broker of a later release may report a kind of problem for which this release has no message. */
+const isKnown = (finding: GroupFindingFields): boolean => finding.kind in GROUP_CODES;
 
 function describeGroups(ofOffsets: readonly GroupFindingFields[], ofHistory: readonly HistoryFindingFields[]): UnnamedFinding[] {
   const weightOf = (finding: GroupFindingFields): number => (finding.kind === "deleted" ? finding.records : finding.forMs);

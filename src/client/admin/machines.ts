@@ -2,7 +2,7 @@
 import { invalidValue, nonRetryable } from "../../base/trouble.ts";
 import type { BrokerReportFields } from "../../protocol/broker-report.ts";
 import type { KafkaClient } from "../kafka-client.ts";
-import { describeBrokers, unsupported } from "./brokers.ts";
+import { describeBrokers } from "./brokers.ts";
 
 export interface Machine {
   readonly name: string;
@@ -29,11 +29,10 @@ export async function findMachine(client: KafkaClient, nodeId: number): Promise<
   const reports = await client.retrying(() => describeBrokers(client));
   const named = reports.find(({ id, state }) => id === nodeId && RUNNING_STATES.includes(state));
   if (named === undefined) throw invalidValue("<id>", String(nodeId), "`weir cluster brokers` shows the brokers that are running");
-  if (named.machineId === undefined) throw unsupported("say which brokers share a machine");
   if (named.machineId === null)
     throw nonRetryable("machine-unknown", `the machine of broker ${nodeId} is unknown`, "name each broker, without --machine");
   const nodeIds = listOnMachine(reports, nodeId);
-  const hasOthers = reports.some(({ id, state, marks }) => state === "serving" && !marks?.includes("operator") && !nodeIds.includes(id));
+  const hasOthers = reports.some(({ id, state, marks }) => state === "serving" && !marks.includes("operator") && !nodeIds.includes(id));
   return { name: named.machine ?? named.machineId, nodeIds, hasOthers };
 }
 

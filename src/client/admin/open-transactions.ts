@@ -116,8 +116,7 @@ export async function abortTransaction(
 
 /**
  * Requests the abort of a transaction. An ongoing transaction is aborted by its coordinator in all partitions, and its producer is fenced.
- * A hanging transaction gets an abort marker in this partition only. If the transaction has ended meanwhile, nothing changes. An older
- * broker, however, would abort the producer's next transaction instead.
+ * A hanging transaction gets an abort marker in this partition only. If the transaction has ended meanwhile, nothing changes.
  */
 async function requestAbort(client: KafkaClient, open: OpenTransaction): Promise<void> {
   const { state, transactionalId, coordinator, producer, topic, partition, firstOffset, startTimestampMs } = open;

@@ -11,7 +11,6 @@ import { tryInTime } from "./ask-brokers.ts";
 import { readConfigs, type SettingChanges, topicResource } from "./configs.ts";
 import { findLiveIds, listDeleted } from "./deleted-topics.ts";
 import { toKafkaValue } from "./setting-values.ts";
-import { findTableRisk } from "./table-fates.ts";
 import { dropTable, listTables, losesRows } from "./tables.ts";
 
 /**
@@ -21,16 +20,12 @@ import { dropTable, listTables, losesRows } from "./tables.ts";
 const HARMLESS: ReadonlySet<string> = new Set(["no-table", "unknown-topic-or-partition", "topic-authorization-failed"]);
 
 /**
- * Describes the table rows that deleting these topics would lose. Nothing is lost if the deletion can be undone and all brokers keep the
- * tables of deleted topics. If no live topic has a name, a purge takes the deleted one.
+ * Describes the table rows that deleting these topics would lose. Nothing is lost if the deletion can be undone. If no live topic has a
+ * name, a purge takes the deleted one.
  */
 export async function findDeletionLosses(client: KafkaClient, names: readonly string[], isPurged: boolean): Promise<string[]> {
   const deleted = await (isPurged ? client.retrying(() => listDeleted(client)) : tryInTime(client.options.clock, listDeleted(client)));
-  if (deleted === undefined) return [];
-  const isKept = !isPurged && deleted.undeleteMs > 0;
-  const risk = isKept ? await findTableRisk(client) : undefined;
-  if (isKept && !risk?.isPresent) return [];
-  const ending = risk === undefined ? "this deletion cannot be undone." : `an undeletion may not restore it. ${risk.reason}`;
+  if (deleted === undefined || (!isPurged && deleted.undeleteMs > 0)) return [];
   const holders = isPurged ? deleted.topics.filter(({ name, holdsTableRows }) => holdsTableRows && names.includes(name)) : [];
   const live = await findLiveIds(
     client,
@@ -41,7 +36,7 @@ export async function findDeletionLosses(client: KafkaClient, names: readonly st
   for (const { topic } of tables.filter(({ rows }) => rows !== 0)) {
     const dropped = await client.retrying(() => dropTable(client, topic, { isDryRun: true })).catch(ignoreHarmless);
     if (dropped === undefined || !losesRows(dropped)) continue;
-    losses.push(`Table ${dropped.table} has rows that cannot be rebuilt from topic ${topic}, and ${ending}`);
+    losses.push(`Table ${dropped.table} has rows that cannot be rebuilt from topic ${topic}, and this deletion cannot be undone.`);
   }
   return losses;
 }

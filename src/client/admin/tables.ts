@@ -17,7 +17,7 @@ import { task } from "../plain-errors.ts";
 
 const SCHEMA_LOSS =
   "A schema was deleted permanently after the table began. If records use it, they cannot be decoded again, and their columns are lost for good.";
-const UNSUPPORTED = "This server has no tables. It is not Weir, or it runs an earlier release.";
+const UNSUPPORTED = "This server has no tables. It is not Weir.";
 
 /**
  * Lists the Iceberg tables. For a server that does not support them, the list is empty, and `obstacle` says why. Without READ on a topic,
@@ -67,7 +67,7 @@ export async function resumeTable(client: KafkaClient, topic: string, isDryRun: 
   const wanted = task(failure, `resume the table of topic ${topic}`, ["ALTER_CONFIGS", "topic", topic]);
   const answer = await askBroker(await client.any(), RESUME_TABLE_CALL, { topic, isDryRun }, wanted);
   if (answer !== undefined && "passed" in answer) return answer.passed;
-  const unsupported = { code: "unsupported-version", message: "this server is not Weir, or it runs an earlier release", remedy: null };
+  const unsupported = { code: "unsupported-version", message: "this server is not Weir, or is not upgraded yet", remedy: null };
   const { code, message, remedy } = answer?.problem ?? unsupported;
   throw nonRetryable(code, `${failure}: ${message}`, remedy ?? undefined);
 }

@@ -213,7 +213,7 @@ export async function deleteRecordsBefore(
 }
 
 const CANNOT_BE_EMPTIED =
-  "the topic is the copy of a link, so empty its source; or this server needs delete in its cleanup.policy, as Apache Kafka and earlier releases do";
+  "the topic is the copy of a link, so empty its source; or this server needs delete in its cleanup.policy, as Apache Kafka does";
 const SCHEMAS_ARE_COMPACTED = "the topic's cleanup.policy is compact; delete schemas with `weir schema delete` or the registry's API";
 
 /** The messages for DeleteRecords errors, because that response has no error message. */

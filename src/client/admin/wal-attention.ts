@@ -25,7 +25,7 @@ export const SIDE_OUTLOOKS: Readonly<Partial<Record<ConditionCause, string>>> = 
   "side-stalled": MOVES_ON,
   "side-fallback": MOVES_BACK,
   "side-too-large":
-    "No record is at risk. This lasts until a peer has a device as large, or this broker restarts with a smaller WAL. Without wal.region.bytes, a restart fits the WAL to peers of version 0.5.0 or later, unless max.message.bytes needs a larger one.",
+    "No record is at risk. This lasts until a peer has a device as large, or this broker restarts with a smaller WAL. Without wal.region.bytes, a restart fits the WAL to the peers, unless max.message.bytes needs a larger one.",
   "side-stuck": "No record is at risk. The broker keeps trying, and moves the replica by itself once the better place accepts it.",
 };
 
@@ -37,7 +37,7 @@ export const DEGRADATION_OUTLOOKS: Readonly<Record<Degradation, string>> = {
   fallback: MOVES_BACK,
 };
 
-/** The advice for partitions that wait for a WAL's recovery, if the reporting broker's release is too old to give the reason. */
+/** The advice for partitions that wait for a WAL's recovery, if a later release reports a cause that this one does not know. */
 const UNKNOWN_OUTLOOK =
   "A takeover ends this by itself if a running broker can read that WAL. Otherwise its broker must start with its volume. The brokers log the reason as partitions.offline.";
 
@@ -48,9 +48,9 @@ export function judgeWaiting({ id, waiting = [] }: Pick<BrokerReportFields, "id"
 }
 
 export function wordWaiting(nodeId: number, { walId, partitions, wait }: WaitingWal): { message: string; remedy: string } {
-  const text = wait && tryWordWait(wait, { nodeId, walId });
+  const text = tryWordWait(wait, { nodeId, walId });
   const fact =
-    wait?.cause === "unassigned"
+    wait.cause === "unassigned"
       ? `${partitionsHave(partitions)} no leader yet.`
       : `${partitionsHave(partitions)} the newest records in WAL ${walId} of broker ${nodeId}.`;
   return text === undefined ? { message: fact, remedy: UNKNOWN_OUTLOOK } : { message: `${fact} ${text.reason}`, remedy: text.outlook };
@@ -59,12 +59,12 @@ export function wordWaiting(nodeId: number, { walId, partitions, wait }: Waiting
 /** Reports the partitions that a running broker leads, but has not opened since it recovered its WAL. */
 export function judgeRecovered(id: number, recovered: VitalFields["recovered"]): Finding[] {
   const findings: Finding[] = [];
-  if (recovered?.held) {
+  if (recovered.held) {
     const message = `${partitionsHave(recovered.held)} damaged records in the WAL of broker ${id}.`;
     const remedy = 'This does not end by itself. "Held partitions" in docs/alerts.md says how to get the records back, or give them up.';
     findings.push({ severity: "error", code: "partitions-held", message, remedy, broker: id });
   }
-  if (recovered?.unopened) {
+  if (recovered.unopened) {
     const message = `${partitionsHave(recovered.unopened)} not been opened since broker ${id} recovered its WAL.`;
     const remedy = "This ends by itself, usually within seconds. The broker keeps trying for as long as the object store fails.";
     findings.push({ severity: "warning", code: "partitions-opening", message, remedy, broker: id });

@@ -43,10 +43,7 @@ export async function collectBroker(run: ReportRun, { id, host, port }: BrokerPl
   };
 }
 
-/**
- * Reads the settings that differ from their defaults through DescribeConfigs, which every release has. That does not say which file or
- * variable has set a value.
- */
+/** Reads the settings that differ from their defaults through DescribeConfigs. That does not say which file or variable has set a value. */
 async function readSetSettings(connection: ClientConnection, id: number): Promise<SettingFields[]> {
   const [answer] = await describeConfigs(connection, ConfigResourceType.BROKER, [String(id)]);
   expectSuccess(answer, "the settings cannot be read");

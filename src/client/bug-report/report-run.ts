@@ -27,7 +27,7 @@ const REQUESTS_IN_TIME = 4;
 
 const CAUSES: Readonly<Record<string, string>> = {
   "broker-unreachable": "a broker cannot be reached",
-  "server-unsupported": "the broker runs an earlier release",
+  "server-unsupported": "the server does not report it",
   "connect-unavailable": "the broker cannot read the state of Kafka Connect",
   "leader-not-available": "a partition has no leader, or its broker is down",
 };

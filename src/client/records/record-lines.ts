@@ -12,7 +12,7 @@
  * | `keySchema`, `valueSchema`, `keyDecoder`, `valueDecoder` | the part is decoded, so its bytes are not in the line | refused, unless a schema encodes the part |
  * | `exportFailed` | alone in the last line of an export that broke off | refused |
  *
- * The parser also reads the lines of `kcat -J`, and the HTTP API's `TopicRecord`, which earlier releases of the console have saved.
+ * The parser also reads the lines of `kcat -J`, and the HTTP API's `TopicRecord`.
  */
 import { isUtf8 } from "node:buffer";
 import { isObject, type JsonObject } from "../../base/text/json.ts";

@@ -13,7 +13,7 @@
  */
 import type { Clock } from "../../base/clock.ts";
 import { PeriodicTasks } from "../../base/periodic.ts";
-import { ignoreTrouble, keepTrouble } from "../../base/trouble.ts";
+import { ignoreTrouble } from "../../base/trouble.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import { getOwnRegistration, hasMark, isLeaving, isProvenFaulty } from "../../metadata/balance/marks.ts";
 import { listServing } from "../../metadata/broker-status.ts";
@@ -42,8 +42,6 @@ const ASK_WITHIN_MS = 2_000;
 const MARK_WITHIN_MS = 5_000;
 /** A broker that is silent for this long counts as one without keys. Just after a start, no other broker is connected yet. */
 const SILENCE_MS = 10_000;
-/** The releases that can read this cluster format know the request `MISSING_KEYS`. */
-const ANSWERING_FORMAT = 19;
 
 export class MissingKeys {
   readonly #options: MissingKeysOptions;
@@ -131,15 +129,7 @@ export class MissingKeys {
   }
 
   /** Returns the listeners for which another broker has no keys, or undefined if it does not respond. */
-  async #ask(nodeId: number): Promise<readonly string[] | undefined> {
-    const { metadata, peers } = this.#options;
-    try {
-      return await peers.request(nodeId, MISSING_KEYS, null, ASK_WITHIN_MS);
-    } catch (error) {
-      // A broker of an earlier release has run since before the upgrade, and so most likely has its keys. Any other broker rejects the
-      // request as unsupported only during its start.
-      const isEarlier = (metadata.image.getMember(nodeId)?.formatLevel ?? 0) < ANSWERING_FORMAT;
-      return keepTrouble(error).code === "peer-unsupported" && isEarlier ? [] : undefined;
-    }
+  #ask(nodeId: number): Promise<readonly string[] | undefined> {
+    return this.#options.peers.request(nodeId, MISSING_KEYS, null, ASK_WITHIN_MS).catch(ignoreTrouble);
   }
 }

@@ -22,7 +22,7 @@ export interface WaitEvidence {
   readonly known: readonly KnownWait[];
   /** The node ids of the brokers that are running, as far as this broker knows. */
   readonly upNodeIds: readonly number[];
-  /** The node ids of the running brokers that have sent their reports for `known`. Brokers of earlier releases send none. */
+  /** The node ids of the running brokers that have sent their reports for `known`. */
   readonly reportingNodeIds: readonly number[];
 }
 

@@ -23,11 +23,9 @@ export interface CopiedOffset extends SourceOffset {
  * - It moves the group to this cluster for those of its topics that were promoted or failed over.
  * - It commits `offsets`. These are the group's final offsets at the source, in topics that were promoted before the link knew that the
  *   group reads them.
- *
- * A broker of release 0.1.3 does none of that, and only responds with the group's `presence`.
  */
 export type GroupOrder = { readonly groupId: string } & (
-  | { readonly op: "inspect"; readonly topics?: readonly string[]; readonly isShare?: boolean; readonly offsets?: readonly SourceOffset[] }
+  | { readonly op: "inspect"; readonly topics: readonly string[]; readonly isShare?: boolean; readonly offsets?: readonly SourceOffset[] }
   /**
    * Commits offsets that were read from the source cluster. `revision` is the version number that the group's entry in the link's metadata
    * had before that read. It lets the coordinator reject outdated offsets, for example if the group has moved to this cluster since.
@@ -43,8 +41,6 @@ export type GroupOrder = { readonly groupId: string } & (
    * with its metadata entry. Without `topics`, all copied offsets are deleted, but only if the group no longer exists at the source.
    */
   | { readonly op: "forget"; readonly topics?: readonly string[] }
-  /** Moves the group to this cluster for its topics that were promoted or failed over. Only release 0.1.3 sends it. */
-  | { readonly op: "release"; readonly topics: readonly string[] }
 );
 
 export interface OrderResult {

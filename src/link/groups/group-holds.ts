@@ -226,14 +226,13 @@ export class GroupHolds implements GroupGate {
     const { groupId } = order;
     const presence = await groups.withShard(groupId, (shard) => shard.getPresence(groupId));
     if (typeof presence === "string") return { refusal: presence };
-    if (order.op === "inspect" && order.topics === undefined) return { presence };
     const link = LINKS.get(metadata.image, name);
     if (link === undefined) return { refusal: "link-unknown" };
     if (!mayHaveGroup(metadata.image, link, groupId)) return { refusal: "link-group-of-tenant", isTaken: true };
     if (order.op === "give-back") return this.#writer.giveBack(link, order).then(() => ({}));
     if (order.op === "forget") return this.#writer.forget(link, order).then(() => ({}));
     if (order.op === "copy") return toResult(await this.#writer.copy(link, order));
-    const { topics = [], isShare = false, offsets = [] } = order.op === "inspect" ? order : {};
+    const { topics, isShare = false, offsets = [] } = order;
     if (offsets.length > 0) {
       const promoted = findTopics(
         metadata.image,

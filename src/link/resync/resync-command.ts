@@ -42,8 +42,6 @@ export interface ResyncParts extends OwnerParts {
   readonly logger: Logger;
   /** Loads the state of the topic's Iceberg table. Returns undefined if the topic has no table. Rejects with a Trouble. */
   loadTable(topic: TopicView): Promise<ResyncedTable | undefined>;
-  /** Returns whether some broker runs an earlier release, in which a resync drops the topic's Iceberg table. Rejects with a Trouble. */
-  findsEarlyBroker(): Promise<boolean>;
 }
 
 /** The input for the resync of one topic: its metadata and its consumer groups at the source, and whether the user accepts data loss. */
@@ -187,7 +185,7 @@ export class Resync implements LinkTask {
     forkEnds: readonly number[] | null,
     acceptsLoss: boolean,
   ): Promise<TablePlan | undefined> {
-    const { metadata, topicRules, loadTable, findsEarlyBroker } = this.#parts;
+    const { metadata, topicRules, loadTable } = this.#parts;
     const { topicId } = topic;
     const table = await loadTable(topic).catch(keepTrouble);
     if (table instanceof Trouble) {
@@ -197,7 +195,6 @@ export class Resync implements LinkTask {
       return { table: "rebuilt", warnings: [{ code: "link-table-rows-lost", message }] };
     }
     if (table === undefined) return undefined;
-    const hasEarlyBroker = ends.some(({ parting }) => parting === undefined) || (await findsEarlyBroker());
     const { image } = metadata;
     const isForked = forkEnds !== null && findForkError(image, { sourceTopicId: topicId, endOffsets: forkEnds }, ends.length) === undefined;
     const views = ends.map(({ partition }) => image.getPartition(topicId, partition));
@@ -207,7 +204,7 @@ export class Resync implements LinkTask {
       return { partition, endOffset, logStartOffset, forkEnd: isForked ? commonEnd : 0, ...(parting ?? assumed) };
     });
     const isCompacted = topicRules.get(topic).isCompacted || views.some((view) => view?.compaction !== undefined);
-    return planTable({ table, partitions, isCompacted, hasEarlyBroker, acceptsLoss });
+    return planTable({ table, partitions, isCompacted, acceptsLoss });
   }
 
   /** Asks the leaders for their end offsets, and returns them in partition order. */

@@ -42,8 +42,6 @@ export interface TableCase {
   readonly partitions: readonly DivergedPartition[];
   /** Whether the topic is compacted, or was. */
   readonly isCompacted: boolean;
-  /** Whether some broker runs an earlier Weir release, in which a resync always drops the topic's Iceberg table. */
-  readonly hasEarlyBroker: boolean;
   readonly acceptsLoss: boolean;
 }
 
@@ -62,7 +60,7 @@ const SHOWN_PARTITIONS = 5;
  * user has not passed `--accept-data-loss`.
  */
 export function planTable(given: TableCase): TablePlan {
-  const { table, partitions, hasEarlyBroker } = given;
+  const { table, partitions } = given;
   const isAppend = table.mode === "append";
   // Find the partitions in which the resync removes records that may already be rows of the Iceberg table. If the table is enabled, include
   // records that it has not read yet, because it may read them before the resync ends.
@@ -70,24 +68,21 @@ export function planTable(given: TableCase): TablePlan {
     ({ cutsRecords, partition, offset }) => cutsRecords && (table.isOn || getOffset(table, partition) > offset),
   );
   const isStale = !isAppend && partitions.some(({ mayLackTombstones }) => mayLackTombstones);
-  if (cut.length === 0 && !isStale && !hasEarlyBroker) return planContinuation(given, []);
+  if (cut.length === 0 && !isStale) return planContinuation(given, []);
   const loss = describeRebuildLoss(given);
   if (loss === undefined && !table.isOutside) return { table: "rebuilt", warnings: [] };
-  if (isAppend && !hasEarlyBroker && !cut.some(({ reusesOffsets }) => reusesOffsets)) return planContinuation(given, cut);
+  if (isAppend && !cut.some(({ reusesOffsets }) => reusesOffsets)) return planContinuation(given, cut);
 
   const cutOff = `has rows of the records that are cut off (${describeRanges(cut, ({ offset, endOffset }) => [offset, endOffset])})`;
   const stale = "may have rows whose tombstones the source has removed by now";
-  const cause = `table ${table.name} ${cut.length > 0 ? cutOff : isStale ? stale : "cannot continue while a broker runs an earlier release"}`;
+  const cause = `table ${table.name} ${cut.length > 0 ? cutOff : stale}`;
   if (table.isOutside) {
     const remedy = "rename or drop it in its catalog, or set weir.table.name. A new table is then built from the topic";
     return { table: "stopped", warnings: [{ code: "link-table-stopped", message: `${cause}, so it stops`, remedy }] };
   }
   const message = `${cause}. Rebuilding it loses some of its ${table.rows} rows: ${loss}`;
   if (given.acceptsLoss) return { table: "rebuilt", warnings: [{ code: "link-table-rows-lost", message }] };
-  throw lossNotAccepted(
-    message,
-    cut.length > 0 || isStale ? "export the rows that you need, and drop the table" : "finish the upgrade first",
-  );
+  throw lossNotAccepted(message, "export the rows that you need, and drop the table");
 }
 
 const getOffset = ({ offsets }: ResyncedTable, partition: number): number => offsets.get(partition) ?? 0;

@@ -7,9 +7,7 @@
  * the table then writes the new topic id into it (`table/commit/find-table.ts`).
  */
 import { readTableName } from "../../config/tables/topic-table.ts";
-import { allows } from "../cluster-format.ts";
 import type { HiddenTopic, ImageView, TopicView } from "../cluster-metadata.ts";
-import type { ClusterImage } from "../image.ts";
 import type { ConfigSource, ResourceSource } from "../maps/metadata-map.ts";
 import { TABLE_BINDINGS } from "../maps/table-bindings.ts";
 import { BUILT_IN_IDENTITY, TABLE_POINTERS, type TablePointer } from "../maps/table-pointers.ts";
@@ -34,22 +32,6 @@ export function keepTable(source: ResourceSource, topicId: string): MetadataReco
     const pointer = TABLE_POINTERS.getUncached(source, name);
     return pointer?.topicId === topicId ? move(name, toKeptName(name, topicId), pointer) : [];
   });
-}
-
-/**
- * Returns an error message if deleting the given topics might also drop their Iceberg tables, and otherwise undefined. That can happen
- * while any broker runs a release before 0.2.0. If such a broker becomes the controller, it drops the tables of deleted topics.
- */
-export function findKeepingObstacle(
-  image: ResourceSource & Pick<ClusterImage, "brokers" | "getMember" | "isGone">,
-  topicIds: readonly string[],
-): string | undefined {
-  const early = image.brokers().find(({ nodeId }) => {
-    const member = image.getMember(nodeId);
-    return member !== undefined && !image.isGone(nodeId) && !allows(member, "keptTables");
-  });
-  if (early === undefined || !topicIds.some((id) => TABLE_BINDINGS.getText(image, id) !== undefined)) return undefined;
-  return `Broker ${early.nodeId} runs a release before 0.2.0, which drops the tables of deleted topics.`;
 }
 
 /** Returns the name under which the built-in catalog keeps a deleted topic's table, or undefined if it keeps none. */

@@ -9,13 +9,12 @@
  * | `store-full`     | The object store has no space left.                                                                   |
  * | `side-stalled`   | Acknowledgements wait for the WAL's remote replica (side).                                            |
  * | `side-fallback`  | The remote replica is in the cluster's bucket for now, and will move back.                            |
- * | `side-degraded`  | The remote replica is in the cluster's bucket, at a broker of 0.3.0 or earlier. It may not move back. |
  * | `side-stuck`     | A WAL with `auto:` cannot move its remote replica to the better place.                                |
  * | `side-too-large` | The remote replica is in the cluster's bucket, because no other broker has room for it.               |
  *
  * A later release may send other causes.
  */
-export type ConditionCause = "store" | "store-full" | "side-stalled" | "side-fallback" | "side-degraded" | "side-stuck" | "side-too-large";
+export type ConditionCause = "store" | "store-full" | "side-stalled" | "side-fallback" | "side-stuck" | "side-too-large";
 
 export interface Condition {
   readonly text: string;

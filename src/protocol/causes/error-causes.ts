@@ -38,7 +38,7 @@ export type ErrorCause =
 /** The client software name that Weir's own client sends in ApiVersions. */
 export const OWN_CLIENT_SOFTWARE = "weir";
 
-/** A tagged field that carries the cause of an error code. It is sent only to Weir's own client. Earlier releases ignore it. */
+/** A tagged field that carries the cause of an error code. It is sent only to Weir's own client. */
 export const ERROR_CAUSE = ownField(
   10_220,
   checked((fields) => fields as ErrorCause),

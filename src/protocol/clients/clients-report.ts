@@ -77,13 +77,10 @@ export interface ApplicationFields {
   /** The application's errors, the latest first. */
   readonly errors: readonly ClientErrorFields[];
   readonly hints: readonly ClientHintFields[];
-  /**
-   * The consumer groups that the application has joined or committed offsets for in the last hour. The names include a tenant's prefix.
-   * Older brokers omit this field.
-   */
-  readonly groups?: readonly string[] | undefined;
-  /** The transactional ids that the application has used in the last hour. Older brokers omit this field. */
-  readonly transactionalIds?: readonly string[] | undefined;
+  /** The consumer groups that the application has joined or committed offsets for in the last hour. The names include a tenant's prefix. */
+  readonly groups: readonly string[];
+  /** The transactional ids that the application has used in the last hour. */
+  readonly transactionalIds: readonly string[];
   /**
    * The "host:port" of the first five brokers in the application's last Metadata response. It is present only while the application has
    * done nothing but ask for metadata. Such an application may be idle, be a monitoring tool, or be unable to connect to those brokers. The
@@ -91,10 +88,11 @@ export interface ApplicationFields {
    */
   readonly givenAddresses?: readonly string[] | undefined;
   /**
-   * The number of idempotent and transactional producers that the application has started in the last hour. Older brokers omit this field.
+   * The number of idempotent and transactional producers that the application has started in the last hour. This field and the next are
+   * absent if the user sees only a part of the application.
    */
   readonly newProducers?: number | undefined;
-  /** The latest topics that this application's requests have auto-created in the last hour. Older brokers omit this field. */
+  /** The latest topics that this application's requests have auto-created in the last hour. */
   readonly createdTopics?: readonly string[] | undefined;
   /** The application's time series of the last hour. Present if the request has `trends: "all"`. */
   readonly steps?: ClientTrendFields | undefined;
@@ -114,20 +112,14 @@ export interface ClientsRequest {
   readonly topic?: string | undefined;
   readonly principal?: string | undefined;
   readonly clientId?: string | undefined;
-  /**
-   * Selects only the applications that have used one of these consumer groups or transactional ids. Brokers of earlier releases ignore both
-   * filters.
-   */
+  /** Selects only the applications that have used one of these consumer groups or transactional ids. */
   readonly groups?: readonly string[] | undefined;
   readonly transactionalIds?: readonly string[] | undefined;
   /** Selects only the application with this id, which comes from `toApplicationId`. */
   readonly id?: string | undefined;
-  /** Selects only the applications with one of these ids. Older brokers ignore this filter. */
+  /** Selects only the applications with one of these ids. */
   readonly ids?: readonly string[] | undefined;
-  /**
-   * Asks for time series of the last hour. "errors" selects only those of errors, and "all" adds those of connections and rates. Older
-   * brokers ignore this field.
-   */
+  /** Asks for time series of the last hour. "errors" selects only those of errors, and "all" adds those of connections and rates. */
   readonly trends?: "errors" | "all" | undefined;
   /** If true, selects only the applications that have a problem at this broker. */
   readonly isFailing?: boolean | undefined;
@@ -145,9 +137,9 @@ export interface AbortFields extends Pick<ClientErrorFields, "reason" | "remedy"
 export interface ClientsReport {
   /**
    * The transactions that this broker's transaction coordinator has aborted on its own in the last hour, most recent first. The request's
-   * filters do not apply to this list. Older brokers omit it.
+   * filters do not apply to this list.
    */
-  readonly aborts?: readonly AbortFields[] | undefined;
+  readonly aborts: readonly AbortFields[];
   readonly applications: readonly ApplicationFields[];
   /** The number of applications that the broker has forgotten in the last hour, because it had too many. */
   readonly forgottenCount: number;
@@ -157,7 +149,7 @@ export interface ClientsReport {
 export interface ClientsAnswer extends ClientsReport {
   /** The number of applications that did not fit into the response. Those with problems are left out last. */
   readonly omittedCount: number;
-  /** True if the user may see only some applications. Older brokers omit this field. */
+  /** True if the user may see only some applications. */
   readonly isRestricted?: true | undefined;
 }
 
@@ -219,6 +211,6 @@ export function toNameFilter(request: ClientsRequest): ((application: UsedNameFi
   if (request.groups === undefined && request.transactionalIds === undefined) return undefined;
   const toStart = (name: string): string => name.slice(0, MAX_NAME_CHARS);
   const [groups, transactionalIds] = [new Set(request.groups?.map(toStart)), new Set(request.transactionalIds?.map(toStart))];
-  const hasAny = (wanted: ReadonlySet<string>, names: readonly string[] = []): boolean => names.some((name) => wanted.has(toStart(name)));
+  const hasAny = (wanted: ReadonlySet<string>, names: readonly string[]): boolean => names.some((name) => wanted.has(toStart(name)));
   return (application) => hasAny(groups, application.groups) || hasAny(transactionalIds, application.transactionalIds);
 }

@@ -1,5 +1,5 @@
 /**
- * Weir's own request for the history of a consumer group, such as its rebalances. Brokers of earlier releases do not know it.
+ * Weir's own request for the history of a consumer group, such as its rebalances.
  *
  * The member ids, client ids and reasons in the history are chosen by clients, so code that displays them must escape them.
  */
@@ -75,12 +75,10 @@ export interface GroupHistoryFields {
   readonly sinceMs: number;
   /** The group's events, the latest first. */
   readonly events: readonly GroupEventFields[];
-  /**
-   * `rewinds` has the offset commits that went backwards, and `replacements` has the static members that were replaced. Earlier releases
-   * leave both out. They are not part of `events`, because the CLI of an earlier release cannot show an unknown kind of event.
-   */
-  readonly rewinds?: RecentFields<RewindFields> | undefined;
-  readonly replacements?: RecentFields<ReplacementFields> | undefined;
+  /** The offset commits that went backwards. */
+  readonly rewinds: RecentFields<RewindFields>;
+  /** The static members that were replaced. */
+  readonly replacements: RecentFields<ReplacementFields>;
 }
 
 /** Requests a group's history from its coordinator, which responds even if the group no longer exists. */

@@ -34,7 +34,7 @@ export type HistoryFindingFields = { readonly group: string } & (
       /**
        * The harm that was done by members that keep timing out (the pattern "expiring"). "removed-alive" means that a removed member was
        * still alive, and has come back on the same connection. "others-waited" means that the other members had to wait until a member's
-       * session timed out. Earlier releases leave the field out.
+       * session timed out.
        */
       readonly harm?: "removed-alive" | "others-waited";
     }

@@ -1,4 +1,4 @@
-/** Weir's own requests for consumer lag and open transactions. Brokers of earlier releases do not know these calls. */
+/** Weir's own requests for consumer lag and open transactions. */
 
 import { countRecords, type Gap } from "../../base/collections/offset-gaps.ts";
 import { GROUPS_TOPIC } from "../../config/topics/topic-names.ts";
@@ -110,14 +110,13 @@ interface StalledRecord extends WaitingRecord {
   readonly partitions: number;
   /**
    * The longest time that the group has so far needed for one record of the topic. It is set only if the current wait far exceeds both this
-   * time and the group's timeouts. Earlier releases leave it out.
+   * time and the group's timeouts.
    */
   readonly usualMs?: number;
 }
 
 /**
- * A problem (finding) that the coordinator has detected in a group's progress. `clients` lists the members concerned. Earlier releases may
- * omit `clients`, and may send kinds that this release no longer reports.
+ * A problem (finding) that the coordinator has detected in a group's progress. `clients` lists the members concerned.
  *
  * For the kind "rebalancing", `restarts` is the number of members that have joined and left, one after the other, while records waited.
  */
@@ -132,10 +131,9 @@ export type GroupFindingFields = {
   | ({ readonly kind: "stuck"; readonly cause?: StuckCause } & StalledRecord)
   /**
    * Records were deleted before the group had committed them. `hasGoneOn` is true if the group has since committed offsets beyond them.
-   * `isBehind` is true if members read the topic now, and are not known to have fetched those records. Earlier releases leave `isBehind`
-   * out.
+   * `isBehind` is true if members read the topic now, and are not known to have fetched those records.
    */
-  | { readonly kind: "deleted"; readonly topic: string; readonly records: number; readonly hasGoneOn: boolean; readonly isBehind?: boolean }
+  | { readonly kind: "deleted"; readonly topic: string; readonly records: number; readonly hasGoneOn: boolean; readonly isBehind: boolean }
   /**
    * The consumer group commits the offset of the last record that it has processed, instead of the next offset to read. `count` is how
    * often it has done so.
@@ -166,13 +164,10 @@ export interface FindingsRequest {
 export interface LagFindings {
   readonly groups: readonly GroupFindingFields[];
   readonly transactions: readonly OpenTransactionFields[];
-  /** The findings from the groups' histories, such as repeated rebalances. Earlier releases leave it out. */
-  readonly history?: readonly HistoryFindingFields[];
-  /**
-   * True if the broker has applied the request's group and topic filter, both to the findings and to the counts in `omitted`. Earlier
-   * releases ignore the filter, and leave this field out.
-   */
-  readonly isFiltered?: true;
+  /** The findings from the groups' histories, such as repeated rebalances. */
+  readonly history: readonly HistoryFindingFields[];
+  /** Readers of release 0.7.0 ignore `omitted` of a filtered request without this field. */
+  readonly isFiltered: true;
   /** The number of findings of each kind that were left out, because there are too many. */
   readonly omitted: Readonly<Partial<Record<FindingKind, number>>>;
 }
@@ -198,12 +193,5 @@ const FILTER = checked<FindingsRequest>(({ group, topic }) => ({
   topic: typeof topic === "string" ? topic : undefined,
 }));
 
-/**
- * Requests the problems (findings) that a broker has detected in groups and transactions, optionally filtered by group or topic. Clients of
- * earlier releases send an empty request. Brokers of earlier releases ignore the filter.
- */
-export const LAG_FINDINGS_CALL = ownCall<FindingsRequest, LagFindings>(
-  10_142,
-  { ...FILTER, decode: (data) => (data.length === 0 ? {} : FILTER.decode(data)) },
-  json(),
-);
+/** Requests the problems (findings) that a broker has detected in groups and transactions, optionally filtered by group or topic. */
+export const LAG_FINDINGS_CALL = ownCall<FindingsRequest, LagFindings>(10_142, FILTER, json());

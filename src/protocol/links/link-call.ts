@@ -17,10 +17,7 @@ export interface LinkDefinition {
   readonly tenant?: string;
 }
 
-/**
- * A request to manage a cluster link. `topics` are patterns of topic names, and the option `--all` is sent as `["*"]`. An optional flag is
- * left out unless it is true, because brokers of earlier releases reject a request that has it.
- */
+/** A request to manage a cluster link. `topics` are patterns of topic names, and the option `--all` is sent as `["*"]`. */
 export type LinkQuestion =
   | { readonly verb: "create" | "update"; readonly name: string; readonly wish: LinkDefinition; readonly isDryRun: boolean }
   | { readonly verb: "status"; readonly name: string | null }

@@ -44,10 +44,7 @@ export interface TableReading {
    * has Iceberg properties, such as `s3.endpoint`, of a bucket for which readers need their own credentials.
    */
   readonly files: "folder" | "vended" | Readonly<Record<string, string>>;
-  /**
-   * The URL scheme of the locations in `table.store`, such as "gs". It is absent for an external catalog or a directory, and in earlier
-   * releases.
-   */
+  /** The URL scheme of the locations in `table.store`, such as "gs". It is absent for an external catalog or a directory. */
   readonly scheme?: string;
 }
 

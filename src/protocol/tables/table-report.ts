@@ -71,12 +71,9 @@ export interface TableDetail {
   readonly lastError: string | null;
   /** The top-level columns. A type is written as in SQL, such as `list<string>`. */
   readonly columns: readonly { readonly name: string; readonly type: string }[];
-  /**
-   * The number of values that were written as null because their columns could not hold them. Earlier releases send neither this nor
-   * `warnings`.
-   */
-  readonly unfitValues?: number | null;
+  /** The number of values that were written as null because their columns could not hold them. */
+  readonly unfitValues: number | null;
   /** Warnings that a query of the table may give a wrong result. Each is a sentence that names the affected columns. */
-  readonly warnings?: readonly string[];
+  readonly warnings: readonly string[];
   readonly partitions: readonly { readonly partition: number; readonly offset: number | null; readonly end: number }[];
 }

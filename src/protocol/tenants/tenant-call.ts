@@ -21,7 +21,6 @@ export interface TenantCreation {
   readonly settings: TenantSettings;
   /** Whether existing topics and groups whose names have the tenant's prefix become the tenant's. */
   readonly adopts: boolean;
-  /** `acceptsConflicts` and `isDryRun` are left out unless they are true, because release 0.2.0 rejects a request that has either field. */
   readonly acceptsConflicts?: true;
   readonly isDryRun?: true;
 }

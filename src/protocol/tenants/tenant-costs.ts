@@ -11,14 +11,11 @@ export interface TenantCostFields {
   readonly producedBytes: number;
   /** Bytes in the bucket, after Weir's compression. */
   readonly objectBytes: number;
-  /**
-   * The bytes fetched by the tenant's members, and by ordinary users from its topics. A broker of release 0.2.0 sends neither this field
-   * nor the next two.
-   */
-  readonly fetchedBytes?: number;
+  /** The bytes fetched by the tenant's members, and by ordinary users from its topics. */
+  readonly fetchedBytes: number;
   /** The size of the files in the current snapshots of the tenant's Iceberg tables. */
-  readonly tableBytes?: number;
-  readonly unknownTables?: number;
+  readonly tableBytes: number;
+  readonly unknownTables: number;
   readonly dollarsPerMonth: { readonly requests: number; readonly storage: number };
 }
 

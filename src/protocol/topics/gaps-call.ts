@@ -1,6 +1,6 @@
 /**
  * Weir's own request for the offset gaps of a topic's partitions. A gap is a range of offsets that a failover, a restore or a lost WAL has
- * skipped. Brokers of earlier releases do not know this request.
+ * skipped.
  */
 import type { Gap } from "../../base/collections/offset-gaps.ts";
 import { checked, json, ownCall } from "../own-tags.ts";

@@ -51,7 +51,7 @@ export type WalWait =
   /** The WAL's broker has started again with another WAL. */
   | { readonly cause: "wal-missing" }
   /**
-   * Another broker is responsible for the failover, but has not reported its progress, for example because it runs an earlier release. If
-   * `by` is null, it is not known which broker that is.
+   * Another broker is responsible for the failover, but has not reported its progress. If `by` is null, it is not known which broker that
+   * is.
    */
   | { readonly cause: "unreported"; readonly by: number | null };

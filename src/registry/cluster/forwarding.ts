@@ -256,12 +256,6 @@ function asksForNextVersion(target: string, body: Uint8Array): boolean {
 function answerFailure(method: string, failures: readonly Trouble[]): RegistryAnswer {
   // Report the last error that is not a timeout. The last attempt often just times out, while an earlier one shows the cause.
   const error = failures.findLast(({ code }) => !code.endsWith("-timeout")) ?? (failures[0] as Trouble);
-  if (error.code === "peer-unsupported") {
-    return answerError(
-      RegistryErrorCodes.STORE_ERROR,
-      `The leader of ${SCHEMAS_TOPIC} runs a release without a schema registry. Upgrade it.`,
-    );
-  }
   const outcome = method === "GET" || failures.every(({ code }) => code === NOT_NOW) ? "" : " A change may have taken effect.";
   return answerError(RegistryErrorCodes.TIMEOUT, `The schema registry is unavailable: ${error.message}.${outcome} Try again.`);
 }

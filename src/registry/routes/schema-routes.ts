@@ -227,7 +227,7 @@ export const SCHEMA_ROUTES: Routes = {
   "DELETE /contexts/:context": (request) => {
     const context = toContext(request.parameter);
     // The parameter `recursive` also deletes the settings of the context's subjects. It is honoured only from a broker, which sends it when
-    // a tenant is deleted. A leader of an earlier release ignores it, and deletes only the context's own settings.
+    // a tenant is deleted.
     const isOfTenant = request.permissions.isBroker && getFlag(request, "recursive");
     return isOfTenant ? deleteTenantSettings(request, context.slice(1)) : deleteContext(request, context);
   },

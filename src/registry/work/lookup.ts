@@ -104,7 +104,7 @@ async function chooseByMaps(asked: Asked, candidate: Candidate, twins: readonly 
     if (asked.wantsShortMaps && !twin.isForeign && text.counted === sent.uncounted && text.uncounted === sent.counted) return twin;
     const countsAlike = text.counted === sent.counted;
     // A Protobuf map can be written as `map<K, V>` or as a nested entry message. A stored version also matches if it has the first form and
-    // the client's schema has the second. Earlier releases accepted that, and so do other registries when normalization is on.
+    // the client's schema has the second. Other registries accept that when normalization is on.
     const isAccepted = stored.isEarlier
       ? sent.counted === stored.counted
       : candidate.isNormalized && text.counted === "" && text.uncounted !== "";

@@ -7,7 +7,7 @@
  * field has a column, it keeps it in all later schemas of the table.
  *
  * A decimal without a precision fits both a decimal column and a string column. If both exist, it takes the older one. So a string column
- * that release 0.2.0 created for it stays in use, and that release and this one fill the column alike.
+ * that release 0.2.0 created for it stays in use.
  */
 import type { Column } from "./buffers/column.ts";
 import type { NestedColumn } from "./buffers/nested.ts";

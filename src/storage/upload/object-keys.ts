@@ -52,8 +52,8 @@ export interface UploadProof {
 }
 
 /**
- * Adds a suffix to an uploaded object's key that encodes an `UploadProof`. Release 0.2.0 accepts only letters in a suffix, so the digits 0
- * to 9 are written as a to j. For example, log entry 120 gives `-cutbca` or `-partbca`. The suffix of `yieldedKey` comes after this one.
+ * Adds a suffix to an uploaded object's key that encodes an `UploadProof`. A suffix has only letters, so the digits 0 to 9 are written as a
+ * to j. For example, log entry 120 gives `-cutbca` or `-partbca`. The suffix of `yieldedKey` comes after this one.
  */
 export function uploadKey(key: string, { slot, endsCut }: UploadProof): string {
   return `${key}-${endsCut ? "cut" : "part"}${String(slot).replace(/\d/g, (digit) => DIGIT_LETTERS[Number(digit)]!)}`;

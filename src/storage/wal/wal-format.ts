@@ -3,8 +3,8 @@
  * number below 2^53, which is asserted when it is written and checked when it is read. Reserved bytes are zero.
  *
  * A later version of the format must follow these rules:
- * - Earlier releases check only the header. So the version rises in both header copies before the first commit of a higher version, or the
- *   first entry of a new kind, is written.
+ * - A reader checks only the header's version. So the version rises in both header copies before the first commit of a higher version, or
+ *   the first entry of a new kind, is written.
  * - Reserved fields of the header stay unused under version 1, because each release rewrites the whole header and would erase them.
  * - A commit of a later version keeps the first 48 bytes as drawn below. At byte 76 it has the CRC32C of the bytes before, without bytes 12
  *   to 15. An older reader then recognizes it as newer, and does not mistake it for damage or for the end of the log.

@@ -110,9 +110,8 @@ function findInheritedEnds({ metadata: { image } }: CommitPorts, topicId: string
   const at = sources.findIndex((source) => source.topicId === version.origin?.topicId);
   if (at === -1 || image.getTopicById(sources[at]!.topicId) !== undefined) return undefined;
   const [binding, pointer] = [TABLE_BINDINGS.get(image, topicId), TABLE_POINTERS.get(image, version.name)];
-  // The topic has a metadata entry that names its table (its binding), and that entry normally marks the table as inherited. But a broker
-  // of an earlier release may have removed the binding. So the table also counts as inherited if the built-in catalog assigns it to this
-  // topic.
+  // The topic has a metadata entry that names its table (its binding), and that entry normally marks the table as inherited. But stored
+  // metadata may lack the binding. So the table also counts as inherited if the built-in catalog assigns it to this topic.
   const hasPointer = pointer?.topicId === topicId && pointer.location === version.location;
   if (!hasPointer && !(binding?.isInherited === true && binding.name === version.name)) return undefined;
   const later = sources.slice(at);

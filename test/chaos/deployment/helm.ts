@@ -1,7 +1,7 @@
 /** Kubernetes' programs, which .ci/install installs, and the chart as `helm template` renders it. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { RELEASES } from "../../../src/cluster/releases.ts";
+import { RELEASES } from "../../support/releases.ts";
 import { mustRunTool, repositoryRoot } from "../../support/tools.ts";
 
 export const CHART = join(repositoryRoot, "packaging", "helm", "weir");

@@ -28,12 +28,12 @@ testIf(hasWeir, serverMissing)(
     expect(await countPartitions()).toEqual([12]);
 
     let second = await start(2);
-    await second.waitForLog("share.taken");
+    await second.waitForLog("balance.taken");
     expect(await countPartitions()).toEqual([6, 6]);
     await second.stop();
     expect(await countPartitions()).toEqual([12, 0]);
     second = await start(2);
-    await second.waitForLog("share.taken");
+    await second.waitForLog("balance.taken");
     expect(await countPartitions()).toEqual([6, 6]);
 
     for (let group = 0; group < 8; group++) {

@@ -6,13 +6,13 @@
 import { afterAll, expect } from "bun:test";
 import { basename, join } from "node:path";
 import { version } from "../../../package.json";
-import { RELEASES } from "../../../src/cluster/releases.ts";
 import { waitUntil } from "../../chaos/cluster/stage.ts";
 import { FakeS3, refusal } from "../../support/fake-s3.ts";
 import { GUEST_TEST_TIMEOUT_MS, Guest, type GuestDisk, guestMissing, hasGuest, SERVER_ADDRESS } from "../../support/guest/guest.ts";
 import { findLastRelease, makePackage } from "../../support/guest/packages.ts";
 import { findBlock, PATIENT } from "../../support/guest/pages.ts";
 import { readPage, readSection } from "../../support/manual.ts";
+import { RELEASES } from "../../support/releases.ts";
 import { TemporaryFolder } from "../../support/temporary.ts";
 import { repositoryRoot, testIf } from "../../support/tools.ts";
 import { hasWeir, weirMissing } from "../../support/weir-process.ts";

@@ -2,9 +2,9 @@
 import { existsSync, mkdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { version } from "../../../package.json";
-import { RELEASES } from "../../../src/cluster/releases.ts";
 import { cacheHome } from "../installed-tools.ts";
 import { extractRelease } from "../release-source.ts";
+import { RELEASES } from "../releases.ts";
 import { TemporaryFolder } from "../temporary.ts";
 import { mustRunTool } from "../tools.ts";
 

@@ -137,9 +137,3 @@ test("a login that fails because of the tenant does not blame the password, what
   await setTenant("shop", { isClosed: true });
   expect(await logIn(proved)).toBeUndefined();
 });
-
-test("the words of an earlier release give the same remedies", () => {
-  const errorMessage = "Authentication failed: the tenant shop has reached its limit of 2 connections on this broker";
-  const logIn = () => expectSuccess({ errorCode: ErrorCodes.SASL_AUTHENTICATION_FAILED, errorMessage }, "login");
-  expect(logIn).toThrow(expect.objectContaining({ remedy: expect.stringContaining("more connections") }));
-});

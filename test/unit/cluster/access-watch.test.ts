@@ -7,12 +7,10 @@ import { NO_METRICS, RecordingLogger } from "../support/recording-telemetry.ts";
 
 test("a difference is logged once, and its end", async () => {
   const [clock, logger] = [new ManualClock(), new RecordingLogger()];
-  // Broker 4 runs an older release.
-  let modes: [number, string | undefined][] = [
+  let modes: [number, string][] = [
     [1, "acls"],
     [3, "open"],
     [2, "open"],
-    [4, undefined],
   ];
   const onBug = (error: unknown): never => {
     throw error;
@@ -25,7 +23,6 @@ test("a difference is logged once, and its end", async () => {
   modes = [
     [1, "acls"],
     [2, "acls"],
-    [4, undefined],
   ];
   await clock.advance(10_000);
   expect(watch.difference).toBeUndefined();

@@ -17,7 +17,6 @@ class Stage {
   readonly moves: Record<number, PartitionMove[]> = { 1: [], 2: [] };
   readonly pinned: number[] = [];
   isTwoReachable = true;
-  isTwoEarly = false;
   isTwoLeaving = false;
   /** Broker 1 hands a partition over, and does not get to an end. */
   isOneMoving = false;
@@ -55,7 +54,7 @@ class Stage {
         const handler = this.#handlers.get(`${toNodeId} ${kind}`);
         if (handler === undefined || (toNodeId === 2 && !this.isTwoReachable)) throw unreachable(toNodeId, "refused");
         const answer = await handler(nodeId, body);
-        return (kind === "status" && this.isTwoEarly ? { ...(answer as object), build: undefined, busyShare: undefined } : answer) as never;
+        return answer as never;
       },
     };
     return new PeerClusterAdmin({
@@ -176,19 +175,15 @@ test("a hand-over that does not end holds up no request beyond its deadline", as
   expect(await asked).toEqual(["accepted", "unreachable"]);
 });
 
-test("a broker that reports no build is named by its format, and one that does not answer has no version", async () => {
+test("a broker that does not answer has no version", async () => {
   const stage = new Stage();
   const readBuilds = async () => (await stage.one.describeBrokers(DEADLINE_MS)).map(({ build }) => build);
   const own = { version: "0.2.0", commit: "commit-1" };
   expect(await readBuilds()).toEqual([own, { version: "0.2.0", commit: "commit-2" }, undefined]);
-  stage.isTwoEarly = true;
-  expect(await readBuilds()).toEqual([own, { version: "0.1.3", commit: null }, undefined]);
 });
 
-test("each broker reports its own busy share, and that of an earlier release is unknown", async () => {
+test("each broker reports its own busy share", async () => {
   const stage = new Stage();
   const readShares = async () => (await stage.one.describeBrokers(DEADLINE_MS)).map(({ busyShare }) => busyShare);
   expect(await readShares()).toEqual([0.1, 0.2, undefined]);
-  stage.isTwoEarly = true;
-  expect(await readShares()).toEqual([0.1, undefined, undefined]);
 });

@@ -54,7 +54,11 @@ function show(specs: readonly Spec[], store = "s3://bucket/weir?region=us-east-1
   });
   return [
     reports[0]?.walPlace,
-    ...renderWalCells({ id: 1, ...reportWals(image, parseObjectStore(store, "object.store"), reports, ZONE_BUCKETS, findWait).get(1) }),
+    ...renderWalCells({
+      id: 1,
+      marks: [],
+      ...reportWals(image, parseObjectStore(store, "object.store"), reports, ZONE_BUCKETS, findWait).get(1),
+    }),
   ];
 }
 
@@ -133,8 +137,8 @@ test("a serving broker names the former WAL that some of its partitions wait for
   expect(show([{ place: "file:/wal", owns: ["wal-1", "former"] }])[3]).toBe("1 partition waits for WAL former: the takeover begins in 1 s");
 });
 
-test("a broker of an earlier release leaves the columns empty", () => {
-  expect(renderWalCells({ id: 1 })).toEqual(["", undefined, ""]);
+test("a broker of Apache Kafka leaves the columns empty", () => {
+  expect(renderWalCells({ id: 1, marks: [] })).toEqual(["", undefined, ""]);
 });
 
 test("auto: is sound on a peer and in a zone bucket, and degraded only in the cluster's bucket", () => {

@@ -12,11 +12,10 @@ function makeCluster() {
   const clock = new ManualClock();
   const store = new MemoryStore(clock);
   let seed = 0;
-  /** Without `http`, the broker registers as one of 0.4.0 does. */
-  async function start(nodeId: number, machine: string, http?: Omit<HttpAddress, "machine">, port = 9092): Promise<BrokerMetadata> {
+  async function start(nodeId: number, machine: string, http: Omit<HttpAddress, "machine">): Promise<BrokerMetadata> {
     const opened = await drive(clock, openCluster({ store, clock, nodeId, seed: ++seed }));
-    const [listeners, member] = [[{ ...LISTENERS[0]!, host: machine, port }], { ...MEMBER, peerHost: machine }];
-    return drive(clock, opened.register({ walId: `wal-${nodeId}`, rack: "a", listeners, member, http: http && { ...http, machine } }));
+    const [listeners, member] = [[{ ...LISTENERS[0]!, host: machine }], { ...MEMBER, peerHost: machine }];
+    return drive(clock, opened.register({ walId: `wal-${nodeId}`, rack: "a", listeners, member, http: { ...http, machine } }));
   }
   return { clock, start };
 }
@@ -43,16 +42,6 @@ test("a loopback address is given only to a Prometheus on that machine", async (
   const last = await start(2, "10.0.0.2", { host: "127.0.0.1", port: 8080 });
   expect(list(last, 2, { callerHost: "127.0.0.1" })).toEqual(["1 10.0.0.1:8080", "2 127.0.0.1:8080"]);
   expect(list(last, 2)).toEqual(["1 10.0.0.1:8080", "2 10.0.0.2:8080"]);
-});
-
-test("a broker of 0.4.0 is listed with the port that brokers=N would give it, also after a rollback", async () => {
-  const { start } = makeCluster();
-  await start(1, "10.0.0.7", { host: "10.0.0.7", port: 7000 });
-  await start(1, "10.0.0.1");
-  await start(2, "10.0.0.1", undefined, 9093);
-  await start(3, "10.0.0.3", undefined, 31_000);
-  const last = await start(4, "10.0.0.4", EVERYWHERE);
-  expect(list(last, 4)).toEqual(["1 10.0.0.1:8080", "2 10.0.0.1:8081", "3 10.0.0.3:8080", "4 10.0.0.4:8080"]);
 });
 
 test("a failed broker stays for a day after its removal, unless another broker has its address", async () => {

@@ -9,7 +9,7 @@ function plan(table: Partial<ResyncedTable>, partition: Partial<DivergedPartitio
   return planTable({
     table: { name: "kafka.t", mode: "upsert", rows: 10, offsets: new Map([[0, 10]]), ...flags, ...table },
     partitions: [{ ...ends, cutsRecords: false, reusesOffsets: false, mayLackTombstones: false, ...partition }],
-    ...{ isCompacted: false, hasEarlyBroker: false, acceptsLoss: false, ...more },
+    ...{ isCompacted: false, acceptsLoss: false, ...more },
   });
 }
 
@@ -44,9 +44,4 @@ test("what the source has deleted beyond the divergence point is named, and must
   expect(() => plan({}, { sourceStart: 20 })).toThrow("offsets 10 to 19");
   expect(plan({}, { sourceStart: 20 }, { acceptsLoss: true }).warnings).toMatchObject([{ code: "link-table-gap" }]);
   expect(plan({}, { sourceStart: 10 + 2 ** 32 }).warnings).toEqual([]);
-});
-
-test("no table continues beside a broker of an earlier release", () => {
-  expect(plan({}, WHOLE, { hasEarlyBroker: true }).table).toBe("rebuilt");
-  expect(() => plan({ mode: "append" }, {}, { hasEarlyBroker: true })).toThrow("earlier release");
 });

@@ -6,10 +6,10 @@ import type { ShardLog } from "../../../src/coordinator/shard-log.ts";
 import { SILENT_MS } from "../../../src/partition/opening/running-openings.ts";
 import { FAULT_RETRY_MS, PartitionFaults } from "../../../src/partition/partition-faults.ts";
 import type { PartitionLog } from "../../../src/partition/partition-log.ts";
-import type { BrokerReportFields } from "../../../src/protocol/broker-report.ts";
 import { DecodeError } from "../../../src/protocol/codec-error.ts";
 import { ApiHarness } from "../support/api-harness.ts";
 import { NO_METRICS } from "../support/recording-telemetry.ts";
+import { HEALTHY_VITALS, SERVING_BROKER } from "../support/reports.ts";
 
 const MISSING = new Trouble({ code: "segment-missing", message: "an object is missing", retryable: true });
 
@@ -88,9 +88,9 @@ test("a coordinator's log that can be read but not replayed is a fault, until it
 });
 
 test("a failing partition makes the cluster unhealthy", () => {
-  const failing = { count: 1, topic: "t", partition: 0, offset: null, reason: MISSING.message, remedy: null };
-  const vitals = new Map([[1, { problems: [], warnings: [], walUsedBytes: 0, walCapacityBytes: 1, failing }]]);
-  const brokers = [{ id: 1, state: "serving" } as BrokerReportFields];
+  const failing = { count: 1, topic: "t", partition: 0, offset: null, code: MISSING.code, reason: MISSING.message, remedy: null };
+  const vitals = new Map([[1, { ...HEALTHY_VITALS, failing }]]);
+  const brokers = [SERVING_BROKER];
   expect(judgeCluster({ offlinePartitions: 0, missing: [], cluster: { brokers, vitals } }).health).toMatchObject({
     status: "unhealthy",
     reasons: ["Partition t-0 of broker 1 takes no reads or writes: an object is missing."],

@@ -295,7 +295,6 @@ export const CALL_SAMPLES: readonly CallSample[] = [
     startedAtMs: 1_700_000_000_000,
     moves: [{ ...stream, toNodeId: 2 }],
     isLeaving: false,
-    hasClaimed: true,
     stance: "acls",
     walRemote: { kind: "bucket", store: "s3://other/wal", sdkOnly: true },
     isExpress: true,

@@ -1,6 +1,5 @@
 /** Requests that wait do not keep others from being sent or served. */
 import { expect, test } from "bun:test";
-import { encodeFrame } from "../../../src/peer/messages.ts";
 import { OPEN_CALLS_MAX } from "../../../src/peer/open-calls.ts";
 import type { PeerCallKind } from "../../../src/peer/peer-call.ts";
 import { SimPeers } from "./sim-peers.ts";
@@ -60,26 +59,4 @@ test("large requests are rejected before they fill the send buffer and end the c
     send("registry", body).catch(({ code }) => outcomes.splice(index, 1, code));
   sim.run(1);
   expect(outcomes).toEqual(["open", "peer-busy", "peer-busy", "open"]);
-});
-
-test("a peer's hello says whether it limits each kind of call by itself", () => {
-  const sim = new SimPeers();
-  const [one, two, earlier] = [...sim.startPair(), sim.start(3)];
-  const { port } = earlier.transport.listen(
-    { host: earlier.place.host, port: 0 },
-    {
-      accept: (connection) => {
-        let hello = encodeFrame({ type: "hello", version: 1 });
-        const data = (): void => {
-          if (hello.length > 0) hello = hello.subarray(connection.write(hello));
-        };
-        return { data, drained: data, ended: () => {} };
-      },
-      refused: () => {},
-    },
-  );
-  one.peers.setPeers([two.place, { ...earlier.place, port }]);
-  sim.runUntil(() => one.peers.getState(3)?.isConnected === true);
-  expect(one.peers.getState(2)?.limitsEachKind).toBe(true);
-  expect(one.peers.getState(3)?.limitsEachKind).toBe(false);
 });

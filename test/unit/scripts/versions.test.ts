@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { Glob } from "bun";
 import { readReleaseNotes } from "../../../scripts/lib/release-rules.ts";
 import { VERSION } from "../../../src/broker/version.ts";
-import { RELEASES } from "../../../src/cluster/releases.ts";
 import { NEWEST_FORMAT } from "../../../src/metadata/cluster-format.ts";
+import { RELEASES } from "../../support/releases.ts";
 import { repositoryRoot } from "../../support/tools.ts";
 
 const read = (path: string): string => readFileSync(join(repositoryRoot, path), "utf8");

@@ -19,6 +19,8 @@ export function makeApplication(fields: Partial<ApplicationFields> = {}): Applic
     topics: [],
     errors: [],
     hints: [],
+    groups: [],
+    transactionalIds: [],
     ...fields,
   };
 }

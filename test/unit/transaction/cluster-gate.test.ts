@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { Trouble } from "../../../src/base/trouble.ts";
 import { ErrorCodes } from "../../../src/protocol/error-codes.ts";
 import { ClusterGate } from "../../../src/transaction/cluster-gate.ts";
-import { HELD_MAX, HELD_WITH_SHARED_LIMIT_MAX } from "../../../src/transaction/hold-limit.ts";
+import { HELD_MAX } from "../../../src/transaction/hold-limit.ts";
 import { init, rounds, start } from "../support/transaction-world.ts";
 
 const { NONE, NOT_COORDINATOR, COORDINATOR_LOAD_IN_PROGRESS } = ErrorCodes;
@@ -78,36 +78,27 @@ test("1,000 producers ask a coordinator that loads about once a second each", as
   expect(askedCount).toBeWithin(2_000, 4_000);
 });
 
-for (const [peer, limitsEachKind, limit] of [
-  ["this release", true, HELD_MAX],
-  ["release 0.3", false, HELD_WITH_SHARED_LIMIT_MAX],
-] as const) {
-  test.each(["to", "from"])(
-    `at most ${limit} verifications %s a broker of ${peer} may be held, and the others are served`,
-    async (direction) => {
-      const { h, add } = await makeWorld();
-      const release = Promise.withResolvers<void>();
-      const counts = { held: 0, served: 0 };
-      const verify = async (_: unknown, mayBeHeld: boolean) => {
-        counts[mayBeHeld ? "held" : "served"]++;
-        if (mayBeHeld) await release.promise;
-        return [NONE];
-      };
-      const handlers: ((from: number, body: unknown) => Promise<unknown>)[] = [];
-      const peers = {
-        handle: (_: string, handler: (typeof handlers)[0]) => handlers.push(handler),
-        getState: () => ({ limitsEachKind }),
-        request: (_to: number, _call: string, body: { mayBeHeld: boolean }) => verify(body, body.mayBeHeld),
-      } as never;
-      const local = { verify, findCoordinator: async () => 1 } as never;
-      const gate = new ClusterGate({ local, metadata: h.metadata, partitions: h.partitions, peers, nodeId: 2, clock: h.clock });
-      const ask = () => (direction === "to" ? gate.verify(add(0)) : handlers[0]!(1, { ...add(0), mayBeHeld: true }));
-      const held = Array.from({ length: limit }, ask);
-      expect(await ask()).toEqual([NONE]);
-      release.resolve();
-      await Promise.all(held);
-      await ask();
-      expect(counts).toEqual({ held: limit + 1, served: 1 });
-    },
-  );
-}
+test.each(["to", "from"])(`at most ${HELD_MAX} verifications %s a broker may be held, and the others are served`, async (direction) => {
+  const { h, add } = await makeWorld();
+  const release = Promise.withResolvers<void>();
+  const counts = { held: 0, served: 0 };
+  const verify = async (_: unknown, mayBeHeld: boolean) => {
+    counts[mayBeHeld ? "held" : "served"]++;
+    if (mayBeHeld) await release.promise;
+    return [NONE];
+  };
+  const handlers: ((from: number, body: unknown) => Promise<unknown>)[] = [];
+  const peers = {
+    handle: (_: string, handler: (typeof handlers)[0]) => handlers.push(handler),
+    request: (_to: number, _call: string, body: { mayBeHeld: boolean }) => verify(body, body.mayBeHeld),
+  } as never;
+  const local = { verify, findCoordinator: async () => 1 } as never;
+  const gate = new ClusterGate({ local, metadata: h.metadata, partitions: h.partitions, peers, nodeId: 2, clock: h.clock });
+  const ask = () => (direction === "to" ? gate.verify(add(0)) : handlers[0]!(1, { ...add(0), mayBeHeld: true }));
+  const held = Array.from({ length: HELD_MAX }, ask);
+  expect(await ask()).toEqual([NONE]);
+  release.resolve();
+  await Promise.all(held);
+  await ask();
+  expect(counts).toEqual({ held: HELD_MAX + 1, served: 1 });
+});

@@ -60,7 +60,7 @@ test("a request is held for a limited time", async () => {
   expect(await adding).toBe("concurrent-transactions");
 });
 
-test("the verification of a broker of release 0.2 is not held", async () => {
+test("a verification is held only if its sender allows that", async () => {
   const { broker, who } = await commitFirst(2);
   const handlers: ((from: number, request: object) => Promise<readonly number[]>)[] = [];
   const peers = { handle: (_: unknown, handler: (typeof handlers)[0]) => handlers.push(handler) };

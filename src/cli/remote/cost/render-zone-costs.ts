@@ -17,9 +17,7 @@ export function renderZoneCosts(costs: ZoneCosts): string {
   const { dollarsPerMonth, uncountedBrokers, pairs, topics, allTopics, producers, wal, walStreams, relayed } = costs;
   const fields = renderFields([
     ["fees between zones per month", renderDollars(dollarsPerMonth)],
-    ...(uncountedBrokers === 0
-      ? []
-      : [["brokers that count nothing", `${uncountedBrokers} (no broker.rack, or an earlier release)`] as const]),
+    ...(uncountedBrokers === 0 ? [] : [["brokers that count nothing", `${uncountedBrokers} (no broker.rack)`] as const]),
     ...(walStreams === undefined ? [] : [describeWalStreams(walStreams)]),
     ...(wal === undefined ? [] : describeWals(wal)),
     ...(relayed === undefined ? [] : describeRelays(relayed)),

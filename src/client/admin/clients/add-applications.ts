@@ -19,11 +19,7 @@ export interface ApplicationError extends ClientErrorFields {
 export interface Application extends ApplicationFields {
   readonly id: string;
   readonly errors: readonly ApplicationError[];
-  readonly groups: readonly string[];
-  readonly transactionalIds: readonly string[];
-  /**
-   * The number of producers that the application has started. It is absent if a broker runs an earlier release that does not count them.
-   */
+  /** The number of producers that the application has started. It is absent if the user may not see it. */
   readonly newProducers?: number | undefined;
   readonly createdTopics: readonly string[];
   /**

@@ -31,7 +31,7 @@ export function toSeries(lists: readonly (readonly number[] | undefined)[], time
 
 /**
  * Returns an application's time series of the last hour, such as its connections, throughput and errors. Returns null if the request did
- * not ask the brokers for them, or if a broker's release is too old to keep them.
+ * not ask the brokers for them.
  */
 export function toApplicationTrend(application: Application, nowMs: number): ApplicationTrend | null {
   const { steps, firstMs } = application;

@@ -4,20 +4,14 @@
  */
 import { ignoreTrouble } from "../../../base/trouble.ts";
 import { withDeadline } from "../../../base/waits/deadline.ts";
-import {
-  CLIENTS_CALL,
-  type ClientsAnswer,
-  type ClientsRequest,
-  toIdFilter,
-  toNameFilter,
-} from "../../../protocol/clients/clients-report.ts";
+import { CLIENTS_CALL, type ClientsAnswer, type ClientsRequest } from "../../../protocol/clients/clients-report.ts";
 import type { KafkaClient } from "../../kafka-client.ts";
 import { askBroker } from "../../own-calls.ts";
 import type { MissingBroker } from "../ask-brokers.ts";
 import { type Application, addApplications, explainByAborts } from "./add-applications.ts";
 
 const NO_ANSWER = "it does not respond";
-const NO_REPORT = "it runs an earlier release";
+const NO_REPORT = "it is not Weir";
 
 export interface ClusterApplications {
   readonly applications: readonly Application[];
@@ -52,13 +46,10 @@ export async function readApplications(kafka: KafkaClient, request: ClientsReque
   const outcomes = await Promise.all(nodeIds.map(tryAsk));
   const answers = outcomes.filter((outcome) => "applications" in outcome);
   const missing = outcomes.filter((outcome) => "reason" in outcome);
-  const aborts = answers.flatMap((answer) => answer.aborts ?? []);
+  const aborts = answers.flatMap((answer) => answer.aborts);
   const reported = answers.flatMap(({ applications }) => applications.map((each) => explainByAborts(each, aborts)));
   return {
-    // The filters by group, transactional id and application id are applied again here, because brokers of earlier releases ignore them.
-    applications: addApplications(reported, clock.wallMs())
-      .filter(toNameFilter(request) ?? (() => true))
-      .filter(toIdFilter(request)),
+    applications: addApplications(reported, clock.wallMs()),
     missing,
     isRestricted: answers.some(({ isRestricted }) => isRestricted),
     isSupported: answers.length > 0 || missing.some(({ reason }) => reason === NO_ANSWER),

@@ -26,7 +26,7 @@ import type { Finding } from "./finding.ts";
  */
 const STICKY_BYTES = 2 * 1024 * 1024;
 
-/** The response of each broker. It is undefined if the broker does not respond, or runs an earlier release. */
+/** The response of each broker. It is undefined if the broker does not respond. */
 type Answers = readonly (ClientFindingsAnswer | undefined)[];
 export type AskBrokers = (request: ClientFindingsRequest) => Promise<Answers>;
 

@@ -30,7 +30,7 @@ const isOfReading = ({ api, group, topic }: ApplicationError): boolean => group 
 
 /**
  * Counts how often an error has occurred in the last hour. That is the sum of `steps`, the counts per 30 s interval, because `count`
- * includes older occurrences. `count` is used only for brokers of earlier releases, which report no `steps`.
+ * includes older occurrences. `count` is used only if the request has asked for no `steps`.
  */
 const countRecent = ({ count, steps }: ApplicationError): number => (steps === undefined ? count : Math.max(1, sumSteps(steps)));
 

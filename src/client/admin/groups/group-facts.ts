@@ -83,8 +83,8 @@ export async function readGroupFacts(
       members: listMemberCounts(history, group.members.length, timesMs),
       connections: ifComplete(own.map(({ steps }) => steps?.connections)),
       errors: ifComplete(errors.map(({ error }) => error.steps)),
-      rewinds: toSeries([history?.rewinds?.steps], timesMs),
-      replacements: toSeries([history?.replacements?.steps], timesMs),
+      rewinds: toSeries([history?.rewinds.steps], timesMs),
+      replacements: toSeries([history?.replacements.steps], timesMs),
     },
   };
 }

@@ -47,9 +47,9 @@ function sumRows(rows: readonly TenantCostFields[]): Bill {
   return {
     producedBytes: sum((row) => row.producedBytes),
     objectBytes: sum((row) => row.objectBytes),
-    fetchedBytes: sum((row) => row.fetchedBytes ?? 0),
-    tableBytes: sum((row) => row.tableBytes ?? 0),
-    unknownTables: sum((row) => row.unknownTables ?? 0),
+    fetchedBytes: sum((row) => row.fetchedBytes),
+    tableBytes: sum((row) => row.tableBytes),
+    unknownTables: sum((row) => row.unknownTables),
     dollarsPerMonth,
   };
 }

@@ -1,4 +1,5 @@
 /** Lists and changes tenants. */
+import { assert } from "../../../base/assert.ts";
 import { keepTrouble, mistake, Trouble } from "../../../base/trouble.ts";
 import type { TenantFields } from "../../../protocol/report-schemas.ts";
 import { type AdoptionPlan, CONFLICTS_CODE, describeConflicts, joinPlans } from "../../../protocol/tenants/adoption.ts";
@@ -7,8 +8,6 @@ import type { KafkaClient } from "../../kafka-client.ts";
 import { askBroker } from "../../own-calls.ts";
 import { readListings } from "../groups/group-listing.ts";
 import { completePlan } from "./tenant-adoption.ts";
-
-const OLD_BROKER = "tenant-question-invalid";
 
 /**
  * Sends a request that lists, creates, changes or deletes tenants, and returns the tenants of the response. If the broker refuses, it
@@ -31,58 +30,35 @@ export async function askTenants(
  */
 export async function planTenant(client: KafkaClient, { acceptsConflicts: _, ...creation }: TenantCreation): Promise<AdoptionPlan> {
   if (!creation.adopts) await refuseUsedGroups(client, creation.name);
-  const answer = await send(client, { ...creation, isDryRun: true }).catch(keepTrouble);
-  if (answer instanceof Trouble && answer.code !== OLD_BROKER) throw answer;
-  const unchecked = (code: string, message: string, remedy: string) => joinPlans([{ conflicts: [{ code, message, remedy }] }]);
-  const ofBroker =
-    answer instanceof Trouble || answer.kind !== "plan"
-      ? unchecked(OLD_BROKER, "The broker runs a release that cannot look for conflicts.", "Upgrade it.")
-      : answer.plan;
+  const answer = await send(client, { ...creation, isDryRun: true });
+  assert(answer.kind === "plan", "a dry run returns a plan", answer.kind);
+  const ofBroker = answer.plan;
   if (!creation.adopts) return ofBroker;
   const plan = await client.retrying(() => completePlan(client, creation.name, ofBroker)).catch(keepTrouble);
   if (!(plan instanceof Trouble)) return plan;
-  return joinPlans([
-    ofBroker,
-    unchecked("groups-unknown", `Groups and clients are not checked: ${plan.message}.`, plan.remedy ?? "Try again."),
-  ]);
+  const message = `Groups and clients are not checked: ${plan.message}.`;
+  return joinPlans([ofBroker, { conflicts: [{ code: "groups-unknown", message, remedy: plan.remedy ?? "Try again." }] }]);
 }
 
 async function adopt(client: KafkaClient, creation: TenantCreation, onAdopted?: (plan: AdoptionPlan) => void) {
-  const { acceptsConflicts, ...plain } = creation;
   const plan = await planTenant(client, creation);
-  if (plan.conflicts.length > 0 && !acceptsConflicts) {
+  if (plan.conflicts.length > 0 && !creation.acceptsConflicts) {
     const { message, remedy } = describeConflicts(plan.conflicts);
     throw mistake(CONFLICTS_CODE, message, remedy);
   }
-  const tenants = toTenants(await send(client, plan.conflicts.some(({ code }) => code === OLD_BROKER) ? plain : creation));
+  const tenants = toTenants(await send(client, creation));
   onAdopted?.(plan);
   return tenants;
 }
 
-/** Fills in the fields `groups`, `clients` and `limits.connections`, which brokers of release 0.2.0 do not send. */
 function toTenants(answer: Awaited<ReturnType<typeof send>>): readonly TenantFields[] {
-  return (answer.kind === "tenants" ? answer.tenants : []).map(({ groups = [], clients = [], ...tenant }) => ({
-    ...tenant,
-    limits: { ...tenant.limits, connections: tenant.limits.connections ?? null },
-    groups,
-    clients,
-  }));
+  return answer.kind === "tenants" ? answer.tenants : [];
 }
 
 /** Returns the tenant that the client's user is a member of, or undefined if there is none. */
 export async function findOwnTenant(client: KafkaClient): Promise<TenantFields | undefined> {
   const answer = await send(client, { verb: "list" });
   return answer.kind === "tenants" ? answer.tenants.find(({ name }) => name === answer.member) : undefined;
-}
-
-/**
- * Removes the empty lists from a request, because a broker of release 0.2.0 rejects a list field that it does not know, even if it is
- * empty.
- */
-function dropEmptyLists(question: TenantRequest): TenantRequest {
-  if (!("settings" in question)) return question;
-  const given = Object.entries(question.settings).filter(([, value]) => !Array.isArray(value) || value.length > 0);
-  return { ...question, settings: Object.fromEntries(given) };
 }
 
 async function refuseLeftGroups(client: KafkaClient, tenant: string): Promise<void> {
@@ -99,8 +75,8 @@ async function refuseLeftGroups(client: KafkaClient, tenant: string): Promise<vo
 async function send(client: KafkaClient, question: TenantRequest) {
   if (question.verb === "delete") await refuseLeftGroups(client, question.name);
   const failure = question.verb === "list" ? "the tenants cannot be listed" : `the request for the tenant ${question.name} failed`;
-  const answer = await askBroker(await client.any(), TENANT_CALL, dropEmptyLists(question), failure);
-  if (answer === undefined) throw mistake("tenants-unsupported", "the server has no tenants", "use Weir 0.2.0 or later");
+  const answer = await askBroker(await client.any(), TENANT_CALL, question, failure);
+  if (answer === undefined) throw mistake("tenants-unsupported", "the server has no tenants", "only Weir has tenants");
   if (answer.kind === "refused") throw mistake(answer.reason, answer.message, answer.remedy || undefined);
   return answer;
 }

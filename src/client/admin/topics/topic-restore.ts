@@ -115,6 +115,6 @@ export class TopicRestore {
   async #ask(broker: ClientConnection, request: RestoreRequest): Promise<RestoreAnswer> {
     const answer = await askBroker(broker, RESTORE_CALL, request, `topic ${this.name} was not restored`);
     if (answer !== undefined) return answer;
-    throw nonRetryable("unsupported-version", "the broker cannot restore one topic", "it must be Weir 0.3.0 or later");
+    throw nonRetryable("unsupported-version", "the broker cannot restore one topic", "it must be Weir");
   }
 }

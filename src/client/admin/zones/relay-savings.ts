@@ -49,7 +49,7 @@ export const sumOf = <Item>(items: readonly Item[], get: (item: Item) => number)
 const byMode = (get: (mode: Mode) => number): ByMode => ({ reads: get("reads"), all: get("all") });
 const getLaneBytes = ({ onLanes }: TopicZoneFields, mode: Mode): number =>
   (onLanes?.fetched ?? 0) + (mode === "all" ? (onLanes?.produced ?? 0) : 0);
-const getBucketBytes = ({ produced, fetched }: TopicZoneFields, mode: Mode = "all"): number =>
+const getBucketBytes = ({ produced, fetched }: TopicZoneFields, mode: Mode): number =>
   fetched.relayed + (mode === "all" ? produced.relayed : 0);
 const getBytesWithoutParcels = (topic: TopicZoneFields, mode: Mode = "all"): number =>
   topic.allowsParcels === false ? getLaneBytes(topic, mode) : 0;
@@ -73,17 +73,14 @@ export class RelaySavings {
   constructor(reports: readonly ZoneReport[], zoneCount: number) {
     this.#readers = zoneCount - 1;
     for (const report of reports) this.#estimates.set(report, this.#estimateParcelPrices(report));
-    const inBucket = ({ zones }: ZoneReport): number => zones.relay?.bucketBytes ?? sumOf(zones.topics, getBucketBytes);
+    const inBucket = ({ zones }: ZoneReport): number => zones.relay?.bucketBytes ?? 0;
     const onLanes = ({ zones }: ZoneReport): number => zones.relay?.laneBytes ?? 0;
     const [bucketBytes, laneBytes] = [sumOf(reports, inBucket), sumOf(reports, onLanes)];
     const streams = sumStreams(reports.map(({ zones }) => zones.relay));
     const onceBytes = Math.max(0, laneBytes - sumOf(reports, ({ zones }) => zones.relay?.repeatedBytes ?? 0));
     const sentBytes = Math.round(onceBytes * (streams.bytes === 0 ? 1 : Math.min(1, streams.sentBytes / streams.bytes)));
     this.#sentShare = sentBytes / (laneBytes || 1);
-    // A broker of an earlier release does not say what its parcels have cost.
-    const estimateParcels = (report: ZoneReport): number =>
-      inBucket(report) * this.#estimates.get(report)![report.zones.topics.some(({ produced }) => produced.relayed > 0) ? "all" : "reads"];
-    const parcels = sumOf(reports, (report) => perMonth(report.zones.relay?.parcelDollars ?? estimateParcels(report), report));
+    const parcels = sumOf(reports, (report) => perMonth(report.zones.relay?.parcelDollars ?? 0, report));
     const paying = (report: ZoneReport): number => inBucket(report) + onLanes(report) - sumOf(report.zones.topics, getBytesWithoutParcels);
     this.#parcelPrice = parcels / (sumOf(reports, (report) => perMonth(paying(report), report)) || 1);
     const savedFees = sumOf(reports, (report) => feeOf(inBucket(report) + onLanes(report) * (1 - this.#sentShare), report));
@@ -125,7 +122,7 @@ export class RelaySavings {
   priceAllowingParcels(report: ZoneReport, topic: TopicZoneFields): number {
     const { zones, elapsedMs } = report;
     const { relay: mode, allowsParcels } = topic;
-    if (allowsParcels !== false || zones.parcelDelay === undefined || mode === null || mode === "none") return 0;
+    if (allowsParcels !== false || mode === null || mode === "none") return 0;
     const bytes = getLaneBytes(topic, mode);
     const count = Math.min(zones.parcels[mode], topic.parcels[mode] + elapsedMs / zones.parcelDelay.intervalMs);
     const { parcelPrice, bytePrice } = this.#getPrices(report);

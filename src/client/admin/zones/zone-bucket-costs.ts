@@ -77,7 +77,7 @@ export function compareWals(reports: readonly CostReportFields[]): WalChoice | u
   for (const report of reports) {
     if (report.zones?.expressWal === undefined || report.zones.expressWal.bytes === 0) continue;
     const { expressWal } = report.zones;
-    const price = report.zones.price * (expressWal.sentShare ?? 1);
+    const price = report.zones.price * expressWal.sentShare;
     const { express, peer } = priceReplica(expressWal, price);
     dollarsPerMonth.express += perMonth(express, report);
     dollarsPerMonth.peer += perMonth(peer, report);

@@ -67,7 +67,7 @@ export interface ParcelAdvice {
 
 export interface ZoneCosts {
   readonly dollarsPerMonth: number;
-  /** The number of brokers whose cross-zone traffic is not counted, because they have no `broker.rack` or run an earlier release. */
+  /** The number of brokers whose cross-zone traffic is not counted, because they have no `broker.rack`. */
   readonly uncountedBrokers: number;
   readonly pairs: readonly PairCost[];
   /** For each topic, what relays save or would save. */
@@ -127,7 +127,7 @@ function listParcelAdvice(reports: readonly ZoneReport[], savings: RelaySavings)
     const { topics, parcelDelay } = report.zones;
     for (const topic of topics) {
       const saved = savings.priceAllowingParcels(report, topic);
-      if (saved === 0 || parcelDelay === undefined) continue;
+      if (saved === 0) continue;
       const before = byName.get(topic.name);
       byName.set(topic.name, {
         name: topic.name,
@@ -172,7 +172,7 @@ function listProducers(reports: readonly ZoneReport[]): readonly ProducerAdvice[
     for (const { name, relay, produced, keyedBytes } of report.zones.topics) {
       // A row without `relay` is the sum of the topics that the user may not describe. It gets no advice, because it mixes topics with and
       // without keys.
-      if (keyedBytes === undefined || relay === null) continue;
+      if (relay === null) continue;
       const before = byName.get(name);
       byName.set(name, {
         relay,

@@ -61,7 +61,7 @@ async function readTenants({ target, tenant }: ImportOptions): Promise<readonly 
   if (tenant === undefined) return (await unlessRefused(target.listTenants(), 401, 403, 404, 405)) ?? [];
   const tenants = await unlessRefused(target.listTenants(), 404, 405);
   if (tenants === undefined)
-    throw mistake("tenants-unsupported", `${target.name} cannot import into a tenant`, "run Weir 0.3.0 or later on all its brokers");
+    throw mistake("tenants-unsupported", `${target.name} cannot import into a tenant`, "only Weir's registry has tenants");
   if (tenants.includes(tenant)) return tenants;
   throw mistake("tenant-unknown", `there is no tenant ${escapeControls(tenant)}`, "create it with `weir tenant create`");
 }

@@ -69,8 +69,8 @@ function describeBroker(listed: ListedBroker, image: ImageView, report?: StatsRe
   return {
     id,
     zone: listed.rack,
-    machine: listed.machine ?? null,
-    machineId: listed.machineId ?? null,
+    machine: listed.machine,
+    machineId: listed.machineId,
     state,
     hasFailed: hasFailed(listed),
     failure: listed.failure,
@@ -83,15 +83,15 @@ function describeBroker(listed: ListedBroker, image: ImageView, report?: StatsRe
     version: listed.version ?? vitals?.version ?? null,
     commit: listed.commit ?? vitals?.commit ?? null,
     sinceMs,
-    partitions: listed.partitions ?? 0,
-    marks: [...(listed.marks ?? [])],
+    partitions: listed.partitions,
+    marks: [...listed.marks],
     problems: [...(vitals?.problems ?? [])],
-    isReady: vitals ? (vitals.isReady ?? vitals.problems.length === 0) : null,
+    isReady: vitals?.isReady ?? null,
     warnings: [...(vitals?.warnings ?? [])],
     rates: report ? nameRates(report.rates) : null,
     latency: vitals ? estimateLatency(vitals.latencyBoundsMs, vitals.latencies) : null,
     connections: vitals?.connections ?? null,
-    busyShare: listed.busyShare ?? null,
+    busyShare: listed.busyShare,
     load: work === null || capacity === null || use === null ? null : { workBytes: work, capacityBytes: capacity, use, isSaturated },
     wal: {
       id: listed.walId,
@@ -110,9 +110,9 @@ function describeBroker(listed: ListedBroker, image: ImageView, report?: StatsRe
 
 function describeWait(nodeId: number, wal: WaitingWal): Broker["waits"][number] {
   const { walId, partitions, wait } = wal;
-  const endsByItself = (wait && tryWordWait(wait, { nodeId, walId })?.endsByItself) ?? null;
-  const leftMs = wait !== undefined && "leftMs" in wait ? wait.leftMs : null;
-  return { walId, partitions, cause: wait?.cause ?? null, endsByItself, leftMs, ...wordWaiting(nodeId, wal) };
+  const endsByItself = tryWordWait(wait, { nodeId, walId })?.endsByItself ?? null;
+  const leftMs = "leftMs" in wait ? wait.leftMs : null;
+  return { walId, partitions, cause: wait.cause, endsByItself, leftMs, ...wordWaiting(nodeId, wal) };
 }
 
 function describeSide(side: SideReport): WalSide {

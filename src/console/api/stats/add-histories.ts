@@ -70,8 +70,6 @@ export function addHistories(reports: readonly StatsReport[], span: HistorySpan,
 function spreadCells(histories: readonly HistoryFields[], span: HistorySpan, isOfTopic: boolean): Map<number, Step> {
   const borders = histories[0]?.borders ?? [];
   const shares = findShares(histories, borders[0] ?? span.endStep, span.endStep, isOfTopic);
-  // Collect the rows by 10 s step. Most brokers report one row for a range of several steps (a cell), but a broker of an earlier release
-  // reports one for every step.
   const rows = new Map<number, number[]>();
   for (const [step, ...counts] of histories.flatMap((history) => history.rows)) addTo(rows.getOrInsert(step!, []), counts);
   const known = new Map<number, Step>();
@@ -94,13 +92,11 @@ function findShares(histories: readonly HistoryFields[], firstStep: number, endS
   const shares = new Map<number, "all" | "some">();
   // The loop below goes back in time from the present. For each 10 s step, it reconstructs how many partitions existed, and how many each
   // broker led. In the step in which a partition moved, both the old and the new leader count it.
-  let partitions = histories[0]?.ownership?.partitions ?? 0;
+  let partitions = histories[0]?.ownership.partitions ?? 0;
   const brokers = histories.map(({ firstStep, ownership }) => ({
-    // A broker of an earlier release does not report how many partitions it led. It is assumed to have led all partitions that the other
-    // brokers did not lead.
-    owned: ownership?.owned ?? Number.POSITIVE_INFINITY,
-    firstStep: ownership === undefined ? Math.max(firstStep, endStep - HISTORY_STEPS) : firstStep,
-    changes: new Map(ownership?.changes.map(([step, gained, created]) => [step, { gained, created }])),
+    owned: ownership.owned,
+    firstStep,
+    changes: new Map(ownership.changes.map(([step, gained, created]) => [step, { gained, created }])),
   }));
   const lastStep = Math.max(endStep, ...brokers.flatMap(({ changes }) => [...changes.keys()]));
   for (let step = lastStep; step >= firstStep; step--) {

@@ -21,7 +21,7 @@ function showDetail(detail: TableDetail): TopicTable["detail"] {
     ...detail,
     columns: [...detail.columns],
     unfitValues: toInt64(detail.unfitValues),
-    warnings: [...(detail.warnings ?? [])],
+    warnings: [...detail.warnings],
     partitions,
   };
 }

@@ -2,7 +2,6 @@
 
 import { createRoute } from "@hono/zod-openapi";
 import { findDeleted, listDeleted, purgeDeleted, undeleteTopic } from "../../../client/admin/deleted-topics.ts";
-import { findTableRisk } from "../../../client/admin/table-fates.ts";
 import { findPurgeLoss } from "../../../client/admin/table-loss.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
 import { findCopyWarnings, refuseLostSchemas } from "../../../client/registry/topic-subjects.ts";
@@ -40,8 +39,7 @@ export function addDeletedRoutes(api: ApiRouter): void {
         const purge = mayOnTopic(context.var, Operation.DELETE, topic.name) || mayOnCluster(context.var, Operation.DELETE);
         return { ...topic, id: topicId, allowed: { undelete, purge } };
       });
-      const risk = undeleteMs > 0 ? await findTableRisk(kafka) : undefined;
-      return context.json({ items, total: found.length, undeleteMs, obstacle, ...(risk && { tableRisk: risk.reason }) }, 200);
+      return context.json({ items, total: found.length, undeleteMs, obstacle }, 200);
     },
   );
 

@@ -295,7 +295,6 @@ export const DeletedTopicList = pageOf(DeletedTopicRow)
   .extend({
     undeleteMs: z.number().describe("How long a topic that is deleted now can be undeleted."),
     obstacle: z.string().nullable().describe("The reason why `undeleteMs` is 0."),
-    tableRisk: z.string().optional().describe("Why an undeletion may not bring an Iceberg table back. Only below cluster format 16."),
   })
   .openapi("DeletedTopicList");
 export type DeletedTopicList = z.infer<typeof DeletedTopicList>;

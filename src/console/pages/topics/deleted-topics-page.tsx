@@ -37,11 +37,8 @@ const REFRESH_MS = 5000;
 
 const pathOf = ({ name, id }: DeletedTopicRow): string => `${PATH}/${encodeURIComponent(name)}/${id}`;
 
-/**
- * Returns how long the cluster keeps a deleted topic for undeletion (`undeleteMs`). If an undeletion may not restore a topic's Iceberg
- * table, `tableRisk` says why. Both are undefined until they are loaded.
- */
-export function useUndo(): Partial<Pick<DeletedTopicList, "undeleteMs" | "tableRisk">> {
+/** Returns how long the cluster keeps a deleted topic for undeletion (`undeleteMs`). It is undefined until it is loaded. */
+export function useUndo(): Partial<Pick<DeletedTopicList, "undeleteMs">> {
   return useApi<DeletedTopicList>(PATH, { query: { limit: 1 } }).data ?? {};
 }
 

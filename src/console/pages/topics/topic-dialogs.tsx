@@ -105,7 +105,7 @@ async function countRecords(topic: string, partitions: number, signal: AbortSign
 export function DeleteTopicDialog({ topic: { name, partitions, isInternal }, onClose }: Props) {
   const navigate = useNavigate();
   const [isPurged, setPurged] = useState(false);
-  const { undeleteMs, tableRisk } = useUndo();
+  const { undeleteMs } = useUndo();
   const isKept = !isInternal && undeleteMs !== 0;
   const undo = isKept && !isPurged ? undeleteMs && `It can be undeleted for ${formatDuration(undeleteMs)}.` : "It cannot be undone.";
   const remove = async () => {
@@ -116,9 +116,9 @@ export function DeleteTopicDialog({ topic: { name, partitions, isInternal }, onC
   const { data: records } = useLoad((signal) => countRecords(name, partitions, signal), [name]);
   const { table, detail } = useApi<TopicTable>(`${topicUrl(name)}/table`).data ?? {};
   const keeping =
-    undeleteMs && !isPurged && tableRisk === undefined
+    undeleteMs && !isPurged
       ? "stays if it has rows that the topic has lost. Otherwise it expires with the topic. An undeletion brings it back."
-      : `goes with it. All of its rows can be lost for good. ${tableRisk ?? ""}`;
+      : "goes with it. All of its rows can be lost for good.";
   const fate = detail?.catalogUri ? "stays in its external catalog." : keeping;
   const contents = typeof records === "bigint" ? formatCount(String(records), "record") : "all records";
   return (

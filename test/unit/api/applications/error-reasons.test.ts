@@ -1,4 +1,6 @@
 import { expect, test } from "bun:test";
+import { findCause } from "../../../../src/api/applications/error-notes.ts";
+import type { ErrorCause } from "../../../../src/protocol/causes/error-causes.ts";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
 import {
   consumerGroupHeartbeatApi,
@@ -64,11 +66,21 @@ test("a batch above the broker's own limit is not blamed on max.message.bytes", 
   });
 });
 
-test("the checker's words about a value are left out also if an earlier release sends them, because they may quote it", () => {
+test("the checker's words about a value are left out also if a link's source sends them, because they may quote it", () => {
   const rig = new Rig();
   const errorMessage = 'Record 0 of the batch is invalid. The value does not match schema 3. "4111" is not a number';
   rig.connect("shop").produce({ codes: [ErrorCodes.INVALID_RECORD], errorMessage });
-  expect(latestError(rig).reason).toBe("a value does not match schema 3, and orders has `weir.schema.check=refuse`");
+  expect(latestError(rig).reason).toBe("orders accepts only records with a registered schema. The link's source has rejected one.");
+});
+
+test.each<[string, ErrorCause]>([
+  ["message='Compacted topic cannot accept message without key in topic partition t-0'", { kind: "key-missing" }],
+  [
+    "Unable to verify the partition has been added to the transaction. Underlying error: NOT_COORDINATOR",
+    { kind: "transaction-unverified", underlying: "NOT_COORDINATOR" },
+  ],
+])("Kafka's message %p has the cause %j", (errorMessage, cause) => {
+  expect(findCause({ errorMessage })).toEqual(cause);
 });
 
 test("the message about a rejected setting is left out, because it may repeat the value", () => {

@@ -3,7 +3,7 @@ import { FORGET_MS, LASTING_MS, RejectedWrites } from "../../../../src/api/stats
 import { reportStats } from "../../../../src/api/stats/report-stats.ts";
 import type { StatsSources } from "../../../../src/api/stats/stats-sources.ts";
 import { judgeCluster } from "../../../../src/client/admin/attention.ts";
-import type { BrokerReportFields } from "../../../../src/protocol/broker-report.ts";
+import { HEALTHY_VITALS, SERVING_BROKER } from "../../support/reports.ts";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
 import { ApiHarness } from "../../support/api-harness.ts";
 import { produce, ScriptedGate } from "../../support/transactions.ts";
@@ -16,7 +16,7 @@ function setUp() {
   const stats = {
     rejectedWrites: new RejectedWrites(api.clock, (name) => api.metadata.image.getTopic(name)?.topicId),
     sampler: { readRecent: () => ({ rates: new Map(), latencies: [] }) },
-    getVitals: () => ({ problems: [], warnings: [], walUsedBytes: 0, walCapacityBytes: 1 }),
+    getVitals: () => HEALTHY_VITALS,
     getTailBytes: () => 0,
   } as unknown as StatsSources;
   Object.assign(api.services, { stats });
@@ -30,7 +30,7 @@ function setUp() {
   };
   const judge = async () => {
     const { vitals } = await reportStats(api.services, stats, api.context(2), {});
-    const brokers = [{ id: 1, state: "serving" } as BrokerReportFields];
+    const brokers = [SERVING_BROKER];
     return judgeCluster({ offlinePartitions: 0, missing: [], cluster: { brokers, vitals: new Map([[1, vitals!]]) } }).health;
   };
   return { api, topicId, write, reject, judge };

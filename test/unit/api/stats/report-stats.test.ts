@@ -10,6 +10,7 @@ import { HISTORY_STEPS, STATS_CALL, STEP_MS, type StatsRequest } from "../../../
 import { ALLOW_ALL, CLUSTER_NAME } from "../../../../src/security/authorizer.ts";
 import { ApiHarness } from "../../support/api-harness.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
+import { HEALTHY_VITALS } from "../../support/reports.ts";
 
 test("the histories and the moves tell nothing of a hidden topic, even with DESCRIBE on the cluster", async () => {
   const [harness, clock, flows] = [new ApiHarness(), new ManualClock(), new Flows()];
@@ -27,15 +28,7 @@ test("the histories and the moves tell nothing of a hidden topic, even with DESC
     }),
     ownershipLog: new OwnershipLog({ clock, metadata: harness.metadata, ownership: { onChange() {} } }),
     lagHistory: new LagHistory({ clock, hasTopic: () => true }),
-    getVitals: () => ({
-      version: "",
-      problems: [],
-      warnings: [],
-      connections: 0,
-      walUsedBytes: 0,
-      walCapacityBytes: 1,
-      latencyBoundsMs: [],
-    }),
+    getVitals: () => HEALTHY_VITALS,
     getTailBytes: () => 0,
     listHandOvers: () => [],
     listRequestedMoves: () => ["open", "secret"].map((name) => ({ topicId: idOf(name), partition: 0, toNodeId: 2 })),
@@ -46,7 +39,7 @@ test("the histories and the moves tell nothing of a hidden topic, even with DESC
     return reportStats({ ...harness.services, clock, authorizer }, stats, context, question);
   };
   const bytesOf = async (allowed: readonly string[], history: string | null) =>
-    (await ask(allowed, { history })).history?.rows.map((row) => row[1]);
+    (await ask(allowed, { history, span: { endStep: clock.wallMs() / STEP_MS, steps: HISTORY_STEPS } })).history?.rows.map((row) => row[1]);
   new Flow(idOf("open"), flows).countProduced(10, 1);
   new Flow(idOf("secret"), flows).countProduced(700, 1);
   const lagOf = (topic: string, lag: number) => ({ groupId: "billing", topic, topicId: idOf(topic), lag, lagMs: lag * 2 });

@@ -87,7 +87,7 @@ export const CALL_RULES = [
   ofCall("format", FORMAT_CALL, "filtered", () => [null]),
   ofCall("deleted topics", DELETED_TOPICS_CALL, "filtered", () => [null]),
   ofCall("figures", STATS_CALL, "filtered", (topic, group) => [
-    { topics: "all" as const, isSurveyed: true, hasMoves: true, history: null },
+    { topics: "all" as const, isSurveyed: true, hasMoves: true, history: null, span: { endStep: 0, steps: 360 } },
     { topics: "busiest" as const, isSurveyed: true },
     { topics: [topic], history: topic },
     { group, span: { endStep: 0, steps: 1 } },

@@ -158,7 +158,7 @@ function addClients({ services, clock }: ApiHarness, kind: "crowded" | "lonely")
   for (const prefix of kind === "crowded" ? ["shop.", "bank.", "plain-"] : ["shop."]) {
     rig.connect("app", { principal: `User:${prefix}app` }).produce({ name: `${prefix}orders`, records });
   }
-  rig.applications.report = () => ({ applications, forgottenCount: others.length });
+  rig.applications.report = () => ({ applications, aborts: [], forgottenCount: others.length });
   Object.assign(services, { applications: rig.applications });
 }
 

@@ -8,6 +8,7 @@ import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
 import { type DescribeClusterRequest, describeClusterApi } from "../../../../src/protocol/messages/describe-cluster.ts";
 import type { ClusterEvent } from "../../../../src/protocol/report-schemas.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
+import { SERVING_BROKER } from "../../support/reports.ts";
 
 const NEVER = new Promise<never>(() => {});
 
@@ -69,12 +70,12 @@ class Scene {
     if (this.mode !== "weir")
       return { errorCode: this.mode === "denied" ? ErrorCodes.CLUSTER_AUTHORIZATION_FAILED : 0, unknownTaggedFields: [] };
     const elapsedMs = 1e6 + this.clock.monotonicMs();
-    const broker = { rack: null, state: "serving", wal: "s3://key:planted@bucket", walId: "", sinceMs: 0, version: this.version };
+    const broker = { ...SERVING_BROKER, wal: "s3://key:planted@bucket", version: this.version };
     const sides = [{ kind: "bucket", number: 1, place: "azure://wal?sig=planted", isClusterBucket: false }] as const;
-    const costs = { elapsedMs, sentBytes: 0, objectShare: 1, topics: [], prices: { writes: 0.005, reads: 0, storage: 0 } };
+    const costs = { elapsedMs, service: "S3", sentBytes: 0, objectShare: 1, topics: [], prices: { writes: 0.005, reads: 0, storage: 0 } };
     const unknownTaggedFields =
       BROKERS_CALL.request.read(request) !== undefined
-        ? BROKERS_CALL.answer.write([1, 2].map((id) => ({ id, ...broker, sides, caveat: id === 1 ? "in memory" : null })))
+        ? BROKERS_CALL.answer.write([1, 2].map((id) => ({ ...broker, id, sides, caveat: id === 1 ? "in memory" : null })))
         : EVENTS_CALL.request.read(request) !== undefined
           ? EVENTS_CALL.answer.write({ events: this.events, total: this.events.length, failures: [] })
           : COSTS_CALL.answer.write({ ...costs, requests: { writes: elapsedMs / 1_000, reads: 0, deletions: 0 } });

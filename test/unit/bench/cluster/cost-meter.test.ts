@@ -6,8 +6,9 @@ import type { CostReportFields, ZonePairFields } from "../../../../src/protocol/
 function report(seconds: number, changes: Partial<CostReportFields> = {}): CostReportFields {
   return {
     ...{ elapsedMs: seconds * 1_000, sentBytes: 0, objectShare: 0.5, prices: { writes: 0.005, reads: 0.0004, storage: 0.02 } },
+    service: "S3",
     requests: { writes: seconds, reads: 0, deletions: 0 },
-    topics: [{ name: "topic", producedBytes: seconds * 1e6, storedBytes: 0 }],
+    topics: [{ name: "topic", producedBytes: seconds * 1e6, storedBytes: 0, objectBytes: 0, tableBytes: 0, unknownTables: 0 }],
     ...changes,
   };
 }
@@ -52,7 +53,14 @@ test("traffic is billed only between known zones, and the WAL's PUTs to a zone b
     );
     const prices = { writes: 0.001, reads: 0, writtenGb: 0.001, readGb: 0, crossedGb: 0 };
     const counts = { writes: seconds, walWrites: seconds, reads: 0, sentBytes: seconds * 1e6, receivedBytes: 0, crossedBytes: 0 };
-    const zones = { zone: "a", price: 0.02, pairs, topics: [], parcels: { reads: 0, all: 0 } };
+    const zones = {
+      zone: "a",
+      price: 0.02,
+      pairs,
+      topics: [],
+      parcels: { reads: 0, all: 0 },
+      parcelDelay: { intervalMs: 250, requestsMs: 100 },
+    };
     return report(seconds, { zones, zoneBuckets: { ...counts, hasParcels: false, prices } });
   };
   expect(measure([0, 1, withZones(10)], [100, 1, withZones(110)])).toMatchObject({

@@ -12,15 +12,22 @@ const ofPage = properties
   .map((line) => [line.slice(0, line.indexOf("=")), line.slice(line.indexOf("=") + 1)] as const);
 const defaults = [...SETTINGS.values()].map(({ name, default: value }) => [name, value ?? ""] as const);
 
+import { RENEWAL_DAYS } from "../../../../src/security/certificate-dates.ts";
+import { SERVING_BROKER } from "../../support/reports.ts";
+
 export interface BrokerChange extends Partial<Omit<BrokerFacts, "report">> {
   readonly set?: Readonly<Record<string, string | null>>;
   readonly report?: Partial<BrokerReportFields>;
 }
 
-/** Without `dueDays`, they are those of release 0.4.0. */
-export function makeMetrics({ files = 1_048_576, days = 300, dueDays = Number.NaN, hasRenewalFailed = false } = {}): string[] {
+export function makeMetrics({
+  files = 1_048_576,
+  days = 300,
+  dueDays = days - RENEWAL_DAYS,
+  hasRenewalFailed = false,
+}: Partial<Record<"files" | "days" | "dueDays", number> & { hasRenewalFailed: boolean }> = {}): string[] {
   return [
-    ...(Number.isNaN(dueDays) ? [] : [`weir_certificate_renewal_due_seconds{listener="SASL_SSL"} ${dueDays * 86_400}`]),
+    `weir_certificate_renewal_due_seconds{listener="SASL_SSL"} ${dueDays * 86_400}`,
     `process_max_fds ${files}`,
     'weir_certificate_expiry_seconds{listener="http"} 31536000',
     `weir_certificate_expiry_seconds{listener="SASL_SSL"} ${days * 86_400}`,
@@ -33,11 +40,10 @@ export function makeBroker(id: number, { set = {}, report, ...others }: BrokerCh
   const wal = { wal: "file:/var/lib/weir/wal", walId: `wal-${id}`, survives: "zone", caveat: null, degraded: null } as const;
   return {
     report: {
+      ...SERVING_BROKER,
       id,
       machineId: `machine-${id}`,
       rack: `zone-${id}`,
-      state: "serving",
-      sinceMs: 0,
       version: "0.4.0",
       commit: "0123abcd",
       ...wal,

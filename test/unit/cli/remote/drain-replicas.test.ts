@@ -3,6 +3,7 @@ import { awaitReplicas, renderReplicas } from "../../../../src/cli/remote/drain-
 import type { KafkaClient } from "../../../../src/client/kafka-client.ts";
 import { BROKERS_CALL, type BrokerReportFields } from "../../../../src/protocol/broker-report.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
+import { SERVING_BROKER } from "../../support/reports.ts";
 
 /** Drains broker 3, which stores the replica of broker 1 until `movesMs`. */
 async function drain(isKeptEmpty: boolean, movesMs: number, changes: Partial<BrokerReportFields> = {}) {
@@ -10,7 +11,7 @@ async function drain(isKeptEmpty: boolean, movesMs: number, changes: Partial<Bro
   const beganMs = clock.monotonicMs();
   const request = async () => {
     const sides = [{ kind: "peer", number: 2, holder: clock.monotonicMs() - beganMs < movesMs ? 3 : 2, holderRack: null }] as const;
-    const owner = { id: 1, rack: null, state: "serving", wal: "", walId: "w", sinceMs: 0, sides, ...changes };
+    const owner = { ...SERVING_BROKER, sides, ...changes };
     return { errorCode: 0, unknownTaggedFields: BROKERS_CALL.answer.write([owner]) };
   };
   const client = { options: { clock }, retrying: (run: () => unknown) => run(), any: async () => ({ request }) } as unknown as KafkaClient;

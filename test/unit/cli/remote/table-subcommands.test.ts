@@ -140,7 +140,7 @@ test.each<[Partial<DroppedTable>, boolean, string]>([
 
 test("a server without tables lists none and says why, and no drop is reported", async () => {
   const { session, seen } = script();
-  expect([await showTables(session), seen.warnings]).toEqual([undefined, [expect.stringContaining("earlier release")]]);
+  expect([await showTables(session), seen.warnings]).toEqual([undefined, [expect.stringContaining("not Weir")]]);
   await expect(showTable(session, "orders")).rejects.toMatchObject({ code: "no-table", remedy: expect.stringContaining("not Weir") });
   await expect(removeTable(session, "orders", { dryRun: false, acceptDataLoss: true })).rejects.toThrow("was not dropped");
 });

@@ -3,10 +3,11 @@ import { judgeCluster } from "../../../../src/client/admin/attention.ts";
 import { NEWEST_FORMAT } from "../../../../src/metadata/cluster-format.ts";
 import type { BrokerReportFields } from "../../../../src/protocol/broker-report.ts";
 import type { BrokerFailure } from "../../../../src/protocol/report-schemas.ts";
+import { HEALTHY_VITALS, SERVING_BROKER } from "../../support/reports.ts";
 
 function judge(broker: Partial<BrokerReportFields>, vitals = {}, { formatLevel = NEWEST_FORMAT, offlinePartitions = 0 } = {}): string {
-  const brokers = [{ id: 1, rack: null, state: "serving", wal: "", walId: "", sinceMs: 0, ...broker }];
-  const ofBroker = { problems: [], warnings: [], walUsedBytes: 0, walCapacityBytes: 100, ...vitals };
+  const brokers = [{ ...SERVING_BROKER, ...broker }];
+  const ofBroker = { ...HEALTHY_VITALS, ...vitals };
   const { health, attention } = judgeCluster({
     offlinePartitions,
     missing: [],
@@ -23,11 +24,17 @@ test("the most severe finding comes first, and decides the health", () => {
   expect(judge({})).toBe("healthy");
   expect(judge({ marks: ["operator"] }, {}, { formatLevel: 5 })).toBe("healthy broker-kept-empty format-old");
   expect(judge({ degraded: "its holder is down" }, { walUsedBytes: 80 })).toBe("degraded wal-degraded wal-filling");
-  expect(judge({ marks: ["slow"] }, { problems: ["storage is full"], warnings: ["x"] })).toBe(
+  expect(judge({ marks: ["slow"] }, { conditions: { problems: [{ text: "storage is full" }], warnings: [{ text: "x" }] } })).toBe(
     "unhealthy broker-unready broker-slow broker-warning",
   );
-  expect(judge({}, { problems: ["the object store is unavailable"], isReady: true })).toBe("unhealthy broker-unready");
-  const dead = { state: "silent", takeover: { phase: "evacuating", by: 2, attempt: 1 }, waiting: [{ walId: "w", partitions: 3 }] } as const;
+  expect(judge({}, { conditions: { problems: [{ text: "x", cause: "store" }], warnings: [] }, isReady: true })).toBe(
+    "unhealthy broker-unready",
+  );
+  const dead = {
+    state: "silent",
+    takeover: { phase: "evacuating", by: 2, attempt: 1 },
+    waiting: [{ walId: "w", partitions: 3, wait: { cause: "silent" } }],
+  } as const;
   expect(judge(dead, {}, { offlinePartitions: 3 })).toBe("unhealthy partitions-offline wal-awaited broker-silent takeover");
 });
 
@@ -45,9 +52,6 @@ test("a broker that weir restore has stopped is not said to have a WAL in memory
 test("a degraded mirror of which its broker warns is listed once", () => {
   const conditions = { problems: [], warnings: [{ text: "x", cause: "side-fallback" }] };
   expect(judge({ degraded: "it uses the bucket" }, { warnings: ["x"], conditions })).toBe("degraded broker-warning");
-  // Release 0.3.0 sends only the text.
-  const warnings = ["the WAL is mirrored to the cluster's bucket, which is as durable but slower: no other zone"];
-  expect(judge({ degraded: "it uses the bucket" }, { warnings })).toBe("degraded broker-warning");
 });
 
 test("a stuck application does not get the headline of a lost broker", () => {
@@ -78,12 +82,10 @@ test("an application's warning does not degrade the cluster, and a table's does"
 });
 
 test("the note on a WAL in memory does not promise that --memory keeps uploaded records", () => {
-  const brokers: BrokerReportFields[] = [{ id: 1, rack: null, state: "serving", wal: "", walId: "", sinceMs: 0, survives: "nothing" }];
+  const brokers: BrokerReportFields[] = [{ ...SERVING_BROKER, survives: "nothing" }];
   const { attention } = judgeCluster({ offlinePartitions: 0, missing: [], cluster: { brokers, vitals: new Map() } });
   expect(attention[0]?.remedy).toContain("With --memory, any stop loses all");
 });
-
-const SERVING = { id: 1, rack: null, state: "serving", wal: "", walId: "", sinceMs: 0 };
 
 test("an unfinished restore degrades the cluster, with its topic and a remedy", () => {
   const restoring = [..."abcdefg"];
@@ -96,16 +98,17 @@ test("an unfinished restore degrades the cluster, with its topic and a remedy", 
 
 test("the headline does not vouch for a broker that has not responded", () => {
   const missing = [{ id: 1, reason: "it does not respond" }];
-  const { health } = judgeCluster({ offlinePartitions: 0, missing, cluster: { brokers: [SERVING], vitals: new Map() } });
+  const { health } = judgeCluster({ offlinePartitions: 0, missing, cluster: { brokers: [SERVING_BROKER], vitals: new Map() } });
   expect(health.headline).toBe("The brokers that have responded are healthy");
 });
 
 test("an outage of the object store has a remedy", () => {
-  const ofBroker = { problems: ["the object store is unavailable: Slow down."], warnings: [], walUsedBytes: 0, walCapacityBytes: 1 };
+  const problems = [{ text: "the object store is unavailable: Slow down.", cause: "store" }] as const;
+  const ofBroker = { ...HEALTHY_VITALS, conditions: { problems, warnings: [] } };
   const { attention } = judgeCluster({
     offlinePartitions: 0,
     missing: [],
-    cluster: { brokers: [SERVING], vitals: new Map([[1, ofBroker]]) },
+    cluster: { brokers: [SERVING_BROKER], vitals: new Map([[1, ofBroker]]) },
   });
   expect(attention).toMatchObject([{ message: expect.stringMatching(/Slow down\.$/), remedy: expect.stringContaining("weir doctor") }]);
 });

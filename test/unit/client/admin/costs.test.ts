@@ -6,13 +6,14 @@ import type { CostReportFields } from "../../../../src/protocol/cost-report.ts";
 const DAY_MS = 86_400_000;
 const REPORT: CostReportFields = {
   elapsedMs: DAY_MS,
+  service: "S3",
   requests: { writes: 20_000, reads: 100_000, deletions: 7 },
   sentBytes: 5e9,
   objectShare: 0.5,
   prices: { writes: 0.005, reads: 0.0004, storage: 0.02 },
   topics: [
-    { name: "small", producedBytes: 1e9, storedBytes: 0 },
-    { name: "large", producedBytes: 3e9, storedBytes: 200e9 },
+    { name: "small", producedBytes: 1e9, storedBytes: 0, objectBytes: 0, tableBytes: 0, unknownTables: 0 },
+    { name: "large", producedBytes: 3e9, storedBytes: 200e9, objectBytes: 100e9, tableBytes: 0, unknownTables: 0 },
   ],
 };
 

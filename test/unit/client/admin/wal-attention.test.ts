@@ -5,12 +5,13 @@ import type { BrokerReportFields } from "../../../../src/protocol/broker-report.
 import type { ConditionCause } from "../../../../src/protocol/causes/conditions.ts";
 import type { VitalFields } from "../../../../src/protocol/stats-report.ts";
 import type { WalWait } from "../../../../src/protocol/waits/wal-wait.ts";
+import { HEALTHY_VITALS, SERVING_BROKER } from "../../support/reports.ts";
 
-const BROKER = { id: 1, rack: null, state: "serving", wal: "", walId: "w", sinceMs: 0 };
+const BROKER = { ...SERVING_BROKER, walId: "w" };
 const TROUBLE = { code: "wal-not-reachable", message: "secret words", remedy: "correct the URL", isRetryable: false };
 
 function judge(broker: Partial<BrokerReportFields>, vitals: Partial<VitalFields> = {}) {
-  const all = new Map([[1, { problems: [], warnings: [], walUsedBytes: 0, walCapacityBytes: 100, ...vitals }]]);
+  const all = new Map([[1, { ...HEALTHY_VITALS, ...vitals }]]);
   const { health, attention } = judgeCluster({
     offlinePartitions: 0,
     missing: [],
@@ -49,10 +50,8 @@ test("a failure that no retry fixes has its remedy and the last resort, and a bu
   expect(JSON.stringify([showFinding(finding), showBroker({ ...BROKER, ...broker })])).not.toContain("secret");
 });
 
-test("a broker of an earlier or a later release gets advice that holds for every cause", () => {
-  const early = judge({ waiting: [{ walId: "w", partitions: 2 }] });
-  expect(early.remedy).toContain("by itself if a running broker can read that WAL");
-  expect(judge(waitFor({ cause: "new" } as unknown as WalWait))).toEqual(early);
+test("a cause of a later release gets advice that holds for every cause", () => {
+  expect(judge(waitFor({ cause: "new" } as unknown as WalWait)).remedy).toContain("by itself if a running broker can read that WAL");
 });
 
 test("a degraded WAL and partitions that are not open say how that ends", () => {

@@ -12,8 +12,9 @@ import {
   type ZoneCostFields,
 } from "../../../../src/protocol/cost-report.ts";
 
-const EARLIER_RELEASE: CostReportFields = {
+const WITHOUT_ZONE: CostReportFields = {
   elapsedMs: MONTH_MS,
+  service: "S3",
   requests: { writes: 0, reads: 0, deletions: 0 },
   sentBytes: 0,
   objectShare: 1,
@@ -25,15 +26,23 @@ const NOTHING = { local: 0, crossed: 0, relayed: 0, unknown: 0 };
 const BUSY = 10_000_000;
 
 const broker = (zone: string, fields: Partial<ZoneCostFields> = {}): CostReportFields => ({
-  ...EARLIER_RELEASE,
-  zones: { zone, price: 0.02, pairs: [], topics: [], parcels: { reads: 0, all: 0 }, ...fields },
+  ...WITHOUT_ZONE,
+  zones: {
+    zone,
+    price: 0.02,
+    pairs: [],
+    topics: [],
+    parcels: { reads: 0, all: 0 },
+    parcelDelay: { intervalMs: 250, requestsMs: 100 },
+    ...fields,
+  },
 });
 
 /** The fees of its produced and its fetched bytes, in dollars. */
 function topic(name: string, produced: number, fetched: number, relay: TopicZoneFields["relay"] = "none"): TopicZoneFields {
   const paths = (dollars: number, isRelayed: boolean) => ({ ...NOTHING, [isRelayed ? "relayed" : "crossed"]: dollars * 50e9 });
   const parcels = { reads: fetched > 0 ? BUSY : 0, all: BUSY };
-  return { name, relay, produced: paths(produced, relay === "all"), fetched: paths(fetched, relay !== "none"), parcels };
+  return { name, relay, produced: paths(produced, relay === "all"), fetched: paths(fetched, relay !== "none"), keyedBytes: 0, parcels };
 }
 
 function costsOf(reports: readonly CostReportFields[]) {
@@ -60,7 +69,7 @@ function withRelay(fields: Partial<RelayCostFields>, ...topics: TopicZoneFields[
 
 test("one zone, or none, adds nothing to the output", () => {
   const pairs = [{ from: "unknown", to: "a", kind: "clients", bytes: 5 }] as const;
-  for (const reports of [[EARLIER_RELEASE], [broker("a", { pairs }), broker("a"), EARLIER_RELEASE]]) {
+  for (const reports of [[WITHOUT_ZONE], [broker("a", { pairs }), broker("a"), WITHOUT_ZONE]]) {
     expect(sumCosts(reports)).not.toHaveProperty("zones");
   }
   expect(sumCosts([broker("a"), broker("b")])).toHaveProperty("zones");
@@ -71,7 +80,7 @@ test("pairs are added at each broker's rate and price; bytes within a zone are f
   const costs = costsOf([
     broker("a", { pairs: [pair("unknown", "a", "clients"), pair("a", "b", "clients"), pair("a", "a", "clients")] }),
     { ...broker("b", { price: 0.01, pairs: [pair("a", "b", "brokers")] }), elapsedMs: MONTH_MS / 4 },
-    EARLIER_RELEASE,
+    WITHOUT_ZONE,
   ]);
   expect(costs.pairs).toEqual([
     { from: "a", to: "a", clientBytes: 100e9, brokerBytes: 0, dollarsPerMonth: 0 },
@@ -80,7 +89,7 @@ test("pairs are added at each broker's rate and price; bytes within a zone are f
   ]);
   expect(renderZoneCosts(costs).split("\n")).toEqual([
     "fees between zones per month  $6.00",
-    "brokers that count nothing    1 (no broker.rack, or an earlier release)",
+    "brokers that count nothing    1 (no broker.rack)",
     "",
     "FROM     TO  CLIENTS   BROKERS   PER MONTH",
     "a        b   93.1 GiB  93.1 GiB  $6.00",
@@ -213,17 +222,12 @@ test.each([
   expect(renderZoneCosts(costs)).toEndWith(`${advice}\n`);
 });
 
-test("brokers of an earlier release give no advice for producers, and no choice of a WAL", () => {
-  const costs = withTopics(topic("t", 100, 100));
-  expect([costs.producers, costs.wal]).toEqual([[], undefined]);
-});
-
 test.each([
   [10, "peer"],
   [20, "express"],
 ] as const)("a busy broker with %d MB/s is cheaper with %s:", (rate, cheaper) => {
   const seconds = MONTH_MS / 1000;
-  const expressWal = { puts: 200 * seconds, bytes: rate * 1e6 * seconds, intervalMs: 5, prices: EXPRESS_PRICES };
+  const expressWal = { puts: 200 * seconds, bytes: rate * 1e6 * seconds, intervalMs: 5, prices: EXPRESS_PRICES, sentShare: 1 };
   const costs = costsOf([broker("a", { expressWal }), broker("b")]);
   const dollarsPerMonth = { express: expect.closeTo(585.79 + rate * 8.2944), peer: expect.closeTo(rate * 51.84) };
   expect(costs.wal).toMatchObject({ cheaper, dollarsPerMonth });
@@ -250,7 +254,7 @@ test("zone buckets have their own prices, for parcels and in the total", () => {
 test("zone buckets pay as soon as one broker is busy, although peer: is cheaper for all together", () => {
   const seconds = MONTH_MS / 1000;
   const busy = (rate: number) => ({
-    expressWal: { puts: 200 * seconds, bytes: rate * 1e6 * seconds, intervalMs: 5, prices: EXPRESS_PRICES },
+    expressWal: { puts: 200 * seconds, bytes: rate * 1e6 * seconds, intervalMs: 5, prices: EXPRESS_PRICES, sentShare: 1 },
   });
   const costs = costsOf([broker("a", busy(20)), broker("b", busy(1))]);
   expect(costs.wal?.cheaper).toBe("peer");

@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import { showApplication, showBroker, showFinding } from "../../../../src/client/bug-report/harmless-state.ts";
 import type { ApplicationFields } from "../../../../src/protocol/clients/clients-report.ts";
+import { SERVING_BROKER } from "../../support/reports.ts";
 
 const show = (code: string, message: string) => showFinding({ severity: "error", code, message, remedy: "hunter2", broker: null }).message;
 
@@ -15,7 +16,7 @@ test("a finding keeps its whole message only if its code is listed", () => {
 test("a broker's places have no credentials, and a field of a later release is dropped", () => {
   const place = "s3://data?endpoint=https://user:hunter2@store";
   const sides = [{ kind: "bucket", number: 1, place, isClusterBucket: false }] as const;
-  const broker = { id: 1, rack: null, state: "serving", wal: place, walId: "w", sinceMs: 0, sides, later: "hunter2" };
+  const broker = { ...SERVING_BROKER, wal: place, sides, later: "hunter2" };
   expect(JSON.stringify(showBroker({ ...broker, degraded: `it fails: ${place}` }))).not.toContain("hunter2");
 });
 

@@ -10,7 +10,7 @@ const BOTH = ["SCRAM-SHA-512", "OAUTHBEARER"];
 type Reply = readonly string[] | "peer-unreachable" | "peer-unsupported";
 
 /** Broker 1 lacks the keys of the listener TOKENS. */
-async function start(reply: Reply, { mechanisms = BOTH, otherFormat = 19 } = {}) {
+async function start(reply: Reply, { mechanisms = BOTH } = {}) {
   const clock = new ManualClock();
   const marks = new Map<string, string>();
   const state = { reply, isIssuerUp: false };
@@ -25,7 +25,7 @@ async function start(reply: Reply, { mechanisms = BOTH, otherFormat = 19 } = {})
   const image = {
     formatLevel: 19,
     brokers: () => [1, 2].map((nodeId) => ({ nodeId, brokerEpoch: nodeId, isFenced: false, listeners: [{}], lastSequence: 1 })),
-    getMember: () => ({ formatLevel: otherFormat }),
+    getMember: () => ({ formatLevel: 19 }),
     getConfigs: (_: number, resource: string) => (resource === "1" ? marks : new Map()),
   };
   const mark = async (_: unknown, name: string) => void marks.set(name, "1");
@@ -85,7 +85,6 @@ test("a broker that has not reached the others yet is not ready, but does not wa
   expect(await after(1_000)).toEqual(SERVING);
 });
 
-test("a broker of an earlier release counts as one with keys, and a starting one does not", async () => {
-  expect(await (await start("peer-unsupported", { otherFormat: 18 })).after(0)).toEqual(CORDONED);
+test("a starting broker does not count as one with keys", async () => {
   expect(await (await start("peer-unsupported")).after(0)).toEqual(WAITING);
 });

@@ -17,7 +17,7 @@ import { LagWorld } from "./lag-world.ts";
 const DAY_MS = 86_400_000;
 
 export const startWorld = () => LagWorld.start({ "group.max.session.timeout.ms": String(DAY_MS) });
-export const findAll = async (world: LagWorld, filter = {}) => judgeLag([await world.ask(LAG_FINDINGS_CALL, filter)], filter);
+export const findAll = async (world: LagWorld, filter = {}) => judgeLag([await world.ask(LAG_FINDINGS_CALL, filter)]);
 
 export class Member {
   readonly #world: LagWorld;

@@ -129,12 +129,9 @@ test("a job that keeps coming and going without a commit is no finding", async (
   });
 });
 
-test("the findings of deleted rules are dropped from the report of an earlier release", () => {
-  const groups = [
-    { kind: "shared", group: "g", unassigned: 0, forMs: 1 },
-    { kind: "rebalancing", group: "g", forMs: 1 },
-  ] as unknown as GroupFindingFields[];
-  expect(judgeLag([{ groups, transactions: [], omitted: {} }])).toEqual([]);
+test("a finding of a later release is dropped", () => {
+  const groups = [{ kind: "new", group: "g", forMs: 1 }] as unknown as GroupFindingFields[];
+  expect(judgeLag([{ groups, history: [], transactions: [], omitted: {}, isFiltered: true }])).toEqual([]);
 });
 
 test("a transaction without a known id is one finding, whatever its partitions", async () => {

@@ -128,6 +128,7 @@ test("members that time out are reported, and not the record at which they stand
   const report = {
     transactions: [],
     omitted: {},
+    isFiltered: true,
     groups: [{ kind: "rebalancing", ...stalled, restarts: 3 }],
     history: [{ kind: "rebalances", ...series, pattern: "expiring", harm: "removed-alive" }],
   } as const;

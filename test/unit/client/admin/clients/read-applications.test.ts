@@ -7,10 +7,10 @@ import { CLIENTS_CALL } from "../../../../../src/protocol/clients/clients-report
 import { newDescribeClusterResponse } from "../../../../../src/protocol/messages/describe-cluster.ts";
 import { makeApplication } from "../../../support/applications.ts";
 
-const ANSWER = { applications: [makeApplication()], forgottenCount: 1, omittedCount: 2 };
+const ANSWER = { applications: [makeApplication()], aborts: [], forgottenCount: 1, omittedCount: 2 };
 const BROKERS = {
   current: async () => newDescribeClusterResponse({ unknownTaggedFields: CLIENTS_CALL.answer.write(ANSWER) }),
-  earlier: async () => newDescribeClusterResponse(),
+  kafka: async () => newDescribeClusterResponse(),
   silent: () => new Promise(() => {}),
   refusing: () => Promise.reject(new Trouble({ code: "broker-unreachable", message: "refused", retryable: true })),
 };
@@ -27,10 +27,10 @@ function read(...kinds: (keyof typeof BROKERS)[]) {
 }
 
 test("each broker that gives no report is named, and the others are added up", async () => {
-  expect(await read("current", "earlier", "silent", "refusing", "current")).toMatchObject({
+  expect(await read("current", "kafka", "silent", "refusing", "current")).toMatchObject({
     applications: [{ connections: 2 }],
     missing: [
-      { id: 1, reason: "it runs an earlier release" },
+      { id: 1, reason: "it is not Weir" },
       { id: 2, reason: "it does not respond" },
       { id: 3, reason: "it does not respond" },
     ],
@@ -42,6 +42,6 @@ test("each broker that gives no report is named, and the others are added up", a
 });
 
 test("a cluster lacks the request only if every broker has said so", async () => {
-  expect(await read("earlier", "earlier")).toMatchObject({ isSupported: false });
-  expect(await read("earlier", "refusing")).toMatchObject({ isSupported: true });
+  expect(await read("kafka", "kafka")).toMatchObject({ isSupported: false });
+  expect(await read("kafka", "refusing")).toMatchObject({ isSupported: true });
 });

@@ -23,7 +23,7 @@ class Cluster {
   readonly two = new Rig();
   /** What the partitions of the first broker end with. */
   stored = batchOf(() => "hot-key");
-  isSecondOld = false;
+  isSecondSilent = false;
   /** False: the asker is User:bob, who may describe nothing. */
   isOperator = true;
   /** User:bob may describe topics. */
@@ -41,7 +41,7 @@ class Cluster {
   find(topic?: string) {
     const ask = (request: ClientFindingsRequest) => [
       this.#ask(this.one, request),
-      this.isSecondOld ? undefined : this.#ask(this.two, request),
+      this.isSecondSilent ? undefined : this.#ask(this.two, request),
     ];
     return gatherFindings((request) => Promise.all(ask(request)), topic);
   }
@@ -119,8 +119,8 @@ describe("client-only-metadata", () => {
       ({ one }, client) => [Object.assign(one, { advertised: { host: "10.0.0.1", port: LISTENER_PORT } }), askMetadata(client)],
     ],
     [
-      "a client beside a broker of an earlier release",
-      (cluster, client) => [Object.assign(cluster, { isSecondOld: true }), askMetadata(client)],
+      "a client beside a broker that gives no report",
+      (cluster, client) => [Object.assign(cluster, { isSecondSilent: true }), askMetadata(client)],
     ],
     ["another user's client", (cluster, client) => [Object.assign(cluster, { isOperator: false }), askMetadata(client)]],
   ])("no finding for %s", async (_, act) => {
@@ -180,7 +180,7 @@ describe("topic-uneven", () => {
   test.each<[string, (cluster: Cluster) => unknown]>([
     ["keyless records that fit a sticky partitioner's batch", (cluster) => Object.assign(cluster, { stored: batchOf(() => null) })],
     ["a topic whose partitions have just moved", ({ one }) => one.leaderEpoch++],
-    ["a broker of an earlier release", (cluster) => Object.assign(cluster, { isSecondOld: true })],
+    ["a broker that gives no report", (cluster) => Object.assign(cluster, { isSecondSilent: true })],
     ["a user who may not describe the topic", (cluster) => Object.assign(cluster, { isOperator: false })],
     ["a burst that has ended", (cluster) => cluster.run(40)],
   ])("no finding with %s", async (_, change) => {
@@ -232,7 +232,7 @@ describe("topic-old-timestamps", () => {
 
   test("old events get another remedy, and a longer retention ends the finding", async () => {
     const cluster = new Cluster();
-    cluster.isSecondOld = true;
+    cluster.isSecondSilent = true;
     write(cluster.one, cluster.one.clock.wallMs() - 8 * DAY_MS);
     expect(await cluster.find()).toMatchObject([{ remedy: expect.stringContaining("raise the topic's retention.ms") }]);
     cluster.one.rules.retentionMs = 30 * DAY_MS;

@@ -8,7 +8,7 @@ import type { StatsSources } from "../../../../../src/api/stats/stats-sources.ts
 import { addHistories } from "../../../../../src/console/api/stats/add-histories.ts";
 import { Flow, Flows } from "../../../../../src/partition/flows.ts";
 import { Ownership } from "../../../../../src/partition/ownership.ts";
-import { DAY_STEPS, HISTORY_STEPS, type HistoryFields, STEP_MS } from "../../../../../src/protocol/stats-report.ts";
+import { DAY_STEPS, HISTORY_STEPS, STEP_MS } from "../../../../../src/protocol/stats-report.ts";
 import { FakeMetadata } from "../../../support/fake-metadata.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { onBug } from "../../../support/on-bug.ts";
@@ -70,13 +70,13 @@ class Cluster {
   }
 
   /** The last points. A partial one is a string. */
-  async read(count: number, steps = HISTORY_STEPS, more: readonly HistoryFields[] = []) {
+  async read(count: number, steps = HISTORY_STEPS) {
     const { clock, metadata } = this;
     const span = { endStep: clock.wallMs() / STEP_MS, steps };
     const histories = [...this.brokers].map(([nodeId, { stats }]) =>
       reportTopicHistory({ clock, metadata, config: { nodeId } } as unknown as ApiServices, stats, [this.topicId], false, span),
     );
-    const reports = [...(await Promise.all(histories)), ...more].map((history) => ({ rates: [], tailBytes: 0, topics: [], history }));
+    const reports = (await Promise.all(histories)).map((history) => ({ rates: [], tailBytes: 0, topics: [], history }));
     const { producedBytes, isPartial } = addHistories(reports, span, true);
     return producedBytes.map((rate, at) => (isPartial[at] && rate !== null ? `${rate}+` : rate)).slice(-count);
   }
@@ -129,14 +129,6 @@ test("a steady rate is the same in cells of every length, also in the one that t
   await cluster.run(750, [0]);
   expect(new Set(await cluster.read(360))).toEqual(new Set([1]));
   expect(await cluster.read(26, DAY_STEPS)).toEqual([null, ...Array(25).fill(1)]);
-});
-
-test("the steps of an earlier release are added", async () => {
-  const cluster = await Cluster.start(2);
-  cluster.move(1, 3);
-  await cluster.run(4, [0]);
-  const now = cluster.clock.wallMs() / STEP_MS;
-  expect(await cluster.read(2, HISTORY_STEPS, [{ firstStep: now - 2, rows: [[now - 1, 50, 1, 0, 0]] }])).toEqual(["1+", 6]);
 });
 
 test("the step in which a topic was created is partial too, if one of its first owners is lost", async () => {

@@ -25,11 +25,3 @@ export const RELEASES: readonly Release[] = [
   { version: "0.6.0", commit: "3575c8fe", formatLevel: 18 },
   { version: "0.7.0", commit: "4b77713a", formatLevel: 19 },
 ];
-
-/**
- * Tells the releases before 0.2.0 apart. They all report version 0.1.0, but each registers with a different version of the cluster's
- * metadata format (`formatLevel`). This does not work for later releases, which can share a format.
- */
-export function tryFindEarlyVersion(formatLevel: number | undefined): string | undefined {
-  return RELEASES.find((release) => release.formatLevel === formatLevel)?.version;
-}
