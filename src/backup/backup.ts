@@ -5,7 +5,7 @@
  * the newest point is called the *chain*. Pruning deletes no object that a point of the chain needs.
  *
  * Points outside the chain are called *unverified*, and count only if all their objects are found. They arise in two ways:
- * - A backup that release 0.2.0 has pruned still has those manifests.
+ * - A backup that release 0.2.0 has pruned still has the manifests of its pruned points.
  * - A slow `weir backup create` may write a manifest under a number that has meanwhile been used and pruned.
  */
 import { forEachAtOnce } from "../base/collections/lists.ts";

@@ -3,9 +3,9 @@ import { FORGET_MS, LASTING_MS, RejectedWrites } from "../../../../src/api/stats
 import { reportStats } from "../../../../src/api/stats/report-stats.ts";
 import type { StatsSources } from "../../../../src/api/stats/stats-sources.ts";
 import { judgeCluster } from "../../../../src/client/admin/attention.ts";
-import { HEALTHY_VITALS, SERVING_BROKER } from "../../support/reports.ts";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
 import { ApiHarness } from "../../support/api-harness.ts";
+import { HEALTHY_VITALS, SERVING_BROKER } from "../../support/reports.ts";
 import { produce, ScriptedGate } from "../../support/transactions.ts";
 
 /** A broker whose transaction coordinator is unavailable for each `reject`. */

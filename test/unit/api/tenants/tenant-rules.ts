@@ -13,7 +13,7 @@ import { LINK_CALL } from "../../../../src/protocol/links/link-call.ts";
 import type { OwnCall } from "../../../../src/protocol/own-tags.ts";
 import { PROFILE_CALL } from "../../../../src/protocol/profile-call.ts";
 import { SCHEMAS_CALL } from "../../../../src/protocol/registry-request.ts";
-import { STATS_CALL } from "../../../../src/protocol/stats-report.ts";
+import { HISTORY_STEPS, STATS_CALL, STEP_MS } from "../../../../src/protocol/stats-report.ts";
 import { DROP_TABLE_CALL, RESUME_TABLE_CALL, TABLES_CALL } from "../../../../src/protocol/tables/table-calls.ts";
 import { TENANT_CALL } from "../../../../src/protocol/tenants/tenant-call.ts";
 import { TENANT_COSTS_CALL } from "../../../../src/protocol/tenants/tenant-costs.ts";
@@ -22,6 +22,9 @@ import { GAPS_CALL } from "../../../../src/protocol/topics/gaps-call.ts";
 import { RESTORE_CALL } from "../../../../src/protocol/topics/restore-call.ts";
 import { TRANSACTION_OUTCOME_CALL } from "../../../../src/protocol/transaction-abort.ts";
 import { WRITE_FACTS_CALL } from "../../../../src/protocol/writes/write-facts.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
+
+const PRESENT_HOUR = { endStep: Math.floor(new ManualClock().wallMs() / STEP_MS) + HISTORY_STEPS / 2, steps: HISTORY_STEPS };
 
 /**
  * Under every rule, a member's answer does not depend on what exists outside its tenant, and nothing changes there.
@@ -87,9 +90,9 @@ export const CALL_RULES = [
   ofCall("format", FORMAT_CALL, "filtered", () => [null]),
   ofCall("deleted topics", DELETED_TOPICS_CALL, "filtered", () => [null]),
   ofCall("figures", STATS_CALL, "filtered", (topic, group) => [
-    { topics: "all" as const, isSurveyed: true, hasMoves: true, history: null, span: { endStep: 0, steps: 360 } },
+    { topics: "all" as const, isSurveyed: true, hasMoves: true, history: null, span: PRESENT_HOUR },
     { topics: "busiest" as const, isSurveyed: true },
-    { topics: [topic], history: topic },
+    { topics: [topic], history: topic, span: PRESENT_HOUR },
     { group, span: { endStep: 0, steps: 1 } },
   ]),
   ofCall("lag", GROUP_LAG_CALL, "filtered", (_topic, group) => [{ groups: [group], hasPartitions: true }]),
