@@ -2,7 +2,7 @@
  * npm run package: what users download, into dist/:
  *
  *   weir-VERSION-linux-x64.bin      the executable alone
- *   weir-VERSION-linux-x64.tar.gz   executable, units, the script for EBS pools, sample configuration, documents, licences
+ *   weir-VERSION-linux-x64.tar.gz   executable, units, sample configuration, documents, licences
  *   weir_VERSION_amd64.deb          the same, installed where Debian expects it
  *   weir-VERSION-linux-x64.csv      the dependencies inside the executable, with their licences
  *   SHA256SUMS
@@ -128,12 +128,11 @@ function listDocuments(top: string, layout: DocumentLayout, licenses: string): r
     { path: join(folder, "THIRD-PARTY-LICENSES.txt"), mode: 0o644, from: { text: licenses } },
     { path: join(folder, "examples/weir-alerts.yaml"), mode: 0o644, from: "packaging/prometheus/weir-alerts.yaml" },
     { path: join(folder, "examples/weir-grafana.json"), mode: 0o644, from: "packaging/grafana/weir.json" },
-    { path: join(folder, "examples/weir-pool-policy.json"), mode: 0o644, from: "packaging/aws/weir-pool-policy.json" },
   ];
 }
 
 function listUnits(folder: string): readonly Content[] {
-  const units = ["weir.service", "weir-attach-volume.service", "weir-backup.service", "weir-backup.timer"];
+  const units = ["weir.service", "weir-backup.service", "weir-backup.timer"];
   return units.map((unit) => ({ path: join(folder, unit), mode: 0o644, from: join("packaging/systemd", unit) }));
 }
 
@@ -158,7 +157,6 @@ function makeTarball(build: Build, work: string): string {
   writeTree(join(work, "tarball"), [
     { path: join(name, "weir"), mode: 0o755, from: build.executable },
     ...listUnits(name),
-    { path: join(name, "weir-attach-volume"), mode: 0o755, from: "packaging/aws/weir-attach-volume" },
     { path: join(name, "weir.properties"), mode: 0o644, from: "packaging/weir.properties" },
     { path: join(name, "LICENSE"), mode: 0o644, from: "LICENSE" },
     ...listDocuments(name, TARBALL_LAYOUT, build.licenses),
@@ -186,7 +184,6 @@ function makeDeb(build: Build, work: string): string {
   writeTree(data, [
     { path: "usr/bin/weir", mode: 0o755, from: build.executable },
     ...listUnits("usr/lib/systemd/system"),
-    { path: "usr/bin/weir-attach-volume", mode: 0o755, from: "packaging/aws/weir-attach-volume" },
     { path: "etc/weir/weir.properties", mode: 0o644, from: "packaging/weir.properties" },
     { path: "usr/share/doc/weir/copyright", mode: 0o644, from: { text: copyright } },
     ...listDocuments(".", DEB_LAYOUT, build.licenses),

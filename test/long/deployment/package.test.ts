@@ -64,7 +64,6 @@ describe("packages", () => {
       const dependencies = readFileSync(`${folder}.csv`, "utf8");
       expect(dependencies).toMatch(/^source,name,version,license\n(?:(?:[^,"\n]+,){3}[^,"\n]+\n)+$/);
       expect(dependencies).toMatch(/^npm,commander,[\d.]+,MIT$/m);
-      expect(await mustRunTool([join(folder, "weir-attach-volume"), "--help"])).toContain("attach --pool NAME");
       const licenses = readFileSync(join(folder, "docs", "THIRD-PARTY-LICENSES.txt"), "utf8");
       for (const name of [
         "commander",
@@ -106,8 +105,6 @@ describe("packages", () => {
     for (const path of ["./usr/bin/weir", "./usr/lib/systemd/system/weir.service", "./etc/weir/weir.properties"]) {
       expect(contents).toContain(` ${path}\n`);
     }
-    expect(contents).toMatch(/^-rwxr-xr-x .* \.\/usr\/bin\/weir-attach-volume$/m);
-    for (const name of ["system/weir-attach-volume.service", "examples/weir-pool-policy.json"]) expect(contents).toContain(`/${name}\n`);
     for (const name of ["weir-backup.service", "weir-backup.timer"]) expect(contents).toContain(` ./usr/lib/systemd/system/${name}\n`);
   });
 
@@ -168,11 +165,9 @@ describe("the systemd unit", () => {
     const copy = join(folder.path, "weir.service");
     // Where the package is not installed, its executable is missing; that is all that may differ.
     writeFileSync(copy, unit.replace("ExecStart=/usr/bin/weir", "ExecStart=/bin/true"));
-    const pool = join(folder.path, "weir-attach-volume.service");
-    writeFileSync(pool, readUnit(basename(pool)).replaceAll("/usr/bin/weir-attach-volume", "/bin/true"));
     const backup = ["weir-backup.service", "weir-backup.timer"].map((name) => join(folder.path, name));
     for (const path of backup) writeFileSync(path, readUnit(basename(path)).replace("ExecStart=/usr/bin/weir", "ExecStart=/bin/true"));
-    const result = await runTool(["systemd-analyze", "verify", "--man=no", copy, pool, ...backup]);
+    const result = await runTool(["systemd-analyze", "verify", "--man=no", copy, ...backup]);
     expect([result.exitCode, result.stdout, result.stderr.split("\n").filter((line) => line.includes("weir"))]).toEqual([0, "", []]);
   });
 

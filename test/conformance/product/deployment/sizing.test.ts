@@ -146,12 +146,6 @@ testIf(hasKubernetes, noKubernetes)(
 );
 
 describe("the pages", () => {
-  test("the pool of volumes has a capacity that its type carries", () => {
-    const [, capacity, type = ""] =
-      /broker\.capacity=(\d+)$.*?"InstanceType": "(.*?)"/ms.exec(readPage("../packaging/aws/README.md")) ?? [];
-    expect(Number(capacity)).toBeLessThanOrEqual(getCarriedWork(type));
-  });
-
   test.each(["c6in.large", "c6in.xlarge", "c6in.4xlarge"])("the capacity of the path to production suits %s", (type) => {
     const [, ofCore] = /^machine\.capacity=\$\(\((\d+) \* \$\(nproc\)\)\)$/m.exec(readPage("production.md")) ?? [];
     expect((Number(ofCore) * getMachine(type).cores) / getCarriedWork(type)).toBeWithin(0.99, 1);
