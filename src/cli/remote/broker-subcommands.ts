@@ -40,7 +40,6 @@ The flags of kafka-topics.sh work too: weir topic --create --topic orders --part
 
 interface CreateFlags extends BrokerFlags, Omit<CreateTopicArguments, "name" | "configs"> {
   readonly config: readonly string[];
-  readonly topicConfig: readonly string[];
 }
 
 type ForkFlags = BrokerFlags & Pick<ForkArguments, "at" | "withGroup" | "config">;
@@ -69,13 +68,10 @@ export function addTopicSubcommands(program: Command, run: Run): void {
       parseCount("--replication-factor"),
     )
     .option("--config <key=value>", "a setting of the topic; can be repeated", collect, [])
-    .addOption(new Option("--topic-config <key=value>", "the same").argParser(collect).default([]).hideHelp())
     .option("--if-not-exists", "do not fail if the topic exists", false)
     .option("--wait <duration>", "wait this long for a broker that is still starting, such as 60s", parseDuration("--wait", 0))
     .action((name: string, flags: CreateFlags) =>
-      run(flags, async (session) =>
-        (await load()).createTopic(session, { ...flags, name, configs: [...flags.config, ...flags.topicConfig] }),
-      ),
+      run(flags, async (session) => (await load()).createTopic(session, { ...flags, name, configs: flags.config })),
     );
   addRemote(topic, "describe [names...]", "show the writers, and each partition's leader and offsets (default: of all topics)").action(
     (names: readonly string[], flags: BrokerFlags) => run(flags, async (session) => (await load()).describeTopics(session, names)),

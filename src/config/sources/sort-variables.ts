@@ -66,12 +66,6 @@ const SETTINGS_OF_CLIENTS_TOO: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Matches the log segment settings. An invalid value in their KAFKA_ variables is ignored and does not stop the start, for compatibility
- * with releases up to 0.4.0.
- */
-const SEGMENT_SETTINGS = /^log\.(segment\.bytes|roll\.(ms|hours)|index\.(interval|size\.max)\.bytes)$/;
-
-/**
  * Returns whether a KAFKA_ variable is probably meant for another program, and so is ignored. Apart from a few special cases, two things
  * must hold: the value is invalid, and the setting either exists for clients too or has no effect in Weir. Any other invalid value is an
  * error, because a setting such as retention must not be ignored.
@@ -87,7 +81,7 @@ function isOfAnotherProgram(setting: Setting, value: string, providers: ConfigPr
   // that address.
   if (setting.name === "advertised.host") return !/^(route|hostname)$/i.test(value.trim());
   if (providers.hasPlaceholder(value)) return false;
-  const mayBeWrong = SETTINGS_OF_CLIENTS_TOO.has(setting.name) || setting.name.startsWith("ssl.") || SEGMENT_SETTINGS.test(setting.name);
+  const mayBeWrong = SETTINGS_OF_CLIENTS_TOO.has(setting.name) || setting.name.startsWith("ssl.");
   if (setting.meaning === "used" && !mayBeWrong) return false;
   try {
     normaliseValue(setting, value, "");

@@ -43,7 +43,7 @@ describe("weir's verbs", () => {
   testWeir(
     "topic: created, listed, described, grown, deleted",
     async () => {
-      expect(await mustRun(["topic", "create", "life", "--partitions", "2", "--topic-config", "retention.ms=60000"])).toBe(
+      expect(await mustRun(["topic", "create", "life", "--partitions", "2", "--config", "retention.ms=60000"])).toBe(
         "created topic life with 2 partitions\n",
       );
       expect(await mustRun(["topic", "create", "life", "--if-not-exists"])).toBe("topic life exists already\n");

@@ -34,7 +34,7 @@ describe("the same as", () => {
 
 describe("Weir's own command lines stay as they are", () => {
   test.each([
-    "topic create orders --partitions 4 --topic-config a=b",
+    "topic create orders --partitions 4 --config a=b",
     "topic",
     "topic --help",
     "consume orders --partition 0 --from 1000 --max-messages 10 --format key-value",

@@ -193,11 +193,6 @@ describe("variables of other programs never stop a start", () => {
     expect(warnings.map(({ names }) => names)).toEqual([Object.keys(environment)]);
   });
 
-  test("a wrong size or age of segments in a variable does not stop the start, as in release 0.4.0", () => {
-    const environment = { KAFKA_LOG_SEGMENT_BYTES: "1000", KAFKA_LOG_ROLL_MS: "soon" };
-    expect(load({ environment }).warnings.map(({ names }) => names.length)).toEqual([2]);
-  });
-
   test("except where a listener might be less safe than its operator thinks", () => {
     const environment = { KAFKA_SSL_CLIENT_AUTH: "yes" };
     const trouble = troubleOf({ environment, ...overrides("listeners=SSL://a:1") });
