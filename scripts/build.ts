@@ -38,11 +38,11 @@ const noAutoload = { autoloadDotenv: false, autoloadBunfig: false };
 /**
  * Leaves Bun's tools for developers out of the executable, which saves 59 MB. The APIs that a program runs on all stay.
  *
- * Plain `--trim` saves 13 MB more, but removes Bun's command line, which only `Bun.build` can keep. The Helm charts since 0.3.0 need it.
- * Their Job runs `BUN_BE_BUN=1 weir rollout.ts`, also with a newer image. That now fails in or below a folder that has a package.json or a
- * tsconfig.json, and the image has none.
+ * Plain `--trim` saves 13 MB more, but removes Bun's command line, which only `Bun.build` can keep. The Helm chart needs it.
+ * Its Job runs `BUN_BE_BUN=1 weir rollout.ts`. That fails in or below a folder that has a package.json or a tsconfig.json, and the image
+ * has none.
  *
- * Removing "bundler", "test" or unused APIs too would disable `--eval` and `BUN_OPTIONS=--preload`. The tests of release 0.5.0 use both.
+ * Removing "bundler", "test" or unused APIs too would disable `--eval` and `BUN_OPTIONS=--preload`. Tests of the executable use both.
  */
 const trim = { allow: ["cli"], remove: ["aot", "check", "create", "fmt", "install", "lint", "repl", "upgrade"] };
 

@@ -89,7 +89,7 @@ Parameters:
     Type: String
     Default: "1"
     AllowedValues: ["1", "2", "4", "8"]
-    Description: Half the vCPUs of InstanceTypes is recommended. Each broker has its own volume and ports. More than 1 needs Weir 0.5.0.
+    Description: Half the vCPUs of InstanceTypes is recommended. Each broker has its own volume and ports.
   InstanceTypes:
     Type: CommaDelimitedList
     Default: c6in.large,m6in.large,m6idn.large,r6in.large,r6idn.large,c8in.large,m8in.large,m8idn.large,r8in.large,r8idn.large
@@ -126,7 +126,7 @@ Parameters:
     Type: String
     Default: "true"
     AllowedValues: ["true", "false"]
-    Description: The setting zone.parcels. false is recommended, and needs a package of 0.7.0 or newer. With true, relayed records go through a bucket while that is cheaper, and take longer.
+    Description: The setting zone.parcels. false is recommended. With true, relayed records go through a bucket while that is cheaper, and take longer.
   ZoneSubnets:
     Type: String
     Default: ""
@@ -175,7 +175,6 @@ Rules:
 Conditions:
   NeedsEndpoint: { Fn::Not: [{ Fn::Equals: [{ Ref: RouteTableIds }, ""] }] }
   HasZoneBuckets: { Fn::And: [{ Fn::Not: [{ Fn::Equals: [{ Ref: ZoneIdA }, ""] }] }, { Fn::Not: [{ Fn::Equals: [{ Ref: ZoneIdB }, ""] }] }] }
-  AllowsParcels: { Fn::Equals: [{ Ref: ZoneParcels }, "true"] }
   IsAuto: { Fn::Equals: [{ Ref: Wal }, auto] }
   HasVolumes: { Fn::Or: [{ Condition: IsAuto }, { Condition: HasZoneBuckets }] }
   HasSeveralBrokers: { Fn::Not: [{ Fn::Equals: [{ Ref: BrokersPerInstance }, "1"] }] }
@@ -533,12 +532,7 @@ Resources:
                   else
                     megabytes=$(($(LC_ALL=C printf %.0f "$gbits"e3) / 8 / 3))
                   fi
-                  # Packages before 0.5.0 know only broker.capacity. It replaces the default of 500 MB/s, and must not exceed it.
-                  if [ "$brokers" = 1 ]; then
-                    echo "broker.capacity=$((megabytes < 500 ? megabytes : 500))000000"
-                  else
-                    echo "machine.capacity=$((megabytes * 1000000))"
-                  fi
+                  echo "machine.capacity=$((megabytes * 1000000))"
                 }
                 # The volumes share the instance's bandwidth to EBS. Without this setting, each broker would find that limit by stalling.
                 print_volume_limit() {
@@ -621,8 +615,9 @@ Resources:
                 http.listener=0.0.0.0:8080
                 broker.rack=$zone
                 zone.relay=${ZoneRelay}
+                zone.parcels=${ZoneParcels}
                 zone.subnets=$subnets
-                cloud=aws${ParcelsLine}
+                cloud=aws
                 END
                 if [ -n '${ZoneBuckets}' ]; then echo 'zone.buckets=${ZoneBuckets}${ThirdBucket}' >> settings; fi
                 # The lower of broker.capacity and machine.capacity applies. So the template sets neither if the operator has set one.
@@ -675,8 +670,6 @@ Resources:
                 report SUCCESS || true
               - WalDevices: { Fn::If: [HasVolumes, { Fn::FindInMap: [Instance, { Ref: BrokersPerInstance }, Volumes] }, ""] }
                 WalRemote: { Fn::If: [IsAuto, auto, express] }
-                # Earlier packages do not know this setting. With the default, the user data has no such line.
-                ParcelsLine: { Fn::If: [AllowsParcels, "", "\nzone.parcels=false"] }
                 # AWS says which name each bucket's zone has in this account. So no broker takes its own zone's bucket for another one.
                 ZoneBuckets:
                   Fn::If:

@@ -279,7 +279,7 @@ groups:
           summary: "{{ $labels.instance }}: {{ $labels.api }} requests keep failing with {{ $labels.error }}"
           runbook: docs/alerts.md#error-responses
 
-      # A certificate for seven days is due only in its last 42 hours. Releases up to 0.4.0 lack the second metric.
+      # A certificate for seven days is due only in its last 42 hours.
       - alert: WeirCertificateExpires
         expr: weir_certificate_expiry_seconds < 14 * 86400 unless weir_certificate_renewal_due_seconds > 0
         for: 5m

@@ -1,12 +1,11 @@
 /**
  * The Helm chart on a real control plane, with its pods as processes of the image. `deployment/kubelet.ts` stands in for the nodes.
- * The chart of an earlier release is installed. Under the load of `hosts.ts`, upgrades with wrong settings fail, a container is killed, an upgrade
+ * The chart of the last release is installed. Under the load of `hosts.ts`, upgrades with wrong settings fail, a container is killed, an upgrade
  * replaces every pod, a pod is evicted, and two of three pods are removed at once.
  * Needs root, Go, buildah and build/kubernetes.
  *
  *   bun test/chaos/chart.ts deployments|statefulsets [--rate 500] (records a second) [--ready-seconds 20] (minReadySeconds)
- *                           [--from VERSION] (the earlier release. The default is the last one)
- *                           [--earlier EXECUTABLE] (of that release. Without it, that release's chart runs the present executable)
+ *                           [--earlier EXECUTABLE] (of the last release. Without it, that release's chart runs the present executable)
  *
  * `deployments` has `wal=s3:`, and ends with an outage of the bucket. `statefulsets` has `peer:` on loop devices, and an external listener with
  * TLS and a login, whose password changes. The exit code is 1 if a record is lost, doubled or reordered, a step fails, or a client sees an error.
@@ -36,7 +35,6 @@ const { values: flags, positionals } = parseArgs({
   options: {
     rate: { type: "string", default: "500" },
     "ready-seconds": { type: "string", default: "20" },
-    from: { type: "string", default: LAST_VERSION },
     earlier: { type: "string" },
   },
 });
@@ -218,7 +216,7 @@ async function run(hosts: Hosts, devices: ReadonlyMap<string, string>): Promise<
   const release = await Release.prepare(plane);
   using kubelet = await Kubelet.start({
     ...{ plane, hosts, image, namespace: NAMESPACE, zones: ZONES, externalDomain: EXTERNAL_DOMAIN, dnsCacheMs: DNS_CACHE_MS },
-    executables: { [flags.from]: flags.earlier && resolve(flags.earlier) },
+    executables: { [LAST_VERSION]: flags.earlier && resolve(flags.earlier) },
   });
   const values = {
     ...REQUIRED_VALUES,
@@ -233,7 +231,7 @@ async function run(hosts: Hosts, devices: ReadonlyMap<string, string>): Promise<
   await release.addVolumes(devices, `${DEVICE_MIB}Mi`);
   for (const others of OTHER_VALUES) await release.validate({ ...REQUIRED_VALUES, ...others });
 
-  await release.apply(values, [], getReleasedChart(flags.from));
+  await release.apply(values, [], getReleasedChart(LAST_VERSION));
   await kubelet.waitForPods(ZONES.length);
   const brokers = await hosts.weir(["cluster", "brokers", "--bootstrap-server", hosts.bootstrap]);
   say(`installed\n${brokers.trimEnd()}`);

@@ -31,7 +31,6 @@ zoneBuckets: {}
 # A client's zone must be known for that, for example from zone.subnets in settings. See docs/kubernetes.md#a-pods-zone.
 zoneRelay: none
 # The setting zone.parcels. With true, relayed records go through the bucket while that is cheaper, and take about 200 ms longer.
-# false needs an image of 0.7.0 or newer.
 zoneParcels: true
 # Brokers in each zone. Not used with autoscaling. A node should get one for every two vCPUs.
 replicas: 1

@@ -154,7 +154,7 @@ testIf(hasWeir, weirMissing)("a start loads only its own parts of the program, a
   expect(weir.log()).not.toMatch(/\/(s3-store|https-server|token-checker|doctor-command)-/);
 });
 
-testIf(hasWeir, weirMissing)("BUN_BE_BUN runs a TypeScript program with an import, which the charts since 0.3.0 need", async () => {
+testIf(hasWeir, weirMissing)("BUN_BE_BUN runs a TypeScript program with an import, which the Helm chart needs", async () => {
   using folder = new TemporaryFolder("be-bun");
   await Bun.write(join(folder.path, "step.ts"), 'export const step: string = "rollout";');
   await Bun.write(join(folder.path, "main.ts"), 'import { step } from "./step.ts"; console.log(step, ...process.argv.slice(2));');

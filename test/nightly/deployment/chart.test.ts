@@ -9,13 +9,9 @@ const TIMEOUT_MS = 900_000;
 const reason = whyNoChartRun();
 
 // Deployments need the chart's own minReadySeconds. In that time, clients learn the new addresses.
-// Pods of chart 0.2.0 read a ConfigMap, which an upgrade must keep for them.
-for (const args of [
-  ["deployments", "--from", "0.2.0"],
-  ["statefulsets", "--ready-seconds", "2"],
-]) {
+for (const args of [["deployments"], ["statefulsets", "--ready-seconds", "2"]]) {
   testIf(reason === undefined, reason ?? "")(
-    `${args[0]}: an earlier release is upgraded, and pods are killed, evicted and removed without an error at a client`,
+    `${args[0]}: the last release is upgraded, and pods are killed, evicted and removed without an error at a client`,
     async () => {
       const output = await mustRunTool([process.execPath, join(import.meta.dir, "../../chaos/chart.ts"), ...args], {
         timeoutMs: TIMEOUT_MS,

@@ -1,4 +1,4 @@
-# Fails if the file $2 has a mistyped key, or a value of the wrong type or range. $1 is Weir's executable, of any release.
+# Fails if the file $2 has a mistyped key, or a value of the wrong type or range. $1 is Weir's executable.
 #
 # The Secrets and volumes of an upgrade may not exist yet, so settings cannot be checked against each other here. The two node ids contradict
 # each other, which ends the command right after it has checked each setting by itself.

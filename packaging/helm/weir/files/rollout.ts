@@ -1,6 +1,6 @@
 /**
  * The program of the Job that replaces the pods of several StatefulSets one at a time. Kubernetes would update all StatefulSets at once.
- * The runtime in Weir's executable runs it, so it needs no second image, and works with the image of every release.
+ * The runtime in Weir's executable runs it, so it needs no second image.
  *
  *   rollout.ts SELECTOR SECONDS   SECONDS limits the time for each pod.
  *

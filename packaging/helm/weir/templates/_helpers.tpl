@@ -121,7 +121,7 @@ mirror:block:/dev/weir-wal,{{ $remote }}
 {{- if has .Values.zoneRelay (list "reads" "all") -}}
 {{- $_ = set $all "zone.relay" .Values.zoneRelay -}}
 {{- end -}}
-{{- /* Earlier images do not know this setting, and `helm upgrade --reuse-values` leaves the value out. */ -}}
+{{- /* `helm upgrade --reuse-values` can leave the value out. */ -}}
 {{- if eq (toString .Values.zoneParcels) "false" -}}
 {{- $_ = set $all "zone.parcels" false -}}
 {{- end -}}

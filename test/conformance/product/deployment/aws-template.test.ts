@@ -213,10 +213,6 @@ describe("the zones of clients", () => {
     expect(parameters.ZoneSubnets).toBe("auto");
   });
 
-  test("an update alone writes no zone.parcels, which the package of 0.6.0 would reject", () => {
-    expect(renderUserData({ ...STACK, ZoneRelay: "all" })).not.toContain("zone.parcels");
-  });
-
   test("further subnets are named by their id, or by their zone and network", async () => {
     const { subnets } = await start({ ZoneSubnets: "auto,subnet-d,us-east-1b=10.8.1.0/24" });
     expect(subnets).toBe(`${OF_BROKERS},us-east-1a=10.0.64.0/20,us-east-1b=10.8.1.0/24`);

@@ -244,14 +244,13 @@ describe("upgrades", () => {
     },
   );
 
-  helmTest("the fields that Kubernetes cannot change are as in earlier releases, also with their values alone", async () => {
+  helmTest("the fields that Kubernetes cannot change are as in the last release, also with reused values", async () => {
     const values = { ...stateful, external, tls };
     const listFixed = (manifests: readonly Manifest[]) =>
       listWorkloads(manifests).map(({ kind, metadata, spec: { template, ...rest } }) => [kind, metadata.name, rest]);
-    // `helm upgrade --reuse-values` leaves out the defaults that chart 0.2.0 did not have.
+    // `helm upgrade --reuse-values` leaves out the defaults that the chart of the first installation did not have.
     const reused = await renderChart({ ...values, rollout: null, tls: { ...tls, http: null }, image: { repository: "r", digest: null } });
-    for (const version of ["0.2.0", LAST_VERSION])
-      expect(listFixed(reused)).toEqual(listFixed(await renderChart(values, "weir", getReleasedChart(version))));
+    expect(listFixed(reused)).toEqual(listFixed(await renderChart(values, "weir", getReleasedChart(LAST_VERSION))));
     expect(ofKind(reused, "Job")).toHaveLength(2);
   });
 

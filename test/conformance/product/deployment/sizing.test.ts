@@ -41,22 +41,16 @@ describe("the template", () => {
     return { stdout, stderr };
   }
 
-  /** One broker gets `broker.capacity`, which older packages know too. */
   async function findCapacity(type: string, answer = `echo ${getMachine(type).mbitsPerSecond / 1000}`, brokers = 1) {
     const { stdout, stderr } = await call("print_capacity", type, brokers, answer);
     const [key, value] = stdout.split("=");
-    expect(key).toBe(brokers === 1 ? "broker.capacity" : "machine.capacity");
+    expect(key).toBe("machine.capacity");
     return { capacity: Number(value), stderr };
   }
 
   // A stack that is updated keeps the types that it was created with.
   test.each([...defaultTypes, "m6i.large", "c7a.large", "m6i.xlarge", "m6in.xlarge"])("%s gets what its network carries", async (type) => {
     expect(await findCapacity(type)).toEqual({ capacity: toWholeMb(getCarriedWork(type)) * 1e6, stderr: "" });
-  });
-
-  test("a faster network does not raise the capacity above the default", async () => {
-    expect((await findCapacity("m6in.2xlarge")).capacity).toBe(500e6);
-    expect(await findCapacity("m6in.2xlarge", "echo 50")).toEqual({ capacity: 500e6, stderr: "" });
   });
 
   test("several brokers divide all that the network carries", async () => {
