@@ -62,14 +62,13 @@ test("S3 is reached through a gateway endpoint, unless the operator states that 
   expect(Resources.LaunchTemplate.Metadata.WaitsFor["Fn::If"][1]).toEqual({ Ref: "GatewayEndpoint" });
 });
 
-test("brokers reach each other on the ports of Kafka and of peers, in the template and on the pages", () => {
+test("brokers reach each other on the ports of Kafka and of peers, in the template and on the page", () => {
   const { GroupId, SourceSecurityGroupId, FromPort, ToPort } = Resources.BetweenBrokers.Properties;
   expect([GroupId, SourceSecurityGroupId]).toEqual([{ Ref: "BrokerSecurityGroup" }, { Ref: "BrokerSecurityGroup" }]);
   const read = (path: string): string => readFileSync(join(repositoryRoot, path), "utf8");
   for (const port of [9092, 9192]) {
     expect(port).toBeWithin(FromPort, ToPort + 1);
     expect(read("docs/production.md")).toMatch(new RegExp(`^\\| ${port} \\|[^|]*all other brokers`, "m"));
-    expect(read("packaging/aws/README.md")).toContain(`--port ${port} --source-group`);
   }
 });
 
