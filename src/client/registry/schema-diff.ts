@@ -1,6 +1,7 @@
 /**
  * Formats a schema as readable lines, and computes the diff of two schemas. The work is bounded, because the console does it in the broker.
  */
+import { diffArrays } from "diff";
 import { type ExactJson, parseExactJson, printExactJson } from "../../schema/exact-json.ts";
 import { MAX_DEPTH } from "../../schema/limits.ts";
 import { SchemaError } from "../../schema/schema.ts";
@@ -63,6 +64,8 @@ function indent(root: ExactJson): string {
   return lines.join("\n");
 }
 
+const mark = (kind: DiffLine["kind"], lines: readonly string[]): DiffLine[] => lines.map((text) => ({ kind, text }));
+
 /** Computes the line diff of two schemas. The result has every line of both, marked as "same", "removed" or "added". */
 export function diffLines(older: readonly string[], newer: readonly string[]): DiffLine[] {
   const shorter = Math.min(older.length, newer.length);
@@ -71,44 +74,15 @@ export function diffLines(older: readonly string[], newer: readonly string[]): D
   let tail = 0;
   while (head + tail < shorter && older.at(-1 - tail) === newer.at(-1 - tail)) tail++;
   const [left, right] = [older.slice(head, older.length - tail), newer.slice(head, newer.length - tail)];
-  const mark = (kind: DiffLine["kind"], lines: readonly string[]): DiffLine[] => lines.map((text) => ({ kind, text }));
   const middle = tryFindEdits(left, right) ?? [...mark("removed", left), ...mark("added", right)];
   return [...mark("same", older.slice(0, head)), ...middle, ...mark("same", older.slice(older.length - tail))];
 }
 
-/**
- * Finds the shortest diff from `left` to `right` with Myers's algorithm. Returns undefined if that exceeds `MAX_EDITS` or `MAX_STEPS`.
- * `rounds[edits][added]` is how far into `left` one can get with that number of `edits`, of which `added` are added lines.
- */
-function tryFindEdits(left: readonly string[], right: readonly string[]): DiffLine[] | undefined {
-  const rounds: Int32Array[] = [];
-  const endsWithAddition = (edits: number, added: number): boolean =>
-    added === edits || (added > 0 && rounds[edits - 1]![added - 1]! > rounds[edits - 1]![added]!);
-  const getStart = (edits: number, added: number): number => {
-    if (edits === 0) return 0;
-    return endsWithAddition(edits, added) ? rounds[edits - 1]![added - 1]! : rounds[edits - 1]![added]! + 1;
-  };
-  const walkBack = (lastEdits: number, lastAdded: number): DiffLine[] => {
-    const lines: DiffLine[] = [];
-    for (let edits = lastEdits, added = lastAdded; edits >= 0; edits--) {
-      const start = getStart(edits, added);
-      for (let at = rounds[edits]![added]! - 1; at >= start; at--) lines.push({ kind: "same", text: left[at]! });
-      if (edits === 0) break;
-      if (!endsWithAddition(edits, added)) lines.push({ kind: "removed", text: left[start - 1]! });
-      else lines.push({ kind: "added", text: right[start + 2 * added-- - edits - 1]! });
-    }
-    return lines.reverse();
-  };
-  for (let edits = 0, steps = 0; edits <= MAX_EDITS && steps < MAX_STEPS; edits++) {
-    const round = new Int32Array(edits + 1);
-    rounds.push(round);
-    for (let added = 0; added <= edits; added++) {
-      const shift = 2 * added - edits;
-      let at = getStart(edits, added);
-      for (; at < left.length && left[at] === right[at + shift]; at++) steps++;
-      round[added] = at;
-      if (at === left.length && at + shift === right.length) return walkBack(edits, added);
-    }
-  }
-  return undefined;
+/** Finds the shortest diff from `left` to `right`. Returns undefined if it has more than `MAX_EDITS` changed lines. */
+function tryFindEdits(left: string[], right: string[]): DiffLine[] | undefined {
+  // The library can only limit its work by the wall clock. After `MAX_STEPS`, all lines count as different, which soon ends the search.
+  let steps = 0;
+  const comparator = (one: string, other: string): boolean => ++steps <= MAX_STEPS && one === other;
+  const changes = diffArrays(left, right, { comparator, maxEditLength: MAX_EDITS });
+  return changes?.flatMap(({ added, removed, value }) => mark(added ? "added" : removed ? "removed" : "same", value));
 }
