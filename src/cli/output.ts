@@ -29,16 +29,19 @@ function show(cell: Cell): string {
   return escapeControls(String(cell));
 }
 
-/** Pads each column to its widest cell, and right-aligns numbers. A table without rows still has its header. */
+/**
+ * Pads each column to its widest cell, and right-aligns numbers. A table without rows still has its header. Widths are those on a
+ * terminal, where a Chinese character or an emoji takes two columns.
+ */
 export function renderTable(header: readonly string[], rows: readonly (readonly Cell[])[]): string {
-  const widths = header.map((name, column) => Math.max(name.length, ...rows.map((row) => show(row[column]).length)));
+  const lines = [header.map((name) => name.toUpperCase()), ...rows.map((row) => row.map(show))];
+  const widths = header.map((_, column) => Math.max(...lines.map((cells) => Bun.stringWidth(cells[column] ?? ""))));
   const isNumeric = header.map((_, column) => rows.length > 0 && rows.every((row) => /^(?:-|-?\d+)$/.test(show(row[column]))));
-  const line = (cells: readonly string[]): string =>
-    `${cells
-      .map((cell, column) => (isNumeric[column] === true ? cell.padStart(widths[column] ?? 0) : cell.padEnd(widths[column] ?? 0)))
-      .join("  ")
-      .trimEnd()}\n`;
-  return line(header.map((name) => name.toUpperCase())) + rows.map((row) => line(row.map(show))).join("");
+  const pad = (cell: string, column: number): string => {
+    const spaces = " ".repeat(Math.max(0, (widths[column] ?? 0) - Bun.stringWidth(cell)));
+    return isNumeric[column] === true ? spaces + cell : cell + spaces;
+  };
+  return lines.map((cells) => `${cells.map(pad).join("  ").trimEnd()}\n`).join("");
 }
 
 /** Prints one "name value" line for each field. */

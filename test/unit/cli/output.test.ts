@@ -33,3 +33,11 @@ test("no command writes past the files that escape its output", () => {
   const expected = ["confirm.ts", "remote/access/password-input.ts", "status-line.ts", "stdout.ts", "terminal.ts"];
   expect([...new Bun.Glob("**/*.ts").scanSync(folder)].filter(writes).sort()).toEqual(expected);
 });
+
+test("columns line up behind wide characters, emoji and combining marks", () => {
+  const names = ["订单服务", "👨‍👩‍👧", "e\u0301", "abc"];
+  const rows = names.map((name) => [name, "x"]);
+  expect(renderTable(["group", "state"], rows)).toBe(
+    `GROUP     STATE\n${names[0]}  x\n${names[1]}        x\n${names[2]}         x\nabc       x\n`,
+  );
+});
