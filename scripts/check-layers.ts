@@ -106,6 +106,7 @@ const SHARED_WITH_PAGES = [
   "src/base/units.ts",
   "src/base/text/elapsed.ts",
   "src/base/text/name-doubt.ts",
+  "src/base/text/render-bytes.ts",
   "src/base/text/text-file.ts",
   "src/client/records/key-holders.ts",
   "src/client/records/plain-decoders.ts",

@@ -1,18 +1,12 @@
 /** Formats the settings and the result of a `weir bench` run as sentences, for the terminal and for the report. */
+
 import { showElapsed } from "../base/text/elapsed.ts";
+import { renderDecimalBytes } from "../base/text/render-bytes.ts";
 import type { BenchLoad } from "./bench-options.ts";
 import type { BenchResult, RetentionSettings, Stall } from "./bench-result.ts";
 
 export const showNumber = (value: number): string => value.toLocaleString("en", { maximumFractionDigits: value < 10 ? 2 : 0 });
 export const countOf = (count: number, noun: string): string => `${showNumber(count)} ${noun}${count === 1 ? "" : "s"}`;
-
-/** Returns for example "100 B", "1 kB" or "12.5 MB". Rates and prices are in powers of 1,000. */
-export function showBytes(bytes: number): string {
-  const units = ["B", "kB", "MB", "GB", "TB", "PB"];
-  const rounded = Number(bytes.toPrecision(3));
-  const power = Math.min(units.length - 1, Math.floor(Math.log10(Math.max(1, rounded)) / 3));
-  return `${Number((rounded / 1000 ** power).toFixed(2))} ${units[power]}`;
-}
 
 /** Returns for example "0.84 ms", "12 ms" or "2.04 s". */
 export function showLatency(ms: number): string {
@@ -29,7 +23,7 @@ export function showRunTime(ms: number): string {
 }
 
 export const showRate = (recordsPerSecond: number, { recordBytes }: BenchLoad): string =>
-  `${showNumber(recordsPerSecond)} records/s, ${showBytes(Math.round(recordsPerSecond * recordBytes))}/s`;
+  `${showNumber(recordsPerSecond)} records/s, ${renderDecimalBytes(Math.round(recordsPerSecond * recordBytes))}/s`;
 
 export function describeLoad({
   rate,
@@ -41,7 +35,7 @@ export function describeLoad({
   transactions,
   compression,
 }: BenchLoad): string {
-  const records = `records of ${showBytes(recordBytes)}`;
+  const records = `records of ${renderDecimalBytes(recordBytes)}`;
   const how = [...(transactions ? ["in transactions"] : []), ...(compression === "none" ? [] : [`with ${compression}`])];
   const amount = rate === "max" ? `${records} at the highest rate` : `${showNumber(rate)} ${records} a second`;
   const parts = [countOf(partitions, "partition"), countOf(producers, "producer"), countOf(groups, "group")];

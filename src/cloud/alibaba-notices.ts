@@ -2,9 +2,11 @@
  * Reads spot interruption notices from the metadata service of Alibaba Cloud's ECS, always in security hardening mode. Status 404 means
  * that there is no notice. System events are not read, because their format is not documented.
  */
+
 import type { Clock } from "../base/clock.ts";
+import { renderTime } from "../base/text/render-time.ts";
 import type { NoticeSource } from "./cloud.ts";
-import { type AskMetadata, formatTime, getNowMs, getText, getZone, parseTime, STALE_MS } from "./metadata-service.ts";
+import { type AskMetadata, getNowMs, getText, getZone, parseTime, STALE_MS } from "./metadata-service.ts";
 import { type TokenRules, withToken } from "./metadata-token.ts";
 
 export const ALIBABA_METADATA_URL = "http://100.100.100.200";
@@ -19,7 +21,7 @@ export function makeAlibabaSource(ask: AskMetadata, clock: Pick<Clock, "wallMs">
     const endMs = parseTime(answer, getText(answer));
     const leftMs = endMs - getNowMs(answer, clock);
     if (-leftMs > STALE_MS) return [];
-    return [{ kind: "spot", reason: `Alibaba Cloud will release this spot instance at ${formatTime(endMs)}`, leftMs }];
+    return [{ kind: "spot", reason: `Alibaba Cloud will release this spot instance at ${renderTime(endMs)}`, leftMs }];
   };
 }
 

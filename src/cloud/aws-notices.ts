@@ -2,13 +2,14 @@
  * Reads spot interruption, rebalance and autoscaling notices from EC2's instance metadata service (IMDSv2). Status 404 means that there is
  * no notice.
  */
+
 import type { Clock } from "../base/clock.ts";
+import { renderTime } from "../base/text/render-time.ts";
 import { Trouble } from "../base/trouble.ts";
 import type { Notice, NoticeSource } from "./cloud.ts";
 import {
   type AskMetadata,
   badAnswer,
-  formatTime,
   getNowMs,
   getText,
   getZone,
@@ -64,7 +65,7 @@ function parseInstanceAction(answer: MetadataAnswer, nowMs: number): readonly No
   const endMs = parseTime(answer, time);
   if (nowMs - endMs > STALE_MS) return [];
   const leftMs = action === "hibernate" ? 0 : endMs - nowMs;
-  return [{ kind: "spot", reason: `AWS will ${action} this spot instance at ${formatTime(endMs)}`, leftMs }];
+  return [{ kind: "spot", reason: `AWS will ${action} this spot instance at ${renderTime(endMs)}`, leftMs }];
 }
 
 /**
@@ -76,7 +77,7 @@ function parseRecommendation(answer: MetadataAnswer, nowMs: number): readonly No
   const leftMs = Math.min(AVOID_MS, givenMs + AVOID_MS - nowMs);
   return leftMs <= 0
     ? []
-    : [{ kind: "rebalance", reason: `AWS has recommended at ${formatTime(givenMs)} to replace this instance`, leftMs }];
+    : [{ kind: "rebalance", reason: `AWS has recommended at ${renderTime(givenMs)} to replace this instance`, leftMs }];
 }
 
 function parseLifecycleState(answer: MetadataAnswer): readonly Notice[] {

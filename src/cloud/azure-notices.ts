@@ -2,13 +2,14 @@
  * Reads Azure's scheduled events, which announce that a VM will be preempted or stopped. The list also has the events of other machines.
  * Weir never approves an event, because an approval starts the event for all machines that it names.
  */
+
 import type { Clock } from "../base/clock.ts";
 import { isObject } from "../base/text/json.ts";
+import { renderTime } from "../base/text/render-time.ts";
 import type { Notice, NoticeKind, NoticeSource } from "./cloud.ts";
 import {
   type AskMetadata,
   badAnswer,
-  formatTime,
   getNowMs,
   getText,
   getZone,
@@ -75,5 +76,5 @@ function parseEvent(answer: MetadataAnswer, event: Readonly<Record<string, unkno
   if (kind === "pause" && (time === "" || seconds === 0)) return [];
   if (time === "") return [{ kind, reason: `Azure has started the event ${type} for this machine`, leftMs: 0 }];
   const endMs = parseTime(answer, time);
-  return [{ kind, reason: `Azure has scheduled the event ${type} for this machine at ${formatTime(endMs)}`, leftMs: endMs - nowMs }];
+  return [{ kind, reason: `Azure has scheduled the event ${type} for this machine at ${renderTime(endMs)}`, leftMs: endMs - nowMs }];
 }

@@ -74,5 +74,3 @@ export function getNowMs({ date = "" }: MetadataAnswer, clock: Pick<Clock, "wall
   const [dateMs, wallMs] = [Date.parse(date), clock.wallMs()];
   return Math.abs(dateMs - wallMs) > CLOCKS_AGREE_MS ? dateMs : wallMs;
 }
-
-export const formatTime = (wallMs: number): string => new Date(wallMs).toISOString().replace(/\.\d+Z$/, "Z");

@@ -10,6 +10,7 @@
  */
 
 import { listSome } from "../base/text/list-some.ts";
+import { renderTime } from "../base/text/render-time.ts";
 import { Trouble } from "../base/trouble.ts";
 import { isRunning } from "../metadata/broker-status.ts";
 import type { BrokerState } from "../metadata/entities.ts";
@@ -78,9 +79,8 @@ export async function occupiedTrouble({ by, topicNames }: Occupation, nodeId: nu
  * object has been deleted, the text is "before <time of the oldest remaining entry>".
  */
 async function describeTime(clusterStore: ObjectStore, slot: number): Promise<string> {
-  const toText = (ms: number): string => new Date(ms).toISOString();
   const written = await clusterStore.head(slotKey(slot));
-  if (written !== undefined) return `at ${toText(written.lastModifiedMs)}`;
+  if (written !== undefined) return `at ${renderTime(written.lastModifiedMs, "ms")}`;
   const [oldest] = (await clusterStore.list(LOG_PREFIX)).objects;
-  return oldest === undefined ? `in slot ${slot}` : `before ${toText(oldest.lastModifiedMs)}`;
+  return oldest === undefined ? `in slot ${slot}` : `before ${renderTime(oldest.lastModifiedMs, "ms")}`;
 }

@@ -20,6 +20,7 @@
 import { assert } from "../base/assert.ts";
 import { forEachAtOnce } from "../base/collections/lists.ts";
 import { type PeriodicOptions, PeriodicTasks } from "../base/periodic.ts";
+import { renderTime } from "../base/text/render-time.ts";
 import { TimeSlices } from "../base/time-slices.ts";
 import { ignoreTrouble, Trouble } from "../base/trouble.ts";
 import type { LogStart, PartitionView, TopicView } from "../metadata/cluster-metadata.ts";
@@ -160,12 +161,6 @@ function noteTimes(trim: TopicTrim, ranges: readonly CommittedRange[], from: num
     }
     trim.newestMs = Math.max(trim.newestMs ?? maxTimestampMs, maxTimestampMs);
   }
-}
-
-/** Formats a record timestamp for the log. Clients may send times that a Date cannot hold, which are shown as numbers. */
-function showTime(timeMs: number): string {
-  const date = new Date(timeMs);
-  return Number.isNaN(date.getTime()) ? String(timeMs) : date.toISOString();
 }
 
 interface WaitingRelease {
@@ -328,7 +323,7 @@ export class Retention {
       logger.warn("retention.paused", "retention is paused since a restore; end that with `weir restore --apply-retention`", { topics });
     const applied = trims.filter(({ partitions }) => partitions > 0).sort((a, b) => (a.newestMs ?? 0) - (b.newestMs ?? 0));
     for (const { topic, hasTimeLimit, partitions, newestMs = 0 } of applied) {
-      const fields = { topic, partitions, newestTimestamp: showTime(newestMs) };
+      const fields = { topic, partitions, newestTimestamp: renderTime(newestMs, "ms") };
       logger.info("retention.applied", "the oldest records of a topic were past retention and are deleted", fields);
       if (hasTimeLimit && newestMs < FIRST_PLAUSIBLE_MS) {
         const message =
@@ -339,7 +334,7 @@ export class Retention {
     for (const { topic, blockedUntilMs } of trims) {
       if (blockedUntilMs === undefined) continue;
       const message = "retention.ms cannot delete records whose timestamps lie in the future; the producer may send microseconds";
-      logger.warn("retention.odd-timestamps", message, { topic, newestTimestamp: showTime(blockedUntilMs) });
+      logger.warn("retention.odd-timestamps", message, { topic, newestTimestamp: renderTime(blockedUntilMs, "ms") });
     }
   }
 

@@ -8,6 +8,7 @@ import { readFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import type { Clock } from "../base/clock.ts";
 import { type PeriodicTask, PeriodicTasks } from "../base/periodic.ts";
+import { renderTime } from "../base/text/render-time.ts";
 import type { TlsSettings, TransportListener } from "../base/transport.ts";
 import { messageOf, Trouble } from "../base/trouble.ts";
 import type { TlsConfig } from "../config/security/listener-security.ts";
@@ -131,7 +132,7 @@ export class CertificateWatch {
   listWarnings(): readonly string[] {
     const expired = this.watched.filter(({ dates }) => dates.expiresMs <= this.options.clock.wallMs());
     return expired.map(
-      ({ listenerName, dates }) => `the certificate of listener ${listenerName} has expired at ${dateOf(dates.expiresMs)}`,
+      ({ listenerName, dates }) => `the certificate of listener ${listenerName} has expired at ${renderTime(dates.expiresMs, "ms")}`,
     );
   }
 
@@ -183,7 +184,7 @@ export class CertificateWatch {
     one.hasFailed = false;
     this.options.logger.info("certificate.renewed", "the listener's TLS certificate was reloaded, and new connections use it", {
       listener: one.listenerName,
-      expires: dateOf(one.dates.expiresMs),
+      expires: renderTime(one.dates.expiresMs, "ms"),
     });
     this.warnOfExpiry(one);
   }
@@ -194,7 +195,7 @@ export class CertificateWatch {
       listener: one.listenerName,
       error,
       remedy,
-      expires: dateOf(one.dates.expiresMs),
+      expires: renderTime(one.dates.expiresMs, "ms"),
     });
   }
 
@@ -205,7 +206,7 @@ export class CertificateWatch {
       expiresMs <= nowMs
         ? "the listener's TLS certificate has expired, and clients reject it"
         : "the listener's TLS certificate expires soon";
-    this.options.logger.warn("certificate.expires", message, { listener, expires: dateOf(expiresMs) });
+    this.options.logger.warn("certificate.expires", message, { listener, expires: renderTime(expiresMs, "ms") });
   }
 }
 
@@ -219,5 +220,3 @@ async function readAll(paths: readonly string[]): Promise<Files> {
   for (const path of paths) files.set(path, await readFile(path).catch((error: Error) => error));
   return files;
 }
-
-const dateOf = (ms: number): string => new Date(ms).toISOString();

@@ -1,6 +1,8 @@
 /** Formats the facts about the cluster as sentences, for the terminal and for the HTML report. The caller must escape them. */
+
 import { showElapsed } from "../../base/text/elapsed.ts";
-import { countOf, showBytes } from "../result-words.ts";
+import { renderDecimalBytes } from "../../base/text/render-bytes.ts";
+import { countOf } from "../result-words.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import type { Bill } from "./cost-meter.ts";
 
@@ -65,7 +67,7 @@ export function listBillParts({ dollarsPerMonth, retentionDays, storedBytes, has
     ["requests to the bucket", requests],
     ...(zoneBuckets > 0 ? [["zone buckets", zoneBuckets] as const] : []),
     ...(hasZones || zoneTraffic > 0 ? [["traffic between zones", zoneTraffic] as const] : []),
-    [`storage of ${retentionDays} days, ${showBytes(storedBytes)}`, storage],
+    [`storage of ${retentionDays} days, ${renderDecimalBytes(storedBytes)}`, storage],
   ];
 }
 

@@ -1,6 +1,8 @@
 /** The result of a run as one HTML file. It has no script and no secret, and it loads nothing. */
+
 import { hideSecrets } from "../../base/hide-secrets.ts";
 import { showElapsed } from "../../base/text/elapsed.ts";
+import { renderDecimalBytes } from "../../base/text/render-bytes.ts";
 import { showTopicValue } from "../../config/sources/harmless-values.ts";
 import type { BenchResult, Percentiles } from "../bench-result.ts";
 import type { ClusterFacts } from "../cluster/cluster-facts.ts";
@@ -15,7 +17,6 @@ import {
   describeVerdict,
   listCaveats,
   listUnchecked,
-  showBytes,
   showLatency,
   showNumber,
   showRunTime,
@@ -91,7 +92,7 @@ function renderTiles({ rate, acknowledgementMs, deliveryMs, stalls, stallCount, 
     found !== null && tile(`${name}, p99`, showLatency(found.p99), `p50 ${showLatency(found.p50)}`);
   const longestMs = Math.max(0, ...stalls.map(({ lengthMs }) => lengthMs));
   return html`<div class="tiles">${[
-    tile("Records a second", showNumber(rate.recordsPerSecond), `${showBytes(rate.bytesPerSecond)}/s`),
+    tile("Records a second", showNumber(rate.recordsPerSecond), `${renderDecimalBytes(rate.bytesPerSecond)}/s`),
     ofLatency("Acknowledgement", acknowledgementMs),
     ofLatency("Delivery", deliveryMs),
     tile(

@@ -10,6 +10,7 @@ import { isOfOtherBucket } from "../../backup/source-bucket.ts";
 import { verifyPoint } from "../../backup/verify-point.ts";
 import { showElapsed } from "../../base/text/elapsed.ts";
 import { renderBytes } from "../../base/text/render-bytes.ts";
+import { renderTime } from "../../base/text/render-time.ts";
 import { keepTrouble, nonRetryable, Trouble } from "../../base/trouble.ts";
 import { listBucketNames } from "../../machine/bucket-names.ts";
 import { readBucketIdentity } from "../../metadata/log/bucket-identity.ts";
@@ -19,16 +20,7 @@ import { printAll } from "../remote/broker-session.ts";
 import { eraseStatusLine } from "../status-line.ts";
 import { onStopSignal } from "../stop-signals.ts";
 import { renderTrouble, writeLine } from "../terminal.ts";
-import {
-  type BackupPlace,
-  choosePoint,
-  describePartial,
-  refuseOverlap,
-  showTime,
-  toJson,
-  warnOfReplacedKey,
-  withBackup,
-} from "./backup-session.ts";
+import { type BackupPlace, choosePoint, describePartial, refuseOverlap, toJson, warnOfReplacedKey, withBackup } from "./backup-session.ts";
 import { refuseMemory } from "./bucket-session.ts";
 import { readChosenTime } from "./point-choice.ts";
 import { describeSkippedInput } from "./skipped-input.ts";
@@ -144,7 +136,7 @@ function describeRefused(pruned: Pruned | undefined): string | undefined {
 function describeCreated({ point, copiedObjects, copiedBytes }: CreatedPoint): string {
   const size = `${counted(point.topics, "topic")}, ${renderBytes(point.bytes)}`;
   const copied = `copied ${counted(copiedObjects, "object")} (${renderBytes(copiedBytes)})`;
-  return `point ${point.number} of ${showTime(point.timeMs)}: ${size}; ${copied}\n${describePartial(point.partialTransactions)}${describeSkippedInput(point)}`;
+  return `point ${point.number} of ${renderTime(point.timeMs, "ms")}: ${size}; ${copied}\n${describePartial(point.partialTransactions)}${describeSkippedInput(point)}`;
 }
 
 function describePruned(pruned: Pruned | undefined): string {
@@ -160,7 +152,7 @@ export function runList(where: BackupPlace, maxAgeMs: number | undefined): Promi
     const rows = points.map(({ number, timeMs, topics, objects, bytes, source: { bucket }, partialTransactions: { length } }, at) => {
       const notes = length === 0 ? [] : [`transactions of ${counted(length, "producer")} may be partial`];
       if (at > 0 && bucket !== undefined && isOfOtherBucket(points[at - 1]!, bucket)) notes.push(`moved to ${bucket.names[0]}`);
-      return [number, showTime(timeMs), topics, objects, renderBytes(bytes), notes.join("; ") || null];
+      return [number, renderTime(timeMs, "ms"), topics, objects, renderBytes(bytes), notes.join("; ") || null];
     });
     const table = () => renderTable(["point", "time", "topics", "objects", "bytes", "note"], rows);
     await printAll(where.output === "json" ? renderJson(points.map(toJson)) : table());
@@ -182,7 +174,7 @@ export function runVerify(where: BackupPlace, at: string | undefined): Promise<n
     const atMs = await readChosenTime(choice, backup);
     const point = await backup.find(atMs);
     const { objects, bytes, faultCount, faults } = await verifyPoint(backup, point, world);
-    const summary = `point ${point.number} of ${showTime(point.timeMs)}: ${counted(objects, "object")} (${renderBytes(bytes)}) verified, ${faultCount} missing or damaged`;
+    const summary = `point ${point.number} of ${renderTime(point.timeMs, "ms")}: ${counted(objects, "object")} (${renderBytes(bytes)}) verified, ${faultCount} missing or damaged`;
     const json = { ...toJson(point), verifiedObjects: objects, verifiedBytes: bytes, faultCount, faults };
     await printAll(where.output === "json" ? renderJson(json) : renderLines([...faults, summary]));
     if (faultCount === 0) return 0;

@@ -1,7 +1,9 @@
 /** Shared by `weir backup` and `weir restore --from`: opens the backup's object store, and parses and prints the times of backups. */
+
 import type { BackupWorld } from "../../backup/backup-world.ts";
 import type { PartialTransactions, Point } from "../../backup/point-format.ts";
 import type { Clock } from "../../base/clock.ts";
+import { renderTime } from "../../base/text/render-time.ts";
 import { invalidValue, mistake, Trouble } from "../../base/trouble.ts";
 import { findReplacedKeyWarning, REPLACED_KEY_REMEDY } from "../../config/replaced-keys.ts";
 import { parseObjectStore } from "../../config/storage-urls.ts";
@@ -98,7 +100,7 @@ export function choosePoint(text: string | undefined, nowMs: number): PointChoic
 export function toJson({ number, timeMs, topics, objects, bytes, source, partialTransactions, unconfirmedBrokers }: Point) {
   return {
     point: number,
-    time: showTime(timeMs),
+    time: renderTime(timeMs, "ms"),
     timeMs,
     topics,
     objects,
@@ -109,18 +111,14 @@ export function toJson({ number, timeMs, topics, objects, bytes, source, partial
   };
 }
 
-export function showTime(timeMs: number): string {
-  return new Date(timeMs).toISOString();
-}
-
 /** Formats the committed transactions of which a backup point may have only some records. Returns "" if there are none. */
 export function describePartial(transactions: readonly PartialTransactions[]): string {
   if (transactions.length === 0) return "";
   const rows = transactions.map(({ transactionalId, producerId, fromMs, toMs, partitions }) => [
     transactionalId,
     producerId,
-    showTime(fromMs),
-    showTime(toMs),
+    renderTime(fromMs, "ms"),
+    renderTime(toMs, "ms"),
     partitions.join(",") || "unknown",
   ]);
   const table = renderTable(["transactional id", "producer id", "first commit", "last commit", "may lack records in"], rows);

@@ -2,9 +2,11 @@
  * `weir object inspect KEY`: describes an object in the bucket. That is a segment object, a page (an index of old segment objects), a WAL
  * object, or a parcel (records relayed between zones). The exit code is 1 if it is damaged.
  */
+
 import { type ListedMember, type ObjectReport, parseObjectKey, reportObject } from "../../audit/object-report.ts";
 import { type ParcelReport, reportParcel, tryParseParcelPath } from "../../audit/parcel-audit.ts";
 import { reportWalObject, tryParseWalKey, type WalObjectReport } from "../../audit/wal-object-report.ts";
+import { renderTime } from "../../base/text/render-time.ts";
 import { type OutputForm, renderFields, renderJson, renderTable } from "../output.ts";
 import { LOG_EVERY_MS, makeProgress } from "../progress.ts";
 import type { StartOptions } from "../read-config.ts";
@@ -44,7 +46,7 @@ async function show<Report extends ObjectReport | WalObjectReport | ParcelReport
   renderText: (report: Report) => string,
 ): Promise<number> {
   const { writtenMs, ...rest } = report;
-  await printAll(output === "json" ? renderJson({ ...rest, written: toText(writtenMs) }) : renderText(report));
+  await printAll(output === "json" ? renderJson({ ...rest, written: renderTime(writtenMs, "ms") }) : renderText(report));
   return report.damage.length === 0 ? 0 : 1;
 }
 
@@ -52,7 +54,7 @@ function renderWalObject({ key, sizeBytes, writtenMs, kind, nodeId, walId, sideN
   return renderFields([
     ["key", key],
     ["bytes", sizeBytes],
-    ["written", toText(writtenMs)],
+    ["written", renderTime(writtenMs, "ms")],
     ["purpose", WAL_PURPOSES[kind]],
     ["wal", `${walId} of ${nodeId === null ? "a removed broker" : `broker ${nodeId}`}, side ${sideNumber}`],
     ["state", use],
@@ -68,7 +70,7 @@ function renderParcel({ key, sizeBytes, writtenMs, nodeId, brokerEpoch, use }: P
   return renderFields([
     ["key", key],
     ["bytes", sizeBytes],
-    ["written", toText(writtenMs)],
+    ["written", renderTime(writtenMs, "ms")],
     ["purpose", "carries records to another zone; no acknowledged record depends on it"],
     ["written by", nodeId === null ? "a broker that no longer runs" : `broker ${nodeId}`],
     ["broker epoch", brokerEpoch],
@@ -94,7 +96,7 @@ function render({
   const fields = renderFields([
     ["key", key],
     ["bytes", sizeBytes],
-    ["written", toText(writtenMs)],
+    ["written", renderTime(writtenMs, "ms")],
     ["written by", `${nodeId === undefined ? "an unknown broker" : `broker ${nodeId}`}, ${WORK[kind]}`],
     ["broker epoch", brokerEpoch],
     ["wal", walId],
@@ -139,8 +141,4 @@ function renderMembers(members: readonly ListedMember[]): string {
     storedBytes,
   ]);
   return renderTable(["member", "offsets", "stored bytes"], rows);
-}
-
-function toText(wallMs: number): string {
-  return new Date(wallMs).toISOString();
 }

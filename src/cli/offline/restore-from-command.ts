@@ -7,6 +7,7 @@ import { Backup } from "../../backup/backup.ts";
 import { type RestorePlan, restorePoint } from "../../backup/restore/restore-point.ts";
 import { showElapsed } from "../../base/text/elapsed.ts";
 import { renderBytes } from "../../base/text/render-bytes.ts";
+import { renderTime } from "../../base/text/render-time.ts";
 import { codeOf } from "../../base/trouble.ts";
 import { TABLE_SETTING } from "../../config/tables/topic-table.ts";
 import { MemoryStore } from "../../objectstore/memory-store.ts";
@@ -14,16 +15,7 @@ import { counted, lossNotAccepted, renderJson, renderLines } from "../output.ts"
 import { readConfig } from "../read-config.ts";
 import { printAll } from "../remote/broker-session.ts";
 import { writeLine } from "../terminal.ts";
-import {
-  type BackupPlace,
-  choosePoint,
-  describePartial,
-  refuseOverlap,
-  showTime,
-  toJson,
-  warnOfReplacedKey,
-  withBackup,
-} from "./backup-session.ts";
+import { type BackupPlace, choosePoint, describePartial, refuseOverlap, toJson, warnOfReplacedKey, withBackup } from "./backup-session.ts";
 import { refuseMemory } from "./bucket-session.ts";
 import { readChosenTime } from "./point-choice.ts";
 import { RETENTION_PAUSED, type RecoveryOptions } from "./recovery-session.ts";
@@ -90,7 +82,7 @@ function describeTables(topics: readonly string[], settings: RestorePlan["tableS
 function describePlan(clusterId: string, { point, links, tables, tableSettings }: RestorePlan, nowMs: number): string {
   const ageMs = nowMs - point.timeMs;
   const lines = [
-    `point ${point.number} of cluster ${clusterId}, as of ${showTime(point.timeMs)} (${showElapsed(ageMs)} ago): ${counted(point.topics, "topic")}, ${renderBytes(point.bytes)}`,
+    `point ${point.number} of cluster ${clusterId}, as of ${renderTime(point.timeMs, "ms")} (${showElapsed(ageMs)} ago): ${counted(point.topics, "topic")}, ${renderBytes(point.bytes)}`,
     "- Records, offsets and schemas that were not uploaded by then are lost. Each partition continues after a gap in its offsets.",
     "- Users, ACLs and records that were deleted later come back, and so do former passwords.",
     "- Kafka Streams keeps the state of later records on its disks. Delete the state.dir of each instance before you restart it.",

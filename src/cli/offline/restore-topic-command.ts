@@ -7,6 +7,7 @@ import { type GroupOffset, readGroupOffsets } from "../../backup/restore/topic-o
 import type { TopicSource } from "../../backup/restore/topic-reader.ts";
 import { readTopicSchemas, type TopicSchemas } from "../../backup/restore/topic-schemas.ts";
 import { renderBytes } from "../../base/text/render-bytes.ts";
+import { renderTime } from "../../base/text/render-time.ts";
 import { keepTrouble, mistake, nonRetryable, Trouble } from "../../base/trouble.ts";
 import { toKafkaValue } from "../../client/admin/setting-values.ts";
 import { TopicRestore } from "../../client/admin/topics/topic-restore.ts";
@@ -24,7 +25,7 @@ import { counted, renderJson, renderLines, renderTable } from "../output.ts";
 import type { BrokerSession } from "../remote/broker-session.ts";
 import { openRegistry } from "../remote/schemas/open-registry.ts";
 import { parseSettings } from "../setting-arguments.ts";
-import { type BackupPlace, choosePoint, describePartial, showTime, withBackup } from "./backup-session.ts";
+import { type BackupPlace, choosePoint, describePartial, withBackup } from "./backup-session.ts";
 import { readChosenTime } from "./point-choice.ts";
 import { type RestoredSchemas, restoreSchemas } from "./restore-schemas.ts";
 import { describeSource, getSourcePoint } from "./restore-source.ts";
@@ -146,7 +147,7 @@ function refuseTarget({ topicId, source }: RestoreAnswer, { name, isOffsetsOnly,
 function findTopic(image: ClusterImage, { number, timeMs }: Point, name: string): TopicState {
   const topic = [...image.topics()].find((each) => each.name === name);
   if (topic !== undefined && !isRestoring(topic)) return topic;
-  const message = `point ${number} of ${showTime(timeMs)} has ${topic === undefined ? "no topic" : "only an unfinished restore of topic"} ${name}`;
+  const message = `point ${number} of ${renderTime(timeMs, "ms")} has ${topic === undefined ? "no topic" : "only an unfinished restore of topic"} ${name}`;
   throw mistake(
     "unknown-topic",
     message,
@@ -263,7 +264,7 @@ interface Result {
 
 async function report({ output, print }: BrokerSession, { point, topic }: TopicSource, result: Result): Promise<void> {
   const { args, groups, schemas, hasOffsets, warnings, readBytes } = result;
-  const time = showTime(point.timeMs);
+  const time = renderTime(point.timeMs, "ms");
   const partitions = result.partitions.map(({ partition, logStartOffset, endOffset }) => ({ partition, logStartOffset, endOffset }));
   const isOfTopic = (place: string): boolean => place.replace(/-\d+$/, "") === topic.name;
   const partialTransactions = point.partialTransactions.filter((each) => each.partitions.length === 0 || each.partitions.some(isOfTopic));

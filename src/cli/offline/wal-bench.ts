@@ -14,7 +14,7 @@
 
 import type { Clock } from "../../base/clock.ts";
 import { codeOf, invalidValue, mistake, type Trouble } from "../../base/trouble.ts";
-import { parseAmount } from "../../base/units.ts";
+import { parseAmount, showAmount } from "../../base/units.ts";
 import { parseSize } from "../../config/values.ts";
 import type { WriteMethod } from "../../native/addon.ts";
 import { countFlushes, type DeviceQueue, describeQueue } from "../../storage/wal/device-queue.ts";
@@ -158,16 +158,7 @@ function parseBytes(option: string, text: string, most: number): number {
   return bytes;
 }
 
-function showBytes(bytes: number): string {
-  for (const [unit, name] of [
-    [GIBIBYTE, "GiB"],
-    [MEBIBYTE, "MiB"],
-    [KIBIBYTE, "KiB"],
-  ] as const) {
-    if (bytes % unit === 0) return `${bytes / unit} ${name}`;
-  }
-  return `${bytes} B`;
-}
+const showBytes = (bytes: number): string => showAmount(BigInt(bytes), "bytes");
 
 /**
  * Opens the device or file for the benchmark, or rejects without changing it if it must not be overwritten. With --force, the first MiB of

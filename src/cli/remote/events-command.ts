@@ -1,10 +1,10 @@
 /** `weir cluster events` lists the cluster's events. `weir cluster forget` removes a broker that has left from the list of brokers. */
+import { renderTime } from "../../base/text/render-time.ts";
 import { unsupported } from "../../client/admin/brokers.ts";
 import { forgetBroker, readClusterEvents } from "../../client/admin/cluster-events.ts";
 import type { EventRequest } from "../../protocol/broker-report.ts";
 import { renderJson, renderTable } from "../output.ts";
 import type { BrokerSession } from "./broker-session.ts";
-import { renderTime } from "./render-attention.ts";
 
 export async function listEvents({ client, output, print, warn }: BrokerSession, question: EventRequest): Promise<void> {
   const report = await client.retrying(() => readClusterEvents(client, question));

@@ -1,11 +1,10 @@
 /** Renders findings (errors, warnings and notes) as text for a terminal. All commands use it. */
+import { renderTime } from "../../base/text/render-time.ts";
 import type { Attention } from "../../client/admin/attention.ts";
 import { listApplicationLines, SENTENCE_CHARACTERS, showText } from "./client-text.ts";
 
 const LABELS = { error: "error", warning: "warning", info: "note" } as const;
 const LABEL_WIDTH = 9;
-
-export const renderTime = (atMs: number): string => new Date(atMs).toISOString().replace(/\.\d+Z$/, "Z");
 
 /** Renders each finding, with its remedy and its applications below it. Clients choose some of the strings, so all are escaped. */
 export function renderAttention(attention: readonly Attention[], indent = ""): string {

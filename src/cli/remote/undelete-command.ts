@@ -1,6 +1,7 @@
 /** `weir topic undelete`, `weir topic list --deleted` and `weir topic delete --purge --id`. */
 
 import { renderBytes } from "../../base/text/render-bytes.ts";
+import { renderTime } from "../../base/text/render-time.ts";
 import { chooseNewest, findDeleted, listDeleted, purgeDeleted, undeleteTopic } from "../../client/admin/deleted-topics.ts";
 import { findPurgeLoss } from "../../client/admin/table-loss.ts";
 import { findCopyWarnings, refuseLostSchemas } from "../../client/registry/topic-subjects.ts";
@@ -20,13 +21,11 @@ export interface UndeleteFlags {
   readonly config: readonly string[];
 }
 
-const showTime = (timeMs: number): string => new Date(timeMs).toISOString().replace(/\.\d+Z$/, "Z");
-
 const showEnd = ({ expiresAtMs, holdsTableRows }: DeletedTopic): string =>
-  holdsTableRows ? "table drop" : expiresAtMs === NEVER_EXPIRES_MS ? "purge" : showTime(expiresAtMs);
+  holdsTableRows ? "table drop" : expiresAtMs === NEVER_EXPIRES_MS ? "purge" : renderTime(expiresAtMs);
 
 function toRow({ name, topicId, cause, partitions, sizeBytes, deletedAtMs, expiresAtMs }: DeletedTopic) {
-  return { name, partitions, sizeBytes, cause, deletedAt: showTime(deletedAtMs), keptUntil: showTime(expiresAtMs), topicId };
+  return { name, partitions, sizeBytes, cause, deletedAt: renderTime(deletedAtMs), keptUntil: renderTime(expiresAtMs), topicId };
 }
 
 export async function listDeletedTopics({ client, output, print, warn }: BrokerSession): Promise<void> {

@@ -3,6 +3,7 @@
  * refuses a record that is wrong or that the broker would reject. It stores nothing, so its caller can check a whole import first.
  * `topic-schemas.ts` chooses the schemas before it.
  */
+import { renderTime } from "../../base/text/render-time.ts";
 import { showAmount } from "../../base/units.ts";
 import { RECORD_PARTS } from "../../config/topics/record-parts.ts";
 import { type BatchOptions, buildBatch, type RecordHeader } from "../../protocol/records.ts";
@@ -206,7 +207,7 @@ export class WriteCheck {
       return new WriteRefusal("invalid-timestamp", `the timestamp ${timestamp} is further from now than ${limit} of topic ${name} allows`);
     const retentionMs = settings["retention.ms"] ?? -1;
     if (timestamp < 0n || retentionMs < 0 || ageMs <= retentionMs || !settings["cleanup.policy"]?.includes("delete")) return undefined;
-    const [time, kept] = [new Date(Number(timestamp)).toISOString().replace(/\.\d+Z$/, "Z"), showAmount(BigInt(retentionMs), "ms")];
+    const [time, kept] = [renderTime(timestamp), showAmount(BigInt(retentionMs), "ms")];
     return this.#refuse("beyond-retention", `the record is from ${time}, and topic ${name} deletes records that are older than ${kept}`);
   }
 

@@ -1,5 +1,6 @@
 /** `weir token`: delegation tokens, with which clients authenticate as a user without the user's password. */
 
+import { renderTime } from "../../../base/text/render-time.ts";
 import { usage } from "../../../base/trouble.ts";
 import { expectNone } from "../../../client/client-troubles.ts";
 import { ErrorCodes } from "../../../protocol/error-codes.ts";
@@ -98,16 +99,14 @@ async function show({ output, print }: BrokerSession, tokens: readonly Described
     hmac: Buffer.from(token.hmac).toString("base64"),
     owner: `${token.principalType}:${token.principalName}`,
     renewers: token.renewers.map(({ principalType, principalName }) => `${principalType}:${principalName}`),
-    expires: formatTime(token.expiryTimestamp),
-    max: formatTime(token.maxTimestamp),
+    expires: renderTime(token.expiryTimestamp),
+    max: renderTime(token.maxTimestamp),
   }));
   rows.sort((left, right) => (left.token < right.token ? -1 : 1));
   if (output === "json") return print(renderJson({ tokens: rows }));
   const cells = rows.map(({ renewers, ...row }) => [row.token, row.hmac, row.owner, renewers.join(",") || "-", row.expires, row.max]);
   return print(renderTable(["token", "hmac", "owner", "renewers", "expires", "max"], cells));
 }
-
-const formatTime = (ms: bigint): string => `${new Date(Number(ms)).toISOString().slice(0, 19)}Z`;
 
 function parsePrincipal(text: string): { readonly principalType: string; readonly principalName: string } {
   const [, principalType = "", principalName = ""] = /^([^:]+):(.+)$/s.exec(text) ?? [];

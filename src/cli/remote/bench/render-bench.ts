@@ -1,4 +1,5 @@
 /** The progress and the result of `weir bench` as text for a terminal. */
+import { renderTime } from "../../../base/text/render-time.ts";
 import type { BenchLoad } from "../../../bench/bench-options.ts";
 import type { BenchResult, Percentiles } from "../../../bench/bench-result.ts";
 import type { BenchProgress, ReadingProgress } from "../../../bench/bench-run.ts";
@@ -109,7 +110,7 @@ function renderStalls({ stalls, stallCount, startedAtMs }: BenchResult, { events
     ].map((line) => `  ${line}`);
   const rows = stalls.map((stall) => [
     showRunTime(stall.startMs),
-    new Date(startedAtMs + stall.startMs).toISOString().replace(/\.\d+Z$/, "Z"),
+    renderTime(startedAtMs + stall.startMs),
     showLatency(stall.lengthMs),
     describeStall(stall),
   ]);

@@ -2,11 +2,12 @@
  * Describes a benchmark run for its report: version, machine, security and command line. Of the client's properties, it shows only those
  * for security and batching.
  */
+
 import { hideSecrets } from "../../../base/hide-secrets.ts";
+import { renderDecimalBytes } from "../../../base/text/render-bytes.ts";
 import { toShellWord } from "../../../base/text/shell-word.ts";
 import type { BenchLoad } from "../../../bench/bench-options.ts";
 import type { RunSetting } from "../../../bench/report/render-report.ts";
-import { showBytes } from "../../../bench/result-words.ts";
 import { describeVersion } from "../../../broker/version.ts";
 import type { KafkaClientOptions } from "../../../client/kafka-client.ts";
 import { getSecurityProtocol } from "../../../client/settings/client-security.ts";
@@ -66,7 +67,7 @@ export function describeSetting(
   const protocol = getSecurityProtocol({ tls, login });
   return {
     version: describeVersion(),
-    machine: `${cpus} × ${cpuModel ?? "CPU"}, ${showBytes(memoryBytes)}, ${architecture} ${kernel}`,
+    machine: `${cpus} × ${cpuModel ?? "CPU"}, ${renderDecimalBytes(memoryBytes)}, ${architecture} ${kernel}`,
     security: login === undefined ? protocol : `${protocol}, ${login.mechanism}`,
     command: renderCommand(load, flags),
   };

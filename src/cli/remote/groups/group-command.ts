@@ -4,6 +4,7 @@
  */
 
 import { showElapsed } from "../../../base/text/elapsed.ts";
+import { renderTime } from "../../../base/text/render-time.ts";
 import { codeOf, escapeControls, keepTrouble, type Trouble } from "../../../base/trouble.ts";
 import { unsupported } from "../../../client/admin/brokers.ts";
 import {
@@ -32,7 +33,7 @@ import type { BrokerSession } from "../broker-session.ts";
 import { escapeInvisible, listApplicationLines, nameApplications } from "../client-text.ts";
 import { readKnown } from "../known-answers.ts";
 import { reportDeletions } from "../outcomes.ts";
-import { renderAttention, renderTime } from "../render-attention.ts";
+import { renderAttention } from "../render-attention.ts";
 import { readGroupNotes, renderHistory, toHistoryJson } from "./group-notes.ts";
 import { renderFacts, renderGroupTrend, renderSubscriptions } from "./render-facts.ts";
 import { toTransactionJson } from "./transaction-command.ts";

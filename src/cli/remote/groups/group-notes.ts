@@ -2,6 +2,7 @@
  * The extra information in `weir group describe`: the group's client applications, the problems that brokers have diagnosed (findings), and
  * its rebalance history. The command also works if these cannot be read.
  */
+import { renderTime } from "../../../base/text/render-time.ts";
 import { keepTrouble } from "../../../base/trouble.ts";
 import type { Application } from "../../../client/admin/clients/add-applications.ts";
 import { readGroupApplications } from "../../../client/admin/findings/find-applications.ts";
@@ -12,7 +13,6 @@ import type { GroupEventFields, GroupHistoryFields } from "../../../protocol/gro
 import { type Cell, counted, renderTable } from "../../output.ts";
 import type { BrokerSession } from "../broker-session.ts";
 import { CELL_CHARACTERS, SENTENCE_CHARACTERS, showText } from "../client-text.ts";
-import { renderTime } from "../render-attention.ts";
 
 const MEMBER_ID_END = 8;
 

@@ -1,5 +1,6 @@
 /** Parses offsets and times for `--from`, `--to`, `--at` and `--deliver-at`. All functions throw Trouble "usage". */
 
+import { renderTime } from "../../../base/text/render-time.ts";
 import { invalidValue } from "../../../base/trouble.ts";
 import { parseAmount } from "../../../base/units.ts";
 import { EARLIEST, LATEST } from "../../../client/consumer.ts";
@@ -86,7 +87,7 @@ function isInCalendar(date: string): boolean {
   return !Number.isNaN(dayMs) && new Date(dayMs).toISOString().startsWith(date);
 }
 
-export const showTime = (timeMs: bigint): string => new Date(Number(timeMs)).toISOString().replace(".000Z", "Z");
+export const showTime = (timeMs: bigint): string => renderTime(timeMs, timeMs % 1000n === 0n ? "seconds" : "ms");
 
 /** Formats the time that a position stands for. Returns undefined for an offset, and for the beginning or the end of a log. */
 export function showTimeOf(place: Place): string | undefined {

@@ -1,7 +1,9 @@
 /** `weir table list`, `describe`, `resume` and `drop`. */
+
 import { formatHostAndPort } from "../../../base/ip-address.ts";
 import { showElapsed } from "../../../base/text/elapsed.ts";
 import { renderBytes } from "../../../base/text/render-bytes.ts";
+import { renderTime } from "../../../base/text/render-time.ts";
 import { escapeControls } from "../../../base/trouble.ts";
 import { tryInTime } from "../../../client/admin/ask-brokers.ts";
 import { listDeleted } from "../../../client/admin/deleted-topics.ts";
@@ -19,8 +21,6 @@ const IN_MEMORY = "No reader can open this table's files, because they are in th
 const showName = ({ namespace, name }: TableFields): string => `${namespace}.${name}`;
 const showLag = (lagMs: number | null): Cell => (lagMs === null ? null : showElapsed(lagMs));
 const showSize = (bytes: number | null): Cell => (bytes === null ? null : renderBytes(bytes));
-const showTime = (timeMs: number | null | undefined): Cell =>
-  timeMs === null || timeMs === undefined ? null : new Date(timeMs).toJSON()?.replace(/\.\d+Z$/, "Z");
 /** Renders JSON with control characters escaped, because errors and column names have text from records and schemas. */
 const toJson = (value: unknown): string => escapeHighControls(renderJson(value));
 
@@ -76,7 +76,7 @@ export function renderDescription(table: TableFields): string {
     ...ifKnown("remedy", problem?.remedy),
     ["lag", showLag(lagMs)],
     ["offsets behind", lagOffsets],
-    ["last commit", showTime(table.committedAtMs)],
+    ["last commit", table.committedAtMs ? renderTime(table.committedAtMs) : null],
     ["committer", table.committer === null ? null : `broker ${table.committer}`],
     ["rows", table.rows],
     ["error rows", table.errorRows],
@@ -92,7 +92,7 @@ export function renderDescription(table: TableFields): string {
   const section = (titles: readonly string[], rows: readonly (readonly Cell[])[] = []) =>
     rows.length === 0 ? [] : [renderTable(titles, rows)];
   const partitions = detail?.partitions.map(({ partition, offset, end }) => [partition, offset, end]);
-  const lost = gaps.map(({ partition, from, to, atMs }) => [partition, from, to - 1, showTime(atMs)]);
+  const lost = gaps.map(({ partition, from, to, atMs }) => [partition, from, to - 1, atMs === undefined ? null : renderTime(atMs)]);
   const columns = detail?.columns.map(({ name, type }) => [name, type]);
   return [
     fields,

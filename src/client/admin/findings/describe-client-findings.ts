@@ -1,5 +1,7 @@
 /** Builds the messages of the findings about producers and connections. It does no IO. */
+
 import { showElapsed } from "../../../base/text/elapsed.ts";
+import { renderTime } from "../../../base/text/render-time.ts";
 import type { KeySample, MetadataOnlyFields, OldTimestampFields, PartitionName } from "../../../protocol/clients/client-findings-report.ts";
 import { type ApplicationName, toApplicationId } from "../../../protocol/clients/clients-report.ts";
 import type { Finding, NamedApplication } from "./finding.ts";
@@ -66,11 +68,10 @@ export function describeOldTimestamps(parts: readonly OldTimestampFields[]): Fin
   // two need different advice, so only the reports of the same kind as the latest one are counted.
   const alike = parts.filter((part) => part.isLikeSeconds === isLikeSeconds);
   const records = alike.reduce((sum, part) => sum + part.records, 0);
-  const toDate = (ms: number): string => new Date(ms).toISOString().replace(/\.\d+Z$/, "Z");
   const seen = `Topic ${topic} has received ${countOf(records, "record")} with timestamps older than its retention of ${showElapsed(retentionMs)}, the last ${showElapsed(agoMs)} ago.`;
   const example = isLikeSeconds
-    ? `The timestamps look like seconds: ${timestamp} is ${toDate(timestamp)} as milliseconds, and ${toDate(timestamp * 1000)} as seconds.`
-    : `One timestamp was ${toDate(timestamp)}.`;
+    ? `The timestamps look like seconds: ${timestamp} is ${renderTime(timestamp)} as milliseconds, and ${renderTime(timestamp * 1000)} as seconds.`
+    : `One timestamp was ${renderTime(timestamp)}.`;
   const loss = "Retention deletes such records at its next check, unless newer records lie before them or are stored together with them.";
   return {
     severity: "warning",

@@ -1,4 +1,6 @@
 /** Formats numbers and times as text for the console. An unknown value is shown as a dash, never as 0. */
+import { renderDecimalBytes } from "../../../base/text/render-bytes.ts";
+
 type Maybe<T> = T | null | undefined;
 
 export const UNKNOWN = "–";
@@ -28,11 +30,7 @@ export function formatCompact(value: Maybe<number>): string {
 
 /** Formats a size in decimal units (powers of 1,000), such as "1.5 MB". */
 export function formatBytes(bytes: Maybe<number>): string {
-  if (bytes === null || bytes === undefined) return UNKNOWN;
-  const units = ["B", "kB", "MB", "GB", "TB", "PB", "EB"];
-  let [value, unit] = [Math.round(bytes), 0];
-  for (; Math.abs(value) >= 999.5 && unit < units.length - 1; unit++) value /= 1000;
-  return `${threeDigits.format(value)} ${units[unit]}`;
+  return typeof bytes === "number" ? renderDecimalBytes(bytes) : UNKNOWN;
 }
 
 export function formatByteRate(bytesPerSecond: Maybe<number>): string {

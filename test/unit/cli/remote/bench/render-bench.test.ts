@@ -1,10 +1,17 @@
 import { expect, test } from "bun:test";
-import { showBytes } from "../../../../../src/bench/result-words.ts";
+import { renderDecimalBytes } from "../../../../../src/base/text/render-bytes.ts";
 import { renderProgress, renderResult } from "../../../../../src/cli/remote/bench/render-bench.ts";
 import { BILL, LOAD, makeEvent, makeFacts, makeResult, makeTimeline, STALL } from "../../../support/bench-results.ts";
 
 test("sizes are in powers of 1,000", () => {
-  expect([0, 24, 1_000, 16_384, 999_999, 12_500_000].map(showBytes)).toEqual(["0 B", "24 B", "1 kB", "16.4 kB", "1 MB", "12.5 MB"]);
+  expect([0, 24, 1_000, 16_384, 999_999, 12_500_000].map(renderDecimalBytes)).toEqual([
+    "0 B",
+    "24 B",
+    "1 kB",
+    "16.4 kB",
+    "1 MB",
+    "12.5 MB",
+  ]);
 });
 
 test("a line of progress says when records wait", () => {
