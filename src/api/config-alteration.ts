@@ -14,7 +14,6 @@ import { fromStoredNames, STORED_LEVEL, toStoredName } from "../config/sources/s
 import { findInternalSettingError, findTopicConfigError, getBrokerDefault, getTopicSetting } from "../config/topic-settings.ts";
 import { findBatchSizeWarning } from "../config/topics/batch-limit.ts";
 import { findTopicNameError } from "../config/topics/topic-names.ts";
-import { findTopicFormatError } from "../metadata/cluster-format.ts";
 import type { ConfigChange } from "../metadata/cluster-metadata.ts";
 import { describeRestoring, isRestoring } from "../metadata/topics/restoring-topics.ts";
 import { ConfigResourceType } from "../protocol/config-resource.ts";
@@ -206,7 +205,7 @@ function findResourceError({ config }: Services, { resourceType, resourceName }:
 }
 
 function findValuesError(
-  { config, metadata }: Services,
+  { config }: Services,
   { resourceType, resourceName }: ConfigResource,
   configs: ReadonlyMap<string, string>,
 ): ApiError | undefined {
@@ -222,9 +221,7 @@ function findValuesError(
   if (resourceType === ConfigResourceType.GROUP && resourceName === "") return invalidRequest("Default group resources are not allowed.");
   const message =
     resourceType === ConfigResourceType.TOPIC
-      ? (findTopicConfigError(config, configs) ??
-        findTopicFormatError(metadata.image, configs) ??
-        findInternalSettingError(resourceName, configs))
+      ? (findTopicConfigError(config, configs) ?? findInternalSettingError(resourceName, configs))
       : findGroupConfigError(config, configs);
   return message === undefined ? undefined : invalidConfig(message);
 }

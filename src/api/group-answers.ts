@@ -8,7 +8,6 @@ import type { Assignment } from "../group/consumer/consumer-group-types.ts";
 import type { GroupError } from "../group/group-types.ts";
 import type { Refusal } from "../group/members/member-types.ts";
 import type { ImageView, TopicView } from "../metadata/cluster-metadata.ts";
-import { findQueuesFormatError } from "../metadata/features.ts";
 import { ErrorCodes, errorInfo } from "../protocol/error-codes.ts";
 import type { Assignment as DescribedAssignment } from "../protocol/messages/consumer-group-describe.ts";
 import { attachExplanation, markAsBudgetRejection } from "./applications/error-notes.ts";
@@ -138,13 +137,8 @@ export function describeRefusal({ error, message }: Refusal): ErrorFields {
   return describeCode(groupErrorCode(error), message === "" ? undefined : message);
 }
 
-/**
- * Returns the UNSUPPORTED_VERSION error that a share group request gets while share groups are not enabled. The error has a message only if
- * the cause is that the cluster's format level (`weir.format`) is too low.
- */
-export function describeUnserved(image: ImageView): ErrorFields {
-  return withMessage(ErrorCodes.UNSUPPORTED_VERSION, findQueuesFormatError(image) ?? "");
-}
+/** The error of a request for a share group or a streams group while that type of group is disabled. */
+export const UNSERVED: ErrorFields = { errorCode: ErrorCodes.UNSUPPORTED_VERSION, errorMessage: null };
 
 /** Formats the client's host as Java formats an InetAddress: "/127.0.0.1". */
 export function clientHostOf(context: RequestContext): string {

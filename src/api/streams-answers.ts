@@ -1,7 +1,7 @@
 /** Helpers of the request handlers for Kafka Streams groups (KIP-1071). */
 import { TOPOLOGY_PLUGIN } from "../config/checks/group-checks.ts";
 import { getStreamsLevel } from "../metadata/features.ts";
-import { describeUnserved, type ErrorFields, withMessage } from "./group-answers.ts";
+import { type ErrorFields, UNSERVED, withMessage } from "./group-answers.ts";
 import type { ApiServices } from "./services.ts";
 
 type Services = Pick<ApiServices, "config" | "metadata">;
@@ -24,7 +24,7 @@ export function describeError(errorCode: number, message = ""): ErrorFields {
  */
 export function findStreamsUnserved({ config, metadata }: Services): ErrorFields | undefined {
   const isServed = config.getList("group.coordinator.rebalance.protocols").includes("streams") && getStreamsLevel(metadata.image) >= 1;
-  return isServed ? undefined : describeUnserved(metadata.image);
+  return isServed ? undefined : UNSERVED;
 }
 
 export function keepsTopologyDescriptions({ config }: Services): boolean {

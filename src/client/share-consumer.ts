@@ -5,7 +5,6 @@
  */
 import { randomUuid } from "../base/random.ts";
 import { nonRetryable, Trouble } from "../base/trouble.ts";
-import { ERROR_CAUSE } from "../protocol/causes/error-causes.ts";
 import type { BlockCodecs } from "../protocol/compression.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import { newShareGroupHeartbeatRequest, shareGroupHeartbeatApi } from "../protocol/messages/share-group-heartbeat.ts";
@@ -97,8 +96,7 @@ export class ShareConsumer {
       this.#epoch = JOIN_EPOCH;
       return this.#heartbeat();
     }
-    // If the cluster format is too old for share groups, the broker's own message is kept, because it names the remedy.
-    if (answer.errorCode === ErrorCodes.UNSUPPORTED_VERSION && ERROR_CAUSE.read(answer)?.kind !== "format-too-old") throw sharingIsOff();
+    if (answer.errorCode === ErrorCodes.UNSUPPORTED_VERSION) throw sharingIsOff();
     expectSuccess(answer, `share group ${groupId}`);
     this.#isTopicStale ||= answer.memberEpoch !== this.#epoch;
     this.#epoch = answer.memberEpoch;

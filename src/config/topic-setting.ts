@@ -26,11 +26,6 @@ export interface TopicSetting {
   readonly defaultValue: string;
   /** The broker settings that supply this setting's default, from highest to lowest precedence. */
   readonly synonyms: readonly TopicSynonym[];
-  /**
-   * The lowest version of the cluster's metadata format that allows this setting on a topic. The value must be a key of `FORMAT_LEVELS`,
-   * which the compiler checks in `metadata/cluster-format.ts`. Only the settings of Weir's first release may use "any".
-   */
-  readonly format: string;
   /** Whether a client may apply this setting to `__consumer_offsets`, `__transaction_state` and `__share_group_state`. */
   readonly isForInternalTopics: boolean;
   /** docs/configuration.md and the console show this text. */

@@ -19,7 +19,7 @@ const TABLE_PREFIX = "weir.table";
 const DECLARED = [...KAFKA_TOPIC_SETTINGS, ...WEIR_TOPIC_SETTINGS, ...CONFLUENT_TOPIC_SETTINGS];
 type Declared = (typeof DECLARED)[number];
 
-export const TOPIC_SETTINGS: readonly (TopicSetting & { readonly format: Declared["format"] })[] = DECLARED;
+export const TOPIC_SETTINGS: readonly TopicSetting[] = DECLARED;
 
 export type TopicSettingName = Declared["name"];
 type NameWithoutSynonyms = Extract<Declared, { synonyms: readonly [] }>["name"];

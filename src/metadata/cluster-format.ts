@@ -9,7 +9,6 @@
  * created, or when an operator raises it. Until then, a cluster with one broker can go back to an earlier release.
  */
 
-import { getTopicValue, TOPIC_SETTINGS } from "../config/topic-settings.ts";
 import { isPlainS3 } from "../objectstore/kinds/plain-s3.ts";
 import { UnknownRecord } from "./records.ts";
 
@@ -174,21 +173,6 @@ export function formatLevelOf(features: ReadonlyMap<string, number>): number {
 /** Throws UnknownRecord if the cluster format is newer than this release can read. */
 export function refuseNewerFormat(level: number): void {
   if (level > NEWEST_FORMAT) throw new UnknownRecord(`cluster format ${level}; this release reads up to ${NEWEST_FORMAT}`);
-}
-
-/**
- * Returns an error message if a topic setting needs a newer metadata format than the cluster has. A broker of an earlier release would not
- * obey such a setting, and would refuse every further change of the topic's settings.
- */
-export function findTopicFormatError(source: FormatSource, configs: ReadonlyMap<string, string>): string | undefined {
-  for (const { name, format } of TOPIC_SETTINGS) {
-    // The compiler fails here if the `format` of a topic setting is not a key of FORMAT_LEVELS.
-    if (format !== "any" && configs.has(name) && !allows(source, format)) return describeFormatNeed(format, name);
-  }
-  if (getTopicValue(configs, "remote.storage.enable") && !allows(source, "tieredTopics")) {
-    return describeFormatNeed("tieredTopics", "remote.storage.enable=true");
-  }
-  return undefined;
 }
 
 /** Returns whether a feature is Weir's own, such as `weir.format`, and not one of Kafka's. */

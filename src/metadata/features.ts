@@ -6,7 +6,6 @@
  *
  * `metadata.version` has no effect on Weir's own formats. It exists because tools and clients look at it.
  */
-import { allows, describeFormatNeed, type FormatSource } from "./cluster-format.ts";
 
 export interface SupportedFeature {
   readonly name: string;
@@ -27,35 +26,18 @@ export const SUPPORTED_FEATURES: readonly SupportedFeature[] = [
   { name: STREAMS_VERSION, min: 0, max: 1 },
 ];
 
-export interface FeatureSource extends FormatSource {
+export interface FeatureSource {
   getFinalizedFeatures(): ReadonlyMap<string, number>;
 }
 
-/**
- * Returns true for `share.version` and `streams.version`. Their stored levels are treated as 0 until the cluster's format version is at
- * least 9. Older releases of Weir stored these levels without implementing share groups or streams groups.
- */
-export function needsQueuesFormat(feature: string): boolean {
-  return feature === SHARE_VERSION || feature === STREAMS_VERSION;
-}
-
-function getServedLevel(image: FeatureSource, feature: string): number {
-  return allows(image, "queues") ? (image.getFinalizedFeatures().get(feature) ?? 0) : 0;
-}
-
-/** Returns the effective level of `share.version`. At level 0, share groups are disabled. */
+/** Returns the level of `share.version`. At level 0, share groups are disabled. */
 export function getShareLevel(image: FeatureSource): number {
-  return getServedLevel(image, SHARE_VERSION);
+  return image.getFinalizedFeatures().get(SHARE_VERSION) ?? 0;
 }
 
-/** Returns the effective level of `streams.version`. At level 0, streams groups are disabled. */
+/** Returns the level of `streams.version`. At level 0, streams groups are disabled. */
 export function getStreamsLevel(image: FeatureSource): number {
-  return getServedLevel(image, STREAMS_VERSION);
-}
-
-/** Returns an error message if the cluster format is too old for share groups and streams groups. */
-export function findQueuesFormatError(image: FormatSource): string | undefined {
-  return allows(image, "queues") ? undefined : describeFormatNeed("queues", "A share group or a streams group");
+  return image.getFinalizedFeatures().get(STREAMS_VERSION) ?? 0;
 }
 
 /** The name of the feature `kraft.version`. It gets special treatment, because Kafka never allows a downgrade of it. */

@@ -123,7 +123,7 @@ export interface RelayCostFields extends StreamCountFields {
   /** Bytes that took a lane because parcels had failed. */
   readonly failedBytes: number;
   readonly parcelDollars: number;
-  /** The share of their bytes that lanes send now, or would send. It is absent if the cluster format allows only parcels. */
+  /** The share of their bytes that lanes send now, or would send. Release 0.7.0 omits it below cluster format 18. */
   readonly laneShare?: number;
 }
 

@@ -154,11 +154,6 @@ export interface VitalFields {
    * example, with the reason.
    */
   readonly rejecting?: (NamedPartition & { readonly count: number; readonly reason: string | null }) | undefined;
-  /**
-   * The cluster's storage format level, and the command that raises it. It is sent only if the request asks for the cluster-wide totals
-   * (`isSurveyed`), and only if this broker supports a newer format.
-   */
-  readonly oldFormat?: { readonly level: number; readonly upgradeCommand: string } | undefined;
 }
 
 /**

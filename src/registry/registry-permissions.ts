@@ -8,10 +8,10 @@
  * the subject. A further version needs WRITE on the subject itself, because other producers' schemas may depend on it.
  */
 
+import type { MapSource } from "../metadata/maps/metadata-map.ts";
 import { toTenantPrefix } from "../metadata/maps/tenants.ts";
 import { PROTO_IMPORTS } from "../security/acl.ts";
 import { AclResource, type Authorizer, CLUSTER_NAME, nameOf, Operation, type Who } from "../security/authorizer.ts";
-import type { SharingSource } from "../security/tenants/shared-topics.ts";
 import type { Caller } from "./cluster/registry-call.ts";
 import { quote, RegistryError } from "./registry-error.ts";
 import { TenantSubjects } from "./tenant-subjects.ts";
@@ -55,7 +55,7 @@ export class RegistryPermissions {
    * `hasStoredNames` is true for requests of the `weir` command and the console. A user of the tenant `shop` may then name its subject
    * `orders-value` with the tenant's prefix too, as `shop.orders-value`.
    */
-  constructor(authorizer: Authorizer, image: SharingSource, caller: Caller, hasStoredNames = false) {
+  constructor(authorizer: Authorizer, image: MapSource, caller: Caller, hasStoredNames = false) {
     this.names = new TenantSubjects(image, caller, hasStoredNames);
     this.#authorizer = authorizer;
     this.#caller = caller;

@@ -14,12 +14,13 @@
 
 import { tryReadSubjectTopic } from "../config/topics/record-parts.ts";
 import { tryReadTenantName } from "../config/topics/tenant-names.ts";
+import type { MapSource } from "../metadata/maps/metadata-map.ts";
 import { findTenant, findTenantOfMember, findTenantOfName, TENANTS, toTenantPrefix } from "../metadata/maps/tenants.ts";
 import { toShortName, toStoredName } from "../protocol/name-prefix.ts";
 import { asksForOtherTenants, tryReadSubjectTenant } from "../protocol/tenants/named-tenants.ts";
 import { DEFAULT_CONTEXT, getContext, qualify, splitSubject } from "../schema/subject-names.ts";
 import { Operation } from "../security/authorizer.ts";
-import { listOwners, mayUseShared, type SharingSource } from "../security/tenants/shared-topics.ts";
+import { listOwners, mayUseShared } from "../security/tenants/shared-topics.ts";
 import type { Caller } from "./cluster/registry-call.ts";
 import type { RegistryState, Version } from "./state/registry-state.ts";
 import { getMode } from "./state/settings.ts";
@@ -45,14 +46,14 @@ export class TenantSubjects {
   /** If the caller belongs to a tenant, the other tenants that give it access to some of their topics. */
   readonly owners: readonly string[];
   readonly #caller: Caller;
-  readonly #image: SharingSource;
+  readonly #image: MapSource;
   readonly #hasStoredNames: boolean;
 
   /**
    * `hasStoredNames` is true for requests of the `weir` command and the console. A user of the tenant `shop` may then name its subject
    * `orders-value` with the tenant's prefix too, as `shop.orders-value`.
    */
-  constructor(image: SharingSource, caller: Caller, hasStoredNames = false) {
+  constructor(image: MapSource, caller: Caller, hasStoredNames = false) {
     this.#image = image;
     this.member = caller === "broker" ? undefined : findTenantOfMember(image, caller.principal)?.name;
     this.home = this.member === undefined ? DEFAULT_CONTEXT : toTenantContext(this.member);

@@ -4,13 +4,9 @@
  *
  * Tenant isolation is checked before all of that (`tenants/tenant-boundary.ts`). The index and the decisions are cached until the ACLs
  * change.
- *
- * A user's groups (`Group:` principals) count only once the cluster format is too new for releases without that feature. A broker of such a
- * release would ignore a DENY for a group.
  */
 import type { AuthorizerSettings } from "../config/security/authorizer-settings.ts";
 import { MAX_TOPIC_NAME_LENGTH, tryReadResyncedName } from "../config/topics/topic-names.ts";
-import { allows, type FormatSource } from "../metadata/cluster-format.ts";
 import type { ImageView } from "../metadata/cluster-metadata.ts";
 import type { MapSource } from "../metadata/maps/metadata-map.ts";
 import { SOURCE_NAMES } from "../metadata/maps/topic-history.ts";
@@ -19,7 +15,7 @@ import { type Acl, Permission } from "./acl.ts";
 import { AclIndex } from "./acl-index.ts";
 import { ACLS } from "./acl-store.ts";
 import { AclResource, type Authorizer, nameOf, Operation, type StatedVerdict, type TenantView, type User, type Who } from "./authorizer.ts";
-import { GROUPS_IGNORED, isGroup, UNKNOWN_GROUPS } from "./sasl/token-groups.ts";
+import { UNKNOWN_GROUPS } from "./sasl/token-groups.ts";
 import { VerdictCache } from "./verdict-cache.ts";
 
 /**
@@ -66,7 +62,7 @@ export interface BoundaryPort extends Pick<Authorizer, "findTenant" | "listAdmin
 export interface AclAuthorizerDependencies {
   readonly boundary: BoundaryPort;
   readonly settings: AuthorizerSettings;
-  readonly metadata: { readonly image: MapSource & FormatSource & Pick<ImageView, "getTopic"> };
+  readonly metadata: { readonly image: MapSource & Pick<ImageView, "getTopic"> };
   readonly logger: Logger;
   readonly metrics: Metrics;
 }
@@ -91,7 +87,6 @@ export class AclAuthorizer implements Authorizer {
     this.#verdicts.clear();
     this.#namedGroups = new WeakMap();
     this.#reportHostless();
-    this.#reportIgnoredGroups();
   });
 
   constructor(deps: AclAuthorizerDependencies) {
@@ -197,7 +192,7 @@ export class AclAuthorizer implements Authorizer {
   }
 
   #findNamedGroups({ groups: all }: Who): NamedGroups | undefined {
-    if (all === undefined || !allows(this.#deps.metadata.image, "groupAcls")) return undefined;
+    if (all === undefined) return undefined;
     const index = this.#current();
     const known = this.#namedGroups.get(all);
     if (known !== undefined) return known;
@@ -206,15 +201,6 @@ export class AclAuthorizer implements Authorizer {
     const named = { groups, key: JSON.stringify(groups), hasSuperUser };
     this.#namedGroups.set(all, named);
     return named;
-  }
-
-  #areGroupsIgnored(): boolean {
-    const { metadata, settings } = this.#deps;
-    return !allows(metadata.image, "groupAcls") && (this.#index.groups.size > 0 || [...settings.superUsers].some(isGroup));
-  }
-
-  #reportIgnoredGroups(): void {
-    if (this.#areGroupsIgnored()) this.#deps.logger.warn("acl.groups-ignored", GROUPS_IGNORED);
   }
 
   #current(): AclIndex {
@@ -270,8 +256,7 @@ export class AclAuthorizer implements Authorizer {
       resourceName: name,
     };
     const what = `${fields.operation} on ${fields.resourceType} ${name === undefined ? "(any)" : JSON.stringify(name)}`;
-    const hint = who.groups !== undefined && this.#areGroupsIgnored() ? `. ${GROUPS_IGNORED}` : "";
-    const message = `${JSON.stringify(who.principal)} ${isLogOnly ? "would be denied" : "was denied"} ${what}${hint}`;
+    const message = `${JSON.stringify(who.principal)} ${isLogOnly ? "would be denied" : "was denied"} ${what}`;
     logger.info(isLogOnly ? "acl.would-refuse" : "acl.refused", message, fields);
     return isLogOnly;
   }

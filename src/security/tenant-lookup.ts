@@ -12,7 +12,7 @@ export interface TenantLookup {
   findNamePrefix(name: string): string;
   /** Returns an error message if `addedCount` more partitions would exceed the limit of the topic's tenant. */
   findPartitionExcess(topic: string, addedCount: number): string | undefined;
-  /** Returns whether the ACL lets one tenant read or describe the topics of another, once the cluster format allows shares. */
+  /** Returns whether the ACL lets one tenant read or describe the topics of another. */
   isShare(acl: Acl): boolean;
   /** Returns whether the topic's tenant shares it with at least one user or user group of the tenant `reader`. */
   isSharedWith(reader: string | undefined, topic: string): boolean;

@@ -152,7 +152,6 @@ export const EVENTS = {
     "A client has changed topics, groups, settings, users, ACLs or the cluster, or tried to. The line says who, from where, what and with which result. Logged where there is an authorizer, or with `audit.log`, to which it belongs.",
   "audit.log-failed": "The file of `audit.log` cannot be written. Its lines are in the ordinary log until it can.",
   "acl.invalid-host": "A stored ACL applies to no client, because its host is neither an IP address nor a valid network.",
-  "acl.groups-ignored": "ACLs or `super.users` name a group, and groups have no effect below cluster format 16.",
   "acl.created": "A client created ACLs.",
   "acl.deleted": "A client deleted ACLs.",
   "acl.change-failed": "ACLs could not be changed, because the metadata log could not be written in time.",
@@ -164,8 +163,6 @@ export const EVENTS = {
   "quota.alter-failed": "Client quotas could not be changed, because the metadata log could not be written in time.",
   "feature.updated": "A client raised or lowered the finalized level of a feature.",
   "feature.format-effect": "The cluster was migrated, and stored ACLs or settings have another effect now. The line names the first 100.",
-  "feature.format-old":
-    "`share.version` or `streams.version` was raised, but has no effect yet. Run `weir features upgrade weir.format=9`.",
   "feature.update-failed": "Feature levels could not be changed, because the metadata log could not be written in time.",
   "server.accept-paused":
     "The limit of file descriptors or connections (`max.connections`) is reached. New connections wait in the listen backlog.",
@@ -517,7 +514,7 @@ export const EVENTS = {
   "compaction.done": "A partition was compacted, which keeps the newest record of each key. The line has the sizes.",
   "compaction.failed": "A partition could not be compacted. The line gives the reason. It is retried, less often if it keeps failing.",
   "compaction.keyless-removed":
-    "Log compaction removed records without a key, which were written before the topic was compacted. With `weir.format` 5 or later, `weir topic restore-uncleaned` brings them back.",
+    "Log compaction removed records without a key, which were written before the topic was compacted. `weir topic restore-uncleaned` brings them back.",
   "retention.applied":
     "Old records of a topic were deleted, because they exceeded `retention.ms` or `retention.bytes`. The line names the topic, the number of partitions and the newest deleted timestamp.",
   "retention.odd-timestamps":

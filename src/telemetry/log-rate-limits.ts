@@ -119,7 +119,6 @@ const RATE_LIMITS: ReadonlyMap<string, LogRateLimit> = new Map([
   ["console.login", ADMINISTRATION],
   ["console.logout", ADMINISTRATION],
   ["acl.refused", REFUSED],
-  ["acl.groups-ignored", ONCE_A_MINUTE],
   ["login.groups-unknown", REFUSED],
   ["admin.action", ADMINISTRATION],
   ["log.level-changed", ADMINISTRATION],

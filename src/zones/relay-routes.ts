@@ -11,7 +11,6 @@ import type { RelayMode } from "../config/zones/traffic-settings.ts";
 import { hasMark, isLeaving } from "../metadata/balance/marks.ts";
 import { readUnreached } from "../metadata/balance/unreached.ts";
 import { isRunning, isServing } from "../metadata/broker-status.ts";
-import { allows } from "../metadata/cluster-format.ts";
 import type { ImageView, TopicView } from "../metadata/cluster-metadata.ts";
 import type { TopicRulesCache } from "../partition/topic-rules.ts";
 import { mapRelays, type RelayMap, type ZonedBroker } from "./relay-map.ts";
@@ -49,10 +48,8 @@ export class RelayRoutes {
   #revision = 0;
   /** The ids of topics for which relaying was turned off while this process ran. Their consumers may still fetch from a relay. */
   readonly #formerTopicIds = new Set<string>();
-  /**
-   * The cluster format level and the settings revision from which `#modes` was computed. If either changes, all modes are computed again.
-   */
-  #modesBasis = "";
+  /** The revision of the settings from which `#modes` was computed. If it changes, all modes are computed again. */
+  #configRevision: number | undefined;
   /** The cluster metadata from which the topics' relay modes (`#modes`) were last computed. */
   #image: ImageView | undefined;
   /** The time at which relaying of Produce requests was last turned on or off for each topic, by topic id. */
@@ -139,18 +136,16 @@ export class RelayRoutes {
   #refreshModes(changedTopicIds: ReadonlySet<string>): void {
     const { config, metadata } = this.#options;
     const { image } = metadata;
-    const basis = `${image.formatLevel}/${config.revision}`;
-    const isAll = basis !== this.#modesBasis || changedTopicIds.has("*");
-    this.#modesBasis = basis;
+    const isAll = config.revision !== this.#configRevision || changedTopicIds.has("*");
+    this.#configRevision = config.revision;
     const topicIds = isAll ? [...this.#modes.keys(), ...Array.from(image.topics(), ({ topicId }) => topicId)] : changedTopicIds;
     for (const topicId of topicIds) this.#refreshMode(topicId, image.getTopicById(topicId));
     this.#image = image;
   }
 
   #refreshMode(topicId: string, topic: TopicView | undefined): void {
-    const { metadata, topicRules } = this.#options;
-    const mayRelay = topic !== undefined && allows(metadata.image, "zones");
-    const mode = mayRelay ? topicRules.get(topic).relay : "none";
+    const { topicRules } = this.#options;
+    const mode = topic === undefined ? "none" : topicRules.get(topic).relay;
     const before = this.#modes.get(topicId) ?? "none";
     if (topic === undefined || mode !== "none") this.#formerTopicIds.delete(topicId);
     else if (before !== "none") this.#formerTopicIds.add(topicId);

@@ -7,7 +7,6 @@ import { PeriodicTasks } from "../base/periodic.ts";
 import { withDeadline } from "../base/waits/deadline.ts";
 import type { Config } from "../config/config.ts";
 import { getZonePrice } from "../config/zones/zone-bucket-prices.ts";
-import { allows } from "../metadata/cluster-format.ts";
 import type { StoreUsage } from "../objectstore/store-usage.ts";
 import type { PeerNetwork } from "../peer/peer-network.ts";
 import type { Condition } from "../protocol/causes/conditions.ts";
@@ -116,7 +115,7 @@ export class Relay {
     this.#bill = bill;
     this.writer = new ParcelWriter({ ...options, buffers, bill, timings: chooseTimings(config, zoneStores.hasOwn) });
     const prices = { zonePrice: getZonePrice(config), bill, getSentShare: streams.getSentShare };
-    this.way = new WayChoice({ ...options, ...prices, writer: this.writer, mayChoose: () => this.#mayChoose() });
+    this.way = new WayChoice({ ...options, ...prices, writer: this.writer });
     streams.carriesRecords = () => !this.way.usesParcels;
     this.stranded = new StrandedReaders(options);
     this.reader = new ParcelReader({ ...options, buffers, bill, zoneStores });
@@ -178,8 +177,7 @@ export class Relay {
 
   reportCosts(): Omit<RelayCostFields, "bucketBytes" | "laneBytes"> {
     const { counts, getSentShare } = this.#options.streams;
-    const choice = this.#mayChoose() && { laneShare: getSentShare() };
-    return { ...counts, ...this.#totals, parcelDollars: this.#bill.dollars, ...choice };
+    return { ...counts, ...this.#totals, parcelDollars: this.#bill.dollars, laneShare: getSentShare() };
   }
 
   /** Tracks a forwarded request, so that `drain` waits for its outcome. */
@@ -209,10 +207,6 @@ export class Relay {
     this.channels.close();
     this.#inbound?.close();
     this.writer.stop();
-  }
-
-  #mayChoose(): boolean {
-    return allows(this.#options.metadata.image, "cheapStreams");
   }
 
   #check(): void {

@@ -27,8 +27,6 @@ export interface WayChoiceOptions {
   readonly writer: Pick<ParcelWriter, "bucketInUse">;
   /** Returns the share of their bytes that lanes send. */
   readonly getSentShare: () => number;
-  /** Returns false while the cluster format allows only parcels. */
-  readonly mayChoose: () => boolean;
 }
 
 /** What a fetch adds to each way. A parcel is `written` once for all relays, and `read` once by each. */
@@ -52,7 +50,7 @@ export class WayChoice {
   }
 
   get usesParcels(): boolean {
-    return this.#areParcelsCheaper || !this.#options.mayChoose();
+    return this.#areParcelsCheaper;
   }
 
   /** Counts a request that is about to be forwarded to its owner. */
@@ -66,8 +64,8 @@ export class WayChoice {
   }
 
   #note(reader: number, { written: writtenBytes, read: readBytes, onLane }: FetchedBytes): void {
-    const { clock, bill, writer, mayChoose } = this.#options;
-    if (onLane === 0 || !mayChoose()) return;
+    const { clock, bill, writer } = this.#options;
+    if (onLane === 0) return;
     const nowMs = clock.monotonicMs();
     const { timing, isInZone } = writer.bucketInUse;
     const puts = Number(writtenBytes > 0 && this.#parcels.add(writtenBytes, nowMs, timing));

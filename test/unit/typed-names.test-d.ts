@@ -23,11 +23,9 @@ export function readSettings(config: Config): void {
 export function declareTopicSettings(): TopicSetting[] {
   const rest = { name: "weir.key.required", type: "boolean", defaultValue: "false", synonyms: [], meaning: acts(""), doc: "" } as const;
   return [
-    { ...rest, format: "tenants", isForInternalTopics: false },
-    // @ts-expect-error: a topic setting needs a cluster format.
     { ...rest, isForInternalTopics: false },
     // @ts-expect-error: a topic setting says whether internal topics may have it.
-    { ...rest, format: "tenants" },
+    rest,
   ];
 }
 

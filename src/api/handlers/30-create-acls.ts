@@ -1,9 +1,6 @@
 /**
  * CreateAcls (key 30), versions 1-3. The response is sent when the ACLs are in the metadata log. Creating an ACL that exists is not an
  * error.
- *
- * The first ACL raises the cluster format, so that a release without ACL support cannot serve the cluster. That ACL is rejected while a
- * broker of such a release is registered.
  */
 
 import {

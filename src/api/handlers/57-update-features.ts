@@ -6,9 +6,7 @@
  * messages are those of Kafka 4.4's FeatureControlManager. That never returns FEATURE_UPDATE_FAILED, and treats a v0 downgrade
  * (`allowDowngrade`) as an upgrade.
  *
- * Levels of features that Weir does not serve are stored and have no effect (`RECORDED_FEATURES`). `share.version` and `streams.version`
- * are stored in any cluster format, because tools raise all features at once. If the format is too old for them to take effect, the
- * response has no error, but a message that says so.
+ * Levels of features that Weir does not serve are stored and have no effect (`RECORDED_FEATURES`).
  *
  * `weir.format` is Weir's own feature, the cluster format. Kafka's clients do not see it (`own/format-report.ts`).
  *
@@ -18,15 +16,7 @@
 import type { BrokerReport } from "../../cluster/cluster-admin.ts";
 import { FIRST_FORMAT, FORMAT_FEATURE, NEWEST_FORMAT } from "../../metadata/cluster-format.ts";
 import type { FeatureUpdate } from "../../metadata/cluster-metadata.ts";
-import {
-  findQueuesFormatError,
-  isMetadataLost,
-  KRAFT_VERSION,
-  METADATA_VERSION,
-  needsQueuesFormat,
-  RECORDED_FEATURES,
-  SUPPORTED_FEATURES,
-} from "../../metadata/features.ts";
+import { isMetadataLost, KRAFT_VERSION, METADATA_VERSION, RECORDED_FEATURES, SUPPORTED_FEATURES } from "../../metadata/features.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { UpgradeType } from "../../protocol/feature-update.ts";
 import {
@@ -56,11 +46,7 @@ export class UpdateFeaturesHandler extends BaseHandler<Services, UpdateFeaturesR
     const error = await this.#update(request);
     if (error !== undefined) return newUpdateFeaturesResponse({ errorCode: error.code, errorMessage: error.message });
     const results = request.featureUpdates.map(({ feature }) => newUpdatableFeatureResult({ feature, errorMessage: "NONE" }));
-    const { metadata, logger } = this.services;
-    const asksForQueues = request.featureUpdates.some(({ feature, maxVersionLevel }) => needsQueuesFormat(feature) && maxVersionLevel > 0);
-    const note = asksForQueues ? findQueuesFormatError(metadata.image) : undefined;
-    if (note !== undefined && !request.validateOnly) logger.warn("feature.format-old", note);
-    return newUpdateFeaturesResponse({ errorMessage: note ?? null, results });
+    return newUpdateFeaturesResponse({ errorMessage: null, results });
   }
 
   override refuse(_request: UpdateFeaturesRequest, { code, message }: ApiError): UpdateFeaturesResponse {
@@ -136,7 +122,7 @@ export class UpdateFeaturesHandler extends BaseHandler<Services, UpdateFeaturesR
  * is ignored.
  */
 function findOldBroker({ feature, maxVersionLevel: level }: FeatureUpdateKey, brokers: readonly BrokerReport[]): string | undefined {
-  if (needsQueuesFormat(feature) || !SUPPORTED_FEATURES.some(({ name }) => name === feature)) return undefined;
+  if (!SUPPORTED_FEATURES.some(({ name }) => name === feature)) return undefined;
   for (const { nodeId, features } of brokers) {
     const supported = features?.find(({ name }) => name === feature) ?? { min: 0, max: 0 };
     if (features === undefined || (level >= supported.min && level <= supported.max)) continue;

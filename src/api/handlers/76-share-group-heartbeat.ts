@@ -6,7 +6,7 @@
  * heartbeat, once their share state is initialized.
  */
 import { isRefusal, LEAVE_EPOCH } from "../../group/members/member-types.ts";
-import { findQueuesFormatError, getShareLevel } from "../../metadata/features.ts";
+import { getShareLevel } from "../../metadata/features.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
   newShareGroupHeartbeatResponse,
@@ -14,16 +14,7 @@ import {
   type ShareGroupHeartbeatResponse,
   shareGroupHeartbeatApi,
 } from "../../protocol/messages/share-group-heartbeat.ts";
-import { causeFieldOf } from "../answers.ts";
-import {
-  clientHostOf,
-  describeUnserved,
-  explainGroupError,
-  groupErrorCode,
-  identifyOwner,
-  isBlank,
-  withMessage,
-} from "../group-answers.ts";
+import { clientHostOf, explainGroupError, groupErrorCode, identifyOwner, isBlank, UNSERVED, withMessage } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
@@ -40,10 +31,7 @@ export class ShareGroupHeartbeatHandler extends BaseHandler<Services, ShareGroup
 
   async handle(request: ShareGroupHeartbeatRequest, context: RequestContext): Promise<ShareGroupHeartbeatResponse> {
     const { metadata, groups } = this.services;
-    if (getShareLevel(metadata.image) === 0) {
-      const cause = findQueuesFormatError(metadata.image) === undefined ? undefined : ({ kind: "format-too-old" } as const);
-      return newShareGroupHeartbeatResponse({ ...describeUnserved(metadata.image), ...causeFieldOf(cause, this.api, context) });
-    }
+    if (getShareLevel(metadata.image) === 0) return newShareGroupHeartbeatResponse(UNSERVED);
     const errorCode = this.#findRefusal(request, context);
     if (errorCode !== undefined) return newShareGroupHeartbeatResponse({ errorCode });
     const errorMessage = findInvalid(request);

@@ -22,7 +22,7 @@ import {
   shareGroupDescribeApi,
 } from "../../protocol/messages/share-group-describe.ts";
 import { addGroupOperations } from "../authorized-operations.ts";
-import { describeAssignment, describeRefusal, describeUnserved } from "../group-answers.ts";
+import { describeAssignment, describeRefusal, UNSERVED } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { runSplit } from "../listings/split-work.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
@@ -44,7 +44,7 @@ export class ShareGroupDescribeHandler extends BaseHandler<Services, ShareGroupD
 
   async #describe(groupId: string, image: ImageView, context: RequestContext): Promise<DescribedGroup> {
     const { clock, groups } = this.services;
-    if (getShareLevel(image) === 0) return newDescribedGroup({ groupId, ...describeUnserved(image) });
+    if (getShareLevel(image) === 0) return newDescribedGroup({ groupId, ...UNSERVED });
     const { group, topic } = PERMISSIONS[77];
     if (!isAllowed(this.services, context, group, groupId)) return newDescribedGroup({ groupId, errorCode: group.refusal });
     if (groupId === "") return newDescribedGroup({ groupId, errorCode: ErrorCodes.INVALID_GROUP_ID });

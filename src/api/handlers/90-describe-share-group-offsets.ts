@@ -25,7 +25,7 @@ import {
   type DescribeShareGroupOffsetsResponseTopic as TopicAnswer,
 } from "../../protocol/messages/describe-share-group-offsets.ts";
 import { ZERO_UUID } from "../../protocol/reader.ts";
-import { describeCode, describeRefusal, describeUnserved, type ErrorFields } from "../group-answers.ts";
+import { describeCode, describeRefusal, type ErrorFields, UNSERVED } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
@@ -61,7 +61,7 @@ export class DescribeShareGroupOffsetsHandler extends BaseHandler<
 
   async #describe({ groupId, topics }: GroupRequest, context: RequestContext): Promise<GroupAnswer> {
     const { metadata, groups } = this.services;
-    if (getShareLevel(metadata.image) === 0) return newGroup({ groupId, ...describeUnserved(metadata.image) });
+    if (getShareLevel(metadata.image) === 0) return newGroup({ groupId, ...UNSERVED });
     const { group, topic } = PERMISSIONS[90];
     if (!isAllowed(this.services, context, group, groupId)) return newGroup({ groupId, errorCode: group.refusal });
     if (topics !== null) {

@@ -6,7 +6,7 @@
  * COORDINATOR_NOT_AVAILABLE, any of the offsets may have been set.
  */
 import type { NewStart } from "../../group/share/share-group-types.ts";
-import { findQueuesFormatError, getShareLevel } from "../../metadata/features.ts";
+import { getShareLevel } from "../../metadata/features.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
   type AlterShareGroupOffsetsRequest,
@@ -33,8 +33,8 @@ export class AlterShareGroupOffsetsHandler extends BaseHandler<Services, AlterSh
 
   async handle({ groupId, topics }: AlterShareGroupOffsetsRequest, context: RequestContext): Promise<AlterShareGroupOffsetsResponse> {
     const { image } = this.services.metadata;
-    const refuse = (code: number, message?: string) => newAlterShareGroupOffsetsResponse(describeCode(code, message));
-    if (getShareLevel(image) === 0) return refuse(ErrorCodes.UNSUPPORTED_VERSION, findQueuesFormatError(image));
+    const refuse = (code: number) => newAlterShareGroupOffsetsResponse(describeCode(code));
+    if (getShareLevel(image) === 0) return refuse(ErrorCodes.UNSUPPORTED_VERSION);
     const permissions = PERMISSIONS[91];
     if (!isAllowed(this.services, context, permissions.group, groupId)) return refuse(permissions.group.refusal);
     if (groupId === "") return refuse(ErrorCodes.INVALID_GROUP_ID);

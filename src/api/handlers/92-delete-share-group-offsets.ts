@@ -6,7 +6,7 @@
  * group that never had offsets lists no topics.
  */
 import { isRefusal } from "../../group/members/member-types.ts";
-import { findQueuesFormatError, getShareLevel } from "../../metadata/features.ts";
+import { getShareLevel } from "../../metadata/features.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
   type DeleteShareGroupOffsetsRequest,
@@ -29,8 +29,8 @@ export class DeleteShareGroupOffsetsHandler extends BaseHandler<Services, Delete
 
   async handle({ groupId, topics }: DeleteShareGroupOffsetsRequest, context: RequestContext): Promise<DeleteShareGroupOffsetsResponse> {
     const { image } = this.services.metadata;
-    const refuse = (code: number, message?: string) => newDeleteShareGroupOffsetsResponse(describeCode(code, message));
-    if (getShareLevel(image) === 0) return refuse(ErrorCodes.UNSUPPORTED_VERSION, findQueuesFormatError(image));
+    const refuse = (code: number) => newDeleteShareGroupOffsetsResponse(describeCode(code));
+    if (getShareLevel(image) === 0) return refuse(ErrorCodes.UNSUPPORTED_VERSION);
     const { group, topic } = PERMISSIONS[92];
     if (!isAllowed(this.services, context, group, groupId)) return refuse(group.refusal);
     if (groupId === "") return refuse(ErrorCodes.INVALID_GROUP_ID);

@@ -10,7 +10,6 @@
 import { codeOf, Trouble } from "../../base/trouble.ts";
 import { isTableSetting } from "../../config/tables/topic-table.ts";
 import { isInternalTopicName, SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";
-import { allows, describeFormatNeed } from "../../metadata/cluster-format.ts";
 import type { NewTopic, TopicView } from "../../metadata/cluster-metadata.ts";
 import { nameLink } from "../../metadata/links/copy-refusals.ts";
 import { listPausedTopics, planEndOfPause } from "../../metadata/maps/paused-retention.ts";
@@ -114,7 +113,6 @@ function planSettings(services: Services, name: string, settings: RestoredSettin
 async function begin(services: Services, request: Verb<"begin">, existing: TopicView | undefined): Promise<Outcome> {
   const { metadata, links, topicRules } = services;
   const { name, partitionCount, replicationFactor } = request;
-  if (!allows(metadata.image, "topicRestores")) return invalid(describeFormatNeed("topicRestores", "The restore of one topic"));
   if (isInternalTopicName(name) || name === SCHEMAS_TOPIC)
     return invalid(`The topic ${name} belongs to the whole cluster. Restore it under another name, or restore the cluster.`);
   const configs = planSettings(services, name, request.settings);

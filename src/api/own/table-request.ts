@@ -10,7 +10,6 @@ import { readAuthorizerSettings } from "../../config/security/authorizer-setting
 import { readConsoleAccess } from "../../config/security/console-access.ts";
 import type { OutsideCatalogConfig } from "../../config/table-config.ts";
 import { readTableMode } from "../../config/tables/topic-table.ts";
-import { allows, describeFormatNeed } from "../../metadata/cluster-format.ts";
 import type { ImageView, TopicView } from "../../metadata/cluster-metadata.ts";
 import type { ConfigSource } from "../../metadata/maps/metadata-map.ts";
 import { TABLE_BINDINGS } from "../../metadata/maps/table-bindings.ts";
@@ -59,7 +58,7 @@ export const TABLES_SERVICE: OwnService<Services, TablesRequest, TablesAnswer> =
       .map((table) => (isAllowed(services, context, READ_TABLE, table.topic, true) ? table : hideRecords(table)));
     return {
       tables: shown.sort((left, right) => (left.topic < right.topic ? -1 : 1)),
-      obstacle: allows(image, "tables") ? null : describeFormatNeed("tables", "A table"),
+      obstacle: null,
       door: tables.describeEndpoint(),
       reading:
         hasDetail && shown.length > 0 ? describeReading(services.config, services.metadata.image, context.connection.principal) : null,

@@ -2,7 +2,6 @@
 
 import { groupInSlices } from "../../base/collections/in-slices.ts";
 import { readAuthorizerSettings, STANDARD_AUTHORIZER } from "../../config/security/authorizer-settings.ts";
-import { allows, describeFormatNeed } from "../../metadata/cluster-format.ts";
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
 import { findObstacle } from "../../metadata/maps/tenant-rules.ts";
 import {
@@ -149,7 +148,6 @@ function remove(services: Services, { name, releases }: TenantDeletion, asker: s
   return retryConflicts(services, planAttempts(name), async ({ deadlineMs, endMs }) => {
     const before = TENANTS.get(metadata.image, name);
     if (before === undefined || (before.isDeleted === true && !releases)) return refuseUnknown(name);
-    if (!allows(metadata.image, "tenantLogins")) return refuse("cluster-format-old", describeFormatNeed("tenantLogins", "A deletion"), "");
     /** Stores or removes the tenant. Returns false if its entry has changed since `image`, for example because the tenant was reopened. */
     const store = async (image: ImageView, tenant: Tenant | undefined): Promise<boolean> =>
       (await metadata.alterConfigs([TENANTS.change(image, name, [[name, tenant]])], deadlineMs))[0] === "done";
@@ -181,7 +179,6 @@ function findCreationError({ config, metadata: { image } }: Services, tenant: Te
     const remedy = `Restart all brokers with authorizer.class.name=${STANDARD_AUTHORIZER} and super.users.`;
     return refuse("authorizer-missing", "Tenants need an authorizer, and this broker has none.", remedy);
   }
-  if (!allows(image, "tenants")) return refuse("cluster-format-old", describeFormatNeed("tenants", "A tenant"), "");
   if (TENANTS.resources(image).toArray().length >= MAX_TENANTS)
     return refuse(
       "tenants-too-many",
@@ -212,8 +209,6 @@ function findAdminError(image: ImageView, before: Tenant, after: Tenant, setting
 
 /** Validates the tenant's user groups, OAuth clients and connection limit. */
 function findLoginError(image: ImageView, before: Tenant, after: Tenant, settings: TenantSettings): TenantAnswer | undefined {
-  if ((after.groups ?? after.clients ?? after.limits.connections) !== undefined && !allows(image, "tenantLogins"))
-    return refuse("cluster-format-old", describeFormatNeed("tenantLogins", "A tenant's group, client or connection limit"), "");
   const invalid = (message: string, remedy: string) => refuse("tenant-pattern-invalid", message, remedy);
   const others = listLiveTenants(image).filter(({ name }) => name !== after.name);
   for (const [kind, added = [], removed = []] of [

@@ -5,7 +5,6 @@
 import { messageOf, Trouble } from "../../base/trouble.ts";
 import { PlainSignal } from "../../base/waits/plain-signal.ts";
 import { DamagedBytes } from "../../metadata/byte-codec.ts";
-import { allows } from "../../metadata/cluster-format.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { MemoryLease } from "../../storage/cache/memory-budget.ts";
 import type { StreamId } from "../../storage/types.ts";
@@ -154,7 +153,7 @@ export class PollServer {
 
   #chooseWay({ reads }: FetchRead, isDirect: boolean, allowsParcels: boolean): Way {
     const [{ way }, { nodeId }] = [this.#relay, this.#peer];
-    if (!allowsParcels) return isDirect || !allows(this.#services.metadata.image, "cheapStreams") ? "direct" : "lane";
+    if (!allowsParcels) return isDirect ? "direct" : "lane";
     for (const { log, slice } of reads) {
       if (log === undefined || slice === undefined) continue;
       way.noteFetched(nodeId, this.#fetchedEnds.advance(log, nodeId, slice));
@@ -174,7 +173,7 @@ export class PollServer {
       for (const [at, [one]] of news.entries()) this.#count(one, described[at]!.records, context);
       const answer = encodePollAnswer(described);
       if (way !== "parcel") handedOn = lease;
-      return { bytes: answer.bytes, batches: allows(this.#services.metadata.image, "cheapStreams") ? answer.batches : [], lease: handedOn };
+      return { bytes: answer.bytes, batches: answer.batches, lease: handedOn };
     } finally {
       if (handedOn === undefined) lease?.release();
     }

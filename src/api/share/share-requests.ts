@@ -2,7 +2,7 @@
  * Code that ShareFetch and ShareAcknowledge have in common. It validates requests, processes acknowledgements, and tells clients about new
  * leaders.
  */
-import { findQueuesFormatError, getShareLevel } from "../../metadata/features.ts";
+import { getShareLevel } from "../../metadata/features.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { AcknowledgementBatch, AcknowledgeTopic, LeaderIdAndEpoch } from "../../protocol/messages/share-acknowledge.ts";
 import type { AcknowledgeResult } from "../../share/share-partition.ts";
@@ -69,8 +69,7 @@ export function checkMember(
   context: RequestContext,
   { groupId, memberId }: ShareRequest,
 ): Member | ApiError {
-  const { image } = services.metadata;
-  if (getShareLevel(image) < 1) return { code: ErrorCodes.UNSUPPORTED_VERSION, message: findQueuesFormatError(image) ?? null };
+  if (getShareLevel(services.metadata.image) < 1) return { code: ErrorCodes.UNSUPPORTED_VERSION, message: null };
   if (groupId === null) return errorOf(ErrorCodes.INVALID_REQUEST);
   if (!isAllowed(services, context, PERMISSIONS[78].group, groupId)) return errorOf(PERMISSIONS[78].group.refusal);
   if (memberId === null || memberId === "" || memberId.length > MAX_MEMBER_ID_LENGTH) return errorOf(ErrorCodes.INVALID_REQUEST);

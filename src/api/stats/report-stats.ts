@@ -3,7 +3,6 @@
 import { collectInSlices, filterInSlices, forEachInSlices, sortInSlices } from "../../base/collections/in-slices.ts";
 import type { TimeSlices } from "../../base/time-slices.ts";
 import { isRunning } from "../../metadata/broker-status.ts";
-import { formatUpgradeCommand, NEWEST_FORMAT } from "../../metadata/cluster-format.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import type { VitalFields } from "../../protocol/stats-report.ts";
 import {
@@ -105,7 +104,6 @@ export async function reportStats(
           failing: reportFailing(asked),
           rejecting: reportRejecting(asked),
           moves: request.hasMoves ? listMoves(asked) : [],
-          oldFormat: request.isSurveyed ? findOldFormat(asked) : undefined,
         }
       : undefined,
     history:
@@ -142,11 +140,6 @@ function reportRejecting({ services, stats, findById }: Asked): VitalFields["rej
   const { topicId, partition, reason } = led[0];
   const topic = findById(topicId)?.name;
   return { count: led.length, topic: topic ?? HIDDEN_TOPICS, partition, reason: topic === undefined ? null : reason };
-}
-
-function findOldFormat({ services }: Asked): VitalFields["oldFormat"] {
-  const level = services.metadata.image.formatLevel;
-  return level < NEWEST_FORMAT ? { level, upgradeCommand: formatUpgradeCommand(NEWEST_FORMAT) } : undefined;
 }
 
 async function reportSurvey({ services: { metadata, admin }, survey }: Asked): Promise<SurveyFields> {

@@ -4,7 +4,6 @@
  */
 
 import { findTopicNameError } from "../../config/topics/topic-names.ts";
-import { allows, describeFormatNeed } from "../../metadata/cluster-format.ts";
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
 import { findTenantOfMember, TENANTS, toTenantPrefix } from "../../metadata/maps/tenants.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
@@ -41,7 +40,6 @@ function explainOutside(image: ImageView, { principal, resourceType, resourceNam
 function explainSharing(image: ImageView, { operation, patternType, resourceName }: Acl, { owner, reader }: Sharing): string | undefined {
   if (!isSharedOperation(operation))
     return `A tenant shares a topic only for reading. Allow READ or DESCRIBE instead of ${nameOf(Operation, operation)}.`;
-  if (!allows(image, "sharedTopics")) return describeFormatNeed("sharedTopics", "A topic that is shared with another tenant");
   const closed = [owner, reader].map((name) => TENANTS.get(image, name)).find((tenant) => tenant?.isClosed);
   if (closed?.isDeleted) return `The tenant ${closed.name} was deleted.`;
   if (closed !== undefined) return `The tenant ${closed.name} is closed. An operator opens it with: weir tenant reopen ${closed.name}`;

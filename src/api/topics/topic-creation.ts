@@ -6,7 +6,6 @@
 import { findInternalSettingError, findTopicConfigError } from "../../config/topic-settings.ts";
 import { findTopicNameError } from "../../config/topics/topic-names.ts";
 import { isRunning } from "../../metadata/broker-status.ts";
-import { findTopicFormatError } from "../../metadata/cluster-format.ts";
 import type { ImageView, NewTopic, TopicOutcome } from "../../metadata/cluster-metadata.ts";
 import { FAILURES } from "../../metadata/maps/event-maps.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
@@ -103,10 +102,7 @@ export function planConfigs(
   if (nulls.length > 0)
     return { code: ErrorCodes.INVALID_CONFIG, message: `Null value not supported for topic configs: ${nulls.join(",")}` };
   const { config } = services;
-  const error =
-    findTopicConfigError(config, configs) ??
-    findTopicFormatError(services.metadata.image, configs) ??
-    findInternalSettingError(request.name, configs);
+  const error = findTopicConfigError(config, configs) ?? findInternalSettingError(request.name, configs);
   return error === undefined ? configs : { code: ErrorCodes.INVALID_CONFIG, message: error };
 }
 

@@ -13,7 +13,6 @@
  */
 import { FORK_AT, UNDELETE_ID, UNDELETE_REPLACE, UNDELETE_SOURCE } from "../../config/fork-settings.ts";
 import { isMemoryMode, MEMORY_UNDELETE_RULE } from "../../config/memory-mode.ts";
-import { allows, describeFormatNeed } from "../../metadata/cluster-format.ts";
 import { HiddenCause, type HiddenTopic, type ImageView, type ReplacedTopic } from "../../metadata/cluster-metadata.ts";
 import { dropPausedLimits } from "../../metadata/maps/paused-retention.ts";
 import { RECREATED } from "../../metadata/maps/topic-history.ts";
@@ -40,8 +39,7 @@ export function listNewestFirst(image: ImageView, matches: (topic: HiddenTopic) 
 }
 
 /** Returns the reason why topics that are deleted now are not retained for an undelete, or undefined if they are retained. */
-export function findUndeleteBlocker({ metadata, config }: Pick<ApiServices, "metadata" | "config">): string | undefined {
-  if (!allows(metadata.image, "pages")) return describeFormatNeed("pages", "Keeping deleted topics");
+export function findUndeleteBlocker({ config }: Pick<ApiServices, "config">): string | undefined {
   if (config.getNumber("deleted.topic.retention.ms") === 0) return "Deleted topics are not kept, because deleted.topic.retention.ms is 0.";
   if (getUndeleteMs(config) === 0)
     return "Deleted topics are not kept, because deleted.records.removal.ms leaves no time for it. Raise or remove that setting.";

@@ -17,7 +17,6 @@ import type { WorkMeter } from "../../cluster/load/work-meter.ts";
 import { Arrival } from "../../cluster/moves/arrival.ts";
 import { declareNetworkMetrics } from "../../flow/network/network-metrics.ts";
 import { hasMark } from "../../metadata/balance/marks.ts";
-import { allows } from "../../metadata/cluster-format.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { ScopedStore } from "../../objectstore/scoped-store.ts";
 import { type Condition, type Conditions, toCondition } from "../../protocol/causes/conditions.ts";
@@ -141,7 +140,6 @@ function wireAmongOthers(parts: ServingParts, stalls: StallWatch, meter: WorkMet
   });
   const moving = new PeriodicTasks(world);
   const step = async (): Promise<void> => {
-    if (!allows(metadata.image, "balance")) return;
     try {
       const isUnreadable = hasMark(metadata.image, { nodeId, brokerEpoch: metadata.brokerEpoch }, "unreadable");
       if (isUnreadable) await shedding.shed(ownership.list(), "their broker cannot read segment objects");

@@ -36,7 +36,7 @@ export function wirePlan(
     sources,
     authorizerSettings: readAuthorizerSettings(config),
     hasUser: (name) => security.credentials.has(name),
-    translate: (settings) => translateSettings(config, metadata.image, settings),
+    translate: (settings) => translateSettings(config, settings),
     checkReach: (link) => reach.check(link),
     getBackfillLimit: () => ({ brokerCount: listBrokers().length, bytesPerSecond: config.getNumber("link.bytes.per.second") }),
   };

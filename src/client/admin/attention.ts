@@ -55,7 +55,6 @@ export interface ClusterFacts {
   /** What the brokers report about themselves. Undefined if the user lacks DESCRIBE on the cluster. */
   readonly cluster:
     | {
-        readonly oldFormat?: VitalFields["oldFormat"];
         readonly brokers: readonly BrokerReportFields[];
         readonly failures?: readonly BrokerFailure[];
         readonly vitals: ReadonlyMap<
@@ -139,10 +138,6 @@ function judgeBrokers(
     judgeVitals(broker.id, vitals, note);
     const reason = broker.state === "serving" ? missing.find(({ id }) => id === broker.id)?.reason : undefined;
     if (reason !== undefined) note("info", "figures-partial", `The stats lack broker ${broker.id}: ${reason}.`);
-  }
-  if (cluster.oldFormat !== undefined) {
-    const remedy = `When no broker needs to go back to an earlier release, run: ${cluster.oldFormat.upgradeCommand}`;
-    noteOf(null)("info", "format-old", `The cluster has format ${cluster.oldFormat.level}, so some features are off.`, remedy);
   }
 }
 

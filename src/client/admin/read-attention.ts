@@ -46,7 +46,7 @@ export async function readAttention(kafka: KafkaClient, { home, reports, missing
       ({ state, waiting, failure }) => state !== "left" || waiting?.length || isMissed(failure),
     );
   const vitals = new Map([...reports].flatMap(([id, report]) => (report.vitals ? [[id, report.vitals] as const] : [])));
-  const cluster = members && { brokers: members, vitals, failures, oldFormat: home.vitals?.oldFormat };
+  const cluster = members && { brokers: members, vitals, failures };
   const { offlinePartitions = 0, restoring = [] } = home.survey ?? {};
   return { judgement: judgeCluster({ offlinePartitions, restoring, missing, findings, cluster }), findings, members, history };
 }

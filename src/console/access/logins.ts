@@ -5,10 +5,9 @@ import { type ConsoleAccess, readConsoleAccess, takesCertificates } from "../../
 import { type ConsoleUrl, readConsoleUrl } from "../../config/security/console-url.ts";
 import { HTTP_LISTENER_SETTINGS, type HttpListenerName } from "../../config/security/http-listeners.ts";
 import { readOidcSettings } from "../../config/security/oidc-settings.ts";
-import { allows } from "../../metadata/cluster-format.ts";
 import type { CredentialStore } from "../../security/credential-store.ts";
 import { PasswordHasher } from "../../security/sasl/password-hasher.ts";
-import { GROUPS_IGNORED, UNKNOWN_GROUPS } from "../../security/sasl/token-groups.ts";
+import { UNKNOWN_GROUPS } from "../../security/sasl/token-groups.ts";
 import { isSameSecret } from "../../security/scram.ts";
 import { findLoginObjection } from "../../security/tenants/member-logins.ts";
 import { ApiProblem } from "../api/problems.ts";
@@ -84,10 +83,7 @@ export class Logins {
 
   /** Returns a warning if ACLs cannot take all of the user groups of this login into account, and otherwise null. */
   findGroupsWarning({ groups }: Login): string | null {
-    const { authorizer, metadata } = this.#services;
-    if (groups === undefined || !authorizer.isEnabled) return null;
-    if (!allows(metadata.image, "groupAcls")) return GROUPS_IGNORED;
-    return groups.includes(UNKNOWN_GROUPS) ? SOME_UNKNOWN : null;
+    return this.#services.authorizer.isEnabled && groups?.includes(UNKNOWN_GROUPS) ? SOME_UNKNOWN : null;
   }
 
   /** The advice on how to log in, for the error response to a caller who is not logged in. */

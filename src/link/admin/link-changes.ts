@@ -2,7 +2,6 @@
 
 import type { Random } from "../../base/random.ts";
 import { ignoreTrouble, nonRetryable } from "../../base/trouble.ts";
-import { allows, describeFormatNeed } from "../../metadata/cluster-format.ts";
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
 import type { LinkSettings } from "../../metadata/links/link-edits.ts";
 import { LINKS, type Link } from "../../metadata/links/link-maps.ts";
@@ -58,7 +57,6 @@ function linkExists(name: string) {
 }
 
 function expectTenant(image: ImageView, name: string): void {
-  if (!allows(image, "tenantLinks")) throw nonRetryable("cluster-format-old", describeFormatNeed("tenantLinks", "A link with a tenant"));
   const tenant = TENANTS.get(image, name);
   if (tenant === undefined || tenant.isDeleted === true)
     throw nonRetryable("tenant-unknown", `there is no tenant ${name}`, `create it with \`weir tenant create ${name}\``);
@@ -66,7 +64,6 @@ function expectTenant(image: ImageView, name: string): void {
 
 export async function createLink(parts: AdminParts, name: string, definition: LinkDefinition, isDryRun: boolean): Promise<LinkAnswer> {
   const { metadata, editor, clock, random, logger } = parts;
-  if (!allows(metadata.image, "links")) throw nonRetryable("cluster-format-old", describeFormatNeed("links", "A link"));
   const { tenant } = definition;
   if (tenant !== undefined) expectTenant(metadata.image, tenant);
   const wanted = { ...DEFAULTS, ...toSettings(definition), name, ...(tenant !== undefined && { tenant }) };

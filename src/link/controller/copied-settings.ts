@@ -2,7 +2,6 @@
 import type { Config } from "../../config/config.ts";
 import { describeLargestBatch } from "../../config/limits.ts";
 import { findTopicConfigError, getBrokerDefault, getTopicSetting, parseTopicValue } from "../../config/topic-settings.ts";
-import { type FormatSource, findTopicFormatError } from "../../metadata/cluster-format.ts";
 
 export interface SourceSetting {
   readonly name: string;
@@ -35,7 +34,7 @@ export function isCopiedSetting(name: string): boolean {
  * Returns the settings for the copy of a topic. A value that the source topic only inherits from its brokers is copied too, if this
  * cluster's default differs.
  */
-export function translateSettings(config: Config, format: FormatSource, settings: readonly SourceSetting[]): CopiedSettings {
+export function translateSettings(config: Config, settings: readonly SourceSetting[]): CopiedSettings {
   const wanted = new Map<string, string>();
   const dropped: { name: string; reason: string }[] = [];
   for (const { name, value, isOwn } of settings) {
@@ -47,14 +46,12 @@ export function translateSettings(config: Config, format: FormatSource, settings
     }
   }
   const lowered = listLowered(config, wanted);
-  const findError = (configs: ReadonlyMap<string, string>) =>
-    findTopicConfigError(config, configs) ?? findTopicFormatError(format, configs);
-  if (findError(wanted) === undefined) return { configs: wanted, dropped, lowered };
+  if (findTopicConfigError(config, wanted) === undefined) return { configs: wanted, dropped, lowered };
   // At least one setting is invalid in this cluster. To find out which, the settings are added one at a time. Each is checked together with
   // those already accepted, because some values are invalid only in combination.
   const configs = new Map<string, string>();
   for (const [name, value] of wanted) {
-    const reason = findError(configs.set(name, value));
+    const reason = findTopicConfigError(config, configs.set(name, value));
     if (reason === undefined) continue;
     configs.delete(name);
     dropped.push({ name, reason });

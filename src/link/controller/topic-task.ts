@@ -209,7 +209,7 @@ export class TopicTask implements LinkTask {
   }
 
   #translate(topic: string, settings: readonly SourceSetting[]): ReadonlyMap<string, string> {
-    const { configs, dropped, lowered } = translateSettings(this.#options.config, this.#options.metadata.image, settings);
+    const { configs, dropped, lowered } = translateSettings(this.#options.config, settings);
     const warn = (code: string, list: typeof dropped, fate: string) =>
       list.map(({ name, reason }) => ({ code, message: `${name} of ${topic} ${fate}: ${reason}`, topic }));
     this.#settingWarnings.set(topic, [

@@ -16,8 +16,6 @@ export type ErrorCause =
    * cause is sent in an ApiVersions response that has no error code.
    */
   | { readonly kind: "cut-off" }
-  /** Share groups are not served because of the cluster format. The message has the remedy. */
-  | { readonly kind: "format-too-old" }
   /** A limit on client state, such as the memory for producers, has rejected the request with a retriable error. */
   | { readonly kind: "state-limit" }
   /** A record for a compacted topic has no key. */

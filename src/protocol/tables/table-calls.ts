@@ -51,7 +51,7 @@ export interface TableReading {
 export interface TablesAnswer {
   /** The tables, ordered by topic name. A topic without a table is left out. */
   readonly tables: readonly TableFields[];
-  /** If no Iceberg table can be enabled in this cluster, a sentence with the reason and the remedy. Otherwise it is null. */
+  /** The reason why the server can have no tables. A broker sends null, which the `weir` command of 0.7.0 demands. */
   readonly obstacle: string | null;
   /** The endpoint of the built-in catalog. Null if this broker does not serve it. */
   readonly door: CatalogEndpoint | null;

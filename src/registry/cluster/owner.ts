@@ -7,7 +7,6 @@ import { stackOf, Trouble } from "../../base/trouble.ts";
 import { SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";
 import { ShardSet } from "../../coordinator/shard-set.ts";
 import { countUnreadable, reportUnreadable } from "../../coordinator/unreadable-records.ts";
-import { allows, describeFormatNeed } from "../../metadata/cluster-format.ts";
 import type { NewTopic } from "../../metadata/cluster-metadata.ts";
 import { REGISTRY_SETTING } from "../../metadata/registry-notes.ts";
 import { answerError, RegistryErrorCodes } from "../../protocol/registry-request.ts";
@@ -81,8 +80,6 @@ export class Owner {
   answerWithoutTopic(call: RegistryCall): Promise<RegistryReply> {
     const state = new RegistryState();
     const create = async (): Promise<never> => {
-      if (!allows(this.#options.metadata.image, "registry"))
-        throw new RegistryError("OPERATION_NOT_PERMITTED", describeFormatNeed("registry", "The schema registry"));
       await this.#shards.findOwner("");
       throw notNow(`${SCHEMAS_TOPIC} is being created`);
     };

@@ -6,7 +6,6 @@
  * of every group then apply to the user, because it might be in any of them.
  */
 import { GROUP_CLAIMS } from "../../config/security/authorizer-settings.ts";
-import { describeFormatNeed } from "../../metadata/cluster-format.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 
 export const GROUP_PREFIX = "Group:";
@@ -21,8 +20,6 @@ export const UNKNOWN_GROUPS = "(unknown)";
  */
 export const MAX_GROUPS = 500;
 const MAX_NAME_BYTES = 200;
-
-export const GROUPS_IGNORED = `Groups have no effect yet. ${describeFormatNeed("groupAcls", "An ACL for a group")}`;
 
 /** The reasons why some of a user's groups can be unknown, each with its cause and remedy for the log. */
 const GAPS = {

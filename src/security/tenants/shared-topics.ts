@@ -10,7 +10,6 @@
  */
 
 import { tryReadMemberTenant, tryReadTenantName } from "../../config/topics/tenant-names.ts";
-import { allows, type FormatSource } from "../../metadata/cluster-format.ts";
 import type { ConfigSource, MapSource } from "../../metadata/maps/metadata-map.ts";
 import { TENANTS, toTenantPrefix } from "../../metadata/maps/tenants.ts";
 import { type Acl, PatternType, Permission, WILDCARD } from "../acl.ts";
@@ -18,8 +17,6 @@ import { AclIndex } from "../acl-index.ts";
 import { ACLS, OFFERED, readAcls } from "../acl-store.ts";
 import { AclResource, getTenantName, Operation, type User, type Who } from "../authorizer.ts";
 import { tryReadPrincipalTenant } from "./tenant-acls.ts";
-
-export type SharingSource = MapSource & FormatSource;
 
 export interface Sharing {
   readonly owner: string;
@@ -79,7 +76,7 @@ function indexShared(acls: readonly Acl[]): Shared {
   return { index: new AclIndex(acls), grants, names, prefixes, ownersByPrincipal };
 }
 
-function indexWithAccepted(source: SharingSource, acls: readonly Acl[]): Shared {
+function indexWithAccepted(source: MapSource, acls: readonly Acl[]): Shared {
   const accepted = acls.filter((acl) => ACLS.get(source, acl) !== OFFERED);
   return { ...indexShared(acls), ...(accepted.length < acls.length && { accepted: indexShared(accepted) }) };
 }
@@ -87,8 +84,8 @@ function indexWithAccepted(source: SharingSource, acls: readonly Acl[]): Shared 
 /** Which of the topics that other tenants share to consider: all of them, or only those that the reading tenant has accepted. */
 export type Grants = "all" | "accepted";
 
-function findShared(source: SharingSource, reader: string | undefined, grants: Grants = "all"): Shared | undefined {
-  if (reader === undefined || !allows(source, "sharedTopics") || !isOpen(source, reader)) return undefined;
+function findShared(source: MapSource, reader: string | undefined, grants: Grants = "all"): Shared | undefined {
+  if (reader === undefined || !isOpen(source, reader)) return undefined;
   const byReader = INDEXED.getOrInsertComputed(ACLS.getToken(source), () => {
     const counted = readAcls(source).filter(({ permission, operation }) => permission === Permission.DENY || isSharedOperation(operation));
     const grouped = Map.groupBy(counted, (acl) => tryReadSharing(acl)?.reader ?? "");
@@ -103,7 +100,7 @@ function findShared(source: SharingSource, reader: string | undefined, grants: G
  * Returns whether another tenant has shared this topic with the user, for this operation. Only ACLs between two tenants are considered. The
  * caller must still check other DENY ACLs, such as an operator's for `User:*`.
  */
-export function mayUseShared(source: SharingSource, who: Who, operation: Operation, topic: string, grants: Grants = "all"): boolean {
+export function mayUseShared(source: MapSource, who: Who, operation: Operation, topic: string, grants: Grants = "all"): boolean {
   const reader = getTenantName(who);
   const shared = isSharedOperation(operation) ? findShared(source, reader, grants) : undefined;
   if (shared === undefined || !isOpen(source, tryReadTenantName(topic))) return false;
@@ -115,7 +112,7 @@ export function mayUseShared(source: SharingSource, who: Who, operation: Operati
  * `acl` shares a topic with a principal of another tenant. Returns whether that principal has already accepted READ access to any topic
  * from the same owning tenant. If so, its regex subscriptions may be expecting further topics of that tenant.
  */
-export function isFromAcceptedOwner(source: SharingSource, acl: Acl): boolean {
+export function isFromAcceptedOwner(source: MapSource, acl: Acl): boolean {
   const { owner, reader } = tryReadSharing(acl) ?? {};
   const isAlike = ({ principal, operation, resourceName }: Acl): boolean =>
     principal === acl.principal && operation === Operation.READ && tryReadTenantName(resourceName) === owner;
@@ -123,7 +120,7 @@ export function isFromAcceptedOwner(source: SharingSource, acl: Acl): boolean {
 }
 
 /** Returns whether the topic's tenant shares it with at least one user or user group of the tenant `reader`. */
-export function isSharedWith(source: SharingSource, reader: string | undefined, topic: string, grants: Grants = "all"): boolean {
+export function isSharedWith(source: MapSource, reader: string | undefined, topic: string, grants: Grants = "all"): boolean {
   const shared = findShared(source, reader, grants);
   if (shared === undefined || !isOpen(source, tryReadTenantName(topic))) return false;
   return shared.names.has(topic) || shared.prefixes.some((prefix) => topic.startsWith(prefix));
@@ -133,7 +130,7 @@ export function isSharedWith(source: SharingSource, reader: string | undefined, 
  * Returns whether the topic's tenant has granted READ on it to at least one user or user group of the tenant `reader`. A grant of DESCRIBE
  * alone does not count.
  */
-export function isSharedForReading(source: SharingSource, reader: string | undefined, topic: string): boolean {
+export function isSharedForReading(source: MapSource, reader: string | undefined, topic: string): boolean {
   const allowsReading = ({ operation, patternType, resourceName }: Acl): boolean =>
     operation === Operation.READ && (patternType === PatternType.PREFIXED ? topic.startsWith(resourceName) : topic === resourceName);
   return isSharedWith(source, reader, topic) && findShared(source, reader)!.grants.some(allowsReading);
@@ -141,7 +138,7 @@ export function isSharedForReading(source: SharingSource, reader: string | undef
 
 /** Lists the existing topics that other tenants share with the tenant `reader`, sorted by name. */
 export function listSharedTopics(
-  source: SharingSource & { topics(): Iterable<{ readonly name: string }>; getTopic(name: string): object | undefined },
+  source: MapSource & { topics(): Iterable<{ readonly name: string }>; getTopic(name: string): object | undefined },
   reader: string | undefined,
   grants: Grants,
 ): string[] {
@@ -152,7 +149,7 @@ export function listSharedTopics(
 }
 
 /** Lists the other tenants that share topics with this user, sorted by name. */
-export function listOwners(source: SharingSource, who: User & Pick<Who, "groups">, grants: Grants = "all"): string[] {
+export function listOwners(source: MapSource, who: User & Pick<Who, "groups">, grants: Grants = "all"): string[] {
   const reader = getTenantName(who);
   const shared = findShared(source, reader, grants);
   if (shared === undefined) return [];

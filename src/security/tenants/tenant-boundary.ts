@@ -7,16 +7,17 @@
  */
 
 import { tryReadTenantName, tryReadUserName } from "../../config/topics/tenant-names.ts";
+import type { MapSource } from "../../metadata/maps/metadata-map.ts";
 import { listTenants, TENANTS, type Tenant } from "../../metadata/maps/tenants.ts";
 import { asksForOtherTenants } from "../../protocol/tenants/named-tenants.ts";
 import type { BoundaryPort, BoundaryVerdict } from "../acl-authorizer.ts";
 import { AclResource, getTenantName, Operation, type User, type Who } from "../authorizer.ts";
-import { isSharedWith, mayUseShared, type SharingSource } from "./shared-topics.ts";
+import { isSharedWith, mayUseShared } from "./shared-topics.ts";
 
 const NONE: readonly Tenant[] = [];
 
 export class TenantBoundary implements BoundaryPort {
-  readonly #metadata: { readonly image: SharingSource };
+  readonly #metadata: { readonly image: MapSource };
   readonly #read = TENANTS.derive((image) => {
     const tenants = listTenants(image);
     const byAdmin = new Map<string, Tenant[]>();
@@ -24,7 +25,7 @@ export class TenantBoundary implements BoundaryPort {
     return { byName: new Map(tenants.map((tenant) => [tenant.name, tenant])), byAdmin };
   });
 
-  constructor(metadata: { readonly image: SharingSource }) {
+  constructor(metadata: { readonly image: MapSource }) {
     this.#metadata = metadata;
   }
 

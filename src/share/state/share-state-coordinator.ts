@@ -20,7 +20,6 @@ import type {
 } from "../../coordinator/share-state-port.ts";
 import { TimerQueue } from "../../coordinator/timer-queue.ts";
 import { countUnreadable } from "../../coordinator/unreadable-records.ts";
-import { allows } from "../../metadata/cluster-format.ts";
 import type { NewTopic } from "../../metadata/cluster-metadata.ts";
 import { getFate } from "../../metadata/undelete/deleted-topics.ts";
 import { type ShardRefusal, StateShard, type StateShardOptions } from "./state-shard.ts";
@@ -81,15 +80,13 @@ export class ShareStateCoordinator {
 
   /**
    * Returns the node id of the share coordinator for a share-partition, whose `name` is `group:topicId:partition`. It creates
-   * __share_group_state if that is missing. The result is "not-available" if the cluster's metadata format does not support share groups
-   * yet.
+   * __share_group_state if that is missing.
    */
-  async findCoordinator(name: string): Promise<number | "not-available"> {
-    return allows(this.#options.metadata.image, "queues") ? this.#shards.findOwner(name) : "not-available";
+  findCoordinator(name: string): Promise<number | "not-available"> {
+    return this.#shards.findOwner(name);
   }
 
   initialize(key: SharePartitionKey, stateEpoch: number, startOffset: number): Promise<"done" | StateError> {
-    if (!allows(this.#options.metadata.image, "queues")) return Promise.resolve("not-available");
     return this.#ask(key, (shard) => shard.initialize(key, stateEpoch, startOffset));
   }
 

@@ -2,14 +2,13 @@
  * Compresses the streams between brokers of different zones, because clouds bill those bytes (docs/decisions/0077). The protocols on the
  * streams do not notice it.
  *
- * A stream consists of pieces (`pieces.ts`) if the releases of both brokers know them. Whether a piece is compressed is decided for each
- * piece. So open streams follow when the cluster format is raised, the first tenant is created, or the last one is deleted.
+ * Such a stream consists of pieces (`pieces.ts`). Whether a piece is compressed is decided for each piece. So open streams follow when the
+ * first tenant is created, or the last one is deleted.
  */
 
 import type { ConnectionEvents } from "../../base/transport.ts";
 import type { Config } from "../../config/config.ts";
 import { getZonePrice } from "../../config/zones/zone-bucket-prices.ts";
-import { allows } from "../../metadata/cluster-format.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
 import type { StreamCountFields } from "../../protocol/cost-report.ts";
@@ -25,7 +24,7 @@ export interface ZoneStreamsOptions
     Pick<LoopAllowanceOptions, "processor">,
     Pick<CompressedConnectionOptions, "clock">,
     Pick<SentShareOptions, "storeUsage"> {
-  readonly config: Pick<Config, "nodeId" | "rack" | "get" | "getNumber" | "isSet" | "objectStore">;
+  readonly config: Pick<Config, "rack" | "get" | "getNumber" | "isSet" | "objectStore">;
   readonly metadata: { readonly image: ClusterImage };
   readonly tenants: Pick<TenantLookup, "hasTenants">;
   readonly peers: StreamPeers;
@@ -73,18 +72,16 @@ export class ZoneStreams {
   #isCompressing(): boolean {
     const { image } = this.#options.metadata;
     if (image.slot !== this.#judged.slot) {
-      const isWanted = this.#mode === "on" || (this.#mode === "auto" && !this.#options.tenants.hasTenants());
-      this.#judged = { slot: image.slot, isCompressing: isWanted && allows(image, "cheapStreams") };
+      const isCompressing = this.#mode === "on" || (this.#mode === "auto" && !this.#options.tenants.hasTenants());
+      this.#judged = { slot: image.slot, isCompressing };
     }
     return this.#judged.isCompressing;
   }
 
   #usesPieces(peerId: number): boolean {
     const { config, metadata } = this.#options;
-    const { image } = metadata;
-    const zone = image.getBroker(peerId)?.rack;
-    const knowsPieces = (nodeId: number): boolean => allows({ formatLevel: image.getMember(nodeId)?.formatLevel ?? 0 }, "cheapStreams");
-    return this.#mode !== "off" && zone !== undefined && zone !== config.rack && knowsPieces(config.nodeId) && knowsPieces(peerId);
+    const zone = metadata.image.getBroker(peerId)?.rack;
+    return this.#mode !== "off" && zone !== undefined && zone !== config.rack;
   }
 
   #makeStreams(kind: StreamKind): CompressedStreams {

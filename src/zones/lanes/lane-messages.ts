@@ -19,7 +19,7 @@
  * The body of an `ask` is either bytes, or a location in a temporary object in a bucket (a parcel). An `ask` ends with the authorization
  * groups of the client's user if they have changed. A lane begins with none.
  *
- * A later release may append fields. A new type needs a new cluster format. Type 8 needs `cheapStreams`.
+ * A later release may append fields. A new type needs a new cluster format.
  */
 import { ByteReader, ByteWriter, DamagedBytes } from "../../metadata/byte-codec.ts";
 import { readList } from "../../metadata/layout.ts";

@@ -6,7 +6,7 @@
  * A parcel begins with the 8 bytes "WEIRPCL1". Then come its sections. A section has all items for one reader, which gets it with one GET.
  *
  * An encoded location normally begins with the writer's broker epoch. For a parcel in a single-zone bucket it begins with an extra 0, which
- * is never a broker epoch. That needs the cluster format `zoneParcels`.
+ * is never a broker epoch.
  */
 import type { ByteReader, ByteWriter } from "../../metadata/byte-codec.ts";
 

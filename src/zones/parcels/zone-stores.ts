@@ -7,7 +7,6 @@ import { ignoreTrouble, keepTrouble, Trouble } from "../../base/trouble.ts";
 import { abortableWait } from "../../base/waits/abortable-wait.ts";
 import type { Config } from "../../config/config.ts";
 import { findOwnBucket } from "../../config/zones/zone-buckets.ts";
-import { allows, allowsBucket, describeFormatNeed } from "../../metadata/cluster-format.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
 import { PARCEL_BUCKETS } from "../../metadata/maps/parcel-buckets.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
@@ -54,8 +53,6 @@ export class ZoneStores {
     const own = this.#own;
     if (config.zoneBuckets.length === 0) return undefined;
     if (own === undefined) return this.#tell(`zone.buckets names no bucket for the zone ${config.rack}.`);
-    if (!allows(metadata.image, "zoneParcels")) return this.#tell(describeFormatNeed("zoneParcels", "relaying through zone.buckets"));
-    if (!allowsBucket(metadata.image, own)) return this.#tell(describeFormatNeed("clouds", "the bucket of this zone"));
     if (PARCEL_BUCKETS.get(metadata.image, brokerEpoch) !== own) {
       const note = PARCEL_BUCKETS.change(metadata.image, String(brokerEpoch), [[brokerEpoch, own]]);
       const outcomes = await metadata.alterConfigs([note], NOTE_DEADLINE_MS).catch(ignoreTrouble);

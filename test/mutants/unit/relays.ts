@@ -19,8 +19,8 @@ export const RELAY_RULES: readonly Mutant[] = [
     name: "batches-never-repeated",
     harm: "a record crosses into a zone once for each group",
     file: "src/api/relay/poll-server.ts",
-    find: "? answer.batches : []",
-    replace: "? [] : []",
+    find: "batches: answer.batches",
+    replace: "batches: []",
     tests: WAYS,
   },
   {

@@ -1,7 +1,7 @@
 /** UpdateFeatures: what happens when others are quicker, or the controller is away. Answers beside Kafka's: test/long/kafka/features.test.ts. */
 import { expect, test } from "bun:test";
 import { Trouble } from "../../../src/base/trouble.ts";
-import { FORMAT_FEATURE, FORMAT_LEVELS, NEWEST_FORMAT } from "../../../src/metadata/cluster-format.ts";
+import { FORMAT_FEATURE, NEWEST_FORMAT } from "../../../src/metadata/cluster-format.ts";
 import type { FeatureOutcome, FeatureUpdate } from "../../../src/metadata/cluster-metadata.ts";
 import { getShareLevel, getStreamsLevel, isMetadataLost } from "../../../src/metadata/features.ts";
 import { ErrorCodes } from "../../../src/protocol/error-codes.ts";
@@ -89,21 +89,15 @@ test("a registered broker that cannot read a level blocks a dry run of the raise
   expect(answer.errorMessage).toEndWith("Not upgraded: broker 1.");
 });
 
-test("the levels of share groups and streams groups are stored at any format, and count from format 9 on", async () => {
+test("the levels of share groups and streams groups can be raised and lowered", async () => {
   const api = new ApiHarness();
-  api.metadata.formatLevel = FORMAT_LEVELS.queues - 1;
   api.metadata.features.delete("share.version");
   api.metadata.features.delete("streams.version");
-  api.admin.features.set(1, [{ name: "group.version", min: 0, max: 1 }]);
   const levels = () => [getShareLevel(api.metadata.image), getStreamsLevel(api.metadata.image)];
-  for (const update of [request("share.version", 2, 1), request("streams.version", 1, 1)]) {
-    expect(await api.callOverWire(updateFeaturesApi, 2, update)).toMatchObject({
-      errorCode: 0,
-      errorMessage: expect.stringContaining("weir features upgrade weir.format=9"),
-    });
-  }
   expect(levels()).toEqual([0, 0]);
-  api.metadata.formatLevel = FORMAT_LEVELS.queues;
+  for (const update of [request("share.version", 2, 1), request("streams.version", 1, 1)]) {
+    expect(await api.callOverWire(updateFeaturesApi, 2, update)).toMatchObject({ errorCode: 0, errorMessage: null });
+  }
   expect(levels()).toEqual([2, 1]);
   expect(await api.callOverWire(updateFeaturesApi, 2, request("share.version", 1, 2))).toMatchObject({ errorCode: 0, errorMessage: null });
 });

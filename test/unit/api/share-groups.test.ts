@@ -1,15 +1,12 @@
 /** Share groups over the wire, with their real state. test/conformance/kafka/queue-answers/ compares whole answers with Kafka's. */
 import { expect, test } from "bun:test";
 import { SystemRandom } from "../../../src/base/system/system-random.ts";
-import { messageOf } from "../../../src/base/trouble.ts";
 import type { KafkaClient, TopicInfo } from "../../../src/client/kafka-client.ts";
 import { ShareConsumer } from "../../../src/client/share-consumer.ts";
 import { STANDARD_AUTHORIZER } from "../../../src/config/security/authorizer-settings.ts";
 import type { ShareSummary } from "../../../src/coordinator/share-state-port.ts";
-import { FORMAT_LEVELS } from "../../../src/metadata/cluster-format.ts";
 import { loadAddon } from "../../../src/native/load-addon.ts";
 import type { ApiDefinition } from "../../../src/protocol/api-definition.ts";
-import { OWN_CLIENT_SOFTWARE } from "../../../src/protocol/causes/error-causes.ts";
 import { ConfigResourceType } from "../../../src/protocol/config-resource.ts";
 import { ErrorCodes } from "../../../src/protocol/error-codes.ts";
 import { alterShareGroupOffsetsApi } from "../../../src/protocol/messages/alter-share-group-offsets.ts";
@@ -121,24 +118,16 @@ test("below share.version 1 no API of share groups is served, and no group is wr
   expect(h.services.groups.list()).toEqual([]);
 });
 
-test("Weir's own consumer shows the broker's message only if the cluster format is too old, whatever its words", async () => {
+test("Weir's own consumer says that share groups are not served", async () => {
   const { h, beat } = await start();
-  const failure = async (changes: object = {}): Promise<string> => {
-    const client = {
-      options: { clock: h.clock, random: new SystemRandom() },
-      retrying: (attempt: () => unknown) => attempt(),
-      coordinator: async () => ({ request: async () => ({ ...(await beat()), ...changes }) }),
-    } as unknown as KafkaClient;
-    const consumer = new ShareConsumer(client, "g", { name: "t" } as TopicInfo, loadAddon());
-    return consumer.poll(0, 1).then(() => "no failure", messageOf);
-  };
+  const client = {
+    options: { clock: h.clock, random: new SystemRandom() },
+    retrying: (attempt: () => unknown) => attempt(),
+    coordinator: async () => ({ request: () => beat() }),
+  } as unknown as KafkaClient;
+  const consumer = new ShareConsumer(client, "g", { name: "t" } as TopicInfo, loadAddon());
   h.metadata.features.delete("share.version");
-  h.connection.clientSoftwareName = OWN_CLIENT_SOFTWARE;
-  expect(await failure()).toBe("the cluster does not serve share groups");
-  h.metadata.formatLevel = FORMAT_LEVELS.queues - 1;
-  expect(await failure({ errorMessage: "In other words." })).toBe("share group g: In other words");
-  h.connection.clientSoftwareName = "another";
-  expect((await beat()).unknownTaggedFields).toBeUndefined();
+  await expect(consumer.poll(0, 1)).rejects.toThrow("the cluster does not serve share groups");
 });
 
 test("a share group neither replaces an empty group nor is replaced, and takes no commits", async () => {

@@ -53,7 +53,7 @@ describe("CreateTopics", () => {
     expect(topic?.configs?.find((one) => one.name === "retention.ms")).toMatchObject({ value: "7200000" });
   });
 
-  test("a topic of a Kafka with tiered storage is created with all its settings, from cluster format 19 on", async () => {
+  test("a topic of a Kafka with tiered storage is created with all its settings", async () => {
     const api = new ApiHarness();
     const settings = {
       "remote.storage.enable": "true",
@@ -65,17 +65,6 @@ describe("CreateTopics", () => {
       "remote.log.delete.on.disable": "true",
     };
     const configs = Object.entries(settings).map(([name, value]) => ({ name, value }));
-    api.metadata.formatLevel = 18;
-    expect(
-      await create(api, [
-        { name: "tiered", configs },
-        { name: "local", ...config("remote.storage.enable", "false") },
-      ]),
-    ).toMatchObject([
-      { errorCode: 40, errorMessage: expect.stringContaining("remote.storage.enable=true needs cluster format 19") },
-      { errorCode: 0 },
-    ]);
-    api.metadata.formatLevel = 19;
     expect(await create(api, [{ name: "tiered", configs }])).toMatchObject([{ errorCode: 0 }]);
     expect(Object.fromEntries(api.metadata.topics.get("tiered")!.configs)).toEqual(settings);
   });

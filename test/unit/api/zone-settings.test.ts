@@ -38,14 +38,10 @@ async function set(api: ApiHarness, resourceType: number, resourceName: string, 
 test.each([
   ["weir.zone", "a", "a\u001b[2J"],
   ["weir.zone.relay", "reads", "writes"],
-])("%s needs format 8, a valid value and an ordinary topic", async (name, value, wrong) => {
+])("%s needs a valid value and an ordinary topic", async (name, value, wrong) => {
   const api = new ApiHarness();
   api.metadata.addTopic("old", 1);
   api.metadata.addTopic("__consumer_offsets", 1);
-  api.metadata.formatLevel = 7;
-  const refusal = `${name} needs cluster format 8. Run \`weir features upgrade weir.format=8\`.`;
-  expect([await create(api, "new", name, value), await set(api, TOPIC, "old", name, value)]).toEqual([refusal, refusal]);
-  api.metadata.formatLevel = 8;
   expect([await create(api, "new", name, value), await set(api, TOPIC, "old", name, value)]).toEqual([null, null]);
   expect(await set(api, TOPIC, "old", name, wrong)).toStartWith("Invalid value");
   expect(await set(api, TOPIC, "__consumer_offsets", name, value)).toContain("internal topic");

@@ -7,16 +7,10 @@ import {
   TOPIC_SETTINGS,
   type TopicSettingName,
 } from "../../../src/config/topic-settings.ts";
-import { KAFKA_TOPIC_SETTINGS } from "../../../src/config/topics/kafka-topic-settings.ts";
 import { fakeConfig } from "../support/fake-config.ts";
 
 test("no topic setting is declared twice", () => {
   expect(TOPIC_SETTINGS.map(({ name }) => name)).toEqual([...new Set(TOPIC_SETTINGS.map(({ name }) => name))]);
-});
-
-test("only Kafka's settings are allowed in every cluster format", () => {
-  const ofKafka = new Set<string>(KAFKA_TOPIC_SETTINGS.map(({ name }) => name));
-  expect(TOPIC_SETTINGS.filter(({ name, format }) => format === "any" && !ofKafka.has(name)).map(({ name }) => name)).toEqual([]);
 });
 
 test.each<[TopicSettingName, string, unknown]>([

@@ -7,7 +7,6 @@ import { sumProgress } from "../../../src/link/admin/link-status.ts";
 import { Promotion } from "../../../src/link/admin/promotion.ts";
 import { translateSettings } from "../../../src/link/controller/copied-settings.ts";
 import type { PartitionCopy } from "../../../src/link/link-ports.ts";
-import { NEWEST_FORMAT } from "../../../src/metadata/cluster-format.ts";
 import { LINKED_TOPICS } from "../../../src/metadata/topics/copied-topics.ts";
 import { ErrorCodes } from "../../../src/protocol/error-codes.ts";
 import type { LinkStatus } from "../../../src/protocol/links/link-reports.ts";
@@ -86,7 +85,7 @@ test("inherited settings are copied where the default differs, and what Weir wou
     { name: "remote.storage.enable", value: "true", isOwn: true },
     { name: "vendor.setting", value: "1", isOwn: true },
   ];
-  const { configs, dropped } = translateSettings(makeSimConfig("host", 9092, 1, SCRIPTED_SIZES), { formatLevel: NEWEST_FORMAT }, settings);
+  const { configs, dropped } = translateSettings(makeSimConfig("host", 9092, 1, SCRIPTED_SIZES), settings);
   expect(Object.fromEntries(configs)).toEqual({ "retention.ms": "-1", "compression.type": "producer" });
   expect(dropped.map(({ name }) => name)).toEqual(["remote.storage.enable", "vendor.setting", "segment.bytes"]);
 });
@@ -94,7 +93,7 @@ test("inherited settings are copied where the default differs, and what Weir wou
 test.each([true, false])("a max.message.bytes above the limit of the broker is copied, with a warning (set for the topic: %p)", (isOwn) => {
   const config = makeSimConfig("host", 9092, 1, SCRIPTED_SIZES);
   const name = "max.message.bytes";
-  const copied = translateSettings(config, { formatLevel: NEWEST_FORMAT }, [{ name, value: "2000000000", isOwn }]);
+  const copied = translateSettings(config, [{ name, value: "2000000000", isOwn }]);
   expect(copied).toMatchObject({ dropped: [], lowered: [{ name }] });
   expect(copied.configs.get(name)).toBe("2000000000");
 });

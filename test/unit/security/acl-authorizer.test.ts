@@ -2,7 +2,6 @@
 
 import { describe, expect, test } from "bun:test";
 import type { AuthorizerSettings } from "../../../src/config/security/authorizer-settings.ts";
-import { FORMAT_LEVELS, NEWEST_FORMAT } from "../../../src/metadata/cluster-format.ts";
 import { OwnResourceType } from "../../../src/metadata/own-resources.ts";
 import { type Acl, PatternType, Permission } from "../../../src/security/acl.ts";
 import { AclAuthorizer } from "../../../src/security/acl-authorizer.ts";
@@ -39,7 +38,6 @@ function imageOf(acls: readonly Acl[]) {
     resources.set(name, (resources.get(name) ?? new Map()).set(ACLS.layout.name(each), "1"));
   }
   return {
-    formatLevel: NEWEST_FORMAT,
     getTopic: () => undefined,
     getConfigsToken: () => resources,
     getConfigs: (type: number, name: string) => (type === OwnResourceType.ACL && resources.get(name)) || new Map<string, string>(),
@@ -360,18 +358,6 @@ describe("groups", () => {
     const { authorizer } = authorizerOf([DENIED], { superUsers: new Set(["Group:root"]) });
     const logins = [inGroups("Group:guests", "Group:root"), inGroups("Group:guests"), inGroups(UNKNOWN_GROUPS)];
     expect(logins.map((who) => authorizer.isAllowed(who, Operation.READ, TOPIC, "t"))).toEqual([true, false, false]);
-  });
-
-  test("they count from their cluster format on, and the log says so before", () => {
-    const { authorizer, metadata, logger } = authorizerOf([], { superUsers: new Set(["Group:root"]) });
-    metadata.image = { ...imageOf([ALLOWED]), formatLevel: FORMAT_LEVELS.groupAcls - 1 };
-    const logins = [inGroups("Group:staff"), inGroups("Group:root")];
-    const ask = () => logins.map((who) => authorizer.isAllowed(who, Operation.READ, TOPIC, "t"));
-    expect(ask()).toEqual([false, false]);
-    expect(logger.events.map(({ event }) => event)).toEqual(["acl.groups-ignored", "acl.refused", "acl.refused"]);
-    for (const { message } of logger.events) expect(message).toContain("weir features upgrade weir.format=16");
-    metadata.image.formatLevel++;
-    expect(ask()).toEqual([true, true]);
   });
 
   test("a refusal names them, first those that have an ACL", () => {

@@ -10,7 +10,6 @@ import { RecordingLogger } from "../support/recording-telemetry.ts";
 class Broker {
   nowMs = 0;
   sentShare = 1;
-  mayChoose = true;
   /** The seconds at which the way has changed. */
   readonly changes: number[] = [];
   readonly choice: WayChoice;
@@ -23,7 +22,6 @@ class Broker {
       bill: new ParcelBill(fakeConfig({ "cost.zone.buckets": "put=0.00113,get=0.00003,written=0.0032,read=0.0006" }), S3_PRICES),
       writer: { bucketInUse: { timing: ZONE_TIMING, isInZone: true } },
       getSentShare: () => this.sentShare,
-      mayChoose: () => this.mayChoose,
     });
   }
 
@@ -70,7 +68,6 @@ test("a record for two zones is written once, so its parcel pays earlier", () =>
   expect(broker.run(60, 2, fetchTwice).choice.usesParcels).toBe(true);
 });
 
-test("a free network is always taken, and an earlier cluster format always takes parcels", () => {
+test("a free network is always taken", () => {
   expect(new Broker(0).run(30, 500).choice.usesParcels).toBe(false);
-  expect(Object.assign(new Broker(), { mayChoose: false }).run(30, 0.01).choice.usesParcels).toBe(true);
 });

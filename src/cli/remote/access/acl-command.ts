@@ -1,17 +1,13 @@
 /** `weir acl add|list|remove`, with the flags of kafka-acls.sh (CreateAcls, DescribeAcls, DeleteAcls). */
 
-import { ignoreTrouble, invalidValue, mistake, usage } from "../../../base/trouble.ts";
+import { invalidValue, mistake, usage } from "../../../base/trouble.ts";
 import { createAcls, deleteAcls, findAcls } from "../../../client/admin/acl-requests.ts";
 import { findAclMistake } from "../../../client/admin/mistyped-acls.ts";
 import { ROLES } from "../../../client/admin/roles.ts";
-import { askBroker } from "../../../client/own-calls.ts";
-import { allows } from "../../../metadata/cluster-format.ts";
-import { FORMAT_CALL } from "../../../protocol/broker-report.ts";
 import { type Acl, type AclFilter, PatternType, Permission, WILDCARD } from "../../../security/acl.ts";
 import { parseAclHost } from "../../../security/acl-host.ts";
 import { describe, rowOf } from "../../../security/acl-text.ts";
 import { AclResource, CLUSTER_NAME, nameOf, Operation } from "../../../security/authorizer.ts";
-import { GROUPS_IGNORED, isGroup } from "../../../security/sasl/token-groups.ts";
 import { renderJson, renderLines, renderTable } from "../../output.ts";
 import type { BrokerSession } from "../broker-session.ts";
 
@@ -54,8 +50,7 @@ export async function addAcls(session: BrokerSession, words: AclWords & { readon
  * Creates the ACLs, and prints those that were created. It prints them even if another ACL fails, because the broker creates each one
  * independently.
  */
-export async function addAndReport(session: BrokerSession, acls: readonly Acl[]): Promise<void> {
-  const { client, output, print } = session;
+export async function addAndReport({ client, output, print }: BrokerSession, acls: readonly Acl[]): Promise<void> {
   const added = new Set<Acl>();
   try {
     await createAcls(client, acls, (acl) => added.add(acl));
@@ -63,15 +58,6 @@ export async function addAndReport(session: BrokerSession, acls: readonly Acl[])
     if (added.size > 0)
       await print(output === "json" ? renderAcls([...added], output) : renderLines([...added].map((acl) => `added: ${describe(acl)}`)));
   }
-  await warnOfGroups(session, acls);
-}
-
-async function warnOfGroups({ client, warn }: BrokerSession, acls: readonly Acl[]): Promise<void> {
-  if (!acls.some(({ principal }) => isGroup(principal))) return;
-  // A cluster whose format level is too old ignores ACLs for a `Group:NAME` principal. So ask for the level, and warn the user in that
-  // case. Apache Kafka does not report a level. If the request fails, that is ignored, because the ACLs are already stored.
-  const format = await client.retrying(async () => askBroker(await client.any(), FORMAT_CALL, null)).catch(ignoreTrouble);
-  if (format && !allows({ formatLevel: format.level }, "groupAcls")) warn(GROUPS_IGNORED);
 }
 
 export async function showAcls(

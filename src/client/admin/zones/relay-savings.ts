@@ -27,7 +27,7 @@ export interface Relaying {
   readonly shareFetched: RecordPathFields;
   /** What parcels would cost if they carried all of these bytes, for each value of `weir.zone.relay`. */
   readonly parcelDollarsPerMonth: ByMode;
-  /** It is negative only if parcels fail, or if the cluster format allows only parcels. */
+  /** It is negative only if parcels fail. */
   readonly savedDollarsPerMonth: ByMode;
 }
 

@@ -14,7 +14,7 @@ const STATUSES: Statuses = [
   [/^link-unknown$/, 404],
   [/^usage$|^link-request-invalid$/, 400],
   [/^link-controller-silent$/, 503],
-  [/^(?:link|source|cluster-format)-|^tenant-unknown$/, 409],
+  [/^(?:link|source)-|^tenant-unknown$/, 409],
 ];
 
 /**

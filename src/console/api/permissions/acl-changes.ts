@@ -4,13 +4,12 @@ import { filterInSlices } from "../../../base/collections/in-slices.ts";
 import { createAcls, deleteAcls, everythingOf, findAcls } from "../../../client/admin/acl-requests.ts";
 import { startListing } from "../../../client/start-listing.ts";
 import { readAuthorizerSettings } from "../../../config/security/authorizer-settings.ts";
-import { allows } from "../../../metadata/cluster-format.ts";
 import { toTenantPrefix } from "../../../metadata/maps/tenants.ts";
 import { type Acl, matchesAcl } from "../../../security/acl.ts";
 import { rowOf } from "../../../security/acl-text.ts";
 import type { TenantView } from "../../../security/authorizer.ts";
 import { Operation } from "../../../security/authorizer.ts";
-import { GROUPS_IGNORED, isGroup } from "../../../security/sasl/token-groups.ts";
+import { isGroup } from "../../../security/sasl/token-groups.ts";
 import { findAclTenant, findPrincipalTenant } from "../../../security/tenants/assigned-names.ts";
 import { narrowToTenant } from "../../../security/tenants/tenant-acls.ts";
 import { toWho } from "../../users/http-user.ts";
@@ -58,8 +57,6 @@ export async function changeAcls(
   // no ACL can take a permission from an administrator.
   const ownLoss =
     settings === undefined || tenants.length > 0 ? "none" : findOwnLoss(toWho(scope.user), settings, { before, after, changed });
-  const addsGroup = kind === "add" && changed.some(({ principal }) => isGroup(principal));
-  const warnings = addsGroup && !allows(scope.services.metadata.image, "groupAcls") ? [GROUPS_IGNORED] : [];
   if (!dryRun && changed.length > 0) await (kind === "add" ? createAcls : deleteAcls)(scope.kafka, changed);
-  return { acls: changed.map(toRow), ownLoss, warnings };
+  return { acls: changed.map(toRow), ownLoss, warnings: [] };
 }

@@ -123,7 +123,7 @@ export const AclChange = z
     ownLoss: z
       .enum(["none", "some", "control"])
       .describe("What the user loses: nothing, some permission, or the permission to change ACLs, and so to undo this."),
-    warnings: z.array(z.string()),
+    warnings: z.array(z.string()).describe("Always empty."),
   })
   .openapi("AclChange");
 export type AclChange = z.infer<typeof AclChange>;

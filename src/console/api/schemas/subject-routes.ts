@@ -5,7 +5,6 @@ import { type SubjectVersion, unlessRefused } from "../../../client/registry/ans
 import { qualifyReference, RegistryClient } from "../../../client/registry/registry-client.ts";
 import { diffLines, prettySchema } from "../../../client/registry/schema-diff.ts";
 import { SCHEMAS_TOPIC } from "../../../config/topics/topic-names.ts";
-import { allows } from "../../../metadata/cluster-format.ts";
 import type { ImageView } from "../../../metadata/cluster-metadata.ts";
 import { isRegistryTopic } from "../../../metadata/registry-notes.ts";
 import { isMember, Operation } from "../../../security/authorizer.ts";
@@ -141,8 +140,7 @@ export function addSubjectRoutes(api: ApiRouter, { metadata }: ConsoleServices):
 
 function getState(image: ImageView): RegistryState {
   const topic = image.getTopic(SCHEMAS_TOPIC);
-  if (topic !== undefined) return isRegistryTopic(topic) ? "writable" : "foreign";
-  return allows(image, "registry") ? "writable" : "old-format";
+  return topic === undefined || isRegistryTopic(topic) ? "writable" : "foreign";
 }
 
 async function readSettings(registry: RegistryClient, scope: string): Promise<{ level: Setting; mode: Setting }> {

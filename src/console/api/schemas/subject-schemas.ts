@@ -24,8 +24,8 @@ export const SubjectQuery = PageQuery.extend({
 });
 export type SubjectQuery = z.infer<typeof SubjectQuery>;
 
-const RegistryState = z.enum(["writable", "foreign", "old-format"]).openapi("RegistryState", {
-  description: `The registry's state. \`foreign\`: read-only, because another registry writes \`${SCHEMAS_TOPIC}\`. \`old-format\`: the cluster format is too old.`,
+const RegistryState = z.enum(["writable", "foreign"]).openapi("RegistryState", {
+  description: `The registry's state. \`foreign\`: read-only, because another registry writes \`${SCHEMAS_TOPIC}\`.`,
 });
 export type RegistryState = z.infer<typeof RegistryState>;
 

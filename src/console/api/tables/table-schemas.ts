@@ -3,7 +3,7 @@ import { z } from "@hono/zod-openapi";
 import { TABLE_STATES } from "../../../protocol/tables/table-report.ts";
 import { Count, Flag, Int64, Int64OrNull, pageOf, TopicName } from "../api-router.ts";
 
-const obstacle = z.string().nullable().describe("The reason why no Iceberg table can be turned on, with the remedy.");
+const obstacle = z.string().nullable().describe("Always null.");
 
 export const TableRow = z
   .object({

@@ -135,7 +135,7 @@ const change = async (scope: Scope, question: TenantRequest): Promise<Tenant> =>
 const STATUSES: Statuses = [
   [/^tenant-unknown$/, 404],
   [/^tenant-(?:.*-invalid|unchanged)$/, 400],
-  [/^(?:tenants?|cluster-format|authorizer)-/, 409],
+  [/^(?:tenants?|authorizer)-/, 409],
 ];
 
 /**

@@ -102,11 +102,6 @@ export function AclChangeDialog({ path, body, isRemoval = false, onDone, childre
       <div class="stack" aria-live="polite">
         <ErrorNotice error={dryRun.error} />
         {change && <Preview acls={change.acls} verb={isRemoval ? "Removes" : "Adds"} />}
-        {change?.warnings.map((warning) => (
-          <Notice key={warning} tone="warning">
-            <UserText text={warning} />
-          </Notice>
-        ))}
         {change && change.ownLoss !== "none" && (
           <Notice
             tone="warning"

@@ -5,25 +5,15 @@ import type { RegistryState } from "../../api/schemas/subject-schemas.ts";
 import { Command, Notice } from "../kit/kit.ts";
 
 export function StateNotice({ state }: { state: RegistryState | undefined }) {
-  if (state === "foreign") {
-    return (
-      <Notice tone="warning" title="The schemas are read-only here">
-        <div class="schemas-notice">
-          <p>
-            Another registry writes the topic <code>{SCHEMAS_TOPIC}</code>, so Weir only reads it. To let Weir write, stop that registry and
-            run:
-          </p>
-          <Command text="weir schema adopt" />
-        </div>
-      </Notice>
-    );
-  }
-  if (state !== "old-format") return null;
+  if (state !== "foreign") return null;
   return (
-    <Notice tone="warning" title="No schema can be registered yet">
+    <Notice tone="warning" title="The schemas are read-only here">
       <div class="schemas-notice">
-        <p>The cluster's format is too old for the schema registry. When all brokers run this release, run:</p>
-        <Command text="weir features upgrade weir.format=10" />
+        <p>
+          Another registry writes the topic <code>{SCHEMAS_TOPIC}</code>, so Weir only reads it. To let Weir write, stop that registry and
+          run:
+        </p>
+        <Command text="weir schema adopt" />
       </div>
     </Notice>
   );

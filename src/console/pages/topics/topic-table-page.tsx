@@ -172,10 +172,10 @@ function Summary(props: { topic: TopicDetail; table: TableRow; detail: Detail | 
   );
 }
 
-function NoTable({ topic, obstacle, onTurnOn }: { topic: TopicDetail; obstacle: string | null; onTurnOn: () => void }) {
+function NoTable({ topic, onTurnOn }: { topic: TopicDetail; onTurnOn: () => void }) {
   const { changeSettings, read } = topic.allowed;
   const lacking = changeSettings && read ? null : "To turn it on, you need the permissions to read the topic and to change its settings.";
-  const refusal = topic.isInternal ? "An internal topic cannot have one." : (obstacle ?? lacking);
+  const refusal = topic.isInternal ? "An internal topic cannot have one." : lacking;
   const action = refusal === null && (
     <Button kind="primary" onClick={onTurnOn}>
       Turn on the table
@@ -196,10 +196,10 @@ function TableView({ topic }: { topic: TopicDetail }) {
   const shared = { topic: topic.name, onDone: loaded.reload, onClose: () => setDialog(undefined) };
   return (
     <Await loaded={loaded}>
-      {({ table, detail, readers, obstacle }) => (
+      {({ table, detail, readers }) => (
         <>
           {table === null ? (
-            <NoTable topic={topic} obstacle={obstacle} onTurnOn={() => setDialog("on")} />
+            <NoTable topic={topic} onTurnOn={() => setDialog("on")} />
           ) : (
             <>
               <Notices table={table} detail={detail} />

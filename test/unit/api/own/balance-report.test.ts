@@ -7,7 +7,6 @@ import {
   alterPartitionReassignmentsApi,
   newAlterPartitionReassignmentsRequest,
 } from "../../../../src/protocol/messages/alter-partition-reassignments.ts";
-import { createTopicsApi, newCreatableTopic, newCreateTopicsRequest } from "../../../../src/protocol/messages/create-topics.ts";
 import { ApiHarness } from "../../support/api-harness.ts";
 
 test("an explanation names only the topics that the client may describe", async () => {
@@ -33,20 +32,4 @@ test("the answer repeats a mark that was set, and refuses one of a broker that d
   const refused = await order(9);
   expect([refused.errorCode, MARK_ORDER.read(refused)]).toEqual([ErrorCodes.INVALID_REQUEST, undefined]);
   expect([...api.admin.keptEmpty]).toEqual([[1, true]]);
-});
-
-test.each([
-  [6, ErrorCodes.INVALID_CONFIG],
-  [7, ErrorCodes.NONE],
-])("with cluster format %d, a topic with weir.balance gets the error code %d", async (formatLevel, errorCode) => {
-  const api = new ApiHarness();
-  api.metadata.formatLevel = formatLevel;
-  const topic = newCreatableTopic({
-    name: "t",
-    numPartitions: 1,
-    replicationFactor: 1,
-    configs: [{ name: "weir.balance", value: "false" }],
-  });
-  const { topics } = await api.callOverWire(createTopicsApi, 7, newCreateTopicsRequest({ topics: [topic] }));
-  expect(topics[0]?.errorCode).toBe(errorCode);
 });

@@ -98,11 +98,8 @@ test("a question that is not valid is refused, and changes nothing", async () =>
   expect(stored()).toEqual(before);
 });
 
-test("a creation needs an authorizer and the cluster format", async () => {
+test("a creation needs an authorizer", async () => {
   expect(await start({}).create("shop")).toMatch(/^authorizer-missing: .*authorizer\.class\.name=/);
-  const { api, create } = start();
-  api.metadata.formatLevel = 15;
-  expect(await create("shop")).toMatch(/^cluster-format-old: .*weir features upgrade/);
 });
 
 test("topics, deleted topics and settings of groups with the prefix need --adopt", async () => {

@@ -109,15 +109,6 @@ test("the users of a deleted tenant stay locked out until its name is released",
   expect(await create()).toBe("shop");
 });
 
-test("what release 0.2.0 would ignore needs cluster format 17", async () => {
-  const { api, set, remove } = await start();
-  api.metadata.formatLevel = 16;
-  for (const settings of [{ addGroups: ["a"] }, { addClients: ["a"] }, { limits: { connections: 1 } }])
-    expect(await set("shop", settings)).toBe("cluster-format-old");
-  expect(await remove("shop")).toBe("cluster-format-old");
-  expect(await set("shop", { limits: { partitions: 1, connections: null } })).toBe("shop");
-});
-
 test("a later tenant of the same name inherits no settings of the registry", async () => {
   const { api, ask, remove } = await start();
   const send = async (method: string, target: string, body = {}) =>

@@ -105,9 +105,6 @@ test("wider ACLs share nothing, and neither does a closed tenant or an older for
     await setTenant(tenant, {});
     expect(listAllowed("shop.bob")).toEqual(["READ", "DESCRIBE"]);
   }
-  api.metadata.formatLevel = 16;
-  expect(listAllowed("shop.bob")).toEqual([]);
-  expect((await grant(OPERATOR, topicAcl("shop.carl", READ, LOANS))).errorMessage).toContain("weir.format=17");
 });
 
 test.each([

@@ -93,13 +93,11 @@ test.each([
 });
 
 test.each([
-  ["one partition, not 3", 3, COMPACT, 10],
-  ["cleanup.policy=compact on the topic itself", 1, {}, 10],
-  ["cleanup.policy=compact on the topic itself", 1, { "cleanup.policy": "compact,delete" }, 10],
-  ["cluster format 10", 1, COMPACT, 9],
-])("adoption and creation need %s", async (reason, partitions, settings, formatLevel) => {
+  ["one partition, not 3", 3, COMPACT],
+  ["cleanup.policy=compact on the topic itself", 1, {}],
+  ["cleanup.policy=compact on the topic itself", 1, { "cleanup.policy": "compact,delete" }],
+])("adoption and creation need %s", async (reason, partitions, settings) => {
   const api = new GuardedApi({ "log.cleanup.policy": "compact" });
-  api.metadata.formatLevel = formatLevel;
   const refusal = { errorCode: INVALID_CONFIG, errorMessage: expect.stringContaining(reason) };
   expect(await api.create(NAME, { ...settings, [MARKER]: "true" }, partitions)).toMatchObject(refusal);
   await api.create(NAME, settings, partitions);

@@ -1,28 +1,23 @@
 import { expect, test } from "bun:test";
 import { judgeCluster } from "../../../../src/client/admin/attention.ts";
-import { NEWEST_FORMAT } from "../../../../src/metadata/cluster-format.ts";
 import type { BrokerReportFields } from "../../../../src/protocol/broker-report.ts";
 import type { BrokerFailure } from "../../../../src/protocol/report-schemas.ts";
 import { HEALTHY_VITALS, SERVING_BROKER } from "../../support/reports.ts";
 
-function judge(broker: Partial<BrokerReportFields>, vitals = {}, { formatLevel = NEWEST_FORMAT, offlinePartitions = 0 } = {}): string {
+function judge(broker: Partial<BrokerReportFields>, vitals = {}, { offlinePartitions = 0 } = {}): string {
   const brokers = [{ ...SERVING_BROKER, ...broker }];
   const ofBroker = { ...HEALTHY_VITALS, ...vitals };
   const { health, attention } = judgeCluster({
     offlinePartitions,
     missing: [],
-    cluster: {
-      oldFormat: formatLevel < NEWEST_FORMAT ? { level: formatLevel, upgradeCommand: "upgrade" } : undefined,
-      brokers,
-      vitals: new Map([[1, ofBroker]]),
-    },
+    cluster: { brokers, vitals: new Map([[1, ofBroker]]) },
   });
   return [health.status, ...attention.map(({ code }) => code)].join(" ");
 }
 
 test("the most severe finding comes first, and decides the health", () => {
   expect(judge({})).toBe("healthy");
-  expect(judge({ marks: ["operator"] }, {}, { formatLevel: 5 })).toBe("healthy broker-kept-empty format-old");
+  expect(judge({ marks: ["operator"] })).toBe("healthy broker-kept-empty");
   expect(judge({ degraded: "its holder is down" }, { walUsedBytes: 80 })).toBe("degraded wal-degraded wal-filling");
   expect(judge({ marks: ["slow"] }, { conditions: { problems: [{ text: "storage is full" }], warnings: [{ text: "x" }] } })).toBe(
     "unhealthy broker-unready broker-slow broker-warning",

@@ -3,9 +3,8 @@ import { describe, expect, test } from "bun:test";
 import { keepTrouble } from "../../../../src/base/trouble.ts";
 import { loadConfig } from "../../../../src/config/load-config.ts";
 import { shareAmongBrokers } from "../../../../src/config/several-brokers.ts";
-import { isTableSetting, readTopicTable } from "../../../../src/config/tables/topic-table.ts";
-import { findTopicConfigError, TOPIC_SETTINGS } from "../../../../src/config/topic-settings.ts";
-import { FORMAT_LEVELS, findTopicFormatError } from "../../../../src/metadata/cluster-format.ts";
+import { readTopicTable } from "../../../../src/config/tables/topic-table.ts";
+import { findTopicConfigError } from "../../../../src/config/topic-settings.ts";
 
 const GIBIBYTE = 1024 ** 3;
 const BUCKET = "object.store=s3://lake/weir?region=eu-west-1";
@@ -122,13 +121,5 @@ describe("a topic's settings", () => {
     ["weir.tables", "append", "The settings of a table are weir.table,"],
   ])("%s=%s is refused", (name, value, words) => {
     expect(findTopicConfigError(load([]), configsOf({ [name]: value }))).toContain(words);
-  });
-
-  test("each needs the cluster format of tables", () => {
-    for (const { name } of TOPIC_SETTINGS.filter((setting) => isTableSetting(setting.name))) {
-      const find = (formatLevel: number) => findTopicFormatError({ formatLevel }, configsOf({ [name]: "" }));
-      const level = /schema|message/.test(name) ? FORMAT_LEVELS.tableSchemas : FORMAT_LEVELS.tables;
-      expect([find(level - 1), find(level)]).toEqual([expect.stringContaining(`weir.format=${level}`), undefined]);
-    }
   });
 });

@@ -139,16 +139,14 @@ describe("the description of a topology", () => {
   });
 });
 
-test("streams groups need the protocol's name, the feature and the cluster format", async () => {
+test("streams groups need the protocol's name and the feature", async () => {
   const unnamed = await StreamsWorld.start({ "group.coordinator.rebalance.protocols": "classic,consumer" });
-  const [off, old] = [await StreamsWorld.start(), await StreamsWorld.start()];
+  const off = await StreamsWorld.start();
   off.api.metadata.features.delete("streams.version");
-  old.api.metadata.formatLevel = 8;
-  for (const world of [unnamed, off, old]) {
+  for (const world of [unnamed, off]) {
     const codes = [(await world.member("a").beat()).errorCode, (await world.describe()).errorCode];
     expect(codes).toEqual([ErrorCodes.UNSUPPORTED_VERSION, ErrorCodes.UNSUPPORTED_VERSION]);
   }
-  expect((await old.member("a").beat()).errorMessage).toContain("cluster format 9");
 });
 
 test("a member's lists of tasks are bounded, also while the topology is not ready", async () => {

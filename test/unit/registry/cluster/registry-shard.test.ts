@@ -4,15 +4,12 @@ import { RegistryWorld, record, stored } from "../registry-world.ts";
 
 const [A, AB] = [record("a:int"), record("a:int", "b:int=0")];
 
-test("only a change that succeeds creates the topic, and only from format 10 on", async () => {
+test("only a change that succeeds creates the topic", async () => {
   const world = new RegistryWorld();
   expect(await world.get("GET /subjects")).toEqual([]);
   expect(await world.errorOf("POST /subjects/s/versions", { schema: "{" })).toBe(42201);
   expect(await world.errorOf("DELETE /subjects/s")).toBe(40401);
-  world.metadata.formatLevel = 9;
-  expect((await world.ask("POST /subjects/s/versions", { schema: A })).body.message).toContain("weir features upgrade weir.format=10");
   expect([...world.metadata.topics.keys(), ...world.metadata.configs.keys()]).toEqual([]);
-  world.metadata.formatLevel = 10;
   await world.register("s", A);
   expect(world.metadata.topics.get("_schemas")).toMatchObject({ partitionCount: 1, isInternal: false });
 });

@@ -269,7 +269,7 @@ test("without _schemas every id is refused, and the topic is not created", async
   expect([responses[0]!.partitionResponses[0]!.errorCode, api.metadata.image.getTopic("_schemas")]).toEqual([INVALID_RECORD, undefined]);
 });
 
-test("the settings are checked, need format 10, and are shown only where they are set", async () => {
+test("the settings are checked, and are shown only where they are set", async () => {
   const api = new GuardedApi();
   const refusal = (text: string) => ({ errorCode: INVALID_CONFIG, errorMessage: expect.stringContaining(text) });
   expect(await api.create("t", { [STRATEGY]: "com.acme.Own" })).toMatchObject(refusal("TopicRecordNameStrategy"));
@@ -279,11 +279,6 @@ test("the settings are checked, need format 10, and are shown only where they ar
   const resources = [newDescribeConfigsResource({ resourceType: ConfigResourceType.TOPIC, resourceName: "t", configurationKeys: null })];
   const { results } = await api.callOverWire(describeConfigsApi, 4, newDescribeConfigsRequest({ resources }));
   expect(results[0]!.configs.map(({ name }) => name).filter((name) => name.startsWith("confluent."))).toEqual(Object.keys(VALUES));
-  api.metadata.formatLevel = 9;
-  for (const part of ["key", "value"]) {
-    expect(await api.create("u", { [`confluent.${part}.schema.validation`]: "true" })).toMatchObject(refusal("format 10"));
-    expect(await api.create("u", { [`confluent.${part}.subject.name.strategy`]: "TopicNameStrategy" })).toMatchObject(refusal("format 10"));
-  }
 });
 
 test("the cache of ids is bounded, and forgets the topic that was confirmed longest ago", () => {

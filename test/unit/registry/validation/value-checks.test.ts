@@ -1,6 +1,5 @@
 /** Produce to topics with `weir.schema.check`, with a real registry and the checker in this process. */
 import { expect, test } from "bun:test";
-import { findTopicFormatError } from "../../../../src/metadata/cluster-format.ts";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
 import { produceApi } from "../../../../src/protocol/messages/produce.ts";
 import { type BatchOptions, buildBatch } from "../../../../src/protocol/records.ts";
@@ -61,10 +60,7 @@ async function start() {
   return { api, registry, child, release, begin, code, named: (text: string) => prefixSchemaId(id, Buffer.from(text)) };
 }
 
-test("the config needs cluster format 16, and takes only its three values", async () => {
-  const configs = new Map(Object.entries(REFUSE));
-  expect(findTopicFormatError({ formatLevel: 15 }, configs)).toContain("needs cluster format 16");
-  expect(findTopicFormatError({ formatLevel: 16 }, configs)).toBeUndefined();
+test("the config takes only its three values", async () => {
   expect((await new GuardedApi().create("v", { "weir.schema.check": "true" })).errorCode).toBe(INVALID_CONFIG);
 });
 

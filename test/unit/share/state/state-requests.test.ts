@@ -3,7 +3,6 @@ import { expect, test } from "bun:test";
 import { STANDARD_AUTHORIZER } from "../../../../src/config/security/authorizer-settings.ts";
 import { SHARE_STATE_TOPIC } from "../../../../src/config/topics/topic-names.ts";
 import { shardOfKey } from "../../../../src/coordinator/shard-of-key.ts";
-import { FORMAT_LEVELS } from "../../../../src/metadata/cluster-format.ts";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
 import { findCoordinatorApi, newFindCoordinatorRequest } from "../../../../src/protocol/messages/find-coordinator.ts";
 import { initializeShareGroupStateApi } from "../../../../src/protocol/messages/initialize-share-group-state.ts";
@@ -25,11 +24,10 @@ function start(settings: Record<string, string> = {}) {
   return { api, topicId, find, about };
 }
 
-test("FindCoordinator needs CLUSTER_ACTION and format 9 for a share key, and creates no topic without them", async () => {
-  const [denied, old] = [start({ "authorizer.class.name": STANDARD_AUTHORIZER }), start()];
-  old.api.metadata.formatLevel = FORMAT_LEVELS.queues - 1;
-  expect([await denied.find(), await old.find()]).toEqual([ErrorCodes.CLUSTER_AUTHORIZATION_FAILED, ErrorCodes.COORDINATOR_NOT_AVAILABLE]);
-  expect([denied, old].map(({ api }) => api.metadata.image.getTopic(SHARE_STATE_TOPIC))).toEqual([undefined, undefined]);
+test("FindCoordinator needs CLUSTER_ACTION for a share key, and creates no topic without it", async () => {
+  const { api, find } = start({ "authorizer.class.name": STANDARD_AUTHORIZER });
+  expect(await find()).toBe(ErrorCodes.CLUSTER_AUTHORIZATION_FAILED);
+  expect(api.metadata.image.getTopic(SHARE_STATE_TOPIC)).toBeUndefined();
 });
 
 test("a partition whose shard is on another broker gets NOT_COORDINATOR, and the others are served", async () => {

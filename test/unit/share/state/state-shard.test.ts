@@ -1,6 +1,5 @@
 import { expect, test } from "bun:test";
 import { SHARE_STATE_TOPIC } from "../../../../src/config/topics/topic-names.ts";
-import { FORMAT_LEVELS } from "../../../../src/metadata/cluster-format.ts";
 import { HOLDER, range, StateWorld } from "./state-world.ts";
 
 const ACKED = { startOffset: 5, ranges: [range(7, 8, 2, 1)] };
@@ -132,11 +131,8 @@ test("a partition is not called gone before the image has read on", async () => 
   expect(await world.port.initialize(key, 1, 0)).toBe("done");
 });
 
-test("only an initialisation creates the topic of share state, and only from format 9 on", async () => {
+test("only an initialisation creates the topic of share state", async () => {
   const world = new StateWorld();
-  world.metadata.formatLevel = FORMAT_LEVELS.queues - 1;
-  expect(await world.port.initialize(world.key, 1, 0)).toBe("not-now");
-  world.metadata.formatLevel = FORMAT_LEVELS.queues;
   expect({ summary: await world.port.summarize(world.key), deletion: await world.port.delete(world.key) }).toEqual({
     summary: "not-initialized",
     deletion: "done",

@@ -10,15 +10,12 @@ import { ApiHarness } from "../../support/api-harness.ts";
 import { NO_METRICS, RecordingLogger } from "../../support/recording-telemetry.ts";
 import { TEXT, TOOLS } from "./stream-bytes.ts";
 
-async function open(settings: Record<string, string> = {}, peer: { rack?: string; formatLevel?: number } = {}) {
+async function open(settings: Record<string, string> = {}, { rack = "b" } = {}) {
   const { services, metadata, clock } = new ApiHarness({ "broker.rack": "a", ...settings });
-  const { rack = "b", formatLevel = 18 } = peer;
-  const cluster = { formatLevel: 18, changes: 0 };
+  let slot = 0;
   const image: ClusterImage = Object.create(metadata.image, {
-    formatLevel: { get: () => cluster.formatLevel },
-    slot: { get: () => cluster.changes++ },
+    slot: { get: () => slot++ },
     getBroker: { value: () => ({ rack: rack || undefined }) },
-    getMember: { value: (nodeId: number) => ({ formatLevel: nodeId === 2 ? formatLevel : 18 }) },
   });
   let sentBytes = 0;
   const socket = { write: ({ length }: Uint8Array) => (sentBytes = length) } as TransportConnection;
@@ -34,14 +31,13 @@ async function open(settings: Record<string, string> = {}, peer: { rack?: string
     connection.write(TEXT.subarray(0, 10_000));
     return sentBytes === 10_000 ? "plain" : sentBytes > 10_000 ? "raw pieces" : "compressed";
   };
-  return { cluster, metadata, write, streams, socket, handlers, storeUsage: services.storeUsage };
+  return { metadata, write, streams, socket, handlers, storeUsage: services.storeUsage };
 }
 
 test.each([
   ["by default", {}, {}, "compressed"],
   ["within a zone", {}, { rack: "a" }, "plain"],
   ["to a broker without a zone", {}, { rack: "" }, "plain"],
-  ["to a broker of release 0.5", {}, { formatLevel: 17 }, "plain"],
   ["with zone.price=0", { "zone.price": "0" }, {}, "plain"],
   ["with zone.compression=off", { "zone.compression": "off" }, {}, "plain"],
 ])("a stream %s", async (_, settings, peer, kind) => {
@@ -57,14 +53,6 @@ test("a guess from the uploads prices the network, but does not shrink its windo
   expect(streams.relay.getSentShare()).toBe(1);
   plain.ended();
   expect(streams.relay.getSentShare()).toBe(0.2);
-});
-
-test("an open stream begins to compress when the cluster format is raised", async () => {
-  const { cluster, write } = await open();
-  cluster.formatLevel = 17;
-  expect(write()).toBe("raw pieces");
-  cluster.formatLevel = 18;
-  expect(write()).toBe("compressed");
 });
 
 test.each([
