@@ -5,12 +5,13 @@
  * no room. That kernel answers the next byte with a reset. So after a long silence, a Produce is *probed*: the first byte of its response is
  * sent ahead, and the request begins only when that byte is acknowledged. It is the highest byte of the response's size, which is 0.
  */
+import { longestPauseMs } from "../base/backoff.ts";
 import type { Clock, TimerHandle } from "../base/clock.ts";
 import type { PeerState, TransportConnection } from "../base/transport.ts";
 import { GIVEN_UP_MS } from "./lasting-effects.ts";
 
 const NEVER = Number.POSITIVE_INFINITY;
-const LONGEST_POLL_MS = 1_000;
+const POLLS = { firstPauseMs: 1, maxPauseMs: 1_000 };
 /** A silence may end with a timeout, which reaches the client just before it gives up too. So the first probe alone proves little. */
 const PROBES = 2;
 
@@ -111,9 +112,9 @@ export class ClientWatch {
     return peer;
   }
 
-  #poll(pauseMs: number): void {
-    this.#probe = this.#clock.schedule(pauseMs, () => {
-      if (this.#look() === "awaited") return this.#poll(Math.min(2 * pauseMs, LONGEST_POLL_MS));
+  #poll(count: number): void {
+    this.#probe = this.#clock.schedule(longestPauseMs(POLLS, count), () => {
+      if (this.#look() === "awaited") return this.#poll(count + 1);
       [this.#probe, this.#hasProbed] = [undefined, true];
       this.#onProbed();
     });

@@ -1,4 +1,5 @@
 /** Sends the group coordinator's requests to share coordinators and partition leaders, in parallel and with retries. */
+import { longestPauseMs } from "../../base/backoff.ts";
 import type { Clock } from "../../base/clock.ts";
 import {
   NO_START,
@@ -32,9 +33,7 @@ export interface ShareOffset {
  * between brokers, so the limit keeps those requests small.
  */
 const MOST_CALLS = 500;
-/** The first and the longest pause before a call is retried. The pause doubles each time. */
-const FIRST_PAUSE_MS = 10;
-const LONGEST_PAUSE_MS = 500;
+const BACKOFF = { firstPauseMs: 10, maxPauseMs: 500 };
 
 export class StateCalls {
   readonly #options: StateCallsOptions;
@@ -93,7 +92,7 @@ export class StateCalls {
     const results = partitions.map((): Result | "not-now" => "not-now");
     const deadlineMs = clock.monotonicMs() + patienceMs;
     let open = [...partitions.entries()];
-    for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS)) {
+    for (let failures = 1; ; failures++) {
       for (let from = 0; from < open.length && !isClosed(); from += MOST_CALLS) {
         const calls = open.slice(from, from + MOST_CALLS).map(async ([index, item]) => {
           results[index] = await call({ groupId, topicId: item.topicId, partition: item.partition }, item);
@@ -101,6 +100,7 @@ export class StateCalls {
         await Promise.all(calls);
       }
       open = open.filter(([index]) => results[index] === "not-now");
+      const pauseMs = longestPauseMs(BACKOFF, failures);
       if (open.length === 0 || isClosed() || clock.monotonicMs() + pauseMs > deadlineMs) return results;
       await clock.sleep(pauseMs);
     }

@@ -2,6 +2,7 @@
  * Helper functions that say whether a WAL with a remote replica is still in use, and when an attempt to recover it has timed out. The
  * controller, recovering brokers and starting brokers all use them, because they must agree.
  */
+import { longestPauseMs } from "../../base/backoff.ts";
 import { tryHolderId } from "../../storage/wal/sides/wal-side.ts";
 import { isRunning } from "../broker-status.ts";
 import type { BrokerState } from "../entities.ts";
@@ -9,10 +10,9 @@ import type { RemoteWal, TakeoverAttempt } from "./takeover-state.ts";
 
 /**
  * The timeout of the first attempt to recover a failed broker's WAL. If the attempt writes nothing to the metadata log for this long,
- * another attempt may replace it.
+ * another attempt may replace it. The timeout doubles with each attempt.
  */
-const FIRST_TIMEOUT_MS = 10_000;
-const MAX_TIMEOUT_MS = 3_600_000;
+const TIMEOUTS = { firstPauseMs: 10_000, maxPauseMs: 3_600_000 };
 
 /**
  * Returns whether a WAL has a remote replica and may still hold records that exist nowhere else. That ends when the WAL is retired, which
@@ -52,5 +52,5 @@ export function getAttemptTimeoutMs(
 
 /** Returns the timeout of attempt number `count` to recover a WAL, assuming that the recovering broker is still running. */
 export function getFullAttemptTimeoutMs(count: number): number {
-  return Math.min(MAX_TIMEOUT_MS, FIRST_TIMEOUT_MS * 2 ** (count - 1));
+  return longestPauseMs(TIMEOUTS, count);
 }

@@ -10,6 +10,7 @@
  */
 
 import { createLocalJWKSet, errors, type JSONWebKeySet, type JWTVerifyGetKey, type LocalJWKSet } from "jose";
+import { longestPauseMs } from "../../base/backoff.ts";
 import type { Clock } from "../../base/clock.ts";
 import { type PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
 import { isUntrustedCertificate } from "../../base/tls-options.ts";
@@ -30,7 +31,6 @@ const ASKED_FOR_MS = 30_000;
  * loop.
  */
 const LEAST_PAUSE_MS = 100;
-const MAX_DOUBLINGS = 30;
 
 export interface SigningKeysOptions {
   readonly listener: string;
@@ -141,7 +141,7 @@ export class SigningKeys implements IssuerKeys {
       const remedy = error instanceof Trouble ? { remedy: error.remedy } : {};
       if (this.#failures === 1) logger.error("oauth.keys-failed", message, { listener, error: messageOf(error), ...remedy });
     }
-    const pauseMs = this.#failures === 0 ? refreshMs : Math.min(retryMs * 2 ** Math.min(this.#failures - 1, MAX_DOUBLINGS), maxRetryMs);
+    const pauseMs = this.#failures === 0 ? refreshMs : longestPauseMs({ firstPauseMs: retryMs, maxPauseMs: maxRetryMs }, this.#failures);
     this.#pauseMs = Math.max(pauseMs, LEAST_PAUSE_MS);
     this.#refresh.reschedule();
   }

@@ -50,8 +50,8 @@ export const SUSPICION_RULES: readonly Mutant[] = [
     name: "patience-stays-short",
     harm: "recovering brokers replace each other for ever during a long scan",
     file: "src/metadata/takeovers/remote-wals.ts",
-    find: "FIRST_TIMEOUT_MS * 2 ** (count - 1)",
-    replace: "FIRST_TIMEOUT_MS",
+    find: "longestPauseMs(TIMEOUTS, count)",
+    replace: "longestPauseMs(TIMEOUTS, 1)",
     tests: RECOVERING_BROKER_TESTS,
   },
   {

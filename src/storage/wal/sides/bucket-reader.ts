@@ -4,7 +4,7 @@
  * The recovery scan reads whole objects in order, so the next objects are prefetched into a cache that evicts the oldest first. The upload
  * of a backlog reads them in order once more. So an object costs at most two GETs. Only short reads of scattered batches use ranged GETs.
  */
-import { drawPauseMs } from "../../../base/backoff.ts";
+import { drawPauseMs, longestPauseMs } from "../../../base/backoff.ts";
 import type { Clock } from "../../../base/clock.ts";
 import { findFirstIndex } from "../../../base/collections/lists.ts";
 import type { Crc32c } from "../../../base/crc32c.ts";
@@ -53,8 +53,7 @@ const CACHE_BYTES = 64 * 1024 * 1024;
 /** A read of at least this many bytes downloads whole objects, because the reads beside it will need their rest. */
 const LONG_READ_BYTES = 64 * 1024;
 /** The timeout of the first attempt of a request that reads a WAL replica from a bucket. It doubles with each retry, up to 30 s. */
-const FIRST_DEADLINE_MS = 3_000;
-const MAX_DEADLINE_MS = 30_000;
+const DEADLINES = { firstPauseMs: 3_000, maxPauseMs: 30_000 };
 const SLOWEST_BYTES_PER_MS = 2_048;
 const RETRY_FOR_MS = 120_000;
 const BACKOFF = { firstPauseMs: 20, maxPauseMs: 1_000 };
@@ -93,7 +92,7 @@ export class BucketReader {
     try {
       const endMs = clock.monotonicMs() + RETRY_FOR_MS;
       for (let failures = 1; ; failures++) {
-        const deadlineMs = Math.min(MAX_DEADLINE_MS, FIRST_DEADLINE_MS * 2 ** (failures - 1)) + sizeBytes / SLOWEST_BYTES_PER_MS;
+        const deadlineMs = longestPauseMs(DEADLINES, failures) + sizeBytes / SLOWEST_BYTES_PER_MS;
         try {
           return await request({ signal, deadlineMs: Math.ceil(deadlineMs), isSingleAttempt: true });
         } catch (error) {
