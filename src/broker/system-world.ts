@@ -29,7 +29,7 @@ import type { ConfinedProcess, ProcessListener, StreamingProcess } from "../mach
 import { whenDeleted } from "../machine/deleted-file.ts";
 import { describeMachine } from "../machine/describe-machine.ts";
 import { EvacuatorProcesses } from "../machine/evacuator-process.ts";
-import { prepareMakeRoom } from "../machine/make-room.ts";
+import { makeCollector } from "../machine/make-room.ts";
 import { findMemoryStorage } from "../machine/memory-storage.ts";
 import { SystemNeighbours } from "../machine/neighbours.ts";
 import { findNetworkFileSystem } from "../machine/network-file-system.ts";
@@ -37,7 +37,6 @@ import { listRunningProgram } from "../machine/own-program.ts";
 import { describeThisProcess } from "../machine/process-place.ts";
 import { SystemProcessor } from "../machine/processor.ts";
 import { SystemRoutes } from "../machine/routes.ts";
-import { makeCollector } from "../machine/shared-memory.ts";
 import { loadAddon } from "../native/load-addon.ts";
 import { isLibraryPending } from "../native/load-library.ts";
 import { CheckedClock } from "../objectstore/checked-clock.ts";
@@ -154,7 +153,7 @@ export function makeSystemWorld(
     crc32c: addon.crc32c,
     blockCodecs: addon,
     streamCodec: addon,
-    onGarbage: makeCollector({ limitBytes: config.memoryBytes, clock }),
+    ...makeCollector({ limitBytes: config.memoryBytes, clock }),
     allocateRing: (capacityBytes) => addon.mapRing(capacityBytes),
     populateRing: addon.populateRing,
     openObjectStore: () => openObjectStore(config.objectStore, { ...storeParts, onStoreTime: clock.noteStoreTime }),
@@ -200,7 +199,6 @@ export function makeSystemWorld(
         transport: meter === undefined ? makePeerTransport() : meterTransport(makePeerTransport(), meter),
       }),
     startHttpServer: (place, sources) => startHttpServer(place, sources, { transport, clock }),
-    makeRoom: prepareMakeRoom(config.memoryBytes),
     renderMetrics: () => metrics.renderParts(new TimeSlices(clock, "a scrape of /metrics")),
     metricsContentType: metrics.contentType,
     onBug,

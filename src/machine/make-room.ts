@@ -2,6 +2,7 @@
  * Collects garbage before a large allocation. The runtime lets garbage grow to a multiple of the live memory, so a budget for live memory
  * alone does not keep a process within its limit.
  */
+import type { Clock } from "../base/clock.ts";
 
 const CROWDED_SHARE = 0.6;
 /**
@@ -10,15 +11,37 @@ const CROWDED_SHARE = 0.6;
  */
 const GROWTH_SHARE = 1 / 4;
 
-/** Returns the function to call before `bytes` are allocated, in a process that may use `limitBytes`. */
-export function prepareMakeRoom(limitBytes: number): (bytes: number) => void {
+/** A request's memory is still referenced in the iteration of the event loop in which it ends. */
+const GARBAGE_DELAY_MS = 100;
+/** After a large request, room is made for this share of the limit. So its garbage is collected if half of the memory is used. */
+const NEXT_REQUEST_SHARE = 0.1;
+
+interface CollectorOptions {
+  readonly limitBytes: number;
+  readonly clock: Pick<Clock, "schedule">;
+  readonly readBytes?: () => number;
+  readonly collect?: () => void;
+}
+
+/** Returns `makeRoom`, to call before `bytes` are allocated, and `onGarbage`, to call when a large request has ended. */
+export function makeCollector({ limitBytes, clock, readBytes = process.memoryUsage.rss, collect = () => Bun.gc(true) }: CollectorOptions) {
   let leastBytes = 0;
-  return (bytes) => {
-    const usedBytes = process.memoryUsage.rss();
+  let isDue = false;
+  const makeRoom = (bytes: number): void => {
+    const usedBytes = readBytes();
     leastBytes = Math.min(leastBytes, usedBytes);
     const neededBytes = usedBytes + bytes;
     if (neededBytes < CROWDED_SHARE * limitBytes || neededBytes - leastBytes < GROWTH_SHARE * (limitBytes - leastBytes)) return;
-    Bun.gc(true);
-    leastBytes = process.memoryUsage.rss();
+    collect();
+    leastBytes = readBytes();
   };
+  const onGarbage = (): void => {
+    if (isDue) return;
+    isDue = true;
+    clock.schedule(GARBAGE_DELAY_MS, () => {
+      isDue = false;
+      makeRoom(NEXT_REQUEST_SHARE * limitBytes);
+    });
+  };
+  return { makeRoom, onGarbage };
 }

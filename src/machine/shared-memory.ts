@@ -1,5 +1,5 @@
 /**
- * Keeps a broker's garbage from taking the memory that its takeover, or its next large request, needs. The runtime collects as if the broker
+ * Keeps a broker's garbage from taking the memory that its takeover needs. The runtime collects as if the broker
  * had the whole limit to itself, and large arrays can stay until four fifths of it are used.
  */
 import type { Clock, TimerHandle } from "../base/clock.ts";
@@ -38,17 +38,4 @@ export function shareMemoryWith(processId: number, memory: SharedMemory): Pick<T
   };
   let timer = clock.schedule(CHECK_EVERY_MS, check);
   return { cancel: () => timer.cancel() };
-}
-
-/** Returns a function to call when much garbage was made. It collects in a later event-loop iteration, if half of the memory is used. */
-export function makeCollector({ limitBytes, clock, readBytes = readPrivateBytes, collect = () => Bun.gc(true) }: SharedMemory): () => void {
-  let isDue = false;
-  const check = (): void => {
-    isDue = false;
-    if (readBytes("self") > limitBytes / 2) collect();
-  };
-  return () => {
-    if (!isDue) clock.schedule(CHECK_EVERY_MS, check);
-    isDue = true;
-  };
 }

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { makeCollector, shareMemoryWith } from "../../../src/machine/shared-memory.ts";
+import { shareMemoryWith } from "../../../src/machine/shared-memory.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 
 test("a broker collects its garbage only near the shared limit, and again only after it has grown", async () => {
@@ -20,18 +20,4 @@ test("a broker collects its garbage only near the shared limit, and again only a
   expect(await countAfter({ garbage: 100 })).toBe(2);
   sharing.cancel();
   expect(await countAfter({ garbage: 100 })).toBe(2);
-});
-
-test("the garbage of large requests is collected once, and only if half of the memory is used", async () => {
-  const clock = new ManualClock();
-  let [usedBytes, count] = [400, 0];
-  const noteGarbage = makeCollector({ limitBytes: 1_000, clock, readBytes: () => usedBytes, collect: () => count++ });
-  noteGarbage();
-  await clock.advance(5_000);
-  expect(count).toBe(0);
-  usedBytes = 600;
-  noteGarbage();
-  noteGarbage();
-  await clock.advance(5_000);
-  expect(count).toBe(1);
 });
