@@ -49,8 +49,7 @@ export class Participant {
 
   describe(): Pick<LoadReport, "isBalanced" | "share" | "isMoving"> {
     const { metadata, moves, nodeId } = this.#options;
-    // A broker that is cordoned for a fault also reports that balancing is off. The broker that plans the moves may run an earlier release,
-    // which does not know such cordons and would move partitions here.
+    // A broker that is cordoned for a fault reports that balancing is off. It then gives no partitions by load, and is not marked slow.
     const isBalanced = this.#options.isBalanced && !isFaulty(metadata.image, { nodeId, brokerEpoch: metadata.brokerEpoch });
     return { isBalanced, share: this.#share, isMoving: moves.isBusy };
   }
