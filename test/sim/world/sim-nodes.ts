@@ -5,6 +5,7 @@
 
 import type { World } from "../../../src/broker/world.ts";
 import type { ClusterImage } from "../../../src/metadata/image.ts";
+import { DATA_PREFIX } from "../../../src/metadata/log/keys.ts";
 import { lowerFormat } from "../../unit/support/lower-format.ts";
 import type { SeededRandom } from "../../unit/support/seeded-random.ts";
 import { OwnershipWatch } from "../checkers/ownership-watch.ts";
@@ -20,6 +21,7 @@ import { WatchedBucket } from "./watched-bucket.ts";
 /** Of 100 runs, so many have a broker that is alone on its machine: nobody takes over from it, and it from nobody. */
 const APART_PERCENT = 25;
 const RETURN_EVERY_MS = 2_000;
+const UPLOAD_WITHIN_MS = 10_000;
 
 export interface SimNode {
   readonly nodeId: number;
@@ -138,10 +140,16 @@ export class SimNodes implements SimBrokers {
     for (const node of this.nodes) this.startNode(node);
   }
 
-  /** At `atMs` all processes die, and what they have stored becomes a cluster of a format before pages. The next starts migrate it. */
+  /**
+   * All processes die at the first upload after `atMs`, which leaves an orphan. What they have stored becomes a cluster of a format before
+   * pages. The next starts migrate it.
+   */
   async migrate(atMs: number): Promise<void> {
     const { clock } = this.makeProcess("migration", "operator");
     await clock.sleep(atMs);
+    const upload = Promise.withResolvers<void>();
+    this.bucket.watchers.push({ onCreated: (key) => void (key.startsWith(DATA_PREFIX) && upload.resolve()) });
+    await Promise.race([upload.promise, clock.sleep(UPLOAD_WITHIN_MS)]);
     for (const node of this.nodes) this.hold(node);
     this.restart("upgrade");
     for (const { machineId } of this.nodes) for (const process of this.machines.listProcesses(machineId)) process.kill("upgrade");
