@@ -2,8 +2,8 @@
  * Implements the config resource BROKER_LOGGER (KIP-412), which `kafka-configs.sh --entity-type broker-loggers` uses. A broker has one
  * logger, `root`. As in Kafka, a changed level is not persisted.
  *
- * Kafka rejects every DELETE of the level of `root`. Weir accepts a DELETE that undoes a SET, because scripts written for Weir 0.3 end a
- * debugging session in that way. The broker config `logger.level` then applies again.
+ * Kafka rejects every DELETE of the level of `root`. Weir accepts a DELETE that undoes a SET, so that a debugging session can end without a
+ * restart. The broker config `logger.level` then applies again.
  */
 
 import { ErrorCodes } from "../protocol/error-codes.ts";

@@ -3,7 +3,7 @@
  * so. Its value in `object.store` is the default for all other buckets.
  *
  * Invariant: the option is never written to the metadata log. So it can differ between brokers and change at any restart. A bucket's stored
- * URL stays the same, and an earlier release can parse it.
+ * URL stays the same.
  */
 import { addOption, removeOption } from "../base/text/place-options.ts";
 import type { StorePlace } from "../objectstore/kinds/store-kind.ts";

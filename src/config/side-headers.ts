@@ -2,9 +2,8 @@
  * Chooses the extra HTTP headers, such as those for server-side encryption, that this process sends to a bucket of WAL replicas
  * (`objectstore/s3/s3-header-options.ts`). They come from options in the bucket's URL.
  *
- * Invariant: these options are never written to the metadata log. So a bucket's stored URL stays the same when they change, and an earlier
- * release can parse it. Also, if a bucket policy starts to demand a header, a failover can still fence the replicas that were created
- * before.
+ * Invariant: these options are never written to the metadata log. So a bucket's stored URL stays the same when they change. Also, if a
+ * bucket policy starts to demand a header, a failover can still fence the replicas that were created before.
  */
 import { addOption } from "../base/text/place-options.ts";
 import type { StorePlace } from "../objectstore/kinds/store-kind.ts";

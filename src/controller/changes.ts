@@ -194,7 +194,7 @@ export interface PageRepair {
 
 /**
  * A broker that is known to be alive. It has just responded to the broker that is requesting new partitions (`started-brokers.ts`), so the
- * controller can assign partitions to it without a ping. A controller of release 0.4.0 or earlier ignores this, and pings anyway.
+ * controller can assign partitions to it without a ping.
  */
 export interface Responder {
   readonly nodeId: number;

@@ -213,10 +213,7 @@ export interface NewTopic {
    * meanwhile.
    */
   readonly owners?: readonly number[];
-  /**
-   * The brokers that the client's CreateTopics request assigned to each partition, if it assigned any. If the controller runs an earlier
-   * release, it creates the topic without storing these lists.
-   */
+  /** The brokers that the client's CreateTopics request assigned to each partition, if it assigned any. */
   readonly assignments?: readonly (readonly number[])[];
   readonly fork?: TopicFork;
   /** True if no client has asked for the topic, and `auto.create.topics.enable` creates it. */

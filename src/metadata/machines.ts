@@ -51,8 +51,8 @@ export function nameMachines(image: Image): ReadonlyMap<number, MachineName> {
 
 /**
  * Returns the machine on which a failed broker ran. Its registration does not say that, because the process that recovers its WAL replaces
- * or removes it. The note of its HTTP address stays, and has its host. `others` has the machines of the serving brokers. If
- * one of them has the same host, the result is its machine. Returns undefined for a broker of 0.4.0 or earlier, which has left no note.
+ * or removes it. The note of its HTTP address stays, and has its host. `others` has the machines of the serving brokers. If one of them has
+ * the same host, the result is its machine. Returns undefined if the broker has left no note.
  */
 export function recallMachine(source: ConfigSource, nodeId: number, others: ReadonlyMap<number, MachineName>): MachineName | undefined {
   const host = HTTP_NOTES.get(source, nodeId)?.machine;

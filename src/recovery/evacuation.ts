@@ -64,7 +64,7 @@ export interface EvacuationOptions {
   readonly standby?: Standby;
   /**
    * Forwards a request to the controller through the broker that started this recovery process. It is used only when the failover reads a
-   * remote WAL replica. Controllers of older releases reject forwarded requests, but they never run in a cluster with remote WAL replicas.
+   * remote WAL replica.
    */
   readonly relay?: Relay;
 }

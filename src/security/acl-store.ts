@@ -8,9 +8,8 @@
  * | value         | `1` or `offered`                      |                             |
  *
  * The numbers are the codes of Kafka's protocol. HOST is percent-encoded, because IPv6 addresses have colons. NAME and PRINCIPAL come last,
- * so they need no encoding.
- * The value `offered` means that a tenant has offered to share a topic, and the reader has not accepted yet (`tenants/shared-topics.ts`).
- * Releases before 0.4.0 read every value as `1`.
+ * so they need no encoding. The value `offered` means that a tenant has offered to share a topic, and the reader has not accepted yet
+ * (`tenants/shared-topics.ts`).
  */
 import { AssertionFailure } from "../base/assert.ts";
 import { MetadataMap, type ResourceSource } from "../metadata/maps/metadata-map.ts";

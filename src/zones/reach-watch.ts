@@ -2,9 +2,8 @@
  * Records in the metadata log which brokers of other zones this broker cannot reach. Another broker of this zone then becomes their relay,
  * which relays the requests of this zone's clients to them.
  *
- * The list has a second use. If clients cannot reach a broker, it is cordoned with the reason `unproven`, and must not be a relay. So
- * it lists all brokers of other zones as unreachable. The cordon alone would not be enough: all brokers must choose the same relays, and
- * release 0.2.0 obeys the list but ignores the cordon.
+ * The list has a second use. If clients cannot reach a broker, it is cordoned with the reason `unproven`, and must not be a relay. So it
+ * lists all brokers of other zones as unreachable. All brokers choose the relays by this list.
  */
 import type { Clock } from "../base/clock.ts";
 import { ignoreTrouble } from "../base/trouble.ts";

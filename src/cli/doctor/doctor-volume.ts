@@ -76,7 +76,7 @@ export async function askForVolume(listener: HttpListenerConfig | undefined, ask
   }
   const read = (name: string): number => Number(new RegExp(`^${name} (\\S+)$`, "m").exec(text)?.[1]);
   const limited = read("weir_wal_volume_limited");
-  if (Number.isNaN(limited)) return unchecked("the running broker is still starting, or is of a release that does not watch its volume");
+  if (Number.isNaN(limited)) return unchecked("the running broker is still starting");
   const [iops, bytes] = [read("weir_wal_volume_limit_iops"), read("weir_wal_volume_limit_bytes_per_second")];
   const limits = [...(iops > 0 ? [`${iops} IOPS`] : []), ...(bytes > 0 ? [`${(bytes / 1e6).toFixed(0)} MB/s`] : [])];
   const known = limits.length === 0 ? "" : `; it allows ${limits.join(" and ")}`;

@@ -24,7 +24,7 @@ export function describeSkippedInput({ unconfirmedBrokers: brokers }: PointFacts
   });
   const lines = [
     "these brokers did not confirm that they had uploaded everything. If they were idle, nothing is missing",
-    `if one was down, could not upload, or has release 0.2.0, restored offsets may be ahead of the output in its topics. ${REMEDY}`,
+    `if one was down or could not upload, restored offsets may be ahead of the output in its topics. ${REMEDY}`,
   ];
   return `${lines.join("\n")}\n${renderTable(["broker", "topics"], rows)}`;
 }

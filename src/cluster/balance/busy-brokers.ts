@@ -20,8 +20,8 @@ const MARGIN = 0.1;
  * the eligible brokers is never excluded.
  */
 export function spareBusyBrokers<Broker extends Usage & Pick<LoadReport, "overhead">>(brokers: readonly Broker[]): readonly Broker[] {
-  // Leave out brokers of earlier releases, which do not report how busy their event loop is. They may have just as many clients, so they
-  // must not look like better targets for partitions.
+  // Leave out brokers that do not know how busy their event loop is. They may have just as many clients, so they must not look like better
+  // targets for partitions.
   const known = brokers.filter(({ overhead }) => overhead !== undefined);
   const getTotal = (broker: Broker): number => useOf(broker) + broker.overhead!;
   const takers = known.filter(mayTake);

@@ -50,7 +50,7 @@ export class LocalTopics {
 
   /**
    * Polls the brokers for the origin of their produced bytes, and updates `ids`. Call it before the balancer plans. A broker that does not
-   * respond, or runs an earlier release, is left out.
+   * respond is left out.
    */
   async refresh(usages: readonly Usage[]): Promise<void> {
     const zones = [...Map.groupBy(usages, ({ zone }) => zone)].filter(([zone]) => zone !== undefined);

@@ -163,8 +163,8 @@ export class Reachability {
    */
   async step(): Promise<void> {
     const { shedding, ownership } = this.#options;
-    // Partitions can be assigned to this broker even while it is cordoned as unreachable. That happens if no other broker can take them, or
-    // if the controller runs an earlier release. Hand them over to other brokers.
+    // Partitions can be assigned to this broker even while it is cordoned as unreachable. That happens if no other broker can take them.
+    // Hand them over to other brokers.
     if (this.#isMarked)
       await shedding.shed(
         [...ownership.list()].filter((id) => !this.#isReached([]) || this.#isInternal(id)),

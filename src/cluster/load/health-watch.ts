@@ -53,9 +53,8 @@ export class HealthWatch {
     const sideKind = getSideKind() ?? "alone";
     return {
       ...this.#describeCapacity(),
-      // The balancer compares the WAL latency only of brokers with the same `walKind`. If the replica is on another broker, this release
-      // measures just the local device, and so reports the kind "device". Earlier releases report "peer", and their latency includes the
-      // wait for the replica.
+      // The balancer compares the WAL latency only of brokers with the same `walKind`. If the replica is on another broker, only the local
+      // device is measured, so the kind is "device".
       walKind: `${walKind} ${sideKind === "peer" ? "device" : sideKind}`,
       ...(volume?.isSlow === true ? { isVolumeSlow: true } : {}),
       commitP99Ms: this.#commitP99Ms,

@@ -34,7 +34,6 @@ export interface WorkTotals {
   readonly divisibleWork: number;
   /**
    * The load from requests that the broker forwards to leaders in other zones, averaged over 10 s. It is not included in the other fields.
-   * Earlier releases do not report it.
    */
   readonly relayedWork?: number | undefined;
 }
@@ -43,14 +42,11 @@ export interface Health {
   readonly capacity: number;
   /** True if the broker could not keep up with its load, so that `capacity` is lower than the configured `broker.capacity`. */
   readonly isSaturated: boolean;
-  /**
-   * The measured capacity divided by the configured one. It is set only if the broker has reached the limit of its network or volume.
-   * Earlier releases do not report it.
-   */
+  /** The measured capacity divided by the configured one. It is set only if the broker has reached the limit of its network or volume. */
   readonly measuredShare?: number | undefined;
   /**
    * True if the broker has just stopped reporting a lowered capacity, because its overload was brief or the cause has gone. Autoscaling
-   * then forgets the extra brokers that it wanted during the overload. Earlier releases do not report it.
+   * then forgets the extra brokers that it wanted during the overload.
    */
   readonly wasStrainHiccup?: boolean | undefined;
   /** The kind of the broker's WAL and of its remote replica. Brokers of one kind are expected to have the same WAL commit latency. */
@@ -60,10 +56,7 @@ export interface Health {
    * included. It is absent if the broker has made few commits, or has just started.
    */
   readonly commitP99Ms?: number | undefined;
-  /**
-   * True if the broker has found its WAL's volume much slower than those of other brokers (`volume-watch.ts`). Earlier releases do not
-   * report it.
-   */
+  /** True if the broker has found its WAL's volume much slower than those of other brokers (`volume-watch.ts`). */
   readonly isVolumeSlow?: boolean | undefined;
   readonly waitsForRoom: boolean;
   readonly isUploadFailing: boolean;
@@ -83,12 +76,9 @@ export interface LoadReport extends WorkTotals, Health {
   readonly share: "wanted" | "begun" | "taken";
   /** True if the broker is draining, or has partitions to move. */
   readonly isMoving: boolean;
-  /** The share of the broker's event loop that requests without records take, from 0 to 1. Earlier releases do not report it. */
+  /** The share of the broker's event loop that requests without records take, from 0 to 1. It is absent if it is unknown. */
   readonly overhead?: number | undefined;
-  /**
-   * The reason why the broker wants no more partitions for now. It can be set even if the broker is not cordoned. Earlier releases do not
-   * report it.
-   */
+  /** The reason why the broker wants no more partitions for now. It can be set even if the broker is not cordoned. */
   readonly doubt?: string | undefined;
 }
 
@@ -120,10 +110,7 @@ export interface Activity {
   readonly reads: number;
 }
 
-/**
- * The measured load of one partition. It does not include `IDLE_WORK`, the base load that the balancer adds to every partition. Brokers of
- * earlier releases do not send `writes` and `reads`.
- */
+/** The measured load of one partition. It does not include `IDLE_WORK`, the base load that the balancer adds to every partition. */
 export interface PartitionWork extends Averages, Partial<Activity> {
   readonly topicId: string;
   readonly partition: number;
@@ -159,10 +146,9 @@ export const WORK = peerCall<null, readonly PartitionWork[]>("work");
 export const INFLOW = peerCall<null, readonly TopicInflow[]>("inflow");
 /**
  * After partitions have moved, their former leader sends their measured load to the new leader with this request. `slot` is the number of a
- * metadata log entry by which the move has taken effect. `listeners` names the listeners that the former leader's clients use. Earlier
- * releases omit `listeners`.
+ * metadata log entry by which the move has taken effect. `listeners` names the listeners that the former leader's clients use.
  */
 export const AVERAGES = peerCall<
-  { readonly slot: number; readonly partitions: readonly PartitionWork[]; readonly listeners?: readonly string[] },
+  { readonly slot: number; readonly partitions: readonly PartitionWork[]; readonly listeners: readonly string[] },
   void
 >("averages");

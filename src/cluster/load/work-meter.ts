@@ -107,7 +107,7 @@ export class WorkMeter {
     const hasOthers = listServing(metadata.image).some(({ nodeId }) => nodeId !== options.nodeId);
     this.#idleSinceMs = hasOthers ? this.#sampledMs : Number.NEGATIVE_INFINITY;
     ownership.onChange((change) => this.#follow(change));
-    peers.handle(AVERAGES, async (_from, { slot, partitions, listeners = [] }) => {
+    peers.handle(AVERAGES, async (_from, { slot, partitions, listeners }) => {
       await metadata.reach(slot);
       // Skip the partitions whose averages already cover the full period (LONG_MS). This request arrives twice if its response was lost.
       const own = partitions.filter(

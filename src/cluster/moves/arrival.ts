@@ -13,7 +13,7 @@
 import type { Clock } from "../../base/clock.ts";
 import { formatHostAndPort, tryParseAddress } from "../../base/ip-address.ts";
 import { type PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
-import { ignoreTrouble, keepTrouble } from "../../base/trouble.ts";
+import { ignoreTrouble } from "../../base/trouble.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import { getOwnRegistration, hasMark, isFaulty, isLeaving, isOutOfReach } from "../../metadata/balance/marks.ts";
 import { listServing } from "../../metadata/broker-status.ts";
@@ -288,10 +288,7 @@ export class Arrival {
     // Prefer brokers on other machines, because a connection from this machine passes no firewall.
     const remote = answering.filter(({ nodeId }) => !shareMachine(metadata.image, ownId, nodeId));
     const asked = (remote.length > 0 ? remote : answering).slice(0, ASKED_BROKERS);
-    // A broker of an earlier release rejects the `DIAL` request as unsupported. That error counts as a report that all listeners work, but
-    // only while no listener is known to fail (`names` is undefined).
-    const excuse = (error: unknown) => (keepTrouble(error).code === "peer-unsupported" && names === undefined ? [] : undefined);
-    const responses = await Promise.all(asked.map((owner) => ask(owner).catch(excuse)));
+    const responses = await Promise.all(asked.map((owner) => ask(owner).catch(ignoreTrouble)));
     if (responses.some((failed) => failed !== undefined)) return [...new Set(responses.flatMap((failed) => failed ?? []))];
     return names ?? (clock.monotonicMs() >= sinceMs + TRIED_WITHIN_MS ? [] : undefined);
   }

@@ -1,9 +1,7 @@
 /**
  * Maps dynamic broker settings to the names under which the metadata log stores them. Only `logger.level` is stored under another name.
  *
- * In release 0.2.0, `logger.level` is read-only. If a broker of that release found it among the dynamic settings, it would reject every
- * further change to dynamic settings. But it does tolerate unknown names. So storing the level under another name needs no new metadata
- * format, and a rollback stays possible.
+ * That name is part of the stored format: existing clusters have the level under it.
  */
 
 const LEVEL = "logger.level";

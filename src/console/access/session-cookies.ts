@@ -9,7 +9,8 @@
  * Someone who has only a cookie can neither decrypt it nor extend its lifetime.
  *
  * The tokens of the Iceberg catalog have the same format. The purpose is the cipher's associated data, so a token is not accepted as a
- * cookie, nor a cookie as a token. Cookies of 0.7.0 and earlier have no purpose. They are rejected, because their logouts were not stored.
+ * cookie, nor a cookie as a token. The cookies that a broker of 0.7.0 issues have no purpose. They are rejected, because their logouts were
+ * not stored.
  */
 import { createCipheriv, createDecipheriv } from "node:crypto";
 import type { Clock } from "../../base/clock.ts";

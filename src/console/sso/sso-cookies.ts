@@ -12,7 +12,7 @@ import type { OidcSettings } from "../../config/security/oidc-settings.ts";
 import { CIPHER, NONCE_BYTES, tryDecrypt } from "../access/session-cookies.ts";
 import type { Attempt } from "./openid-provider.ts";
 
-/** The cipher's associated data. Cookies of 0.7.0 and earlier lack it. They are rejected, because their logouts were not stored. */
+/** The cipher's associated data. Cookies of 0.7.0 lack it. They are rejected, because their logouts were not stored. */
 const PURPOSE = "console";
 
 export interface SsoCookie {

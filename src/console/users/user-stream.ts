@@ -7,8 +7,8 @@
  *   4  number of the connection
  *      open: JSON of [principal, remote address, groups if any]; data: bytes of Kafka's protocol; offer: a size, 4 bytes; others: nothing
  *
- * A large response is first offered with its size, and is sent when the HTTP request has the memory to take it. Brokers of 0.7.0 and
- * earlier know neither frame. So offers are made only on a connection that has begun with empty data, which those brokers ignore.
+ * A large response is first offered with its size, and is sent when the HTTP request has the memory to take it. Brokers of 0.7.0 know
+ * neither frame. So offers are made only on a connection that has begun with empty data, which those brokers ignore.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { ConnectionEvents, TransportConnection } from "../../base/transport.ts";

@@ -38,8 +38,8 @@ export function findLinkedGroup(image: ImageView, groupId: string): LinkedGroup 
  */
 export function mayHaveGroup(image: ImageView, link: Link, groupId: string): boolean {
   if (isInScope(image, link, groupId) || LINKED_GROUPS.get(image, groupId)?.link === link.name) return true;
-  // The group also counts if the link copies topics of the group's tenant. That covers a controller of release 0.2.0, which copies the
-  // topics of tenants without listing those tenants in `Link.tenants`.
+  // The group also counts if the link copies topics of the group's tenant. A link that release 0.2.0 has stored does not list those tenants
+  // in `Link.tenants`.
   return link.tenant === undefined && listTopicPrefixes(image, link.name).has(tryReadTenantName(groupId));
 }
 

@@ -70,8 +70,8 @@ export interface LinkedGroup {
    */
   readonly state: "copying" | "moved";
   /**
-   * Maps each topic id to whether the cluster link still copies this consumer group's offsets for that topic. Release 0.1.3 does not know
-   * this field, and drops it when it rewrites the group's entry.
+   * Maps each topic id to whether the cluster link still copies this consumer group's offsets for that topic. Entries that release 0.1.3
+   * has stored lack this field.
    */
   readonly topics?: Readonly<Record<string, GroupTopicState>>;
   /**

@@ -27,7 +27,7 @@ export const MEMBER_NOTES = declareNote<MemberState>("member", {
 
 /**
  * Records which brokers have stopped with their whole WAL uploaded. Each stores its last broker epoch here. The entry is valid only while
- * that is still the broker's newest epoch. So any restart invalidates it, even a restart with an old release that does not know this map.
+ * that is still the broker's newest epoch. So any restart invalidates it.
  */
 export const EMPTY_WAL_NOTES = declareNote("empty-wal", NUMBER);
 
@@ -38,8 +38,7 @@ export const TOKEN_KEY_NOTES = declareNote("token-key", TEXT);
 
 /**
  * A broker stores the WAL replicas of other brokers in regions of its device. This maps each broker to the size of such a region, as
- * "BROKER_EPOCH BYTES". The entry is valid only while the broker has that epoch, because a broker that restarts with an earlier release
- * neither updates nor removes it.
+ * "BROKER_EPOCH BYTES". The entry is valid only while the broker has that epoch.
  */
 export const REGION_NOTES = declareNote<{ readonly brokerEpoch: number; readonly regionBytes: number }>("region-bytes", {
   format: ({ brokerEpoch, regionBytes }) => `${brokerEpoch} ${regionBytes}`,
@@ -60,9 +59,8 @@ export interface HttpAddress {
 }
 
 /**
- * Maps each broker to its HTTP address, stored as "BROKER_EPOCH PORT MACHINE HOST". For a running broker, the entry is valid only if the
- * broker still has that epoch, because an earlier release neither updates nor removes the entry. The entry is kept after a failed broker's
- * registration is removed, because monitoring still needs the address.
+ * Maps each broker to its HTTP address, stored as "BROKER_EPOCH PORT MACHINE HOST". The entry is kept after a failed broker's registration
+ * is removed, because monitoring still needs the address.
  */
 export const HTTP_NOTES = declareNote<HttpAddress & { readonly brokerEpoch: number }>("http", {
   format: ({ brokerEpoch, port, machine, host }) => `${brokerEpoch} ${port} ${machine} ${host}`,

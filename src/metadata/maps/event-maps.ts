@@ -23,7 +23,7 @@ export const RECENT_MS = 86_400_000;
 export const EVENT_AGE_MAX_MS = 30 * RECENT_MS;
 
 export interface TakeoverFacts {
-  /** The node id of the broker that ran the failover. It is absent if a command or a broker of an earlier release ran it. */
+  /** The node id of the broker that ran the failover. It is absent if a command ran it, and in entries that were stored without it. */
   readonly by?: number | undefined;
   readonly partitions: number;
   /** The time from the broker's failure to the end of the failover. */
@@ -78,7 +78,7 @@ export interface Failure {
   readonly firstAtMs: number;
   /**
    * The epoch of the broker's registration when this failure record was last updated. If the broker's current epoch differs, the record is
-   * outdated: a controller of an earlier release has registered the broker again without updating it.
+   * outdated. That occurs in old logs, whose controller has registered the broker again without updating it.
    */
   readonly brokerEpoch: number;
   readonly rack?: string | undefined;
@@ -140,10 +140,7 @@ export function listEventKeys(source: ResourceSource): EventKey[] {
   return keys.sort((left, right) => right.slot - left.slot || right.index - left.index);
 }
 
-/**
- * Lists each broker's last failure, in order of node id. The status of a failure may be outdated, because a controller of an earlier
- * release does not update it when the broker comes back.
- */
+/** Lists each broker's last failure, in order of node id. The status of a failure may be outdated (`checkFailure`). */
 export function listFailures(source: ResourceSource): (readonly [nodeId: number, failure: Failure])[] {
   const nodeIds = [...FAILURES.resources(source).filter((resource) => resource.startsWith(FAILURE_PREFIX))]
     .map((resource) => Number(resource.slice(FAILURE_PREFIX.length)))
@@ -155,10 +152,9 @@ export function listFailures(source: ResourceSource): (readonly [nodeId: number,
 }
 
 /**
- * Returns the record of a broker's last failure, corrected if it is outdated. The record is outdated if a controller of an earlier release
- * has registered the broker again, because such a controller does not update it.
- * For an outdated record, the result has the status "back" if the broker is running. If it is not running, the result is undefined, because
- * it is unknown how the failure ended.
+ * Returns the record of a broker's last failure, corrected if it is outdated. The record is outdated if the broker has another epoch by
+ * now. For an outdated record, the result has the status "back" if the broker is running. If it is not running, the result is undefined,
+ * because it is unknown how the failure ended.
  */
 export function checkFailure(failure: Failure | undefined, broker: BrokerView | undefined): Failure | undefined {
   if (failure === undefined || failure.status === "back" || broker === undefined || broker.brokerEpoch === failure.brokerEpoch)

@@ -1,6 +1,7 @@
 /**
  * Stores facts about a topic's past, as JSON. Two are needed to write its Iceberg table. One is the names of the topics that it was cloned
- * from. The other is the last increase of its partition count. A clone inherits both. Controllers up to release 0.1.3 wrote neither.
+ * from. The other is the last increase of its partition count. A clone inherits both. Topics that a release up to 0.1.3 has stored have
+ * neither.
  *
  * The other facts are for `weir topic undelete`. Controllers write them since release 0.8.0.
  */

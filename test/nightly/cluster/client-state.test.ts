@@ -27,7 +27,7 @@ for (const { name, flood, addresses } of RUNS)
   );
 
 take(
-  "a lone broker keeps about as many members as release 0.4.0 had when it ran out of memory",
+  "a lone broker keeps about as many members as would fill its memory without a limit",
   async () => {
     const { kills, peakBytes, items, shown } = await floodLoneBroker(FLOODS["classic-members"]!);
     console.log(`a lone broker: ${items[0]} members; a peak of ${Math.round(peakBytes[0]! / 2 ** 20)} MiB`);

@@ -40,7 +40,7 @@ test("when a relay is lost, only the partitions whose consumers were sent there 
   cluster.finish();
 });
 
-test("a broker whose address does not work is no relay, by a list that earlier releases obey too", () => {
+test("a broker whose address does not work is no relay", () => {
   const cluster = new ScriptedZones({ mode: "all" });
   const host = cluster.add({ kind: "s3", zone: "d" });
   const mend = cluster.network.breakAddress(host.address, 9092, "refuse");

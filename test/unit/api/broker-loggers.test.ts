@@ -67,7 +67,7 @@ test("a change needs a permission on the cluster", async () => {
   expect(api.services.logLevel.level).toBe("info");
 });
 
-test("logger.level is stored under a name that release 0.2.0 does not reject", async () => {
+test("logger.level is stored under the name that existing clusters have", async () => {
   const api = new ApiHarness();
   const forAll = { type: BROKER, name: "" };
   const getStored = () => Object.fromEntries(api.metadata.image.getConfigs(BROKER, ""));

@@ -1,4 +1,4 @@
-/** The strings in this file are a stored format. Earlier releases write and read exactly these. */
+/** The strings in this file are a stored format. Existing clusters have exactly these. */
 import { expect, test } from "bun:test";
 import { ENDED_SESSIONS } from "../../../src/console/access/ended-sessions.ts";
 import { BROKER_MARKS, markRemovals, readMarkEnd } from "../../../src/metadata/balance/marks.ts";

@@ -215,8 +215,8 @@ function checkFlags(flags: ConsumeFlags, format: Format, searches: readonly Reco
   if (flags.nullMarker !== undefined && (format === "json" || format === "csv"))
     throw usage(`${format} marks null itself, so --null-marker has no effect`, "leave it out");
   if (flags.output === "json" && flags.format === "csv") throw usage("--format csv and --output json differ", "use one of them");
-  // The next two combinations of options are warnings instead of errors, because existing scripts use them. Kafka's console consumer also
-  // ignores a key separator if keys are not printed.
+  // The next two combinations of options are only warnings, because the output is still what its format promises. Kafka's console consumer
+  // also ignores a key separator if keys are not printed.
   if (flags.output === "json" && (flags.format ?? "json") !== "json") warn("--format has no effect with --output json");
   else if (flags.keySeparator !== undefined && format !== "key-value") warn("--key-separator has no effect without --format key-value");
 }

@@ -102,7 +102,7 @@ export const ClientApplication = z
       "The idempotent and transactional producers that it has started in the last hour. Null: not known.",
     ),
     createdTopics: Texts.describe("The last topics that were created automatically in the last hour, because it asked for them."),
-    trend: z.union([ClientTrend, z.null()]).describe("Null without the parameter `application`, or if a broker runs an earlier release."),
+    trend: z.union([ClientTrend, z.null()]).describe("Null without the parameter `application`."),
     findings: z.array(Finding).readonly(),
   })
   .openapi("ClientApplication", { description: "All connections of one user with one client id. Clients choose most of these texts." });

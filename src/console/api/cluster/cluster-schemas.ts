@@ -72,7 +72,7 @@ export const Broker = z
     isController: z.boolean(),
     addresses: z.array(z.object({ listener: z.string(), address: z.string(), protocol: z.string() })),
     version: z.string().nullable(),
-    commit: z.string().nullable().describe("The commit from which the broker was built. Versions before 0.2.0 report none."),
+    commit: z.string().nullable().describe("The commit from which the broker was built."),
     sinceMs: z.number().nullable(),
     partitions: Count.describe("The number of partitions that the broker leads, including those of internal topics."),
     marks: z
@@ -89,7 +89,7 @@ export const Broker = z
     busyShare: z
       .number()
       .nullable()
-      .describe("The share of the last 10 to 15 s in which the event loop was busy, from 0 to 1. Versions before 0.4.0 report none."),
+      .describe("The share of the last 10 to 15 s in which the event loop was busy, from 0 to 1."),
     load: z
       .object({ workBytes: z.number(), capacityBytes: z.number(), use: z.number(), isSaturated: z.boolean() })
       .nullable()

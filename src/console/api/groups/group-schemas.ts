@@ -219,7 +219,7 @@ export type GroupEvent = z.infer<typeof GroupEvent>;
 export const GroupEventList = z
   .object({
     items: z.array(GroupEvent).describe("The latest first."),
-    sinceMs: z.number().nullable().describe("The coordinator may have missed or dropped earlier events. Null: it runs an earlier release."),
+    sinceMs: z.number().nullable().describe("The coordinator may have missed or dropped earlier events. Null: it reports no history."),
   })
   .openapi("GroupEventList");
 export type GroupEventList = z.infer<typeof GroupEventList>;

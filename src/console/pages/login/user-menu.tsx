@@ -6,7 +6,7 @@ import "./login.css";
 /** Ends the session, and returns the page that follows. */
 async function endSession({ singleSignOn }: Session): Promise<string> {
   if (singleSignOn !== null) {
-    // This fails if the provider is unavailable, and at a broker of an earlier release. The console's own session must end anyway.
+    // This fails if the provider is unavailable. The console's own session must end anyway.
     const ended = await api<{ url: string | null }>("/session/sso", { method: "DELETE" }).catch(() => undefined);
     if (ended !== undefined) return ended.url ?? toBrowserUrl("/login");
   }

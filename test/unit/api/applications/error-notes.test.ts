@@ -70,7 +70,7 @@ test.each([3, 12])("a cause reaches a relay with its own partition, and no clien
   const relayed = decodeProduceAnswer(bytes, version);
   const kinds = relayed.responses[0]!.partitionResponses.map((part) => getErrorKind("Produce", { code: part.errorCode, part }));
   expect(kinds).toEqual(["broker", "routine"]);
-  // A relay of 0.3.0 reads only Kafka's response.
+  // The bytes begin with Kafka's response.
   expect([relayed, produceApi.readResponse(new Reader(bytes), version)]).toEqual([response, response]);
 });
 

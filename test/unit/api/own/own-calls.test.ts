@@ -19,7 +19,7 @@ function expectBytes<Value>(field: OwnField<Value>, value: Value, tag: number, b
   expect(field.read({ unknownTaggedFields })).toEqual(value);
 }
 
-test("the tags and their bytes are those of earlier releases", () => {
+test("the tags and their bytes stay the same, for a rolling upgrade", () => {
   const body = Buffer.from("{}");
   expectBytes(BROKERS_CALL.request, null, 10_100, "");
   expectBytes(BROKERS_CALL.answer, [], 10_100, "[]");

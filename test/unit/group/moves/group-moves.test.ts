@@ -145,7 +145,7 @@ describe("a broker that is not the coordinator", () => {
   });
 
   test.each([
-    ["an earlier release once", "peer-unsupported", false, 1],
+    ["a broker that rejects the call once", "peer-unsupported", false, 1],
     ["an unreachable one for 30 s", "peer-unreachable", true, 151],
   ])("asks %s", async (_whom, code, retryable, attempts) => {
     const { broker, memberId } = await afterClassicGroup();

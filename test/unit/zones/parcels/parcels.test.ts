@@ -225,7 +225,7 @@ describe("parcels in a zone's bucket", () => {
     expect([zone.intervalMs, cluster.intervalMs]).toEqual([zoneMs, clusterMs]);
   });
 
-  test("a place in the cluster's bucket has the bytes that earlier releases read", () => {
+  test("a place in the cluster's bucket keeps its bytes, for a rolling upgrade", () => {
     const w = new ByteWriter(16);
     writePlace(w, { isInZoneBucket: false, brokerEpoch: 7, number: 2, sectionAt: 8, sectionBytes: 9, sectionCrc: 0, at: 3, sizeBytes: 4 });
     expect([...w.view()]).toEqual([7, 2, 8, 9, 0, 0, 0, 0, 3, 4]);
