@@ -81,17 +81,17 @@ describe.each(["mirror-express", "express", "mirror-second"] as const)("%s", (ki
   });
 
   test.each([
-    ["idle", "this release"],
-    ["busy", "this release"],
-    ["idle", "a release without the highest fence"],
-    ["busy", "a release without the highest fence"],
-  ])("a broker that is cut off from the cluster's bucket alone, and %s, ends soon after its seal by %s", (load, sealer) => {
+    ["idle", "with"],
+    ["busy", "with"],
+    ["idle", "without"],
+    ["busy", "without"],
+  ])("a broker that is cut off from the cluster's bucket alone, and %s, ends soon after its seal %s the highest fence", (load, fence) => {
     const cluster = start(kind);
     const owner = cluster.hosts[1]!;
     const { process } = owner.current!;
     const producer = load === "busy" ? new BusyProducer(cluster, "t", owner) : undefined;
     const seal = watchSeal(cluster);
-    if (sealer !== "this release")
+    if (fence === "without")
       cluster.addStoreRule((request) => (isPut(request) && isHighestFence(request) ? { kind: "refuse" } : undefined));
     const cutMs = cluster.scheduler.nowMs;
     cutFromClusterBucket(cluster, [owner]);

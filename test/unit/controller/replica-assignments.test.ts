@@ -15,7 +15,7 @@ test("lists are stored with new partitions, and a deletion removes them and thos
   await drive(clock, broker.createTopics(topics, DEADLINE_MS));
   const [a, b] = ["a", "b"].map((name) => broker.image.getTopic(name)!.topicId) as [string, string];
   await drive(clock, broker.createPartitions([{ topicId: b, totalCount: 101, assignments: [[1, 7]] }], DEADLINE_MS));
-  // What remains when a release without lists has deleted a topic.
+  // Stored metadata can have the lists of a deleted topic.
   const orphan = planAssignments(broker.image, [{ topicId: "deleted", partition: 0, leaderEpoch: 0, replicas: [1] }]);
   await drive(clock, broker.alterConfigs(orphan, DEADLINE_MS));
   await drive(clock, broker.deleteTopics([a], DEADLINE_MS));

@@ -151,7 +151,7 @@ const cases: Readonly<Record<string, readonly [readonly Broker[], ...string[]]>>
   "partitions that move all the time": [all({ [errors("routine")]: `0+1000x${MINUTES}` })],
   "a fresh certificate for seven days": [first(certificate(7, 5.25))],
   "a certificate for seven days on its last day": [first(certificate(1, -0.75)), "WeirCertificateExpires a"],
-  "a certificate with seven days left on release 0.4.0": [first(certificate(7)), "WeirCertificateExpires a"],
+  "a certificate with seven days left and no metric of its renewal": [first(certificate(7)), "WeirCertificateExpires a"],
   "nothing is relayed": [all({ [relayed("parcel")]: 0 })],
 };
 

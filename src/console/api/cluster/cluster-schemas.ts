@@ -86,10 +86,7 @@ export const Broker = z
     rates: orNull(Rates),
     latency: Latency.nullable(),
     connections: Count.nullable(),
-    busyShare: z
-      .number()
-      .nullable()
-      .describe("The share of the last 10 to 15 s in which the event loop was busy, from 0 to 1."),
+    busyShare: z.number().nullable().describe("The share of the last 10 to 15 s in which the event loop was busy, from 0 to 1."),
     load: z
       .object({ workBytes: z.number(), capacityBytes: z.number(), use: z.number(), isSaturated: z.boolean() })
       .nullable()

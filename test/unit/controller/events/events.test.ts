@@ -119,7 +119,7 @@ test("a lost broker with a remote side is listed and can be forgotten after its 
   await cluster.start(2, { side: inBucket(1) });
   const takeover = { source: { kind: "side", number: 1 }, suspicionSlot: undefined, recoveringBroker: undefined } as const;
   await cluster.run((await cluster.actAs(2, { takeover })).leave("evacuated"));
-  // Like the sweeps, and like a controller of an earlier release, this leaves the failure.
+  // Like the sweeps, this leaves the failure.
   const failure = FAILURES.get((await cluster.open()).image, 2)!;
   await cluster.run(first.removeBroker(2, DEADLINE_MS));
   await cluster.run(first.alterConfigs(FAILURES.planChanges(first.image, [[2, failure]]), DEADLINE_MS));
@@ -129,7 +129,7 @@ test("a lost broker with a remote side is listed and can be forgotten after its 
   expect(await cluster.run(first.removeBroker(2, DEADLINE_MS))).toContain("not registered");
 });
 
-test("a failure whose end an earlier release has not noted is no warning", () => {
+test("a failure whose end is not noted in the stored metadata is no warning", () => {
   const broker = { nodeId: 1, brokerEpoch: 9, rack: undefined, listeners: LISTENERS, isFenced: false, lastSequence: 1 };
   expect(checkFailure(FAILURE, broker)?.status).toBe("back");
   expect(checkFailure(FAILURE, { ...broker, isFenced: true })).toBeUndefined();
