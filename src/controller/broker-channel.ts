@@ -14,7 +14,7 @@ import { Trouble } from "../base/trouble.ts";
 import type { Occupation } from "./changes.ts";
 import { type Answer, type BrokerRegistration, type Change, type ChangeOutcome, estimateBytes, type Request } from "./changes.ts";
 import { takenTrouble } from "./node-id.ts";
-import { changedTrouble, oldReleaseTrouble, unretiredTrouble } from "./registration.ts";
+import { changedTrouble, unretiredTrouble } from "./registration.ts";
 
 /**
  * Sends a request to whichever broker is the controller, and resolves once it is certain whether the request was applied. The controller
@@ -79,7 +79,7 @@ export class BrokerChannel {
   /**
    * Registers this broker with the controller. Call it once, before the first metadata change. Returns undefined on success. If the cluster
    * allows only one broker and another one already uses it, nothing is registered, and that other broker is returned. Rejects with the
-   * Trouble "broker-fenced", "node-id-taken", "registration-changed", "wal-unretired" or "cluster-old-release".
+   * Trouble "broker-fenced", "node-id-taken", "registration-changed" or "wal-unretired".
    */
   async register(): Promise<Occupation | undefined> {
     const answer = await this.#client({ kind: "register", registration: this.#registration });
@@ -88,7 +88,6 @@ export class BrokerChannel {
     if (answer.kind === "taken") throw takenTrouble(this.#registration.nodeId);
     if (answer.kind === "changed") throw changedTrouble(this.#registration.nodeId);
     if (answer.kind === "unretired") throw unretiredTrouble(this.#registration.nodeId);
-    if (answer.kind === "old-release") throw oldReleaseTrouble(answer.broker, this.#registration.nodeId);
     assert(answer.kind === "registered", `a registration was answered with ${answer.kind}`);
     await this.#reach(answer.slot, this.#abort.signal);
     this.#brokerEpoch = answer.brokerEpoch;

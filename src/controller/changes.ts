@@ -434,11 +434,6 @@ export type Verdict =
   | { readonly kind: "registered"; readonly brokerEpoch: number }
   /** The cluster allows only one broker, and another broker uses it. */
   | { readonly kind: "occupied"; readonly occupation: Occupation }
-  /**
-   * The controller rejects the registration, because the broker in the field `broker` might be running a release that is too old for a
-   * cluster with several brokers. Such a release cannot read that cluster's metadata.
-   */
-  | { readonly kind: "old-release"; readonly broker: BrokerState }
   | { readonly kind: "taken" }
   | { readonly kind: "changed" }
   /**

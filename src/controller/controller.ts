@@ -17,7 +17,7 @@ import { type Random, randomUuid } from "../base/random.ts";
 import { Trouble } from "../base/trouble.ts";
 import { noteWork } from "../base/work/loop-work.ts";
 import { hasLeft } from "../metadata/broker-status.ts";
-import { FIRST_FORMAT, needsMigration } from "../metadata/cluster-format.ts";
+import { NEWEST_FORMAT, needsMigration } from "../metadata/cluster-format.ts";
 import { SUPPORTED_FEATURES } from "../metadata/features.ts";
 import type { ClusterImage } from "../metadata/image.ts";
 import { ImageDraft } from "../metadata/image-draft.ts";
@@ -49,8 +49,6 @@ export interface ControllerDependencies extends CatchUpDependencies {
    * brokers' partitions.
    */
   readonly formerNeighbours?: readonly number[] | undefined;
-  /** The version of the metadata format that a new cluster starts with (`metadata/cluster-format.ts`). An existing cluster ignores it. */
-  readonly firstFormat: number;
   /**
    * Checks that another broker is alive before partitions are assigned to it. If this option is left out, all other brokers count as absent
    * and get no partitions.
@@ -228,7 +226,7 @@ export class Controller {
       const epoch = epochBefore + 1;
       evaluation.add({ type: "controller-elected", nodeId, epoch, incarnation: this.#incarnation });
       for (const note of electionNotes(log.image, epochBefore, epoch)) evaluation.add(note);
-      if (log.image.slot === 0) beginCluster(evaluation, this.#deps.firstFormat);
+      if (log.image.slot === 0) beginCluster(evaluation);
     }
     const recordsBefore = evaluation.records.length;
     const verdicts: Verdict[] = [];
@@ -319,9 +317,9 @@ export function notController(controllerNodeId: number): Trouble {
   return new Trouble({ code: NOT_CONTROLLER, message: `broker ${controllerNodeId} is the controller`, retryable: true });
 }
 
-function beginCluster(evaluation: Evaluation, format: number): void {
+function beginCluster(evaluation: Evaluation): void {
   for (const { name, max } of SUPPORTED_FEATURES) evaluation.add({ type: "feature-level", name, level: max });
-  if (format > FIRST_FORMAT) evaluation.add({ type: "cluster-format", level: format });
+  evaluation.add({ type: "cluster-format", level: NEWEST_FORMAT });
 }
 
 function isAhead(request: Request, image: ClusterImage): boolean {

@@ -99,11 +99,6 @@ export interface OpenClusterOptions {
   /** Whether more than one node id may use the cluster. The default is false (`sole-broker.ts`). */
   readonly allowSeveralBrokers?: boolean;
   /**
-   * The version of the stored data format with which a new cluster is created. The default is the newest version. Tests set an older one to
-   * start with a cluster of an earlier release.
-   */
-  readonly firstFormat?: number;
-  /**
    * Overrides the check that a broker is alive, which runs before partitions are assigned to that broker. It is meant for a process that
    * has no connections to the brokers. The default check pings the broker over such a connection.
    */
@@ -247,7 +242,7 @@ export class OpenedCluster {
 
   /** Handles a controller request in this process and writes the result to the metadata log. No broker registration is needed. */
   async submit(request: Request): Promise<Answer> {
-    const controller = new Controller({ ...this.#options, log: this.#log, nodeId: this.nodeId, firstFormat: NEWEST_FORMAT });
+    const controller = new Controller({ ...this.#options, log: this.#log, nodeId: this.nodeId });
     try {
       return await controller.submit(request);
     } finally {
@@ -256,20 +251,20 @@ export class OpenedCluster {
   }
 
   /**
-   * Registers this process, which fences any former process with its node id. Rejects with one of these error codes:
+   * Registers this process, which fences any former process with its node id. The cluster must need no migration. Rejects with:
    * - "broker-fenced" if the WAL belongs to another broker.
    * - "cluster-occupied" if the cluster allows only one broker, and another node id uses it.
    * - "registration-changed" if `expectedEpoch` is not the broker's current epoch.
    */
   async register(options: RegisterOptions): Promise<BrokerMetadata> {
     const { walId, rack, listeners, expectedEpoch, side, takeover, witness, relay, signal, peers = new NoPeers() } = options;
-    const { clock, random, logger, metrics, onBug, crc32c, allowSeveralBrokers = false, firstFormat = NEWEST_FORMAT } = this.#options;
+    const { clock, random, logger, metrics, onBug, crc32c, allowSeveralBrokers = false } = this.#options;
     const { nodeId } = this;
     const log = this.#log;
     const store = this.clusterStore;
     const checkPresence = this.#options.checkPresence ?? checkByPing(peers, clock, (id) => log.image.getBroker(id)?.brokerEpoch);
     const common = { log, nodeId, clock, random, logger, metrics, onBug };
-    const rules = { allowSeveralBrokers, formerNeighbours: options.formerNeighbours, firstFormat };
+    const rules = { allowSeveralBrokers, formerNeighbours: options.formerNeighbours };
     const controller = new Controller({ ...common, ...rules, checkPresence, isDraining: () => peers.isDraining });
     const incarnation = randomUuid(random);
     const member = { formatLevel: NEWEST_FORMAT, ...(options.member ?? UNKNOWN_MEMBER) };

@@ -1,14 +1,11 @@
-/**
- * Decides whether a broker may register, and upgrades the cluster's metadata format (`metadata/cluster-format.ts`) where that is needed.
- * Format 1 allows only one broker. When a second node id registers, the format is raised to 2, if all running brokers can read that.
- */
+/** Decides whether a broker may register, and raises the cluster's format (`metadata/cluster-format.ts`). */
 
 import { assert } from "../base/assert.ts";
-import { mistake, Trouble } from "../base/trouble.ts";
+import { Trouble } from "../base/trouble.ts";
 import { markNote, markRemovals } from "../metadata/balance/marks.ts";
 import { readQuarantine } from "../metadata/balance/quarantines.ts";
 import { hasLeft, isRunning, RESTORE_WAL_ID } from "../metadata/broker-status.ts";
-import { allows, allowsBucket, describeFormatNeed, FIRST_FORMAT, FORMAT_LEVELS, SERVED_FORMAT } from "../metadata/cluster-format.ts";
+import { FORMAT_LEVELS, SERVED_FORMAT } from "../metadata/cluster-format.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import type { ImageDraft } from "../metadata/image-draft.ts";
 import {
@@ -43,6 +40,7 @@ export function register(evaluation: DraftEditor, { registration }: Extract<Requ
   const { draft } = evaluation;
   const { member, isNodeIdChosen: _, expectedEpoch, side, takeover, regionBytes, http, ...registered } = registration;
   const { nodeId, incarnation, walId } = registration;
+  assert(draft.formatLevel >= SERVED_FORMAT, `broker ${nodeId} registers in a cluster of format ${draft.formatLevel}`);
   const current = draft.getBroker(nodeId);
   if (current?.incarnation === incarnation) return { kind: "registered", brokerEpoch: current.brokerEpoch };
   if (expectedEpoch !== undefined && current?.brokerEpoch !== expectedEpoch) return { kind: "changed" };
@@ -54,16 +52,6 @@ export function register(evaluation: DraftEditor, { registration }: Extract<Requ
   if (registration.isNodeIdChosen === true && isTaken) return { kind: "taken" };
   const remoteWalVerdict = judgeRemoteWal(draft, registration);
   if (remoteWalVerdict !== undefined) return remoteWalVerdict;
-  if (draft.formatLevel === FIRST_FORMAT) {
-    const others = [...draft.brokers()].filter((broker) => broker.nodeId !== nodeId);
-    const old = findOldRelease(draft, others);
-    // Old releases support only one broker per cluster. So a registration is rejected while another broker may be running such a release.
-    // The exception is the broker that registered most recently. It may restart, even if brokers that the cluster used earlier were never
-    // upgraded.
-    if (old !== undefined && others.some((other) => other.brokerEpoch > (current?.brokerEpoch ?? 0)))
-      return { kind: "old-release", broker: old };
-    if (old === undefined && others.length > 0) raiseFormat(evaluation, FORMAT_LEVELS.members);
-  }
   const brokerEpoch = draft.slot;
   // The new broker epoch must be higher than the old one, because that fences the previous process with this node id.
   assert(current === undefined || brokerEpoch > current.brokerEpoch, `broker ${nodeId} registers twice in slot ${brokerEpoch}`);
@@ -78,7 +66,7 @@ export function register(evaluation: DraftEditor, { registration }: Extract<Requ
   for (const record of listRebootNotes(draft, nodeId, walId, member.machineId)) evaluation.add(record);
   FORMER_WAL_PLACES.remove(evaluation, walId);
   evaluation.add({ type: "broker-registered", ...registered });
-  if (allows(draft, "pages")) evaluation.add(settledCountRecord(draft, { brokerEpoch, walId }, 0));
+  evaluation.add(settledCountRecord(draft, { brokerEpoch, walId }, 0));
   if (side !== undefined) evaluation.add({ type: "side-listed", walId, side });
   if (takeover !== undefined) evaluation.add({ type: "takeover-begun", walId, recoveringBroker: takeover.recoveringBroker });
   EMPTY_WAL_NOTES.remove(evaluation, nodeId);
@@ -90,12 +78,10 @@ export function register(evaluation: DraftEditor, { registration }: Extract<Requ
   // If a broker registers with a new WAL, and had fully uploaded its old WAL before it stopped, its partitions switch to the new WAL.
   if (isReplaceable) evaluation.moveToWal(current.walId, nodeId, walId);
   if (isOverwritten && !draft.hasPartitionsOf(current.walId)) forgetWal(evaluation, current.walId);
-  if (allows(draft, "members")) {
-    evaluation.add({ type: "broker-member", nodeId, brokerEpoch, member });
-    // A starting broker takes over the partitions of brokers that have stopped cleanly. A process that registers only to recover a failed
-    // broker's WAL does not. If that recovery failed, it would keep those partitions offline too, for no reason.
-    if (takeover === undefined) adoptPartitions(evaluation, nodeId, walId);
-  } else evaluation.add(MEMBER_NOTES.record(nodeId, { nodeId, brokerEpoch, member }));
+  evaluation.add({ type: "broker-member", nodeId, brokerEpoch, member });
+  // A starting broker takes over the partitions of brokers that have stopped cleanly. A process that registers only to recover a failed
+  // broker's WAL does not. If that recovery failed, it would keep those partitions offline too, for no reason.
+  if (takeover === undefined) adoptPartitions(evaluation, nodeId, walId);
   return { kind: "registered", brokerEpoch };
 }
 
@@ -122,9 +108,6 @@ function judgeRemoteWal(draft: ImageDraft, { nodeId, walId, expectedEpoch, side,
   }
   const { remoteWals } = draft.takeovers;
   if (remoteWals.has(walId) || (side !== undefined && draft.getWal(walId) !== undefined)) return { kind: "changed" };
-  if (side !== undefined && !allows(draft, "sides")) return { kind: "fenced", message: describeFormatNeed("sides", "a remote side") };
-  if (side?.place.kind === "bucket" && !allowsBucket(draft, side.place.store))
-    return { kind: "fenced", message: describeFormatNeed("clouds", "the bucket of this WAL") };
   return current !== undefined && isInUse(remoteWals.get(current.walId)) && expectedEpoch === undefined ? { kind: "unretired" } : undefined;
 }
 
@@ -145,7 +128,7 @@ function isFormattedOver(draft: ImageDraft, { nodeId, walId }: BrokerState, plac
  */
 function noteFormerWal(evaluation: DraftEditor, { nodeId, walId }: BrokerState): void {
   const { draft } = evaluation;
-  const place = (draft.getMember(nodeId) ?? MEMBER_NOTES.get(draft, nodeId))?.member.walPlace;
+  const place = draft.getMember(nodeId)?.member.walPlace;
   const isNeeded = [...draft.topics()].some(({ partitions }) => partitions.some(({ ownerWalId }) => ownerWalId === walId));
   if (place && isNeeded) evaluation.add(FORMER_WAL_PLACES.record(walId, place));
 }
@@ -171,16 +154,7 @@ function adoptPartitions(evaluation: DraftEditor, nodeId: number, walId: string)
   }
 }
 
-/** Returns the most recently registered of these brokers that may still be running an old release, which supports only a single broker. */
-function findOldRelease(draft: ImageDraft, others: readonly BrokerState[]): BrokerState | undefined {
-  const old = others.filter((other) => isRunning(other) && MEMBER_NOTES.get(draft, other.nodeId)?.brokerEpoch !== other.brokerEpoch);
-  return old.sort((left, right) => right.brokerEpoch - left.brokerEpoch)[0];
-}
-
-/**
- * Upgrades the cluster's metadata format to the version `level`. Returns false and changes nothing if a running broker cannot read that
- * version. A cluster at version 1 needs no such check, because it has only one broker.
- */
+/** Raises the cluster's format to `level`. Returns false and changes nothing if a running broker cannot read that level. */
 export function tryRaiseFormat(evaluation: DraftEditor, level: number): boolean {
   const { draft } = evaluation;
   if (draft.formatLevel >= level) return true;
@@ -188,25 +162,20 @@ export function tryRaiseFormat(evaluation: DraftEditor, level: number): boolean 
     const state = draft.getMember(broker.nodeId);
     return !isRunning(broker) || (state?.brokerEpoch === broker.brokerEpoch && state.member.formatLevel >= level);
   };
-  if (draft.formatLevel > FIRST_FORMAT && ![...draft.brokers()].every(canRead)) return false;
-  raiseFormat(evaluation, level);
+  if (![...draft.brokers()].every(canRead)) return false;
+  evaluation.add({ type: "cluster-format", level });
   return true;
 }
 
-/** Raises a cluster of an old format to the one that this release serves. */
-export function migrate(evaluation: DraftEditor): void {
-  raiseFormat(evaluation, SERVED_FORMAT);
-}
-
 /**
- * Upgrades the cluster's metadata format to the version `level`. Version 1 stores the details of each broker's process as generic key-value
- * pairs. The upgrade converts those pairs to metadata records of their own type.
+ * Raises a cluster of an old format to the one that this release serves (`broker/start/migration.ts`). A cluster below format 11 gets its
+ * settled counts. Format 1 stores the details of each broker's process in a note, which becomes a record of its own type.
  */
-function raiseFormat(evaluation: DraftEditor, level: number): void {
+export function migrate(evaluation: DraftEditor): void {
   const { draft } = evaluation;
-  const hadPages = allows(draft, "pages");
-  evaluation.add({ type: "cluster-format", level });
-  if (!hadPages && allows(draft, "pages")) beginCounts(evaluation);
+  const hadCounts = draft.formatLevel >= FORMAT_LEVELS.pages;
+  evaluation.add({ type: "cluster-format", level: SERVED_FORMAT });
+  if (!hadCounts) beginCounts(evaluation);
   for (const { nodeId, brokerEpoch } of [...draft.brokers()]) {
     const note = MEMBER_NOTES.get(draft, nodeId);
     if (note === undefined) continue;
@@ -233,15 +202,6 @@ export function unretiredTrouble(nodeId: number): Trouble {
     remedy: "give each broker its own node.id, or none",
     retryable: true,
   });
-}
-
-export function oldReleaseTrouble({ nodeId: oldId, listeners }: BrokerState, nodeId: number): Trouble {
-  const places = listeners.map(({ name, host, port }) => `${name}://${host}:${port}`).join(",");
-  return mistake(
-    "cluster-old-release",
-    `node.id=${nodeId} cannot join the cluster: node.id=${oldId} (${places}) runs a release that supports only one broker per cluster`,
-    `upgrade the broker with node.id=${oldId} to this release first; if it is gone for good, start and stop it once with this release`,
-  );
 }
 
 /**

@@ -21,7 +21,6 @@ import { parseArgs } from "node:util";
 import type { Request } from "../../src/controller/changes.ts";
 import { Controller } from "../../src/controller/controller.ts";
 import { DEFAULT_SNAPSHOT_EVERY_SLOTS, isSnapshotDue } from "../../src/controller/snapshot-times.ts";
-import { NEWEST_FORMAT } from "../../src/metadata/cluster-format.ts";
 import { CROWDED } from "../../src/metadata/crowding.ts";
 import { Floor } from "../../src/metadata/log/floor.ts";
 import { slotKey } from "../../src/metadata/log/keys.ts";
@@ -89,7 +88,7 @@ async function prepare(): Promise<MemoryStore> {
 
 const store = await prepare();
 const log = await MetadataLog.open(CLUSTER_ID, false, { ...parts, store });
-const controller = new Controller({ ...parts, log, nodeId: 1, metrics: NO_METRICS, allowSeveralBrokers: true, firstFormat: NEWEST_FORMAT });
+const controller = new Controller({ ...parts, log, nodeId: 1, metrics: NO_METRICS, allowSeveralBrokers: true });
 listen(log, 1);
 
 async function serve(frame: Uint8Array): Promise<void> {

@@ -43,13 +43,11 @@ export interface HarnessOptions {
   readonly allowSeveralBrokers?: boolean;
   readonly isAbsent?: IsAbsent;
   readonly checkPresence?: OpenClusterOptions["checkPresence"];
-  /** Of a new cluster; default: the newest. */
-  readonly firstFormat?: number;
   readonly more?: Partial<OpenClusterOptions>;
 }
 
 export function openCluster(options: HarnessOptions): Promise<OpenedCluster> {
-  const { store, clock, nodeId = 1, seed = 1, snapshotEverySlots, garbageGraceMs, allowSeveralBrokers = true, firstFormat } = options;
+  const { store, clock, nodeId = 1, seed = 1, snapshotEverySlots, garbageGraceMs, allowSeveralBrokers = true } = options;
   return openClusterMetadata({
     store,
     clock,
@@ -63,7 +61,6 @@ export function openCluster(options: HarnessOptions): Promise<OpenedCluster> {
     checkPresence: options.checkPresence ?? (async (broker) => options.isAbsent?.(broker) !== true),
     ...(options.openSideStore === undefined ? {} : { openSideStore: options.openSideStore }),
     ...(options.undelete === undefined ? {} : { undelete: options.undelete }),
-    ...(firstFormat === undefined ? {} : { firstFormat }),
     ...(snapshotEverySlots === undefined ? {} : { snapshotEverySlots }),
     ...(garbageGraceMs === undefined ? {} : { garbageGraceMs }),
     ...options.more,

@@ -3,7 +3,6 @@
 import { describe, expect, test } from "bun:test";
 import { decodeOutcomes, encodeOutcomes, type Request } from "../../../src/controller/changes.ts";
 import { Controller } from "../../../src/controller/controller.ts";
-import { NEWEST_FORMAT } from "../../../src/metadata/cluster-format.ts";
 import { MetadataLog } from "../../../src/metadata/log/metadata-log.ts";
 import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
 import { RetryingStore } from "../../../src/objectstore/retrying-store.ts";
@@ -112,7 +111,7 @@ describe("a repeated request", () => {
     const open = async (nodeId: number) => {
       const deps = { store, clock, random: new SeededRandom(nodeId), logger: new RecordingLogger(), crc32c: tableCrc32c };
       const log = await MetadataLog.open("cmVwZWF0LXJlcGVhdC1yZQ", false, deps);
-      return { log, controller: new Controller({ ...deps, log, nodeId, metrics: NO_METRICS, firstFormat: NEWEST_FORMAT }) };
+      return { log, controller: new Controller({ ...deps, log, nodeId, metrics: NO_METRICS }) };
     };
     const first = await open(1);
     const registration = {

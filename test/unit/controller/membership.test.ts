@@ -7,11 +7,15 @@ import type { BrokerMetadata } from "../../../src/controller/broker-metadata.ts"
 import { catchUp } from "../../../src/controller/catch-up.ts";
 import type { Change, HandedPartition, Request } from "../../../src/controller/changes.ts";
 import { Controller } from "../../../src/controller/controller.ts";
-import { NEWEST_FORMAT } from "../../../src/metadata/cluster-format.ts";
+import { migrate } from "../../../src/controller/registration.ts";
+import { NEWEST_FORMAT, SERVED_FORMAT } from "../../../src/metadata/cluster-format.ts";
+import { ClusterImage, emptyParts } from "../../../src/metadata/image.ts";
+import { ImageDraft } from "../../../src/metadata/image-draft.ts";
 import { MetadataLog } from "../../../src/metadata/log/metadata-log.ts";
+import { MEMBER_NOTES } from "../../../src/metadata/maps/broker-notes.ts";
 import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
 import { ScopedStore } from "../../../src/objectstore/scoped-store.ts";
-import { propose, registered } from "../metadata/metadata-harness.ts";
+import { CLUSTER_ID, propose, registered } from "../metadata/metadata-harness.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 import { NO_METRICS, RecordingLogger } from "../support/recording-telemetry.ts";
 import { SeededRandom } from "../support/seeded-random.ts";
@@ -81,6 +85,17 @@ test("the cluster format does not rise above what a running broker reads", async
   const [first] = await bucket.startAll(1, 2);
   expect(await bucket.drive(first!.raiseFormat(NEWEST_FORMAT + 1, DEADLINE_MS))).toBe(false);
   expect(first!.image.formatLevel).toBe(NEWEST_FORMAT);
+});
+
+test("the migration from format 1 turns a current note about a broker's process into a record, and drops an outdated one", () => {
+  const draft = new ImageDraft(new ClusterImage(emptyParts(CLUSTER_ID)));
+  const note = (nodeId: number, brokerEpoch: number) =>
+    MEMBER_NOTES.record(nodeId, { nodeId, brokerEpoch, member: { ...MEMBER, formatLevel: 5 } });
+  for (const record of [registered(1), note(1, draft.slot), registered(2), note(2, draft.slot - 1)]) draft.apply(record);
+  migrate({ draft, add: (record) => draft.apply(record), moveToWal: () => {} });
+  const image = draft.done();
+  expect([image.formatLevel, image.getMember(1)?.formatLevel, image.getMember(2)]).toEqual([SERVED_FORMAT, 5, undefined]);
+  expect([...MEMBER_NOTES.resources(image)]).toEqual([]);
 });
 
 test("a log of a cluster format that only a newer release knows is refused", async () => {
@@ -345,7 +360,7 @@ describe("a remote controller", () => {
       const deps = await bucket.openLog(image.clusterId);
       return {
         ...deps,
-        controller: new Controller({ ...deps, nodeId, metrics: NO_METRICS, allowSeveralBrokers: true, firstFormat: NEWEST_FORMAT }),
+        controller: new Controller({ ...deps, nodeId, metrics: NO_METRICS, allowSeveralBrokers: true }),
       };
     };
     return { bucket, own: await open(7), remote: await open(8) };

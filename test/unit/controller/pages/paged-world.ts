@@ -72,7 +72,9 @@ export class PagedWorld {
     const { clock, store } = this;
     await this.close();
     await this.drive(lowerFormat(store, this.broker.image.clusterId, clock));
-    await this.drive((await this.drive(openCluster({ store, clock, seed: ++this.#seed }))).submit({ kind: "migrate" }));
+    await this.drive(
+      (await this.drive(openCluster({ store, clock, seed: ++this.#seed }))).submit({ kind: "migrate", mayMigrate: () => true }),
+    );
     await this.start(more);
   }
 
