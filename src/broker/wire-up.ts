@@ -4,9 +4,9 @@
  *   1. Check that the listeners can be opened, open the HTTP listeners, and lock the WAL if it exists.
  *   2. Open the object store, read or choose the cluster's id, and prove conditional writes. Nothing is created before this.
  *   3. Create and lock the WAL if it did not exist, and read its header. A blank file or memory WAL is formatted.
- *   4. Read the metadata log to its end, and check that no other process is alive under this node id. A WAL with a remote replica is
- *      not continued: the former one is evacuated, and a new one is formatted (`start/wal-renewal.ts`). WALs of this machine that have
- *      no broker any more are evacuated too (`start/surplus-wals.ts`).
+ *   4. Read the metadata log to its end, and check that no other process is alive under this node id. A cluster of an old format is
+ *      migrated (`start/migration.ts`). A WAL with a remote replica is not continued: the former one is evacuated, and a new one is
+ *      formatted (`start/wal-renewal.ts`). WALs of this machine that have no broker any more are evacuated too (`start/surplus-wals.ts`).
  *   5. Open the Kafka listeners, where connections wait, and register the broker. That fences a former process.
  *   6. Scan the WAL from its committed position, claim it, and record where the scan ended.
  *   7. Construct storage, partitions and handlers, and serve the connections.

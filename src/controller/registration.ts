@@ -5,7 +5,7 @@ import { Trouble } from "../base/trouble.ts";
 import { markNote, markRemovals } from "../metadata/balance/marks.ts";
 import { readQuarantine } from "../metadata/balance/quarantines.ts";
 import { hasLeft, isRunning, RESTORE_WAL_ID } from "../metadata/broker-status.ts";
-import { FORMAT_LEVELS, SERVED_FORMAT } from "../metadata/cluster-format.ts";
+import { allows, SERVED_FORMAT } from "../metadata/cluster-format.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import type { ImageDraft } from "../metadata/image-draft.ts";
 import {
@@ -173,7 +173,7 @@ export function tryRaiseFormat(evaluation: DraftEditor, level: number): boolean 
  */
 export function migrate(evaluation: DraftEditor): void {
   const { draft } = evaluation;
-  const hadCounts = draft.formatLevel >= FORMAT_LEVELS.pages;
+  const hadCounts = allows(draft, "pages");
   evaluation.add({ type: "cluster-format", level: SERVED_FORMAT });
   if (!hadCounts) beginCounts(evaluation);
   for (const { nodeId, brokerEpoch } of [...draft.brokers()]) {

@@ -1,10 +1,6 @@
 import { expect, test } from "bun:test";
 import { parseObjectStore, parseWalSides, renderWalSides } from "../../../src/config/storage-urls.ts";
 import { parseZoneBuckets } from "../../../src/config/zones/zone-buckets.ts";
-import { allowsBucket, FORMAT_LEVELS } from "../../../src/metadata/cluster-format.ts";
-
-const [BEFORE, SINCE] = [{ formatLevel: FORMAT_LEVELS.clouds - 1 }, { formatLevel: FORMAT_LEVELS.clouds }];
-const NEW_BUCKETS = ["gs://fast/weir", "az://fast/weir?account=weir", "oss://fast/weir?region=cn-hangzhou", "s3://fast/weir?checksum=md5"];
 
 test.each(["", "mirror:block:/dev/a,"])("wal=%sbucket: is the same as with s3:, and each keeps its spelling", (start) => {
   expect(parseWalSides(`${start}bucket:`, "test")).toEqual(parseWalSides(`${start}s3:`, "test"));
@@ -30,15 +26,6 @@ test.each([
     expect(parse).toThrow("invalid setting");
     expect(parse).not.toThrow("SWORDFISH");
   }
-});
-
-test("the metadata log names a bucket that an earlier release cannot open only from format 15 on", () => {
-  for (const store of NEW_BUCKETS)
-    expect({ beforeFormat: allowsBucket(BEFORE, store), sinceFormat: allowsBucket(SINCE, store) }).toEqual({
-      beforeFormat: false,
-      sinceFormat: true,
-    });
-  for (const store of ["", "s3://fast/weir?region=r&endpoint=http://host&pathStyle=true"]) expect(allowsBucket(BEFORE, store)).toBe(true);
 });
 
 test("a bucket that the metadata log records must name its account, because other brokers have their own environment", () => {

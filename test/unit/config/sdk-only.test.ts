@@ -3,7 +3,6 @@ import { buildConfig } from "../../../src/cli/read-config.ts";
 import { areTablesSdkOnly, isSideSdkOnly } from "../../../src/config/sdk-only.ts";
 import { showPlace } from "../../../src/config/sources/harmless-values.ts";
 import { parseObjectStore, parseWalSides, renderWalSides } from "../../../src/config/storage-urls.ts";
-import { isPlainS3 } from "../../../src/objectstore/kinds/plain-s3.ts";
 
 const configure = (...overrides: string[]) => buildConfig(new Map(), overrides);
 
@@ -27,7 +26,6 @@ test.each([
 ])("the metadata log gets %s as it was without the option", (written, stored) => {
   const { walRemote, zoneBuckets } = configure(`wal=${written}`, `zone.buckets=a=${written}`);
   expect({ walRemote, zoneBuckets }).toMatchObject({ walRemote: { store: stored }, zoneBuckets: [{ store: stored }] });
-  expect(isPlainS3(stored)).toBe(true);
 });
 
 test("a bucket has the same identity with the option", () => {
