@@ -19,6 +19,7 @@ import {
 } from "../../../../src/metadata/maps/event-maps.ts";
 import { MemoryStore } from "../../../../src/objectstore/memory-store.ts";
 import { CLUSTER_STORE } from "../../../../src/storage/wal/sides/wal-side.ts";
+import { lowerFormat } from "../../support/lower-format.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { createTopic, DEADLINE_MS, drive, LISTENERS, openCluster } from "../cluster-harness.ts";
 
@@ -152,6 +153,16 @@ test("sides, suspicions, marks and lost WALs are events once", async () => {
   const ofFirst = ["wal-degraded", "wal-restored", "suspected", "answered", "marked"].map((kind) => `1 ${kind}`);
   expect(story.slice(2)).toEqual([...ofFirst, "2 failed", "2 wal-abandoned"]);
   expect(events[0]).toMatchObject({ severity: "error", details: { walId: "wal-2" } });
+});
+
+test("a migration is an event once", async () => {
+  const cluster = new Cluster();
+  const broker = await cluster.start(1);
+  await cluster.run(broker.close());
+  await cluster.run(lowerFormat(cluster.store, broker.image.clusterId, cluster.clock));
+  const request = { kind: "migrate", mayMigrate: () => true } as const;
+  for (const opened of [await cluster.open(), await cluster.open()]) await cluster.run(opened.submit(request));
+  expect((await cluster.report()).story).toEqual(["1 joined", "null format-raised"]);
 });
 
 test("a crash loop pushes out only its own events, and is counted in full", async () => {

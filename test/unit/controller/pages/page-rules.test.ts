@@ -217,7 +217,6 @@ describe("settled counts", () => {
     cluster.register(1);
     forget(epoch, "wal-1");
     cluster.decide((evaluation) => evaluation.add(endedEpochNote(undefined)));
-    cluster.decide(migrate);
     expect([members[0]!.object.key, parcelKey(epoch, 1)].map((key) => isOrphan(key, cluster.image))).toEqual([false, true]);
   });
 
