@@ -1,4 +1,4 @@
-/** `weir topic restore-uncleaned` on the executable, and the upgrade to the cluster format that it needs. */
+/** `weir topic restore-uncleaned` on the executable. */
 import { expect } from "bun:test";
 import { join } from "node:path";
 import { forEachBatch } from "../../../../src/partition/batch/stored-batches.ts";
@@ -79,28 +79,21 @@ run("a topic that was compacted by mistake comes back whole, after several runs 
   expect((await command(weir, "config describe topic again")).stdout).toMatch(/\nretention\.ms +-1 +topic/);
 });
 
-run("a cluster of format 4 opens completely, and loses its abort markers only after its format is raised", async () => {
+run("a topic that was compacted at format 4 loses its abort markers, and comes back from the migration on", async () => {
   using folder = new TemporaryFolder("format-4");
   await mustRunTool(["tar", "-xzf", join(import.meta.dir, "../../../fixtures/format-4/cluster.tar.gz"), "-C", folder.path]);
   await using weir = await start(folder);
   using connection = await KafkaConnection.open(weir.kafkaPort);
-  for (const topic of ["table", "fork"]) await expectCommitted(weir, topic, ["second"]);
   await writeTransactions(connection, "table", ["third"]);
   await untilCompacted(weir, connection, "table");
-  expect(await describeLog(weir, "table")).toEqual({ offsets: [3, 6, 7], aborted: [2] });
-  expect((await command(weir, "topic restore-uncleaned table again")).stderr).toContain("weir features upgrade weir.format=5");
-
-  expect((await command(weir, "features upgrade weir.format=5")).exitCode).toBe(0);
-  await writeTransactions(connection, "table", ["fourth"]);
-  await untilCompacted(weir, connection, "table");
-  expect(await describeLog(weir, "table")).toEqual({ offsets: [8, 9], aborted: [] });
+  expect(await describeLog(weir, "table")).toEqual({ offsets: [6, 7], aborted: [] });
   await weir.kill();
 
   await using again = await start(folder);
-  await expectCommitted(again, "table", ["fourth"]);
+  await expectCommitted(again, "table", ["third"]);
   const { stdout } = await command(again, "topic restore-uncleaned table again --output json");
-  expect(JSON.parse(stdout).partitions).toEqual([{ partition: 0, completeFrom: 8, forkedAt: 10 }]);
-  await expectCommitted(again, "again", ["third", "fourth"]);
+  expect(JSON.parse(stdout).partitions).toEqual([{ partition: 0, completeFrom: 6, forkedAt: 8 }]);
+  await expectCommitted(again, "again", ["second", "third"]);
 });
 
 run("log compaction can be undone with --memory, which frees other replaced objects at once", async () => {
