@@ -174,10 +174,10 @@ async function runUnderLoad(cluster: Cluster): Promise<string[]> {
       const { pauseMs, groupPauseMs } = await clients.figures();
       say(`${title}; longest pause of a partition: ${Math.round(pauseMs)} ms, of a group: ${Math.round(groupPauseMs)} ms`);
     }
-    const { findings, clientErrors, acknowledged, copied, epochRises } = await clients.finish(
-      { bytes: Number.POSITIVE_INFINITY, largestRecordBytes },
-      { hasEarlierRelease: flags.earlier !== undefined },
-    );
+    const { findings, clientErrors, acknowledged, copied, epochRises } = await clients.finish({
+      bytes: Number.POSITIVE_INFINITY,
+      largestRecordBytes,
+    });
     say(`${acknowledged} records acknowledged, ${copied} copied in transactions, ${epochRises} new epochs of producers`);
     return [...findings, ...clientErrors, ...(acknowledged > 0 && copied > 0 ? [] : ["the load did nothing"])];
   } finally {

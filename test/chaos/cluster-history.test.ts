@@ -93,15 +93,14 @@ describe("the checker of epochs", () => {
   const rise = { from: { id: 4, epoch: 0 }, to: { id: 4, epoch: 1 }, topic: "t", partition: 2, offset: 9, hasGivenUp: false };
 
   test("finds a new epoch and a new id", () => {
-    expect(checkEpochRises([rise, { ...rise, to: { id: 5, epoch: 0 } }], false)).toEqual([
+    expect(checkEpochRises([rise, { ...rise, to: { id: 5, epoch: 0 } }])).toEqual([
       "producer 4 raised its epoch to 1, at offset 9 of t-2",
       "producer 4 changed its id to 5, at offset 9 of t-2",
     ]);
   });
 
-  test("excuses a client that has given up a record, and a cluster with an earlier release", () => {
-    expect(checkEpochRises([{ ...rise, hasGivenUp: true }], false)).toEqual([]);
-    expect(checkEpochRises([rise], true)).toEqual([]);
+  test("excuses a client that has given up a record", () => {
+    expect(checkEpochRises([{ ...rise, hasGivenUp: true }])).toEqual([]);
   });
 });
 

@@ -8,7 +8,7 @@
  *                             [--brokers 3] [--store file|minio|versitygw|gcs|azure|oss] [--transactions] [--logs] [--json FILE]
  *                             [--wal bucket:] (needs root; only the bucket can then fence a broker)
  *
- * SCENARIO is a name in cluster/scenarios.ts, or "all". The scenario "upgrade" (cluster/upgrade.ts) also needs an earlier executable:
+ * SCENARIO is a name in cluster/scenarios.ts, or "all". The scenario "upgrade" (cluster/upgrade.ts) also needs the executable of the previous release:
  *
  *   bun test/chaos/cluster.ts upgrade --earlier FILE --rounds 2 --transactions
  */
@@ -97,7 +97,7 @@ export async function runCluster(
       // What was acknowledged until then is judged all the same.
       stage.findings.push(`the run broke off: ${error}`);
     }
-    const { clientErrors, acknowledged, copied, epochRises, ...verdict } = await clients.finish(retention, scenario);
+    const { clientErrors, acknowledged, copied, epochRises, ...verdict } = await clients.finish(retention);
     say(`new epochs of producers: ${epochRises}`);
     say(`errors at clients: ${clientErrors.length === 0 ? "none" : clientErrors.slice(0, 20).join("; ")}`);
     const findings = [

@@ -1,10 +1,10 @@
 /**
  * A company's cluster: three hosts with `auto:` and TLS under many slow applications and an exporter. Needs root, Go and Kafka's tools.
  *
- *   bun test/chaos/company.ts [STEP...] [--applications 1000] [--pace 40] [--earlier EXECUTABLE] [--set KEY=VALUE]...
+ *   bun test/chaos/company.ts [STEP...] [--applications 1000] [--pace 40] [--set KEY=VALUE]...
  *
  * describe   Kafka's `kafka-topics.sh --describe` lists all topics.
- * restart    All brokers are restarted, one after the other. With `--earlier`, that is an upgrade.
+ * restart    All brokers are restarted, one after the other.
  * kill       The broker with the most connections is killed, and returns when all applications work again.
  * crash      The same, but its machine goes silent.
  *
@@ -22,7 +22,6 @@ const { values, positionals } = parseArgs({
   options: {
     applications: { type: "string", default: "1000" },
     pace: { type: "string", default: "40" },
-    earlier: { type: "string" },
     set: { type: "string", multiple: true, default: [] },
   },
 });
@@ -34,7 +33,6 @@ if (!steps.every((name): name is StepName => Object.hasOwn(STEPS, name))) throw 
 const findings = await runCompany(steps, {
   applications: Number(values.applications),
   paceSeconds: Number(values.pace),
-  earlier: values.earlier,
   settings: Object.fromEntries(values.set.map((pair) => pair.split(/=(.*)/, 2))),
   say: (line) => console.log(line),
 });

@@ -3,7 +3,6 @@
  *
  *   bun test/chaos/hosts.ts SCENARIO... [--wal s3,peer,mirror-s3] [--rounds 3] [--seconds 15] [--lasts 20]
  *                           [--partitions 60] [--rate 2000] (records a second) [--seed 1] [--override KEY=VALUE]... [--logs] [--json FILE]
- *                           [--earlier FILE] (the executable of an earlier release, for the scenario `upgrade`)
  *                           [--terabytes 0.1] (in the bucket, for the scenario `long-past`)
  *                           [--relay none|reads|all] (the clients are in three zones, and this is `zone.relay`)
  *
@@ -34,7 +33,6 @@ const { values, positionals } = parseArgs({
     override: { type: "string", multiple: true, default: [] },
     logs: { type: "boolean", default: false },
     json: { type: "string" },
-    earlier: { type: "string" },
     relay: { type: "string" },
     terabytes: text("0.1"),
   },
@@ -48,8 +46,7 @@ function getNumber(name: "rounds" | "seconds" | "lasts" | "partitions" | "rate" 
 
 function expand(word: string): readonly string[] {
   const names = Object.keys(scenarios);
-  const isInAll = (name: string): boolean =>
-    scenarios[name]?.isCombination !== true && (scenarios[name]?.needsEarlier !== true || values.earlier !== undefined);
+  const isInAll = (name: string): boolean => scenarios[name]?.isCombination !== true;
   const found = names.filter((name) => word === name || (word === "all" && isInAll(name)) || (word === "cuts" && name.startsWith("cut-")));
   if (found.length === 0) throw new Error(`no scenario "${word}"; there is ${names.join(", ")}, cuts and all`);
   return found;
@@ -71,7 +68,7 @@ async function main(): Promise<number> {
       seed: getNumber("seed"),
       terabytes: getNumber("terabytes"),
     },
-    ...{ partitions: getNumber("partitions"), recordsPerSecond: getNumber("rate"), logs: values.logs, earlier: values.earlier },
+    ...{ partitions: getNumber("partitions"), recordsPerSecond: getNumber("rate"), logs: values.logs },
     settings: Object.fromEntries(values.override.map((pair) => pair.split(/=(.*)/, 2))),
     say: (line: string) => console.log(line),
   };

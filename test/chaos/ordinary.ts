@@ -5,7 +5,7 @@
  *     [--slow-topics 30] [--fast-partitions 12] [--fast-rate 2] (MB a second) [--wal-size 16GiB] [--patience 300] (seconds)
  *   bun test/chaos/ordinary.ts --price HOURS    what the bucket costs, with the same options
  *
- * An override with an empty value leaves the setting out, as 0.6.0 needs it for `zone.parcels`.
+ * An override with an empty value leaves the setting out.
  *
  * The steps are those of `ordinary/run.ts`. The default is all. The exit code is 1 after a finding. Times are never a finding.
  */

@@ -1,29 +1,29 @@
 /**
- * A bucket without pages gets them under load and kills. Every record must still be there, and the image must shrink. A paged topic is
- * undeleted and purged, and pages are lost and repaired. The first finding ends the run with exit code 1. It needs kcat.
+ * A large cluster of format 10 is migrated by a rolling upgrade under load, and gets its pages under kills. Every record must still be there,
+ * and the image must shrink. A paged topic is undeleted and purged, and pages are lost and repaired. The first finding ends the run with exit
+ * code 1. It needs kcat. Release 0.7.0 fills the cluster, because it is the last one that writes at format 10.
  *
- *     bun test/chaos/raise-pages.ts [--earlier FILE] [--ranges 20000] [--kills 8] [--seed 1] [--no-collector] [--keep]
+ *     bun test/chaos/raise-pages.ts [--ranges 20000] [--kills 8] [--seed 1] [--no-collector] [--keep]
  *
- * --earlier       an executable of format 10, which writes the bucket. Default: dist/weir writes it at that format, and nothing is upgraded
  * --no-collector  do not wait until dead objects are deleted, which takes two minutes
  * --keep          leave the folder, with the brokers' logs
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
+import { findReleaseExecutable } from "../support/release-source.ts";
+import { RELEASES } from "../support/releases.ts";
 import { TemporaryFolder } from "../support/temporary.ts";
-import { weirExecutable } from "../support/weir-process.ts";
 import { writeHistory } from "./raise-pages/history.ts";
 import type { KnownLog } from "./raise-pages/known-log.ts";
 import { checkAudit, repairPages, undeleteAndPurge } from "./raise-pages/operator.ts";
 import { NODE_IDS, Stage } from "./raise-pages/stage.ts";
-import { checkRefusal, countMembers, raiseWithKills, underLoad, upgradeAndGoBack, waitUntilPaged } from "./raise-pages/upgrade.ts";
+import { countMembers, migrateWithKills, underLoad, waitUntilPaged } from "./raise-pages/upgrade.ts";
 
 const LOOK_UPS = 20;
 
 const { values } = parseArgs({
   options: {
-    earlier: { type: "string" },
     ranges: { type: "string", default: "20000" },
     kills: { type: "string", default: "8" },
     seed: { type: "string", default: "1" },
@@ -32,17 +32,16 @@ const { values } = parseArgs({
   },
 });
 
-async function raise(stage: Stage, earlier: string | undefined): Promise<void> {
-  if (earlier === undefined) await stage.makeCluster(10);
-  await writeHistory(stage, earlier ?? weirExecutable, Number(values.ranges));
+async function migrate(stage: Stage): Promise<void> {
+  const writer = await findReleaseExecutable(RELEASES.find(({ version }) => version === "0.7.0")!);
+  await stage.makeCluster(10);
+  await writeHistory(stage, writer, Number(values.ranges));
   const times = new Map<KnownLog, ReadonlyMap<number, number>>();
   for (const log of stage.logs) times.set(log, await log.lookUpTimes(stage.client, LOOK_UPS));
   const countRanges = async (): Promise<number> => (await stage.get(1).readMetric("weir_metadata_ranges"))!;
-  let before = 0;
+  const before = await countRanges();
   await underLoad(stage, async () => {
-    if (earlier !== undefined) await upgradeAndGoBack(stage, earlier);
-    before = await countRanges();
-    await raiseWithKills(stage, Number(values.kills));
+    await migrateWithKills(stage, Number(values.kills));
     const trimmed = stage.logsOf("trimmed")[0]!;
     await trimmed.deleteBelow(stage.client, Math.floor(trimmed.endOffset / 2));
   });
@@ -56,7 +55,6 @@ async function raise(stage: Stage, earlier: string | undefined): Promise<void> {
   for (const log of stage.logs) await log.checkTimes(stage.client, times.get(log)!);
   stage.say(`${stage.logs.reduce((sum, log) => sum + times.get(log)!.size, 0)} look-ups by time agree`);
   await checkAudit(stage);
-  if (earlier !== undefined) await checkRefusal(stage, earlier);
 }
 
 async function repair(stage: Stage): Promise<void> {
@@ -68,7 +66,7 @@ async function repair(stage: Stage): Promise<void> {
 const folder = new TemporaryFolder("raise-pages");
 const stage = new Stage(folder.path, Number(values.seed));
 try {
-  await raise(stage, values.earlier);
+  await migrate(stage);
   await repair(stage);
   const ended = NODE_IDS.find((nodeId) => stage.get(nodeId).hasExited);
   if (ended !== undefined) throw new Error(`broker ${ended} has ended:\n${stage.get(ended).logTail()}`);

@@ -3,27 +3,23 @@
  * and the Python clients.
  *
  *   bun test/chaos/rolling-restart.ts [--wal s3,peer,mirror-s3] [--node-id without,with] [--pace quick,slow] [--rounds 1]
- *                                     [--override KEY=VALUE]... [--earlier FILE] [--late SECONDS] [--cached-by all|clients] [--logs]
+ *                                     [--override KEY=VALUE]... [--late SECONDS] [--cached-by all|clients] [--logs]
  *
  * A quick restart stops the next broker as soon as the last one is ready. A slow one waits until the balancer has filled it. Both end when
  * every broker has partitions again. A pause is the longest time that a record waits for its acknowledgement or its reader, or that a
  * transaction takes. Pauses are printed, and are never a finding.
  *
- * With --earlier, the cluster begins with that executable of an earlier release. The restarts change to this release and back, in turns.
- *
  * With --late, brokers advertise names, as the pods of a StatefulSet do. Each returns on a new host, and its old address falls silent. Its
  * name leads to the new one only after so many seconds. With `--cached-by clients`, the brokers resolve it correctly at once.
  *
  * The exit code is 1 if an error reaches an application, a member cannot commit or misses a record, or a broker ends with an error.
- * It is also 1 if a producer raises its epoch or changes its id, or if a transaction is aborted. With --earlier, these are only counted.
+ * It is also 1 if a producer raises its epoch or changes its id, or if a transaction is aborted.
  */
-import { realpathSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
 import { metadataApi, newMetadataRequest } from "../../src/protocol/messages/metadata.ts";
 import { readMachineBusySeconds } from "../bench/process-usage.ts";
 import { KafkaConnection } from "../support/kafka-connection.ts";
-import { weirExecutable } from "../support/weir-process.ts";
 import { waitUntil } from "./cluster/stage.ts";
 import { publishNames } from "./deployment/names.ts";
 import { Application, everyJavaClient, franzGo, java, librdkafka } from "./hosts/applications.ts";
@@ -50,7 +46,6 @@ export interface RestartOptions {
   /** One rolling restart for each. */
   readonly paces: readonly (typeof PACES)[number][];
   readonly settings: Settings;
-  readonly earlier?: string | undefined;
   readonly late?: { readonly forMs: number; readonly cachedBy: (typeof CACHERS)[number] } | undefined;
   /** Keeps the brokers' logs also when nothing is found. */
   readonly logs: boolean;
@@ -96,7 +91,7 @@ class RollingRestart {
   async start(): Promise<void> {
     const hosts = await Promise.all([1, 2, 3].map(() => this.#hosts.add()));
     if (this.#options.late !== undefined) for (const host of hosts) this.#name(host, host.member, 0);
-    await Promise.all(hosts.map((host) => this.#startBroker(host, this.#options.earlier)));
+    await Promise.all(hosts.map((host) => this.#startBroker(host)));
     const { libraries, intervalMs } = this.#options.late === undefined ? { libraries: LIBRARIES, intervalMs: INTERVAL_MS } : LIGHT;
     for (const library of libraries) {
       const options = { title: library.name, topic: library.name.toLowerCase(), intervalMs };
@@ -108,12 +103,12 @@ class RollingRestart {
   }
 
   async restartAll(): Promise<void> {
-    for (const [turn, pace] of this.#options.paces.entries()) {
+    for (const pace of this.#options.paces) {
       await this.#measure(pace, async () => {
         for (const host of this.#hosts.present) {
           await host.stop();
           const next = this.#options.late === undefined ? host : await this.#replace(host, this.#options.late.forMs);
-          await this.#startBroker(next, turn % 2 === 1 ? this.#options.earlier : undefined);
+          await this.#startBroker(next);
           if (pace === "slow") await this.#waitWhole();
         }
         await this.#waitWhole();
@@ -124,20 +119,15 @@ class RollingRestart {
 
   /** Java and franz-go are idempotent by default, and librdkafka is not. `producer-epochs.ts` has its idempotent producers. */
   async checkProducers(): Promise<void> {
-    const { earlier, say } = this.#options;
     const ports = await Promise.all(this.#hosts.present.map((host) => host.forward()));
-    const changes: string[] = [];
     for (const { title, library } of this.#applications.filter(({ library }) => library !== librdkafka)) {
       const written = await readStoredBatches(ports, title.toLowerCase());
       const output = library.writers.length > 1 ? await readStoredBatches(ports, `${title.toLowerCase()}-out`) : [];
       const aborts = output.flat().filter(({ kind }) => kind === "abort").length;
       const found = [...listEpochRises(written), ...listNewProducerIds(written, 1), ...listEpochRises(output)];
       if (aborts > 0) found.push(`${aborts} markers abort transactions`);
-      changes.push(...found.map((change) => `${title}: ${change}`));
+      this.findings.push(...found.map((change) => `${title}: ${change}`));
     }
-    say(`  new epochs, new ids and aborts: ${changes.length}`);
-    // A broker of an earlier release can answer OUT_OF_ORDER_SEQUENCE_NUMBER for a gap that it has made itself.
-    if (earlier === undefined) this.findings.push(...changes);
   }
 
   async #replace(host: Host, lateMs: number): Promise<Host> {
@@ -164,12 +154,11 @@ class RollingRestart {
     return WITHIN_MS + (this.#options.late?.forMs ?? 0);
   }
 
-  async #startBroker(host: Host, executable = weirExecutable): Promise<void> {
+  async #startBroker(host: Host): Promise<void> {
     const number = this.#numbers.get(host);
     const named = number === undefined ? {} : { "advertised.listeners": `PLAINTEXT://weir-${number}:${KAFKA_PORT}` };
-    host.launch({ executable, settings: { ...named, "node.id": this.#options.hasNodeId ? `${number ?? host.member}` : undefined } });
+    host.launch({ settings: { ...named, "node.id": this.#options.hasNodeId ? `${number ?? host.member}` : undefined } });
     await host.waitReady(this.#withinMs);
-    if (realpathSync(`/proc/${host.pid}/exe`) !== realpathSync(executable)) throw new Error(`${host.name} does not run ${executable}`);
   }
 
   async #waitWorking(): Promise<void> {
@@ -264,7 +253,6 @@ async function main(): Promise<number> {
       pace: text(PACES.join(",")),
       rounds: text("1"),
       override: { type: "string", multiple: true, default: [] },
-      earlier: { type: "string" },
       late: { type: "string" },
       "cached-by": text("all"),
       logs: { type: "boolean", default: false },
@@ -288,7 +276,6 @@ async function main(): Promise<number> {
         paces,
         settings,
         late,
-        earlier: values.earlier && realpathSync(values.earlier),
         logs: values.logs,
         say: console.log,
       };

@@ -2,7 +2,7 @@
  * Latency, crossing bytes and cost of each choice of docs/scaling.md, in three zones. hosts/README.md describes them. Needs root and Go.
  *
  *   bun test/chaos/zones.ts [CHOICE...] [--wal device,s3,peer] [--rate 15] (MB a second) [--warm-up 8] [--seconds 10]
- *                           [--override KEY=VALUE]... [--earlier FILE] (the executable of an earlier release, for the choices that end with "-earlier")
+ *                           [--override KEY=VALUE]...
  *
  * Without a choice, it runs none, zone, reads, reads-local and all. The choices local, local-share, all-fast and all-fast-hashed have fast
  * buckets, and their defaults are `--wal mirror-express --rate 10`.
@@ -48,10 +48,8 @@ const choices: Readonly<Record<string, Choice>> = {
   "all-fast": fast(all, FAST_RELAYS),
   // Every producer spreads its keys over all partitions, so batches are small. The group uses the protocol of KIP-848.
   "all-fast-hashed": fast({ ...all, application: { protocol: "consumer", hasKeys: true } }, FAST_RELAYS),
-  "none-earlier": { topics: [plain] },
-  // A topic without relaying beside one with it, and the same two topics before there were relays.
+  // A topic without relaying beside one with it.
   beside: halves(plain, all),
-  "beside-earlier": halves(plain, plain),
 };
 
 const text = (fallback: string) => ({ type: "string", default: fallback }) as const;
@@ -62,7 +60,6 @@ const { values, positionals } = parseArgs({
     wal: { type: "string" },
     rate: { type: "string" },
     override: { type: "string", multiple: true, default: [] },
-    earlier: { type: "string" },
   },
 });
 
@@ -75,9 +72,7 @@ function getNumber(name: "rate" | "warm-up" | "seconds", fallback?: number): num
 function plan(name: string) {
   const choice = choices[name];
   if (choice === undefined) throw new Error(`no choice "${name}"; there is ${Object.keys(choices).join(", ")}`);
-  if (!name.endsWith("-earlier")) return { name, choice, program: {} };
-  if (values.earlier === undefined) throw new Error(`${name} needs --earlier FILE`);
-  return { name, choice, program: { executable: values.earlier } };
+  return { name, choice };
 }
 
 async function main(): Promise<number> {
@@ -86,11 +81,10 @@ async function main(): Promise<number> {
   const plans = (positionals.length > 0 ? positionals : ["none", "zone", "reads", "reads-local", "all"]).map(plan);
   const settings = { "zone.price": "1", ...Object.fromEntries(values.override.map((pair) => pair.split(/=(.*)/, 2))) };
   const options = { warmUpSeconds: getNumber("warm-up"), seconds: getNumber("seconds"), settings };
-  const runs = plans.flatMap(({ name, choice, program }) => {
+  const runs = plans.flatMap(({ name, choice }) => {
     const { hasFastBuckets = false } = choice;
     const wals = (values.wal ?? (hasFastBuckets ? "mirror-express" : "device,s3,peer")).split(",").map(parseWalKind);
     const own = {
-      ...program,
       ...(hasFastBuckets && { fastBuckets: true }),
       bytesPerSecond: getNumber("rate", hasFastBuckets ? 10 : 15) * 1e6,
     };
@@ -101,7 +95,7 @@ async function main(): Promise<number> {
   for (const ofWal of Map.groupBy(runs, ({ wal }) => wal).values()) {
     for (const { name, choice, wal, own } of ofWal) {
       const measurement = await measure(choice.topics, { ...options, ...own, wal });
-      const row = { choice: name, wal, goals: choice.goals ?? {}, hasCounters: !("executable" in own), measurement };
+      const row = { choice: name, wal, goals: choice.goals ?? {}, measurement };
       rows.push(row);
       console.log(formatRow(row));
     }

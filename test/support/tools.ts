@@ -9,7 +9,7 @@ import { dirname } from "node:path";
 
 export const repositoryRoot = dirname(dirname(import.meta.dir));
 
-/** A test never asks the metadata service of the machine that it runs on. As a variable, the setting does not stop earlier executables. */
+/** A test never asks the metadata service of the machine that it runs on. */
 export const NO_CLOUD = { WEIR_CLOUD: "none" } as const;
 
 /** True when `command` can be found on the PATH. */

@@ -124,14 +124,12 @@ export interface EpochRise {
 
 /**
  * After a rise, a producer sends its batches with an unknown outcome again as new ones. So a rise is a finding after any fault, even if no
- * record was stored twice. There are two excuses, and neither covers a record that is stored twice:
- *
- * - A client that has given up a batch must raise its epoch, because its next batch would reuse that sequence.
- * - A broker of an earlier release can answer OUT_OF_ORDER_SEQUENCE_NUMBER for a gap that it has made itself.
+ * record was stored twice. The only excuse is a client that has given up a batch. It must raise its epoch, because its next batch would
+ * reuse that sequence. That does not excuse a record that is stored twice.
  */
-export function checkEpochRises(rises: readonly EpochRise[], hasEarlierRelease: boolean): string[] {
+export function checkEpochRises(rises: readonly EpochRise[]): string[] {
   return rises
-    .filter(({ hasGivenUp }) => !hasGivenUp && !hasEarlierRelease)
+    .filter(({ hasGivenUp }) => !hasGivenUp)
     .map(({ from, to, topic, partition, offset }) => {
       const change = to.id === from.id ? `raised its epoch to ${to.epoch}` : `changed its id to ${to.id}`;
       return `producer ${from.id} ${change}, at offset ${offset} of ${topic}-${partition}`;

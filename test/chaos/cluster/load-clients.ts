@@ -297,7 +297,7 @@ export class LoadClients {
   }
 
   /** Ends the load, reads everything once more, and judges the history. */
-  async finish(retention: Retention, { hasEarlierRelease = false } = {}): Promise<LoadVerdict> {
+  async finish(retention: Retention): Promise<LoadVerdict> {
     let history: LoadHistory;
     try {
       history = (await this.ask("finish")) as LoadHistory;
@@ -309,7 +309,7 @@ export class LoadClients {
         ...history.findings,
         ...history.partitions.flatMap((partition, index) => checkHistory(index, partition, retention)),
         ...history.copies.flatMap((copy, index) => checkCopy(index, copy)),
-        ...checkEpochRises(history.epochRises, hasEarlierRelease),
+        ...checkEpochRises(history.epochRises),
       ],
       clientErrors: Object.entries(history.clientErrors).map(([text, count]) => `${count} times at a client: ${text}`),
       acknowledged: countAcknowledged(history.partitions),

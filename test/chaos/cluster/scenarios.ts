@@ -15,8 +15,6 @@ export interface Scenario {
   readonly about: string;
   /** Any error that reaches a client is a finding. */
   readonly forbidsClientErrors?: boolean;
-  /** Brokers of an earlier release take part, which excuses a producer's new epoch. */
-  readonly hasEarlierRelease?: boolean;
   readonly round: (stage: Stage, round: number) => Promise<RoundFigures>;
 }
 

@@ -1,8 +1,10 @@
 /**
- * A rolling upgrade. The brokers create the cluster with an earlier executable. Odd rounds restart them one by one with dist/weir, and even
- * rounds go back. The load continues in each mixed state, and any error at a client is a finding.
+ * A rolling upgrade. The brokers create the cluster with the previous release. Odd rounds restart them one by one with dist/weir, and even
+ * rounds go back. The load continues in each mixed state, and any error at a client is a finding. In each round, one broker is killed instead
+ * of drained, so that the other release recovers its WAL.
  */
 import { readFileSync, realpathSync } from "node:fs";
+import { wrapInOwnMachine } from "../../support/own-machine.ts";
 import { weirExecutable } from "../../support/weir-process.ts";
 import { parseStoreKind, startStore } from "../../support/weir-store.ts";
 import type { ClusterRunParts } from "../cluster.ts";
@@ -23,10 +25,9 @@ function readExecutable(name: string, path: string): Executable {
 
 export class Upgrade implements ClusterRunParts {
   readonly scenario = {
-    about: "rolling upgrade from an earlier executable, and back",
+    about: "rolling upgrade from the previous release, and back",
     forbidsClientErrors: true,
-    hasEarlierRelease: true,
-    round: (stage: Stage, round: number) => this.#roll(stage, round % 2 === 1 ? this.#current : this.#earlier),
+    round: (stage: Stage, round: number) => this.#roll(stage, round),
   };
   readonly #earlier: Executable;
   readonly #current = readExecutable("current", weirExecutable);
@@ -41,20 +42,23 @@ export class Upgrade implements ClusterRunParts {
   readonly start = async (options: ClusterOptions): Promise<Cluster> => {
     const store = await startStore(parseStoreKind(options.store), options.folder);
     const ownOf = (nodeId: number) => ({ executable: this.#getExecutable(nodeId).path });
-    return await startAll(weirBrokersIn(options, { store, hostOf: () => "127.0.0.1", wrapperOf: () => [], ownOf }));
+    const wrapperOf = () => (options.wal === undefined ? [] : wrapInOwnMachine(options.folder));
+    return await startAll(weirBrokersIn(options, { store, hostOf: () => "127.0.0.1", wrapperOf, ownOf }));
   };
 
   #getExecutable(nodeId: number): Executable {
     return this.#restartedWith.get(nodeId) ?? this.#earlier;
   }
 
-  async #roll(stage: Stage, target: Executable): Promise<RoundFigures> {
+  async #roll(stage: Stage, round: number): Promise<RoundFigures> {
+    const target = round % 2 === 1 ? this.#current : this.#earlier;
+    const killed = stage.cluster.brokers.at(round % stage.cluster.brokers.length);
     stage.say(`to the ${target.name} executable, SHA-256 ${target.sha256}`);
     this.#checkProcesses(stage);
     await stage.clients.begin();
     for (const broker of stage.cluster.brokers) {
       this.#restartedWith.set(broker.nodeId, target);
-      await restart(stage, broker);
+      await (broker === killed ? broker.kill().then(() => broker.start()) : restart(stage, broker));
       await stage.waitWhole();
       await stage.rest();
       this.#checkProcesses(stage);

@@ -44,9 +44,9 @@ export async function runCompany(steps: readonly StepName[], options: CompanyOpt
 
 async function start(stage: CompanyStage): Promise<void> {
   const { hosts, clients } = stage;
-  const { applications, earlier } = stage.options;
+  const { applications } = stage.options;
   await stage.step(`${applications * TOPICS_EACH} topics are created, and ${applications} applications start`, async () => {
-    await Promise.all(hosts.all.map((host) => stage.startBroker(host, earlier)));
+    await Promise.all(hosts.all.map((host) => stage.startBroker(host)));
     await waitUntil("every WAL has a replica", () => hosts.hasHolders(), PATIENCE);
     await clients.tell("create");
     await clients.tell("start");

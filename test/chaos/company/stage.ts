@@ -21,8 +21,6 @@ export interface CompanyOptions {
   /** The time between two transactions of an application. All other rates follow from it. */
   readonly paceSeconds: number;
   readonly settings?: Settings;
-  /** The brokers run this executable until they are restarted. */
-  readonly earlier?: string | undefined;
   /** Other programs may starve a broker for a second. A suspicion is then only printed, and a takeover is still a finding. */
   readonly sharesMachine?: boolean;
   say(line: string): void;
@@ -74,8 +72,8 @@ export class CompanyStage {
   }
 
   /** A broker's node id is the number of its host. */
-  startBroker(host: Host, executable?: string): Promise<void> {
-    return host.start({ settings: { "node.id": String(host.member) }, ...(executable !== undefined && { executable }) });
+  startBroker(host: Host): Promise<void> {
+    return host.start({ settings: { "node.id": String(host.member) } });
   }
 
   /** By host. On a starved machine, a request for the metrics can time out. */

@@ -149,14 +149,6 @@ export class Host extends Machine {
     this.exitCodes.pop();
   }
 
-  /** A start that is expected to fail. Its end is not counted in `exitCodes`. A broker that becomes ready is stopped. */
-  async startInVain(options: BrokerOptions): Promise<{ readonly exitCode: number; readonly lastLine: string }> {
-    await this.start({ ...options, restarts: false }).catch(() => {});
-    const exitCode = await this.stop();
-    this.exitCodes.pop();
-    return { exitCode, lastLine: this.log().trimEnd().split("\n").at(-1) ?? "" };
-  }
-
   /** Resolves with the exit code of the broker that runs, or of the last one. */
   async waitExit(): Promise<number> {
     return (await this.#broker?.exited) ?? this.exitCodes.at(-1) ?? -1;

@@ -75,8 +75,7 @@ async function runOnNewHosts(name: string, scenario: Scenario, options: RunOptio
 
   // Without a limit, the clients wait minutes for a cluster that does not recover.
   const limit = rounds.length < options.rounds && stage.findings.length > 0 ? setTimeout(() => clients.end(), BROKEN_FINISH_MS) : undefined;
-  const hasEarlierRelease = scenario.needsEarlier === true;
-  const { clientErrors, acknowledged, copied, epochRises, ...verdict } = await clients.finish(KEEP_EVERYTHING, { hasEarlierRelease });
+  const { clientErrors, acknowledged, copied, epochRises, ...verdict } = await clients.finish(KEEP_EVERYTHING);
   clearTimeout(limit);
   await clients.end();
   say(`  kinds of errors at clients: ${clientErrors.length}; new epochs of producers: ${epochRises}`);

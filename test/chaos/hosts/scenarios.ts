@@ -11,7 +11,7 @@ import { relayFaults } from "./scenarios/relay-faults.ts";
 import { restarts } from "./scenarios/restarts.ts";
 import { servedOutage } from "./scenarios/served-outage.ts";
 import { spot } from "./scenarios/spot.ts";
-import { upgradeScenario } from "./scenarios/upgrade.ts";
+import { walChanges } from "./scenarios/wal-changes.ts";
 import type { Scenario } from "./stage.ts";
 
 export const scenarios: Readonly<Record<string, Scenario>> = {
@@ -27,5 +27,5 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
   "relay-faults": relayFaults,
   "served-outage": servedOutage,
   clients: connectedClients(),
-  upgrade: upgradeScenario,
+  "wal-changes": walChanges,
 };

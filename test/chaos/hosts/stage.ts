@@ -28,8 +28,6 @@ export interface RunOptions {
   readonly settings: Settings;
   /** Keeps the brokers' logs also when nothing is found. */
   readonly logs: boolean;
-  /** The executable of an earlier release. */
-  readonly earlier?: string | undefined;
   /** The hosts and the load's clients are in zones, and this is `zone.relay`. */
   readonly relay?: RelayMode | undefined;
   /** In the bucket, for the scenario `long-past`. */
@@ -52,8 +50,6 @@ export interface Scenario {
   readonly hasShapedLoad?: boolean;
   /** It only repeats other scenarios, so "all" leaves it out. */
   readonly isCombination?: boolean;
-  /** It needs `RunOptions.earlier`. */
-  readonly needsEarlier?: boolean;
   /** Starts the first hosts, if they are not to have the settings of the run. */
   readonly start?: (hosts: Hosts, options: RunOptions) => Promise<void>;
   /** Runs once, before the first round. */

@@ -75,7 +75,7 @@ export class Stage {
     return this.#brokers.get(nodeId)!;
   }
 
-  describeBroker(nodeId: number, executable: string, more: Settings = {}): WeirOptions {
+  #describeBroker(nodeId: number, executable: string, more: Settings = {}): WeirOptions {
     const wal = `file:${join(this.#folder, `wal-${nodeId}`)}?size=64MiB`;
     const ports = { kafkaPort: this.#ports[nodeId - 1]!, httpPort: this.#ports[NODE_IDS.length + nodeId - 1]! };
     const settings = { ...SETTINGS, "node.id": `${nodeId}`, wal, ...more };
@@ -83,7 +83,7 @@ export class Stage {
   }
 
   async start(nodeId: number, executable: string, more: Settings = {}): Promise<void> {
-    const broker = await WeirProcess.start(this.describeBroker(nodeId, executable, more));
+    const broker = await WeirProcess.start(this.#describeBroker(nodeId, executable, more));
     this.#brokers.set(nodeId, broker);
     this.#started.push(broker);
   }

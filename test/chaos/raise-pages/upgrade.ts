@@ -1,12 +1,13 @@
-/** The rolling upgrade and the raise of the format, under load and with kills. */
+/** The rolling upgrade that migrates the cluster, and the paging that follows, under load and with kills. */
 import { walkPages } from "../../../src/audit/page-walk.ts";
+import { SERVED_FORMAT } from "../../../src/metadata/cluster-format.ts";
 import { listUnsweptEpochs } from "../../../src/metadata/maps/settled-counts.ts";
 import { askUntil } from "../../support/local-brokers.ts";
-import { WeirProcess, weirExecutable } from "../../support/weir-process.ts";
+import { weirExecutable } from "../../support/weir-process.ts";
 import { writeRound } from "./history.ts";
 import { NODE_IDS, type Settings, type Stage } from "./stage.ts";
 
-/** Merging, sweeps and the collector do a day's work in seconds. Brokers get them after the raise, so that the history is still whole then. */
+/** Merging, sweeps and the collector do a day's work in seconds. Brokers get them with the upgrade, so that the history is still whole then. */
 export const HURRIED: Settings = { "merge.interval.ms": "2000", "sweep.interval.ms": "3000", "replaced.object.retention.ms": "2000" };
 
 const LOAD_PAUSE_MS = 500;
@@ -35,21 +36,15 @@ export async function underLoad(stage: Stage, body: () => Promise<void>): Promis
   await Promise.all([body().finally(end), repeat(LOAD_PAUSE_MS, () => writeRound(stage, stage.logs)), repeat(50, consume)]).finally(end);
 }
 
-export async function upgradeAndGoBack(stage: Stage, earlier: string): Promise<void> {
-  await stage.restart(NODE_IDS, weirExecutable);
-  await stage.restart(NODE_IDS, earlier);
-  stage.say("upgraded, and went back to the earlier executable");
-  await stage.restart(NODE_IDS, weirExecutable);
-  stage.say("upgraded again");
-}
-
 /** Every second kill hits the controller. The first two meet the copying of shared objects. Each later one waits for the image to shrink. */
-export async function raiseWithKills(stage: Stage, kills: number): Promise<void> {
-  const raised = (await stage.run("features upgrade weir.format=11")).trim();
-  const unswept = listUnsweptEpochs((await stage.readCluster()).log.image);
-  if (unswept.length === 0) throw new Error("all ended epochs were swept before the raise");
-  stage.say(`${raised}, with ${unswept.length} unswept epochs`);
-  await stage.restart(NODE_IDS, weirExecutable, HURRIED);
+export async function migrateWithKills(stage: Stage, kills: number): Promise<void> {
+  await stage.restart([1], weirExecutable);
+  const { image } = (await stage.readCluster()).log;
+  const unswept = listUnsweptEpochs(image);
+  if (image.formatLevel !== SERVED_FORMAT) throw new Error(`the first upgraded broker has left the cluster at format ${image.formatLevel}`);
+  if (unswept.length === 0) throw new Error("all ended epochs were swept before the migration");
+  stage.say(`migrated beside two brokers of 0.7.0, with ${unswept.length} unswept epochs`);
+  await stage.restart(NODE_IDS.toReversed(), weirExecutable, HURRIED);
   const countRanges = async (): Promise<number> => (await stage.readCluster()).log.image.countRanges();
   const before = await countRanges();
   for (let kill = 0; kill < kills; kill++) {
@@ -103,14 +98,4 @@ export async function countMembers(stage: Stage): Promise<Record<string, number>
   });
   if (lost.length > 0) throw new Error(`page ${lost[0]!.range.object.key} is lost`);
   return counts;
-}
-
-export async function checkRefusal(stage: Stage, earlier: string): Promise<void> {
-  await stage.stop(1);
-  await using refused = WeirProcess.spawn(stage.describeBroker(1, earlier));
-  await refused.waitForLog("metadata-format-unknown");
-  const code = await refused.waitExit();
-  if (code === 0) throw new Error("the earlier executable has exited with 0");
-  stage.say(`the earlier executable exits with ${code}: ${refused.log().trim().split("\n").slice(-2).join(" ")}`);
-  await stage.start(1, weirExecutable, HURRIED);
 }

@@ -31,7 +31,6 @@ export interface MeasureOptions {
   readonly warmUpSeconds: number;
   readonly seconds: number;
   readonly settings: Settings;
-  readonly executable?: string;
   /** Also if the WAL needs none. */
   readonly fastBuckets?: boolean;
 }

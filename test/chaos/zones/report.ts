@@ -23,8 +23,6 @@ export interface Row {
   readonly choice: string;
   readonly wal: WalKind;
   readonly goals: Goals;
-  /** An earlier executable may have none. */
-  readonly hasCounters: boolean;
   readonly measurement: Measurement;
 }
 
@@ -53,7 +51,7 @@ function derive({ latencies, crossings, requests: usual, fastRequests, brokerCpu
 }
 
 /** Goals about bytes, which hold on any machine. */
-export function listFindings({ measurement, wal, goals, hasCounters }: Row): string[] {
+export function listFindings({ measurement, wal, goals }: Row): string[] {
   const { ofProduced, ofConsumed, counterError } = derive(measurement);
   const findings = [...measurement.findings];
   for (const { acknowledged, read } of measurement.latencies) {
@@ -63,7 +61,7 @@ export function listFindings({ measurement, wal, goals, hasCounters }: Row): str
   if (goals.crossing !== undefined && wal !== "peer" && !(Math.max(ofProduced, ofConsumed) <= goals.crossing)) {
     findings.push(`${percent(ofProduced, 2)} of the produced and ${percent(ofConsumed, 2)} of the consumed bytes crossed`);
   }
-  if (hasCounters && !(Math.abs(counterError) <= MOST_COUNTER_ERROR)) {
+  if (!(Math.abs(counterError) <= MOST_COUNTER_ERROR)) {
     findings.push(`Weir's counters differ from the interfaces by ${percent(counterError, 1)}`);
   }
   return findings;
@@ -100,7 +98,7 @@ const COLUMNS = [
 
 export const TABLE_HEAD = `| ${COLUMNS.join(" | ")} |\n|${"---|".repeat(COLUMNS.length)}`;
 
-export function formatRow({ choice, wal, hasCounters, measurement }: Row): string {
+export function formatRow({ choice, wal, measurement }: Row): string {
   const figures = derive(measurement);
   const { counterError } = figures;
   const times = [figures.requests, figures.acknowledged, figures.read].map(({ p50Ms, p99Ms }) =>
@@ -109,7 +107,7 @@ export function formatRow({ choice, wal, hasCounters, measurement }: Row): strin
   const cells = [
     ...[choice, wal, figures.megabytesPerSecond.toFixed(1), (figures.meanBatchBytes / 1024).toFixed(0)],
     ...[figures.ofProduced, figures.ofConsumed].map((share) => percent(share, share < 0.1 ? 2 : 0)),
-    hasCounters ? `${counterError < 0 ? "" : "+"}${percent(counterError, 1)}` : "-",
+    `${counterError < 0 ? "" : "+"}${percent(counterError, 1)}`,
     ...times,
     `${figures.writesPerGb.toFixed(0)} / ${figures.readsPerGb.toFixed(0)}`,
     // Fast buckets also bill their bytes, which are not counted here.

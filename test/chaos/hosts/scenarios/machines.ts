@@ -1,10 +1,9 @@
 /** Planned changes of whole hosts, which may have several brokers each (`--override brokers=2`). */
-import { realpathSync } from "node:fs";
 import { waitUntil } from "../../cluster/stage.ts";
 import type { BrokerOptions, Host } from "../host.ts";
 import { remoteWalKinds } from "../hosts.ts";
 import { giveSpotNotice, startSpotHosts } from "../notices.ts";
-import { type Figures, listNodeIds, type RunOptions, type Scenario, type Stage } from "../stage.ts";
+import { type Figures, listNodeIds, type Scenario, type Stage } from "../stage.ts";
 import { pickVictim } from "./losses.ts";
 import { restart } from "./restarts.ts";
 
@@ -31,14 +30,6 @@ async function leaveAfterNotice(stage: Stage, round: number): Promise<Figures> {
   const { pauseMs } = await stage.waitAccepting();
   await startSpotHosts(stage.hosts, 1);
   return { [PAUSE]: pauseMs };
-}
-
-const asEarlier = ({ earlier }: RunOptions): BrokerOptions => ({ executable: realpathSync(earlier ?? "") });
-
-async function upgradeAll(stage: Stage, round: number): Promise<Figures> {
-  const { hosts, options } = stage;
-  if (round > 1) await restart(stage, hosts.present, asEarlier(options));
-  return await restart(stage, hosts.present);
 }
 
 const withBrokers = (brokers: number): BrokerOptions => ({ settings: { brokers: String(brokers) } });
@@ -88,15 +79,6 @@ export const machines: Readonly<Record<string, Scenario>> = {
     about: "a host gets a spot notice, and is replaced",
     start: async (hosts) => void (await startSpotHosts(hosts, 3)),
     round: leaveAfterNotice,
-  },
-  "rolling-upgrade": {
-    ...planned,
-    about: "all hosts are upgraded from an earlier release, one after the other",
-    needsEarlier: true,
-    async start(hosts, options) {
-      for (let started = 0; started < 3; started++) await (await hosts.add()).start(asEarlier(options));
-    },
-    round: upgradeAll,
   },
   resize: {
     wals: ["peer", "auto"],
