@@ -42,7 +42,8 @@ export function decodeTextFile(bytes: Uint8Array, fail: Fail): string {
     throw fail(`is not valid ${decoder.encoding.toUpperCase()} in line ${line}`, REMEDY);
   }
   if (text.includes("\0")) throw fail(ZERO_BYTES, REMEDY);
-  return text;
+  // A tool that adds a byte order mark to a file that has one leaves two.
+  return text.replace(/^\uFEFF+/, "");
 }
 
 /** Removes the byte order mark of a stream, and converts UTF-16 to UTF-8. Other bytes pass unchanged, because records may be binary. */
@@ -57,7 +58,7 @@ export async function* toUtf8(chunks: AsyncGenerator<Uint8Array>, fail: Fail): A
   const encoding = getBOMEncoding(head);
   if (encoding === null && UNMARKED_UTF16.test(String.fromCharCode(...head.subarray(0, 4096)))) throw fail(ZERO_BYTES, REMEDY);
   if (encoding === null || encoding === "utf-8") {
-    yield head.subarray(encoding === null ? 0 : UTF8_MARK_BYTES);
+    yield dropMarks(head);
     return yield* chunks;
   }
   const decoder = createDecoder(head, true);
@@ -71,8 +72,14 @@ export async function* toUtf8(chunks: AsyncGenerator<Uint8Array>, fail: Fail): A
     if (text.includes("\0")) throw fail(ZERO_BYTES, REMEDY);
     return new TextEncoder().encode(text);
   };
-  yield convert(head);
+  yield dropMarks(convert(head));
   for await (const chunk of chunks) yield convert(chunk);
   // This call throws if the stream has ended within a character.
   convert();
+}
+
+function dropMarks(utf8: Uint8Array): Uint8Array {
+  let rest = utf8;
+  while (getBOMEncoding(rest) === "utf-8") rest = rest.subarray(UTF8_MARK_BYTES);
+  return rest;
 }

@@ -100,7 +100,7 @@ function parseRow(
   if (cells.length !== columns.length) throw reject(`${show(content)} does not have the fields ${columns.join(",")}`, SHAPES);
   const getCell = (column: string): string => {
     const cell = cells[columns.indexOf(column)]!;
-    if (cell === "") throw reject(`the ${column} is empty`, SHAPES);
+    if (cell === "") throw reject(`the ${column} is empty in ${show(content)}`, SHAPES);
     return cell;
   };
   const getDigits = (column: string, pattern: RegExp): string => {

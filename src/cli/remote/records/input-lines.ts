@@ -136,7 +136,10 @@ export async function* readWhole(chunks: Chunks, isArray: boolean): AsyncGenerat
   const array = trySplitArray(trimLine(whole));
   if (array === undefined) throw usage("the input is not a JSON array", "to write it as one record, use --split none");
   const items = [...array];
-  const bad = items.findIndex((item) => !isUtf8(item) || tryParseJson(item.toString()) === undefined);
-  if (bad >= 0) throw usage(`item ${bad + 1} of the array is not JSON in UTF-8`, "correct the input");
+  for (const [at, item] of items.entries()) {
+    if (!isUtf8(item)) throw usage(`item ${at + 1} of the array is not UTF-8`, "save the input as UTF-8");
+    if (item.length === 0) throw usage(`item ${at + 1} of the array is empty`, "remove the extra comma");
+    if (tryParseJson(item.toString()) === undefined) throw usage(`item ${at + 1} of the array is not JSON`, "correct the input");
+  }
   if (items.length > 0) yield items;
 }

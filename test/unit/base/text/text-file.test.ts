@@ -18,6 +18,11 @@ test("a byte order mark selects the encoding of a file or a stream, wherever the
   }
 });
 
+test("a doubled byte order mark is removed too", async () => {
+  for (const bytes of [Buffer.from("\uFEFF\uFEFFa"), utf16("\uFEFF\uFEFFa")])
+    expect({ file: decodeTextFile(bytes, fail), stream: String(await convert(bytes, 100)) }).toEqual({ file: "a", stream: "a" });
+});
+
 test("the error for invalid bytes names the encoding and the line, and shows no content", () => {
   expect(() => decodeTextFile(Buffer.from("a=1\r\n\r\npassword=Grüße\r\n", "latin1"), fail)).toThrow(/^is not valid UTF-8 in line 3$/);
   expect(() => decodeTextFile(utf16("\uFEFFa\n\ud800x"), fail)).toThrow("is not valid UTF-16LE in line 2");
