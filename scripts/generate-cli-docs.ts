@@ -42,7 +42,7 @@ If Java must read the same file, write its accents as escapes, such as \`\\u00fc
 ## Records as lines
 
 \`weir produce\` drops a byte order mark and the carriage return at the end of a line. It turns UTF-16 with a byte order mark into UTF-8, and rejects a first line of UTF-16 without one.
-Other bytes stay as they are. \`--raw\` keeps all, so use it for binary records, which can begin like a byte order mark.
+Other bytes stay as they are. \`--raw\` keeps all, so use it for binary records, which can look like text.
 With \`--key-separator\`, it skips empty lines. A line that cannot be stored ends the command. The error names that line and the number of stored records.
 \`--split none\` writes all of stdin as one record, and \`--split array\` one for each item of a JSON array. Both read up to 100 MiB. Without them, indented JSON causes a warning.
 A key goes to [the partition that the topic's other producers choose](topics.md#keys-and-partitions).

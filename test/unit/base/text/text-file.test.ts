@@ -36,12 +36,21 @@ test("UTF-32, and UTF-16 without a byte order mark, are errors", async () => {
   }
 });
 
-test.each(["\xff\n", "\xfe\x00\x01\n\x80\n", "a\0b\n", "a\0", "a\0b\0\nc", "\0\0\0\0\x01\n\0", "caf\xe9\n", "\xef\xbb"])(
-  "the binary stream %j stays as it is",
-  async (text) => {
-    for (const size of [1, 100]) expect((await convert(Buffer.from(text, "latin1"), size)).toString("latin1")).toBe(text);
-  },
-);
+test.each([
+  "\xff\xfe\n",
+  "\xff\xfeabc\n",
+  "\xff\xfe\x00\x01\n\x80\n",
+  "\xfe\xffa",
+  "a\0b\0c\0d\0\n",
+  "a\0b\n",
+  "a\0",
+  "a\0b\0\nc",
+  "\0\0\0\0\x01\n\0",
+  "caf\xe9\n",
+  "\xef\xbb",
+])("the binary stream %j stays as it is", async (text) => {
+  for (const size of [1, 100]) expect((await convert(Buffer.from(text, "latin1"), size)).toString("latin1")).toBe(text);
+});
 
 test("a short line is passed on before more input comes", async () => {
   for (const line of ["a\n", "\n"]) {
