@@ -1,10 +1,9 @@
-/** What processes have used, from /proc: CPU of all threads, resident memory, bytes to and from the disk; and how sessions are weighed. Linux alone. */
+/** What processes have used, from /proc: CPU time of all threads, and resident memory. */
 import { dlopen } from "bun:ffi";
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 
 /** USER_HZ, which Linux fixes at 100 for what it tells programs. */
 const TICKS_PER_SECOND = 100;
-const CLOCK_THREAD_CPUTIME_ID = 3;
 
 const libc = dlopen("libc.so.6", { clock_gettime: { args: ["i32", "ptr"], returns: "i32" } });
 
@@ -13,13 +12,6 @@ export function readCpuSeconds(pid: number): number {
   const time = new BigInt64Array(2);
   // The id that clock_getcpuclockid(3) gives.
   if (libc.symbols.clock_gettime((~pid << 3) | 2, time) !== 0) throw new Error(`no CPU time for process ${pid}`);
-  return Number(time[0]) + Number(time[1]) / 1e9;
-}
-
-/** Of the calling thread. */
-export function readThreadCpuSeconds(): number {
-  const time = new BigInt64Array(2);
-  if (libc.symbols.clock_gettime(CLOCK_THREAD_CPUTIME_ID, time) !== 0) throw new Error("no CPU time for this thread");
   return Number(time[0]) + Number(time[1]) / 1e9;
 }
 
@@ -47,17 +39,4 @@ export const readPeakResidentBytes = (pid: number): number => readStatusBytes(pi
 
 export function resetPeakResident(pid: number): void {
   writeFileSync(`/proc/${pid}/clear_refs`, "5");
-}
-
-/** Bytes that the process caused to be fetched from, and sent to, the disk; the page cache serves and gathers without being counted. */
-export function readDiskBytes(pid: number): { readonly read: number; readonly written: number } {
-  const io = readFileSync(`/proc/${pid}/io`, "utf8");
-  const field = (name: string): number => Number(new RegExp(`^${name}: (\\d+)$`, "m").exec(io)?.[1] ?? 0);
-  return { read: field("read_bytes"), written: field("write_bytes") };
-}
-
-/** Weighs a process's whole session against others, as nice does processes within one. Negative needs root. Does nothing where sessions are not weighed. */
-export function setSessionNice(pid: number | "self", nice: number): void {
-  const file = `/proc/${pid}/autogroup`;
-  if (nice !== 0 && existsSync(file)) writeFileSync(file, String(nice));
 }

@@ -1,4 +1,4 @@
-/** Medians and spreads of a few runs. Neighbour: report.ts. */
+/** Medians and spreads of a few runs. */
 
 export interface Spread {
   readonly median: number;

@@ -43,18 +43,22 @@ const rows = (values.rows?.split(",") ?? Object.keys(ROWS)).map((name) => {
   if (flags === undefined) throw new Error(`--rows is a list of ${Object.keys(ROWS).join(", ")}, not ${JSON.stringify(name)}`);
   return { name, flags };
 });
-const COLUMNS = ["MB/s", "Batches/s", "First thread, s/GB", "All threads, s/GB", "All threads, µs a batch"];
+const COLUMNS = ["MB/s", "Batches/s", "First thread, s/GB", "All threads, s/GB", "All threads, µs a batch", "Shrinks in uploads"];
 const SETTINGS = { "upload.interval.ms": "2000", "merge.interval.ms": "-1" };
 const RETENTION = "retention.bytes=100000000,segment.bytes=50000000,file.delete.delay.ms=100";
 
+const readUploaded = async ({ weir }: Server): Promise<number> => (await weir?.readMetric("weir_upload_object_bytes_total")) ?? 0;
+
 /** In the order of `COLUMNS`. */
 async function measure(server: Server, flags: RawFlags): Promise<readonly number[]> {
-  const before = readCpu(server);
+  const [uploadedBefore, before] = [await readUploaded(server), readCpu(server)];
   const result = await runLoad(server, { seconds: values.seconds, ...flags });
   await waitForUploads(server);
   const after = readCpu(server);
   const [gigabytes, all] = [result.bytes! / 1e9, after.all - before.all];
-  return [result["MB/s"]!, result["batches/s"]!, (after.first - before.first) / gigabytes, all / gigabytes, (1e6 * all) / result.batches!];
+  const uploadedBytes = (await readUploaded(server)) - uploadedBefore;
+  const times = [(after.first - before.first) / gigabytes, all / gigabytes, (1e6 * all) / result.batches!];
+  return [result["MB/s"]!, result["batches/s"]!, ...times, uploadedBytes === 0 ? Number.NaN : result.bytes! / uploadedBytes];
 }
 
 async function fill(stage: Stage): Promise<void> {

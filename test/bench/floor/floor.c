@@ -1,9 +1,9 @@
 // The least that a durable broker must do for rawload: receive Produce requests, write them durably, and then answer. Its CPU time is the floor of a row.
 //
-//   floor PORT FILE WRITES_PER_SECOND [eager]
+//   floor PORT FILE WRITES_PER_SECOND
 //
 // Bytes go from the sockets straight into the write buffer, each piece behind its connection and length. Nothing is checked, indexed or uploaded.
-// Between two paced writes it sleeps, and requests gather in the sockets. With "eager" it receives each at once, as an event loop does. A pace of 0 is none.
+// Between two paced writes it receives each request at once, as an event loop does.
 #define _GNU_SOURCE
 #include <arpa/inet.h>
 #include <err.h>
@@ -77,8 +77,8 @@ static void write_durably(int file, size_t size, off_t position) {
 }
 
 int main(int argc, char **argv) {
-  if (argc < 4) errx(2, "usage: floor PORT FILE WRITES_PER_SECOND [eager]");
-  long gap = atoi(argv[3]) > 0 ? SECOND / atoi(argv[3]) : 0, due = 0;
+  if (argc < 4) errx(2, "usage: floor PORT FILE WRITES_PER_SECOND");
+  long gap = SECOND / atoi(argv[3]), due = 0;
   if (!(buffer = aligned_alloc(2 << 20, BUFFER_BYTES))) err(1, "aligned_alloc");
   madvise(buffer, BUFFER_BYTES, MADV_HUGEPAGE);
   memset(buffer, 1, BUFFER_BYTES);
@@ -93,10 +93,7 @@ int main(int argc, char **argv) {
   watch(listener);
   dprintf(1, "listening %s\n", argv[1]);
   for (off_t position = 0;; used = waiting_count = 0) {
-    for (long left; has_room() && (left = due - now()) > 0;) {
-      if (argc > 4) poll_sockets(&(struct timespec){0, left});
-      else nanosleep(&(struct timespec){0, left}, NULL);
-    }
+    for (long left; has_room() && (left = due - now()) > 0;) poll_sockets(&(struct timespec){0, left});
     while (waiting_count == 0 && has_room()) poll_sockets(NULL);
     due = now() + gap;
     size_t size = roundup(used, BLOCK);

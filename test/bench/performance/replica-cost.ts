@@ -4,14 +4,14 @@ import { join } from "node:path";
 import { waitUntil } from "../../chaos/cluster/stage.ts";
 import { TestAuthority } from "../../support/certificates.ts";
 import { LimitedVolume } from "../../support/limited-volume.ts";
+import { LineProgram } from "../../support/line-program.ts";
 import { wrapInOwnMachine } from "../../support/own-machine.ts";
+import { getFreePorts } from "../../support/ports.ts";
 import { startSlowBucket } from "../../support/slow-bucket.ts";
 import { TemporaryFolder } from "../../support/temporary.ts";
 import { mustRunTool } from "../../support/tools.ts";
 import { WeirProcess, weirExecutable } from "../../support/weir-process.ts";
-import { startFloor } from "../light/floor.ts";
 import { buildRawLoad, type RawFlags, type RawResult, rawArguments } from "../raw-load.ts";
-import { PlainProcess } from "../servers.ts";
 import { summarize } from "../statistics.ts";
 import { formatFigure, type Shorten, type Table } from "./page.ts";
 
@@ -33,20 +33,31 @@ const LOADS: readonly RawFlags[] = [
   { conns: 4, "per-request": 25, rate: 1_000 },
 ];
 const [RUNS, SECONDS] = [3, 2];
+const FLOORS = join(import.meta.dir, "..", "floor");
+/** Weir's usual pace (decision 0016). */
+const WRITES_PER_SECOND = 800;
 
 async function runLoad(addr: string, flags: RawFlags): Promise<RawResult> {
   return JSON.parse((await mustRunTool([await buildRawLoad(), ...rawArguments({ addr, ...TOPIC, ...flags })])) || "{}");
 }
 
-const startBare =
-  (start: (folder: string) => Promise<Pick<PlainProcess, "bootstrap" | "pid" | "stop">>): SetUp["start"] =>
-  async (parts) => {
-    const folder = mkdtempSync("/dev/shm/weir-floor-");
-    parts.defer(() => rmSync(folder, { recursive: true }));
-    const server = await start(folder);
-    parts.defer(() => server.stop());
-    return { bootstrap: server.bootstrap, pids: [server.pid] };
-  };
+/** A bare server prints "listening PORT". */
+async function startBare(parts: AsyncDisposableStack, command: readonly string[]): Promise<Running> {
+  const listening = Promise.withResolvers<string>();
+  const server = new LineProgram(command, listening.resolve);
+  parts.defer(() => server.kill());
+  const line = await Promise.race([listening.promise, server.exited]);
+  if (typeof line === "number") throw new Error(`${command[0]} has ended with exit code ${line}: ${server.errors}`);
+  return { bootstrap: `127.0.0.1:${line.split(" ")[1]}`, pids: [server.pid] };
+}
+
+async function startBareInC(parts: AsyncDisposableStack): Promise<Running> {
+  const folder = mkdtempSync("/dev/shm/weir-floor-");
+  parts.defer(() => rmSync(folder, { recursive: true }));
+  const program = join(folder, "floor");
+  await mustRunTool(["cc", "-O2", "-o", program, join(FLOORS, "floor.c")]);
+  return startBare(parts, [program, `${getFreePorts(1)[0]}`, join(folder, "log"), `${WRITES_PER_SECOND}`]);
+}
 
 /** `sample` is a line of the first broker's metrics when its WAL replica is in place. That broker leads all partitions. */
 const startWeir =
@@ -78,11 +89,9 @@ const startWeir =
     return { bootstrap: owner.bootstrap, pids: brokers.map(({ pid }) => pid) };
   };
 
-const BUN_FLOOR = [process.execPath, join(import.meta.dir, "..", "floor", "bun-floor.ts")];
-
 const SET_UPS: readonly SetUp[] = [
-  { titles: ["a bare server in C"], start: startBare((folder) => startFloor("floor-eager", folder, true)) },
-  { titles: ["a bare server on Bun"], start: startBare(() => PlainProcess.start("floor", BUN_FLOOR)) },
+  { titles: ["a bare server in C"], start: startBareInC },
+  { titles: ["a bare server on Bun"], start: (parts) => startBare(parts, [process.execPath, join(FLOORS, "bun-floor.ts")]) },
   { titles: ["a broker with a device alone"], start: startWeir("DEVICE", "weir_store_available 1") },
   { titles: ["a broker with its replica in a zone bucket"], start: startWeir("mirror:DEVICE,express:", "weir_wal_side_fast 1") },
   {
