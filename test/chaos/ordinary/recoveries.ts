@@ -1,4 +1,5 @@
 /** The faults of the ordinary cluster. Each is timed until every partition takes a record, and every group has read that. */
+import type { Host } from "../hosts/host.ts";
 import { ZONES } from "../hosts/hosts.ts";
 import type { Leader } from "./clients.ts";
 import { findNodeId, nameOf, type OrdinaryCluster } from "./cluster.ts";
@@ -13,22 +14,18 @@ export interface Recovery {
   readonly unmergedObjects: number;
 }
 
-/** `restarted` has the brokers whose partitions are opened again even if they do not move. */
-export async function measureRecovery(
-  cluster: OrdinaryCluster,
-  fault: () => Promise<unknown>,
-  restarted: readonly number[] = [],
-): Promise<Recovery> {
+/** `failed` is the broker that the fault ends. Its partitions are opened again even if they do not move. */
+async function measureRecovery(cluster: OrdinaryCluster, fault: () => Promise<unknown>, failed?: Host): Promise<Recovery> {
   const { clients } = cluster;
   const before = new Map((await clients.tell("leaders")).map((each) => [nameOf(each), each]));
+  const ofFailed = new Set([...before.values()].filter(({ nodeId }) => failed && nodeId === findNodeId(failed)).map(nameOf));
   const [{ unmerged }, getsBefore, beganMs] = [await cluster.countUploads(), await cluster.readGets(), performance.now()];
   await fault();
   const faultMs = performance.now() - beganMs;
-  const { takenMs, readMs } = await clients.tell("probe");
+  const { takenMs, readMs } = await clients.tell("probe", ...ofFailed);
   const gets = (await cluster.readGets()).count - getsBefore.count;
-  const isOpened = (now: Leader, earlier = before.get(nameOf(now))): boolean =>
-    now.epoch !== earlier?.epoch || restarted.includes(earlier.nodeId);
-  const openedPartitions = (await clients.tell("leaders")).filter((each) => isOpened(each)).length;
+  const isOpened = (now: Leader): boolean => now.epoch !== before.get(nameOf(now))?.epoch || ofFailed.has(nameOf(now));
+  const openedPartitions = (await clients.tell("leaders")).filter(isOpened).length;
   return { takenMs: faultMs + takenMs, readMs: faultMs + readMs, gets, openedPartitions, unmergedObjects: unmerged };
 }
 
@@ -39,7 +36,7 @@ async function kill(cluster: OrdinaryCluster): Promise<Recovery> {
     await host.kill();
     started = cluster.startBroker(host);
   };
-  const recovery = await measureRecovery(cluster, fault, [findNodeId(host)]);
+  const recovery = await measureRecovery(cluster, fault, host);
   await started;
   return recovery;
 }
@@ -54,7 +51,7 @@ async function move(cluster: OrdinaryCluster): Promise<Recovery> {
 async function restartInTurn(cluster: OrdinaryCluster): Promise<Recovery> {
   const stops: Recovery[] = [];
   for (const host of cluster.hosts.present) {
-    stops.push(await measureRecovery(cluster, () => host.stop()));
+    stops.push(await measureRecovery(cluster, () => host.stop(), host));
     await cluster.startBroker(host);
     await cluster.waitWhole();
   }
@@ -67,11 +64,12 @@ async function restartInTurn(cluster: OrdinaryCluster): Promise<Recovery> {
 /** The clients are told of the loss, so that their own timeouts do not hide the cluster's time. */
 export async function loseHost(cluster: OrdinaryCluster, afterLoss = async (): Promise<void> => {}): Promise<Recovery> {
   const host = cluster.hosts.present.find(({ zone }) => zone === ZONES[2])!;
-  const recovery = await measureRecovery(cluster, async () => {
+  const fault = async (): Promise<void> => {
     await host.crash();
     await cluster.clients.tell("gone", host.address);
     await afterLoss();
-  });
+  };
+  const recovery = await measureRecovery(cluster, fault, host);
   await host.lose();
   await cluster.addHost(host.zone);
   return recovery;

@@ -33,12 +33,14 @@ type ledger struct {
 	topics     map[string][]*partition
 	slow, fast []*partition
 	// By number: the offset plus one.
-	places   []uint32
-	findings []string
+	places []uint32
+	// The numbers of the records that may be stored twice.
+	repeatable map[uint32]bool
+	findings   []string
 }
 
 func newLedger() *ledger {
-	l := &ledger{topics: map[string][]*partition{}, places: []uint32{0}}
+	l := &ledger{topics: map[string][]*partition{}, places: []uint32{0}, repeatable: map[uint32]bool{}}
 	add := func(topic string, count int, isCompacted bool) []*partition {
 		for index := range count {
 			l.topics[topic] = append(l.topics[topic], &partition{topic: topic, index: int32(index), isCompacted: isCompacted})
@@ -66,6 +68,24 @@ func (l *ledger) newRecord(p *partition, body []byte) *kgo.Record {
 	return &kgo.Record{Topic: p.topic, Partition: p.index, Key: fmt.Appendf(nil, "key-%d", keyOf(uint32(number))), Value: value}
 }
 
+// newProbe makes a record for each partition. A probe is not idempotent, so it stores a record again after a timeout. That is allowed
+// only in `failed`, the partitions that a failed broker has led. A probe comes from outside the zones, so no relay is on its way.
+func (l *ledger) newProbe(failed []string) (records []*kgo.Record) {
+	for _, p := range l.all() {
+		record := l.newRecord(p, nil)
+		record.Headers = []kgo.RecordHeader{{Key: "us", Value: []byte("0")}}
+		records = append(records, record)
+		l.Lock()
+		l.repeatable[numberOf(record)] = slices.Contains(failed, p.String())
+		l.Unlock()
+	}
+	return records
+}
+
+func numberOf(record *kgo.Record) uint32 {
+	return uint32(must(strconv.Atoi(string(record.Value[:numberDigits]))))
+}
+
 func keyOf(number uint32) uint32 { return number * 2654435761 >> 8 % keysEach }
 
 // find needs the lock.
@@ -78,16 +98,14 @@ func (l *ledger) find(format string, arguments ...any) {
 // note needs the lock.
 func (l *ledger) note(record *kgo.Record) *partition {
 	p := l.topics[record.Topic][record.Partition]
-	number := uint32(must(strconv.Atoi(string(record.Value[:numberDigits]))))
+	number := numberOf(record)
 	for int64(len(p.numbers)) <= record.Offset {
 		p.numbers = append(p.numbers, 0)
 	}
 	if known := p.numbers[record.Offset]; known != 0 && known != number {
 		l.find("offset %d of %s had record %d, and now has %d", record.Offset, p, known, number)
 	}
-	// Only a probe's records have no body. It is not idempotent, so it stores them again after a timeout.
-	isProbe := len(record.Value) == numberDigits
-	if place := int64(l.places[number]); place != 0 && place != record.Offset+1 && !isProbe {
+	if place := int64(l.places[number]); place != 0 && place != record.Offset+1 && !l.repeatable[number] {
 		l.find("record %d is at offsets %d and %d of %s", number, place-1, record.Offset, p)
 	}
 	p.numbers[record.Offset], l.places[number] = number, uint32(record.Offset+1)

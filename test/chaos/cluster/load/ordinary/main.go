@@ -8,7 +8,7 @@
 //	begin         begins a new period of the figures
 //	figures       the latencies and errors of that period
 //	gone ADDRESS  all clients notice at once that this host is lost
-//	probe         a new client writes to every partition, and the groups read that
+//	probe T:P...  a new client writes to every partition, and the groups read that; it may double its records in those that are named
 //	settle        waits until the groups have read what was acknowledged, and lists what was wrong
 //	leaders       the leader, the leader epoch and the number of in-sync replicas of every partition
 //	brokers       the number of brokers that serve
@@ -77,7 +77,10 @@ func main() {
 	debug.SetGCPercent(300)
 	l := &load{network: newNetwork(), ledger: newLedger(), figures: &figures{}}
 	l.producers = newProducers(l)
-	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+	lines := bufio.NewScanner(os.Stdin)
+	// A probe can name thousands of partitions.
+	lines.Buffer(nil, 16<<20)
+	for lines.Scan() {
 		ctx, cancel := context.WithTimeout(background, *patience)
 		answer, err := l.run(ctx, strings.Fields(lines.Text()))
 		cancel()
@@ -105,7 +108,7 @@ func (l *load) run(ctx context.Context, words []string) (any, error) {
 		l.network.lose(words[1])
 		return nil, nil
 	case "probe":
-		return l.probe(ctx)
+		return l.probe(ctx, words[1:])
 	case "settle":
 		return l.settle(ctx, l.groups)
 	case "leaders":

@@ -128,17 +128,11 @@ func (l *load) commit(ctx context.Context, group string, offsets map[*partition]
 }
 
 // probe answers when the last partition has taken a record, and when the last group has read all of those.
-func (l *load) probe(ctx context.Context) (any, error) {
+func (l *load) probe(ctx context.Context, failed []string) (any, error) {
 	began, client := time.Now(), l.network.connect(noZone, "probe", kgo.DisableIdempotentWrite(), kgo.RecordRetries(1<<30))
 	defer client.Close()
-	var records []*kgo.Record
-	for _, p := range l.ledger.all() {
-		record := l.ledger.newRecord(p, nil)
-		record.Headers = []kgo.RecordHeader{{Key: "us", Value: []byte("0")}}
-		records = append(records, record)
-	}
 	ends := map[*partition]int64{}
-	for _, result := range client.ProduceSync(ctx, records...) {
+	for _, result := range client.ProduceSync(ctx, l.ledger.newProbe(failed)...) {
 		if result.Err != nil {
 			return nil, fmt.Errorf("%s:%d has taken no record: %w", result.Record.Topic, result.Record.Partition, result.Err)
 		}
