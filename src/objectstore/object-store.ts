@@ -13,6 +13,12 @@ import type { Progress } from "../base/waits/progress.ts";
 import type { Priority } from "../flow/network/bandwidth.ts";
 import { assertFolder } from "./keys.ts";
 
+/**
+ * Saving one GET is worth downloading this many bytes that nobody needs. At the 4 CPU s/GB of a cold read, they take 130 µs, which is in
+ * the order of a request's own CPU time.
+ */
+export const GET_WORTH_BYTES = 32 * 1024;
+
 export interface PutResult {
   /**
    * The result of a create-if-absent PUT. "created" means that this call's bytes are stored. "exists" means that the key already has an

@@ -6,11 +6,11 @@
  * partition never downloads the others. The large parts of fast partitions are in no span. Checksums are not verified here.
  *
  * A span that was read whole has a debt of its size, and each read of a part pays some of it off. It is not read whole again before that
- * debt is paid. So if the spans in use do not fit into the cache, a read of a part wastes at most REQUEST_BYTES on average.
+ * debt is paid. So if the spans in use do not fit into the cache, a read of a part wastes at most GET_WORTH_BYTES on average.
  */
 import { findFirstIndex } from "../../base/collections/lists.ts";
 import { LruCache } from "../../base/collections/lru-cache.ts";
-import type { ObjectStore } from "../../objectstore/object-store.ts";
+import { GET_WORTH_BYTES, type ObjectStore } from "../../objectstore/object-store.ts";
 import type { SegmentIndex } from "../segment/segment-index.ts";
 import { type StreamId, type StreamKey, streamKey } from "../types.ts";
 import type { MemoryBudget } from "./memory-budget.ts";
@@ -27,8 +27,6 @@ export type CountRead = (bytes: number) => void;
 /** A larger part is in no span. */
 export const PART_MAX_BYTES = 32 * 1024;
 const SPAN_MAX_BYTES = 128 * 1024;
-/** A saved request is worth this many downloaded bytes. */
-const REQUEST_BYTES = 8 * 1024;
 /** The memory of a cached span, apart from its bytes. */
 const ENTRY_BYTES = 512;
 const REMEMBERED_SPANS = 4_096;
@@ -79,7 +77,7 @@ export class SharedSpans {
     const isWorthReading = use.stream !== streamKey(stream) && use.debtBytes === 0;
     const bytes = this.#cached.get(key) ?? (isWorthReading ? this.#tryFetch(index, span, use, countRead) : undefined);
     use.stream = streamKey(stream);
-    use.debtBytes = Math.max(use.debtBytes - REQUEST_BYTES - (place.end - place.start), 0);
+    use.debtBytes = Math.max(use.debtBytes - GET_WORTH_BYTES - (place.end - place.start), 0);
     if (!this.#uses.has(key)) this.#uses.set(key, use, 1);
     return bytes?.then((whole) => whole?.subarray(place.start - span.start, place.end - span.start));
   }

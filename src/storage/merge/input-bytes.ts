@@ -1,45 +1,33 @@
 /**
  * Downloads the blocks that are merged into one segment object, with few GETs. All objects store partitions in the same order, so the
- * blocks for one output are adjacent in each input.
+ * blocks for one output are adjacent in each input. After a move or a takeover, they alternate with the blocks of other brokers.
+ *
+ * Pieces that are at most `GET_WORTH_BYTES` apart share a GET of up to `SHARED_DOWNLOAD_BYTES`. The gaps between them are not kept.
  */
 import { assert } from "../../base/assert.ts";
 import type { BufferPool } from "../../base/buffer-pool.ts";
 import { forEachAtOnce } from "../../base/collections/lists.ts";
-import type { ObjectStore } from "../../objectstore/object-store.ts";
+import { GET_WORTH_BYTES, type ObjectStore } from "../../objectstore/object-store.ts";
 import { POOLED_FROM_BYTES } from "../segment/repack-block.ts";
 import type { JoinSource } from "./block-joiner.ts";
 import type { PlannedRun, SourceBlock } from "./merge-plan.ts";
 
+/** Needed blocks that lie side by side in an object. */
 interface Piece {
   readonly start: number;
   end: number;
   bytes: Uint8Array | undefined;
-  /** The pooled buffer that contains `bytes`. Small downloads use no pooled buffer. */
-  memory?: Uint8Array;
+  /** The pooled buffer that contains `bytes`. A piece that is small or has shared its GET has none. */
+  memory?: Uint8Array | undefined;
 }
 
-/** One GET. If it has several pieces, they are copied out of the response, so the gaps between them are not kept. */
+/** One GET. */
 interface Download {
   readonly key: string;
   readonly pieces: Piece[];
 }
 
-/**
- * If two needed byte ranges of an object are at most this far apart, one GET fetches both with the gap between them. That is cheaper than
- * another request.
- */
-const GAP_BYTES = 64 * 1024;
-/**
- * To save requests, a merge may fetch two needed byte ranges of an object with one GET, including the unneeded gap between them. Gaps take
- * memory too, so their total size is limited to this share of the needed bytes.
- */
-const WASTE_SHARE = 1 / 4;
-/**
- * After a move or a takeover, a broker's tiny blocks alternate with those of other brokers, and the gaps exceed `WASTE_SHARE`. If an
- * object has more pieces than this, the tiny ones still share a GET of at most `SHARED_DOWNLOAD_BYTES`.
- */
-const FEW_PIECES = 16;
-const TINY_PIECE_BYTES = 16 * 1024;
+/** This limits the memory that gaps take while a GET is in flight. A single piece may be larger. */
 const SHARED_DOWNLOAD_BYTES = 512 * 1024;
 /**
  * A merge gets one parallel GET request for each 16 MiB/s of its rate limit, so 10 at 160 MiB/s. It needs parallel requests because it
@@ -56,14 +44,12 @@ export function countParallelReads(bytesPerSecond: number): number {
 }
 
 function planDownloads(key: string, pieces: readonly Piece[]): Download[] {
-  if (pieces.length <= FEW_PIECES) return pieces.map((piece) => ({ key, pieces: [piece] }));
   const downloads: Download[] = [];
-  const isTiny = ({ start, end }: Piece): boolean => end - start < TINY_PIECE_BYTES;
   for (const piece of pieces) {
     const shared = downloads.at(-1)?.pieces ?? [];
     const last = shared.at(-1);
-    const isNear = last !== undefined && piece.start >= last.end && piece.start - last.end <= GAP_BYTES;
-    if (isNear && isTiny(last) && isTiny(piece) && piece.end - shared[0]!.start <= SHARED_DOWNLOAD_BYTES) shared.push(piece);
+    const isNear = last !== undefined && piece.start >= last.end && piece.start - last.end <= GET_WORTH_BYTES;
+    if (isNear && piece.end - shared[0]!.start <= SHARED_DOWNLOAD_BYTES) shared.push(piece);
     else downloads.push({ key, pieces: [piece] });
   }
   return downloads;
@@ -73,10 +59,13 @@ export class InputBytes {
   readonly #pieces: ReadonlyMap<string, readonly Piece[]>;
   /** The keys of the merge's input objects that were not found in the bucket. */
   readonly missing: ReadonlySet<string>;
+  /** The bytes between pieces that were downloaded with them. */
+  readonly gapBytes: number;
 
-  private constructor(pieces: ReadonlyMap<string, readonly Piece[]>, missing: ReadonlySet<string>) {
+  private constructor(pieces: ReadonlyMap<string, readonly Piece[]>, missing: ReadonlySet<string>, gapBytes: number) {
     this.#pieces = pieces;
     this.missing = missing;
+    this.gapBytes = gapBytes;
   }
 
   /**
@@ -90,30 +79,31 @@ export class InputBytes {
     signal: AbortSignal,
   ): Promise<InputBytes> {
     const pieces = new Map<string, Piece[]>();
-    let spareBytes = runs.reduce((sum, { storedBytes }) => sum + storedBytes, 0) * WASTE_SHARE;
     for (const { index, entry } of runs.flatMap((run) => run.joins.flat())) {
       const ofObject = pieces.getOrInsert(index.objectKey, []);
       const last = ofObject.at(-1);
       const end = entry.position + entry.storedBytes;
-      const gapBytes = last === undefined ? 0 : Math.max(0, entry.position - last.end);
-      if (last !== undefined && entry.position >= last.start && gapBytes <= Math.min(GAP_BYTES, spareBytes)) {
-        spareBytes -= gapBytes;
-        last.end = Math.max(last.end, end);
-      } else ofObject.push({ start: entry.position, end, bytes: undefined });
+      if (last !== undefined && entry.position >= last.start && entry.position <= last.end) last.end = Math.max(last.end, end);
+      else ofObject.push({ start: entry.position, end, bytes: undefined });
     }
     const waiting = [...pieces].flatMap(([key, ofObject]) => planDownloads(key, ofObject));
     const missing = new Set<string>();
+    let gapBytes = 0;
     await forEachAtOnce(waiting.reverse(), countParallelReads(bytesPerSecond), async ({ key, pieces: wanted }) => {
       const first = wanted[0]!;
       const [start, end] = [first.start, wanted.at(-1)!.end];
-      if (wanted.length === 1 && end - start >= POOLED_FROM_BYTES) first.memory = buffers.take(end - start);
-      const into = first.memory?.subarray(0, end - start);
+      const memory = end - start >= POOLED_FROM_BYTES ? buffers.take(end - start) : undefined;
+      const into = memory?.subarray(0, end - start);
       const bytes = await store.get(key, { start, end }, { signal, priority: "background", ...(into === undefined ? {} : { into }) });
       if (bytes === undefined) missing.add(key);
-      else if (wanted.length === 1) first.bytes = bytes;
-      else for (const piece of wanted) piece.bytes = new Uint8Array(bytes.subarray(piece.start - start, piece.end - start));
+      else if (wanted.length === 1) [first.bytes, first.memory] = [bytes, memory];
+      else {
+        for (const piece of wanted) piece.bytes = new Uint8Array(bytes.subarray(piece.start - start, piece.end - start));
+        gapBytes += wanted.reduce((left, piece) => left - (piece.end - piece.start), end - start);
+      }
+      if (memory !== undefined && first.memory === undefined) buffers.give(memory);
     });
-    return new InputBytes(pieces, missing);
+    return new InputBytes(pieces, missing, gapBytes);
   }
 
   /** Returns the memory of the downloaded blocks to the pool. No block may be read afterwards. */

@@ -504,8 +504,8 @@ export class Merger {
     try {
       for await (const packed of packs) {
         const startMs = clock.monotonicMs();
-        const sizeBytes = await this.#startPack(packed, pass);
-        await limiter.spend(2 * sizeBytes, clock.monotonicMs() - startMs, pass.signal);
+        const movedBytes = await this.#startPack(packed, pass);
+        await limiter.spend(movedBytes, clock.monotonicMs() - startMs, pass.signal);
         pass.signal.throwIfAborted();
       }
     } finally {
@@ -515,8 +515,8 @@ export class Merger {
   }
 
   /**
-   * Downloads the input for one group of planned ranges, and builds the new objects. Resolves with their total size once their uploads have
-   * begun.
+   * Downloads the input for one group of planned ranges, and builds the new objects. Resolves once their uploads have begun, with the
+   * bytes that count against the rate limit. Those are twice the new objects, and the gaps that were read with their input.
    */
   async #startPack(packed: readonly PlannedRun[], pass: Pass): Promise<number> {
     const { buffers, limiter } = this.#options;
@@ -538,7 +538,7 @@ export class Merger {
       pass.commits.push(markHandled(this.#commit(writes, pass)));
     }
     input.giveBack(buffers);
-    return sizeBytes;
+    return 2 * sizeBytes + input.gapBytes;
   }
 
   async #write({ bytes, memory, replacements, hasYielded }: Output, signal: AbortSignal): Promise<ObjectReplacement> {

@@ -2,6 +2,7 @@
 
 import { expect, spyOn, test } from "bun:test";
 import { RateLimiter } from "../../../../src/base/rates/rate-limiter.ts";
+import { GET_WORTH_BYTES } from "../../../../src/objectstore/object-store.ts";
 import type { MergeLimits } from "../../../../src/storage/merge/merge-plan.ts";
 import type { Stream, StreamId } from "../../../../src/storage/types.ts";
 import { isMergedKey } from "../../../../src/storage/upload/object-keys.ts";
@@ -185,25 +186,40 @@ test("an object that holds much of each partition is left alone", async () => {
   expect([...objectsOf(world)].filter((key) => !isMergedKey(key))).toEqual([large]);
 });
 
-test("little is read for nothing, and a merge's memory is charged with its inputs' indexes, when its partitions lie between others", async () => {
-  const { world, written } = await writeObjects(20, 12);
+test.each([
+  { between: "small", bytes: 2_000, readsGaps: true },
+  { between: "large", bytes: 8 * GET_WORTH_BYTES, readsGaps: false },
+])("with $between blocks of others between its own, a merge is charged for what it reads and holds", async ({ bytes, readsGaps }) => {
+  const world = await openWorld({ deviceBlocks: 2_048, ringBlocks: 256, storage: { uploadSizeBytes: 1024 * 1024 } });
+  const ids = [0, 1, 2].map((partition) => ({ topicId: TOPIC_A, partition }));
+  for (const id of ids) world.metadata.add(id);
+  const opened = ids.map((id) => openStream(world, id));
+  for (let upload = 0; upload < 5; upload++) {
+    for (const [at, stream] of opened.entries())
+      for (let left = at === 1 ? bytes : 2_000; left > 0; left -= 2_000)
+        expect(tryAppendBatch(world, stream, makeBatch(stream.nextOffset, 1, upload, 2_000))).toBe(true);
+    await drive(world.clock, world.storage.flushToObjects());
+  }
   const { store } = world;
-  let readBytes = 0;
-  let heldBytes = 0;
+  let [getCount, readBytes, heldBytes] = [0, 0, 0];
   const get = store.get.bind(store);
   store.get = async (key, range, options) => {
-    const bytes = await get(key, range, options);
-    readBytes += bytes?.length ?? 0;
+    const found = await get(key, range, options);
+    getCount += 1;
+    readBytes += found?.length ?? 0;
     heldBytes = Math.max(heldBytes, world.storage.heldBytes);
-    return bytes;
+    return found;
   };
-  const streams = written.filter(({ id }) => id.partition % 2 === 0).map(({ id: stream }) => ({ stream, ...UNLIMITED }));
-  const merger = world.storage.createMerger(world.metadata, new RateLimiter(world.clock, RATE));
+  const limiter = new RateLimiter(world.clock, RATE);
+  const spend = spyOn(limiter, "spend");
+  const streams = [ids[0]!, ids[2]!].map((stream) => ({ stream, ...UNLIMITED }));
+  const merger = world.storage.createMerger(world.metadata, limiter);
   const merge = async () => merger.merge(streams, await merger.findInputs(streams), new AbortController().signal);
-  const { outputBytes } = await drive(world.clock, merge());
-  expect(readBytes).toBeGreaterThan(0);
-  expect(readBytes).toBeLessThan(1.5 * outputBytes);
-  expect(heldBytes).toBeGreaterThan(3.25 * 64 * 1024);
+  const { inputCount, outputBytes } = await drive(world.clock, merge());
+  const gapBytes = spend.mock.calls.reduce((sum, [spent]) => sum + spent, 0) - 2 * outputBytes;
+  expect({ inputCount, getCount, hasGaps: gapBytes > 0 }).toEqual({ inputCount: 5, getCount: readsGaps ? 5 : 10, hasGaps: readsGaps });
+  expect(readBytes - gapBytes).toBeWithin(1, 1.5 * outputBytes);
+  expect(heldBytes).toBeGreaterThan(3.25 * 1024 * 1024);
   expect(world.storage.heldBytes).toBe(0);
 });
 
