@@ -80,9 +80,8 @@ export function adviseOnTransaction(open: OpenTransactionFields): { readonly rem
 
 /**
  * Aborts an open transaction, and waits until it has ended in its partition. `find` must look the transaction up again, and return
- * undefined once it is no longer open. Rejects with a Trouble.
- * The result is "committed" if the producer committed before the abort took effect. It is "unknown" if the transaction's records were
- * deleted, or if the leader's release is too old to report the outcome.
+ * undefined once it is no longer open. Rejects with a Trouble. The result is "committed" if the producer committed before the abort took
+ * effect. It is "unknown" if the transaction's records were deleted, or if the server is not Weir.
  */
 export async function abortTransaction(
   client: KafkaClient,

@@ -31,7 +31,7 @@ export async function askLinks<Question extends LinkQuestion>(
   const extraWaitMs = question.verb === "status" ? 0 : CHANGE_WAIT_MS;
   const answer = await askBroker(await client.any(), LINK_CALL, question, `link ${question.verb}`, extraWaitMs);
   if (answer === undefined) {
-    const remedy = "use the address of a Weir cluster, and upgrade its brokers if they are older";
+    const remedy = "use the address of a Weir cluster";
     throw nonRetryable("links-unsupported", "the server has no links", remedy);
   }
   if (answer.kind === "refused") {

@@ -14,7 +14,7 @@ export function askOverKafka(client: KafkaClient): AskRegistry {
     throw mistake(
       "no-registry",
       `the broker at ${formatPlace(connection.place)} has no schema registry`,
-      "name a registry with --schema-registry URL, or upgrade the broker to this release of Weir",
+      "name a registry with --schema-registry URL",
     );
   };
   return async (request) => {

@@ -114,7 +114,7 @@ export class StoreChecks {
       .map(({ nodeId }) => nodeId);
   }
 
-  /** Sends the check to another broker. Returns false if the request fails, as it does if that broker's release is too old to know it. */
+  /** Sends the check to another broker. Returns false if the request fails. */
   async #ask(nodeId: number, check: Check, withinMs: number): Promise<boolean> {
     return (await this.#options.peers.request(nodeId, CHECK, check, withinMs + WAY_MS).catch(ignoreTrouble)) ?? false;
   }

@@ -72,10 +72,7 @@ export class FetchProbes {
     return found.map((fetchers, at) => (fetchers.length === 0 && unknown.has(at) ? null : fetchers));
   }
 
-  /**
-   * Asks a broker at which offsets the members fetch `partitions`. Returns undefined if the broker does not respond, or is too old for this
-   * request.
-   */
+  /** Asks a broker at which offsets the members fetch `partitions`. Returns undefined if the broker does not respond. */
   async #askBroker(broker: number, partitions: readonly ConsumedPartition[]): Promise<readonly (readonly Fetcher[] | null)[] | undefined> {
     const { nodeId, peers } = this.#options;
     return broker === nodeId

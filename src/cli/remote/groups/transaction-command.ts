@@ -44,7 +44,7 @@ export function renderOwners(transactions: readonly Pick<OpenTransaction, "trans
 }
 
 const unserved = (nodeId: number): Trouble =>
-  mistake("unsupported-version", `broker ${nodeId} cannot list its open transactions`, "upgrade it, or use kafka-transactions.sh");
+  mistake("unsupported-version", `broker ${nodeId} cannot list its open transactions`, "use kafka-transactions.sh");
 
 export async function listTransactions(session: BrokerSession, topic: string | undefined): Promise<number> {
   const { client, output, print, warn } = session;

@@ -22,8 +22,8 @@ async function readEntries(kafka: KafkaClient): Promise<readonly string[]> {
   });
   const value = configs.find(({ name }) => name === SILENCED)?.value;
   if (typeof value === "string") return splitList(value);
-  // The setting can be missing for two reasons: the broker is too old, or the user is a member of a tenant and sees only a few settings. In
-  // the second case, this dry run of an empty change throws the fitting permission error.
+  // The setting can be missing for two reasons: the server is not Weir, or the user is a member of a tenant and sees only a few settings.
+  // In the second case, this dry run of an empty change throws the fitting permission error.
   await kafka.retrying(() => changeConfigs(kafka, ALL_BROKERS, [], true));
   throw unsupported("silence findings");
 }

@@ -68,7 +68,7 @@ export function sumZoneBucketCosts(reports: readonly CostReportFields[]): ZoneBu
 
 /**
  * Compares the monthly cost of keeping the WAL replicas in zone buckets (`express:`) with that of keeping them on other brokers (`peer:`),
- * at the present load. Returns undefined if nothing was produced, or if the brokers' release is too old to report it.
+ * at the present load. Returns undefined if nothing was produced, or if the brokers' cloud has no zone buckets.
  */
 export function compareWals(reports: readonly CostReportFields[]): WalChoice | undefined {
   const dollarsPerMonth = { express: 0, peer: 0 };
