@@ -13,7 +13,6 @@ import type { ApiServices } from "./services.ts";
 type Services = Pick<ApiServices, "admin" | "clock" | "config" | "logger" | "metadata">;
 
 export const NO_AUTHORIZER: ApiError = { code: ErrorCodes.SECURITY_DISABLED, message: "No Authorizer is configured." };
-const OLD_RELEASE = "A registered broker runs a release that does not check ACLs. Upgrade all brokers first.";
 
 /** The ACL filter fields of DescribeAcls and DeleteAcls requests. */
 interface FilterFields {
@@ -69,7 +68,6 @@ export async function changeAcls(
     const { add = [], remove = [] } = await plan(readAcls(image));
     const changes = ACLS.planChanges(image, [...add, ...remove.map((acl) => [acl, undefined] as const)]);
     const outcomes = changes.length === 0 ? [] : await metadata.alterConfigs(changes, deadlineMs);
-    if (outcomes.includes("old-release")) return { code: ErrorCodes.UNSUPPORTED_VERSION, message: OLD_RELEASE };
     for (const [index, { sets }] of changes.entries()) if (outcomes[index] === "done") changed += sets.length;
     isDeletion ||= remove.length > 0;
     if (outcomes.includes("conflict")) return "conflict";

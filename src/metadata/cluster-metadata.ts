@@ -286,7 +286,7 @@ export interface ConfigChange {
   readonly sets: readonly { readonly name: string; readonly expected: string | undefined; readonly value: string | undefined }[];
 }
 
-/** The result of a change of settings. "old-release" means that a registered broker runs a release that cannot read the setting. */
+/** The result of a change of settings. "old-release" means that a running broker cannot read the format that a raise asks for. */
 export type ConfigOutcome = "done" | "unknown-topic" | "conflict" | "old-release";
 
 /** Changes the finalized level of a feature from `expected` to `level`. A feature without a level counts as 0. */

@@ -135,7 +135,7 @@ const RECORDS = {
    */
   "ranges-released": record(17, { ...PARTITION, offset: VARINT }),
   /**
-   * Raises the version of the format in which the cluster stores its data. Older releases may be unable to read later metadata log entries.
+   * Raises the version of the format in which the cluster stores its data. A broker that does not know the version stops reading the log.
    */
   "cluster-format": record(18, { level: VARINT }),
   /**
