@@ -88,8 +88,8 @@ export async function changeFeatures(
   });
   const lines = changed.map(({ name, from, level }) => {
     // `from`, the previous level, is null for Weir's cluster format. Previous levels come from ApiVersions, which does not list the cluster
-    // format as a feature.
-    if (from === null) return isDryRun ? `${name} can go to ${level}\n` : `${name} is at ${level}\n`;
+    // format as a feature. A request for a lower format succeeds, and changes nothing.
+    if (from === null) return isDryRun ? `${name} can go to ${level}\n` : `${name} is at ${level} or higher\n`;
     if (from === level) return `${name} is at ${level} already\n`;
     return isDryRun ? `${name} can go from ${from} to ${level}\n` : `${name} went from ${from} to ${level}\n`;
   });
