@@ -3,7 +3,7 @@
  *
  *   bun scripts/cost-model.ts [--rates 1,10,100,1000,10000] (MB/s) [--INPUT NUMBER]...
  *   bun scripts/cost-model.ts --short         only `auto:` without parcels, and Kafka with tiered storage
- *   bun scripts/cost-model.ts --summary       the table of the README, with several kinds of clients
+ *   bun scripts/cost-model.ts --summary       the totals for several kinds of clients
  *   bun scripts/cost-model.ts --chart > docs/images/cost.svg
  *   bun scripts/cost-model.ts --inputs        lists the inputs with their defaults
  */

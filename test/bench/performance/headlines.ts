@@ -15,7 +15,6 @@ export function fillOrdinaryTable(page: string, run: string, table: string): str
   return page.replace(sentence, () => ORDINARY_RUN_SENTENCE + run).replace(findTable(page), () => `${table}\n`);
 }
 
-/** A row of a machine that was at least 90 % busy is left out, because it describes only that machine. */
 export function fillHeadlines(readme: string, page: string): string {
-  return readme.replace(findTable(readme), () => findTable(page).replace(/^.*\| (9\d|100) % \|\n/gm, ""));
+  return readme.replace(findTable(readme), () => findTable(page));
 }

@@ -1,10 +1,8 @@
-/** Latency, a rolling restart and a lost host with the clients of the ordinary cluster, for Weir and for Apache Kafka. */
-import { waitUntil } from "../../chaos/cluster/stage.ts";
-import { type Host, KAFKA_PORT } from "../../chaos/hosts/host.ts";
-import { CLUSTER_PREFIX, Hosts } from "../../chaos/hosts/hosts.ts";
-import { KafkaBrokers } from "../../chaos/hosts/kafka-brokers.ts";
+/** Latency, a rolling restart and a lost host with the clients of the ordinary cluster. */
+import type { Host } from "../../chaos/hosts/host.ts";
+import { CLUSTER_PREFIX, type Hosts } from "../../chaos/hosts/hosts.ts";
 import { startAged } from "../../chaos/ordinary/aging.ts";
-import { buildOrdinaryClients, OrdinaryClients } from "../../chaos/ordinary/clients.ts";
+import type { OrdinaryClients } from "../../chaos/ordinary/clients.ts";
 import { FULL_SIZE, OrdinaryCluster } from "../../chaos/ordinary/cluster.ts";
 import { watchCores } from "../../chaos/ordinary/load-steps.ts";
 import { formatFigure, type Rows } from "./page.ts";
@@ -85,7 +83,7 @@ async function measureRow(setUp: SetUp): Promise<string[]> {
   return [title, ...latencies, lost, rolling, `${busyPercent} %`];
 }
 
-export async function measureWeir(): Promise<Rows> {
+export async function measureOrdinaryRows(): Promise<Rows> {
   await using cluster = await OrdinaryCluster.create({ ...FULL_SIZE, hasZoneBuckets: true, say: console.log });
   const { hosts, clients } = cluster;
   const restart = (host: Host): Promise<void> => host.stop().then(() => cluster.startBroker(host));
@@ -112,22 +110,4 @@ export async function measureWeir(): Promise<Rows> {
   const harms = cluster.listHarms();
   if (harms.length > 0) throw new Error(harms.join("\n"));
   return [recommended, withParcels];
-}
-
-/** The cluster is new, and has neither TLS nor logins. */
-export async function measureKafka(): Promise<Rows> {
-  await buildOrdinaryClients();
-  await using hosts = await Hosts.create({ wal: "peer", zones: true });
-  const brokers = await KafkaBrokers.start(hosts, "2g");
-  using clients = new OrdinaryClients(hosts, FULL_SIZE, {
-    bootstrap: hosts.present.map(({ address }) => `${address}:${KAFKA_PORT}`).join(),
-  });
-  const patience = { limitMs: 1000 * FULL_SIZE.patienceSeconds, everyMs: 1000 };
-  const waitWhole = () =>
-    waitUntil("all replicas are in sync", async () => (await clients.tell("leaders")).every(({ inSync }) => inSync === 3), patience);
-  await waitUntil("Kafka has three brokers", async () => (await clients.tell("brokers")) === 3, patience);
-  await clients.tell("create");
-  await clients.tell("probe");
-  const restart = (host: Host): Promise<void> => brokers.stop(host).then(() => brokers.launch(host));
-  return [await measureRow({ title: "Kafka 4.4, three replicas", hosts, clients, restart, waitWhole })];
 }

@@ -90,7 +90,7 @@ class Reader {
 
   /** `weir wal setup` needs udev and systemd, so the volume is only formatted. */
   async setUp(host: Host): Promise<void> {
-    const [, indented = ""] = /```properties\n(.*?) *```/s.exec(readSection("clouds.md", "### The recommended set-up")) ?? [];
+    const [, indented = ""] = /```properties\n(.*?) *```/s.exec(readSection("clouds.md", "### Three machines with EBS")) ?? [];
     const settings = indented.replace(/^ +/gm, "").replace("broker.rack=us-east-1a", `broker.rack=${host.zone}`);
     await prepareEmptyMachine(host);
     const script = [

@@ -22,12 +22,6 @@ describe("the page of figures", () => {
     expect(fillHeadlines(readme!, text!)).toBe(readme!);
   });
 
-  test("gives the README no row of a saturated machine", () => {
-    const make = (...percents: number[]): string =>
-      `| The ordinary cluster |\n|---|\n${percents.map((each) => `| a | ${each} % |\n`).join("")}`;
-    expect(fillHeadlines(make(1), make(9, 100, 89, 90))).toBe(make(9, 89));
-  });
-
   test("gets the ordinary cluster's run and table, which the other run keeps", () => {
     const make = (run: string, cell: string): string =>
       `${ORDINARY_RUN_SENTENCE}${run}\n\n| The ordinary cluster |\n|---|\n| ${cell} |\n\n`;

@@ -270,7 +270,10 @@ describe("machine types", () => {
 
 describe("the program", () => {
   test("prints the tables of the README, docs/cost.md and scripts/README.md, and draws the chart", () => {
-    expect(readPage("../README.md")).toContain(`\n\n${renderCostModel(["--rates", "1,10,100,1000", "--summary"])}\n\n`);
+    const summary = renderCostModel(["--rates", "1,10,100,1000", "--summary"]);
+    expect(readPage("cost.md")).toContain(`\n\n${summary}\n\n`);
+    const plainRows = summary.replaceAll(/\*\*| \([\d,]+\)/g, "").split("\n");
+    expect(readPage("../README.md")).toContain(`\n\n${[0, 1, 2, 6].map((row) => plainRows[row]).join("\n")}\n\n`);
     expect(readPage("cost.md")).toContain(`\n\n${renderCostModel(["--rates", "10,100", "--short"])}\n\n`);
     expect(readPage("../scripts/README.md")).toContain(`\n\n${renderCostModel(["--inputs"])}\n\n`);
     expect(readPage("images/cost.svg")).toBe(`${renderCostModel(["--chart"])}\n`);

@@ -8,7 +8,7 @@ test("the recommended set-up has relays without parcels", () => {
 
 test.each([
   ["production.md", "## 4. Start the brokers"],
-  ["clouds.md", "### The recommended set-up"],
+  ["clouds.md", "### Three machines with EBS"],
 ])("the brokers' settings in %s follow the recommended set-up", (page, heading) => {
   const lines = readSection(page, heading).matchAll(/^ *([a-z.]+)=(.+)$/gm);
   expect(Object.fromEntries(Array.from(lines, ([, key, value]) => [key, value]))).toMatchObject({
