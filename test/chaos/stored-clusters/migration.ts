@@ -97,7 +97,7 @@ export const MIGRATION = "the migration's entry";
 
 /**
  * All points up to the migration, and the point after each later entry of the log. Leaving out the others saves minutes, because a start
- * waits 10 s for a killed recovery of its WAL.
+ * waits 10 s or more for a killed recovery of its WAL.
  */
 function isUsualPoint(point: string, passed: readonly string[]): boolean {
   return point.endsWith(MIGRATION) || point.startsWith("after the entry") || !passed.some((each) => each.startsWith("after the"));

@@ -82,6 +82,7 @@ export const RELEASE_0_1_0 = define({
   fixture: "release-7466fd3",
   formatLevel: 1,
   ...LONE,
+  spawn: (cluster) => cluster.spawnNode({ "transaction.abort.timed.out.transaction.cleanup.interval.ms": "200" }),
   async expectWhole(cluster) {
     using connection = await cluster.connect();
     const { records } = release010.BEFORE_KILL;

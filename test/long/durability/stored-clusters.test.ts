@@ -65,7 +65,7 @@ testStored(RELEASE_0_1_1, "gets WAL replicas in the start that migrates it, and 
 const LOST_DEVICES: readonly (readonly [StoredCluster, readonly string[]])[] = [
   [RELEASE_0_1_2, ["wal-4", "wal-5", "wal-6"]],
   [RELEASE_0_1_3, ["wal-2"]],
-  [{ ...RELEASE_0_2_0, goOn: undefined }, ["wal-2"]],
+  [{ ...RELEASE_0_2_0, goOn: async () => {} }, ["wal-2"]],
 ];
 for (const [stored, files] of LOST_DEVICES) {
   testStored(stored, `opens completely with only the replicas of ${files.join(", ")}`, async (cluster) => {
