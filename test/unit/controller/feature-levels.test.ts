@@ -48,6 +48,7 @@ test("a cluster that was made before a feature existed stays below it until it i
     ["metadata.version", 33],
     [T, 2],
   ]);
+  await (await openCluster({ store, clock })).submit({ kind: "migrate", mayMigrate: () => true });
   const first = await startBroker({ store, clock });
   expect(first.image.getFinalizedFeatures().has(G)).toBe(false);
   expect(await first.updateFeatures([{ name: G, expected: 0, level: 1 }], DEADLINE_MS)).toBe("done");
