@@ -169,6 +169,8 @@ export class Consumer {
   readonly #positions: Map<number, bigint>;
   /** The preferred read replica of each partition (KIP-392). After a failure, fetches go to the leaders again. */
   readonly #replicas = new Map<number, number>();
+  /** The partitions whose position stands for the oldest record, because nothing was read there yet (`followStarts`). */
+  #atStart = new Set<number>();
 
   /** `isCommitted` selects the isolation level read_committed. */
   constructor(client: KafkaClient, topic: TopicInfo, positions: ReadonlyMap<number, bigint>, blocks: BlockCodecs, isCommitted = false) {
@@ -186,6 +188,14 @@ export class Consumer {
   /** With read_committed, maps each partition that is blocked by an open transaction to that transaction's first offset. */
   get heldAt(): ReadonlyMap<number, bigint> {
     return this.#heldAt;
+  }
+
+  /**
+   * Says that the positions are the partitions' start offsets. If retention moves a start before the first Fetch, the consumer begins at
+   * the new one. Later it still fails, because it would skip records.
+   */
+  followStarts(): void {
+    this.#atStart = new Set(this.#positions.keys());
   }
 
   /** Stops reading the partition. */
@@ -212,11 +222,21 @@ export class Consumer {
         [...leaders].map(([leaderId, partitions]) => this.#fetch(leaderId, partitions, maxWaitMs, partitionMaxBytes)),
       );
       const data = answers.flat();
+      if (await this.#tryMoveStarts(data)) return [];
       for (const { partitionIndex, errorCode } of data) expectNone(errorCode, reading(this.#topic.name, partitionIndex));
       for (const { partitionIndex, preferredReadReplica } of data)
         if (preferredReadReplica >= 0) this.#replicas.set(partitionIndex, preferredReadReplica);
       return data.flatMap((each) => this.#takeRecords(each));
     });
+  }
+
+  async #tryMoveStarts(data: readonly PartitionData[]): Promise<boolean> {
+    const missed = data.filter((each) => each.errorCode === ErrorCodes.OFFSET_OUT_OF_RANGE && this.#atStart.has(each.partitionIndex));
+    if (missed.length === 0) return false;
+    const starts = await readOffsets(this.#client, this.#topic, EARLIEST);
+    const moved = missed.map(({ partitionIndex }) => partitionIndex).filter((each) => starts.get(each)! > this.#positions.get(each)!);
+    for (const partition of moved) this.#positions.set(partition, starts.get(partition)!);
+    return moved.length > 0;
   }
 
   async #fetch(
@@ -246,6 +266,7 @@ export class Consumer {
     if (damage !== undefined && next <= position) throw describeDamage(damage, `partition ${partition} of ${this.#topic.name}`);
     const reached = next > position ? next : position;
     this.#positions.set(partition, reached);
+    this.#atStart.delete(partition);
     const isHeld = this.#isCommitted && lastStableOffset >= 0n && reached >= lastStableOffset && lastStableOffset < highWatermark;
     if (isHeld) this.#heldAt.set(partition, lastStableOffset);
     else this.#heldAt.delete(partition);

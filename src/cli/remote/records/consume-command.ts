@@ -18,7 +18,7 @@ import { makeProgress, type ShowProgress } from "../../progress.ts";
 import type { BrokerSession } from "../broker-session.ts";
 import { GroupProgress } from "../groups/group-progress.ts";
 import { findLast, putInOrder, type Ranges } from "./last-records.ts";
-import { explainTime, type Place, parsePlace, refuseTimeAsOffset, showTimeOf } from "./positions.ts";
+import { explainTime, isBeginning, type Place, parsePlace, refuseTimeAsOffset, showTimeOf } from "./positions.ts";
 import { RecordPrinter, type Rendering } from "./print-records.ts";
 
 export interface ConsumeLimits {
@@ -176,6 +176,8 @@ class RangeReader {
     const { clock } = client.options;
     const positions = new Map([...ranges].map(([partition, { start }]) => [partition, start]));
     const consumer = new Consumer(client, this.#topic, positions, loadAddon(), this.#args.isCommitted);
+    const { from, group, last } = this.#args;
+    if (isBeginning(from) && group === undefined && last === undefined) consumer.followStarts();
     let lastRecordMs = clock.monotonicMs();
     for (;;) {
       for (const [partition, offset] of consumer.positions) if (offset >= ranges.get(partition)!.end) consumer.drop(partition);

@@ -14,9 +14,11 @@ const TIME_FORMS = "a time such as 2026-05-01T12:00:00Z or 03:00, or @MILLISECON
 const TIME = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d?:\d\d(?::[0-5]\d(?:\.\d+)?)?) ?(?:(Z|UTC|GMT)|([+-]\d\d(?::?\d\d)?))?)?$/i;
 const LAST_TIME_MS = 8_640_000_000_000_000n;
 
+export const isBeginning = (text: string): boolean => text === "beginning" || text === "earliest";
+
 /** Parses "beginning", "latest", an offset ("17"), a time, or a duration before `nowMs` ("-1h"). */
 export function parsePlace(option: string, text: string, nowMs: number): Place {
-  if (text === "beginning" || text === "earliest") return { kind: "place", timestamp: EARLIEST };
+  if (isBeginning(text)) return { kind: "place", timestamp: EARLIEST };
   if (text === "latest" || text === "end") return { kind: "place", timestamp: LATEST };
   if (/^\d{1,18}$/.test(text)) return { kind: "offset", offset: BigInt(text) };
   const remedy = `use beginning, latest, an offset, a time ago such as -1h, ${TIME_FORMS}`;
