@@ -1,3 +1,4 @@
+// The probe's records may be doubled only in the partitions of the broker that has failed.
 package main
 
 import (
