@@ -67,7 +67,7 @@ export async function resumeTable(client: KafkaClient, topic: string, isDryRun: 
   const wanted = task(failure, `resume the table of topic ${topic}`, ["ALTER_CONFIGS", "topic", topic]);
   const answer = await askBroker(await client.any(), RESUME_TABLE_CALL, { topic, isDryRun }, wanted);
   if (answer !== undefined && "passed" in answer) return answer.passed;
-  const unsupported = { code: "unsupported-version", message: "this server is not Weir, or is not upgraded yet", remedy: null };
+  const unsupported = { code: "unsupported-version", message: "this server is not Weir", remedy: null };
   const { code, message, remedy } = answer?.problem ?? unsupported;
   throw nonRetryable(code, `${failure}: ${message}`, remedy ?? undefined);
 }
