@@ -149,7 +149,7 @@ export function makeProduceRequest(name: string, index: number, records: Uint8Ar
   return newProduceRequest({ acks, timeoutMs, topicData: [newTopicProduceData({ name, partitionData })] });
 }
 
-export function estimateBytes(record: RecordInput): number {
+export function estimateBytes(record: Omit<RecordInput, "timestamp">): number {
   let bytes = (record.key?.length ?? 0) + (record.value?.length ?? 0) + RECORD_OVERHEAD_BYTES;
   for (const { key, value } of record.headers ?? []) bytes += key.length + (value?.length ?? 0);
   return bytes;

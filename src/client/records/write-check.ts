@@ -231,11 +231,10 @@ export class WriteCheck {
     if (record.key === null && settings["cleanup.policy"]?.includes("compact"))
       return new WriteRefusal("invalid-record", `the record has no key, and topic ${name} is compacted`);
     const maxBytes = settings["max.message.bytes"] ?? Number.POSITIVE_INFINITY;
-    const alone = { ...record, timestamp: 0n };
     // The estimate counts a header's name in characters, and no framing. Together those add less than four times as much.
-    if (4 * (estimateBytes(alone) + record.headers.length) < maxBytes) return undefined;
+    if (4 * (estimateBytes(record) + record.headers.length) < maxBytes) return undefined;
     const { codec } = this.#choices;
-    const { length } = buildBatch({ records: [alone], ...(codec && { codec }) }, () => 0);
+    const { length } = buildBatch({ records: [{ ...record, timestamp: 0n }], ...(codec && { codec }) }, () => 0);
     if (length <= maxBytes) return undefined;
     return new WriteRefusal("message-too-large", `the record takes ${length} bytes, and max.message.bytes of topic ${name} is ${maxBytes}`);
   }

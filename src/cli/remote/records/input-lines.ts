@@ -98,7 +98,9 @@ export async function* readLines(chunks: Chunks, isRaw = false): AsyncGenerator<
   /** The pieces of a line that continues in the next chunk. They are joined once, at the end of the line. */
   let pieces: Uint8Array[] = [];
   let pieceBytes = 0;
-  for await (const chunk of chunks) {
+  for await (const bytes of chunks) {
+    // The parsers need Buffers. Converting each line would take a tenth of the command's time.
+    const chunk = asBuffer(bytes);
     const lines: Uint8Array[] = [];
     let from = 0;
     for (let at = chunk.indexOf(LINE_FEED); at >= 0; at = chunk.indexOf(LINE_FEED, from)) {

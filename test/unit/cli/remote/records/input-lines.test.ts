@@ -11,3 +11,8 @@ test("lines are found across reads, whatever ends them", async () => {
   expect(await read(false)).toEqual(["a", "bb", "", "last"]);
   expect(await read(true)).toEqual(["a\r", "bb", "", "last"]);
 });
+
+test("the lines of plain chunks are Buffers, so that the parsers need not convert each one", async () => {
+  const chunks = new Blob(["a\nb\n"]).stream();
+  expect((await Array.fromAsync(readLines(chunks))).flat().map(Buffer.isBuffer)).toEqual([true, true]);
+});
