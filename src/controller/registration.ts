@@ -16,6 +16,7 @@ import {
   MEMBER_NOTES,
   REGION_NOTES,
 } from "../metadata/maps/broker-notes.ts";
+import { listProxyModeRecords } from "../metadata/maps/cluster-defaults.ts";
 import { endedEpochNote } from "../metadata/maps/ended-epochs.ts";
 import { FAILURES } from "../metadata/maps/event-maps.ts";
 import { listRebootNotes } from "../metadata/maps/reboots.ts";
@@ -176,6 +177,7 @@ export function migrate(evaluation: DraftEditor): void {
   const hadCounts = allows(draft, "pages");
   evaluation.add({ type: "cluster-format", level: SERVED_FORMAT });
   if (!hadCounts) beginCounts(evaluation);
+  for (const record of listProxyModeRecords(draft)) evaluation.add(record);
   for (const { nodeId, brokerEpoch } of [...draft.brokers()]) {
     const note = MEMBER_NOTES.get(draft, nodeId);
     if (note === undefined) continue;

@@ -1,6 +1,8 @@
 /** The migration of a cluster of an old format: who performs it, what refuses it, and what a crash leaves. */
 import { expect, test } from "bun:test";
+import { draftRestoredImage } from "../../src/backup/restore/restored-image.ts";
 import type { Trouble } from "../../src/base/trouble.ts";
+import { refuseStoredMode } from "../../src/console/rest-proxy/stored-mode.ts";
 import { FORMAT_FEATURE, SERVED_FORMAT } from "../../src/metadata/cluster-format.ts";
 import { MetadataLog } from "../../src/metadata/log/metadata-log.ts";
 import type { MetadataRecord } from "../../src/metadata/records.ts";
@@ -11,7 +13,7 @@ import { restoreCluster } from "../../src/recovery/restoration.ts";
 import { Permission } from "../../src/security/acl.ts";
 import { ACLS } from "../../src/security/acl-store.ts";
 import { Operation } from "../../src/security/authorizer.ts";
-import { propose } from "../unit/metadata/metadata-harness.ts";
+import { CLUSTER_ID, propose } from "../unit/metadata/metadata-harness.ts";
 import { topicAcl } from "../unit/support/registry-guards.ts";
 import { COMMAND_HOST, NEVER_MS, ScriptedCluster } from "./scripted-cluster.ts";
 
@@ -95,6 +97,21 @@ test("of three brokers that start at once after a crash, one migrates, and all r
   cluster.age(OLD_LEVEL);
   cluster.expectServed();
   expect(cluster.count("cluster.migrated")).toBe(1);
+});
+
+test.each([
+  ["0.1.3", 15, false],
+  ["0.2.0", 16, true],
+  ["0.3.0", 17, false],
+])("the REST Proxy's routes of a cluster that %s ran last, when it is migrated or restored", (_release, brokerLevel, isRefused) => {
+  const cluster = new OldCluster().killAll();
+  cluster.age(brokerLevel);
+  const restored = draftRestoredImage(cluster.image, { clusterId: CLUSTER_ID, nodeId: 1, timeMs: 0 });
+  expect(cluster.tryStart()).toBeUndefined();
+  for (const image of [cluster.image, restored]) {
+    if (isRefused) expect(() => refuseStoredMode(image)).toThrow("rest.proxy.mode=confluent");
+    else refuseStoredMode(image);
+  }
 });
 
 test("a new effect stops the start and changes nothing, until the setting names this level", () => {

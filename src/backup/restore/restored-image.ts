@@ -13,6 +13,7 @@ import { allows } from "../../metadata/cluster-format.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import { ImageDraft } from "../../metadata/image-draft.ts";
 import { EMPTY_WAL_NOTES } from "../../metadata/maps/broker-notes.ts";
+import { listProxyModeRecords } from "../../metadata/maps/cluster-defaults.ts";
 import { pauseRetention } from "../../metadata/maps/paused-retention.ts";
 import { OwnResourceType } from "../../metadata/own-resources.ts";
 import { IDS_SKIPPED_AT_FAILOVER, isRegistryTopic, REGISTRY_NOTES } from "../../metadata/registry-notes.ts";
@@ -84,6 +85,7 @@ const IS_DROPPED: Readonly<Record<keyof typeof OwnResourceType, boolean>> = {
 export function draftRestoredImage(image: ClusterImage, { clusterId, nodeId, timeMs }: NewCluster): ImageDraft {
   const draft = new ImageDraft(image.withClusterId(clusterId));
   const editor: RecordEditor = { draft, add: (record) => draft.apply(record) };
+  for (const record of listProxyModeRecords(draft)) editor.add(record);
   for (const { walId } of image.wals()) noteLostWal(editor, walId);
   failOverAndDeleteLinks(editor, timeMs);
   dropEntries(editor);
