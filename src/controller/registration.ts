@@ -174,7 +174,7 @@ export function tryRaiseFormat(evaluation: DraftEditor, level: number): boolean 
  */
 export function migrate(evaluation: DraftEditor): void {
   const { draft } = evaluation;
-  const hadCounts = allows(draft, "pages");
+  const [hadMembers, hadCounts] = [allows(draft, "members"), allows(draft, "pages")];
   evaluation.add({ type: "cluster-format", level: SERVED_FORMAT });
   if (!hadCounts) beginCounts(evaluation);
   for (const record of listProxyModeRecords(draft)) evaluation.add(record);
@@ -183,6 +183,22 @@ export function migrate(evaluation: DraftEditor): void {
     if (note === undefined) continue;
     evaluation.add(MEMBER_NOTES.record(nodeId, undefined));
     if (note.brokerEpoch === brokerEpoch) evaluation.add({ type: "broker-member", ...note });
+  }
+  if (!hadMembers) endLeftoverBrokers(evaluation);
+}
+
+/**
+ * Format 1 allowed one broker, and had no record that ends another. So a former node id can still look as if it were running, for example
+ * after a restore. Nothing could take it over, and the cluster would stay unhealthy.
+ */
+function endLeftoverBrokers(evaluation: DraftEditor): void {
+  const { draft } = evaluation;
+  const brokers = [...draft.brokers()];
+  const newestEpoch = Math.max(...brokers.map(({ brokerEpoch }) => brokerEpoch));
+  for (const { nodeId, brokerEpoch } of brokers.filter(isRunning)) {
+    if (brokerEpoch === newestEpoch || draft.countPartitionsOf(nodeId) > 0) continue;
+    evaluation.add({ type: "broker-ended", nodeId, brokerEpoch, reason: "evacuated" satisfies LeaveReason });
+    evaluation.add(endedEpochNote(brokerEpoch));
   }
 }
 

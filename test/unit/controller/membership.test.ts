@@ -8,6 +8,7 @@ import { catchUp } from "../../../src/controller/catch-up.ts";
 import type { Change, HandedPartition, Request } from "../../../src/controller/changes.ts";
 import { Controller } from "../../../src/controller/controller.ts";
 import { migrate } from "../../../src/controller/registration.ts";
+import { hasLeft } from "../../../src/metadata/broker-status.ts";
 import { NEWEST_FORMAT, SERVED_FORMAT } from "../../../src/metadata/cluster-format.ts";
 import { ClusterImage, emptyParts } from "../../../src/metadata/image.ts";
 import { ImageDraft } from "../../../src/metadata/image-draft.ts";
@@ -15,7 +16,7 @@ import { MetadataLog } from "../../../src/metadata/log/metadata-log.ts";
 import { MEMBER_NOTES } from "../../../src/metadata/maps/broker-notes.ts";
 import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
 import { ScopedStore } from "../../../src/objectstore/scoped-store.ts";
-import { CLUSTER_ID, propose, registered } from "../metadata/metadata-harness.ts";
+import { CLUSTER_ID, propose, registered, topicCreated } from "../metadata/metadata-harness.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 import { NO_METRICS, RecordingLogger } from "../support/recording-telemetry.ts";
 import { SeededRandom } from "../support/seeded-random.ts";
@@ -96,6 +97,19 @@ test("the migration from format 1 turns a current note about a broker's process 
   const image = draft.done();
   expect([image.formatLevel, image.getMember(1)?.formatLevel, image.getMember(2)]).toEqual([SERVED_FORMAT, 5, undefined]);
   expect([...MEMBER_NOTES.resources(image)]).toEqual([]);
+});
+
+test("the migration from format 1 ends the former node ids that look as if they were running, unless they have partitions", () => {
+  let image = new ClusterImage(emptyParts(CLUSTER_ID));
+  const running = (nodeId: number) => ({ ...registered(nodeId), listeners: LISTENERS }) as ReturnType<typeof registered>;
+  for (const record of [running(1), topicCreated(1), running(2), running(3)]) {
+    const draft = new ImageDraft(image);
+    draft.apply(record);
+    image = draft.done();
+  }
+  const draft = new ImageDraft(image);
+  migrate({ draft, add: (record) => draft.apply(record), moveToWal: () => {} });
+  expect(draft.done().brokers().map(hasLeft)).toEqual([false, true, false]);
 });
 
 test("a log of a cluster format that only a newer release knows is refused", async () => {
