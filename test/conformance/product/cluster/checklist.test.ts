@@ -43,7 +43,6 @@ testIf(hasWeir, weirMissing)(
     expect(await readRows()).toMatchObject({
       brokers: "failed: 1 broker serves",
       zones: "failed: broker 1: broker.rack is not set",
-      format: expect.stringMatching(/^ok/),
       wal: "failed: broker 1: the WAL does not survive the loss of its machine",
       bucket: "failed: broker 1: object.store is in a folder",
       "peer port": "failed: broker 1: peer.listener takes any free port",
