@@ -2,13 +2,11 @@
 import type { Crossings } from "./lib/core-border.ts";
 
 export const BORDER_EXCEPTIONS: Crossings = {
-  "api/handlers/03-metadata.ts": ["relays"],
   "api/handlers/37-create-partitions.ts": ["tables"],
   "api/own/own-calls.ts": ["backups", "findings", "links", "registry", "tables", "tenants"],
   "api/own/topic-usage.ts": ["tables"],
-  "api/served-apis.ts": ["findings", "links", "registry", "relays", "tenants"],
-  "api/services.ts": ["findings", "links", "registry", "relays", "tables"],
-  "api/share/share-requests.ts": ["relays"],
+  "api/served-apis.ts": ["findings", "links", "registry", "tenants"],
+  "api/services.ts": ["findings", "links", "registry", "tables"],
   "api/topics/registry-topic.ts": ["links"],
   "api/topics/table-topic.ts": ["registry", "tables", "tenants"],
   "api/topics/topic-fork.ts": ["tables"],
@@ -33,24 +31,14 @@ export const BORDER_EXCEPTIONS: Crossings = {
 /** The files of the core that still take a service of an optional part from `ApiServices`. Remove entries, and add none. */
 export const SERVICE_EXCEPTIONS: Crossings = {
   "api/config-alteration.ts": ["links"],
-  "api/handlers/03-metadata.ts": ["links", "relays"],
-  "api/handlers/16-list-groups.ts": ["relays"],
+  "api/handlers/03-metadata.ts": ["links"],
   "api/handlers/19-create-topics.ts": ["links"],
-  "api/handlers/32-describe-configs.ts": ["relays"],
   "api/handlers/33-alter-configs.ts": ["links"],
-  "api/handlers/35-describe-log-dirs.ts": ["relays"],
-  "api/handlers/37-create-partitions.ts": ["relays"],
-  "api/handlers/43-elect-leaders.ts": ["relays"],
   "api/handlers/44-incremental-alter-configs.ts": ["links"],
-  "api/handlers/45-alter-partition-reassignments.ts": ["relays"],
-  "api/handlers/46-list-partition-reassignments.ts": ["relays"],
-  "api/handlers/75-describe-topic-partitions.ts": ["relays"],
   "api/handlers/88-streams-group-heartbeat.ts": ["links"],
-  "api/own/cost-report.ts": ["relays", "tables"],
+  "api/own/cost-report.ts": ["tables"],
   "api/own/topic-usage.ts": ["tables"],
-  "api/produce/batch-order.ts": ["relays"],
   "api/produce/produce-answers.ts": ["findings"],
   "api/produce/produce-waits.ts": ["findings"],
-  "api/share/share-requests.ts": ["relays"],
   "api/topics/streams-topics.ts": ["links"],
 };

@@ -18,16 +18,7 @@ const OPTIONAL_PARTS: Readonly<Record<string, readonly string[]>> = {
     "protocol/registry-",
     "broker/wire-registry",
   ],
-  relays: [
-    "zones/relay",
-    "zones/lanes/",
-    "zones/parcels/",
-    "zones/way-",
-    "zones/reach-",
-    "zones/stranded-",
-    "api/relay/",
-    "broker/wire-relay",
-  ],
+  relays: ["zones/relay.", "zones/relay-", "zones/lanes/", "zones/parcels/", "zones/routes/", "zones/way-", "broker/wire-relay"],
   tenants: ["api/tenants/", "security/tenants/", "protocol/tenants/", "metadata/maps/tenant", "api/own/tenant-", "server/tenant-"],
   backups: ["backup/", "api/own/restore-"],
   findings: [

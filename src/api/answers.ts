@@ -6,6 +6,8 @@ import type { BrokerView, ImageView } from "../metadata/cluster-metadata.ts";
 import { ERROR_CAUSE, type ErrorCause, OWN_CLIENT_SOFTWARE } from "../protocol/causes/error-causes.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import type { UnknownTaggedField } from "../protocol/field-types.ts";
+import type { ZoneClient } from "../zones/client-zones.ts";
+import type { ClientAddresses } from "../zones/relayed-clients.ts";
 import { HTTP_USER_LISTENER, toHttpUserAddress } from "./http-user-addresses.ts";
 
 export interface ApiError {
@@ -62,6 +64,16 @@ export function findEndpoint(broker: BrokerView, listenerName: string): Endpoint
   return broker.listeners.find((listener) => listener.name === listenerName);
 }
 
+export interface AddressSources {
+  readonly addresses: Pick<ClientAddresses, "find"> | undefined;
+}
+
+/** Returns the address at which this client reaches the broker, which may be a relay's. Every response that names a broker uses it. */
+export function findClientEndpoint({ addresses }: AddressSources, broker: BrokerView, client: ZoneClient): Endpoint | undefined {
+  const own = findEndpoint(broker, client.connection.listenerName);
+  return own && (addresses?.find(broker.nodeId, client) ?? own);
+}
+
 export function findBroker(image: ImageView, nodeId: number): BrokerView | undefined {
   return image.brokers().find((broker) => broker.nodeId === nodeId && !broker.isFenced);
 }
@@ -74,11 +86,15 @@ export interface NodeEndpointFields {
 }
 
 /** Returns the endpoints of the leaders that a response names (KIP-951). */
-export function listNodeEndpoints(image: ImageView, nodeIds: Iterable<number>, listenerName: string): NodeEndpointFields[] {
+export function listNodeEndpoints(
+  services: AddressSources & { readonly metadata: { readonly image: ImageView } },
+  nodeIds: Iterable<number>,
+  client: ZoneClient,
+): NodeEndpointFields[] {
   const endpoints: NodeEndpointFields[] = [];
   for (const nodeId of new Set(nodeIds)) {
-    const broker = findBroker(image, nodeId);
-    const endpoint = broker === undefined ? undefined : findEndpoint(broker, listenerName);
+    const broker = findBroker(services.metadata.image, nodeId);
+    const endpoint = broker && findClientEndpoint(services, broker, client);
     if (broker === undefined || endpoint === undefined) continue;
     endpoints.push({ nodeId, host: endpoint.host, port: endpoint.port, rack: broker.rack ?? null });
   }

@@ -7,6 +7,7 @@ import type { ErrorCause } from "../protocol/causes/error-causes.ts";
 import type { Who } from "../security/authorizer.ts";
 import type { Quotas } from "../security/quotas.ts";
 import type { Arrival } from "../storage/wal/confirmations.ts";
+import type { RelayedSocket } from "../zones/relayed-clients.ts";
 import type { ApiError } from "./answers.ts";
 import type { ClientActivity } from "./applications/client-activity.ts";
 import type { LargeResponses } from "./listings/large-responses.ts";
@@ -57,10 +58,7 @@ export interface ConnectionView extends Who, Reader {
   usesStoredNames?: boolean;
   /** Missing if the listener requires no SASL authentication. */
   readonly login?: LoginPort | undefined;
-  /**
-   * Records what the client does, for diagnostics. It is missing if a relay has forwarded the request, because the relay
-   * records the activity itself.
-   */
+  /** Records what the client does, for diagnostics. */
   readonly activity?: ClientActivity | undefined;
   /**
    * Aborts when the connection closes, which ends the waits of its requests. It is created on first use, so frequent requests call
@@ -77,16 +75,12 @@ export interface ConnectionView extends Who, Reader {
   readonly hasBacklog?: boolean;
   /** Stops reading from the connection for `delayMs`. Requests that still arrive are served. */
   pauseReading(delayMs: number): void;
-  /**
-   * Closes the connection gracefully. After `delayMs` it accepts no more requests, and it closes when the earlier ones are complete. The
-   * method is missing if the client is connected to another broker, which forwards its requests.
-   */
-  endAfter?(delayMs: number): void;
-  /**
-   * Drops the requests that have not begun, and closes the connection so that the client gets the responses to all others. The close is
-   * logged. It must not be called while a request begins. The method is missing where `endAfter` is.
-   */
-  interrupt?(reason: "retry-order", message: string): void;
+  /** Closes the connection gracefully. After `delayMs` it accepts no more requests, and it closes when the earlier ones are complete. */
+  endAfter(delayMs: number): void;
+  /** Set if a relay copies the client's bytes. */
+  readonly relayed?: Pick<RelayedSocket, "noteProduced" | "planFetched"> | undefined;
+  /** True if the client must leave for this broker's new address. It may close the connection at any time, and repeat its open batches. */
+  readonly isTurnedAway?: boolean;
 }
 
 export function hasClosed(connection: ConnectionView): boolean {
@@ -108,15 +102,8 @@ export interface RequestContext {
    */
   readonly arrival?: Arrival | undefined;
   /**
-   * Set if another broker, acting as a relay, has forwarded the request. `mayOvertake` is true if this request may arrive
-   * ahead of an earlier batch of the same client. The relay may have rejected that batch, or the batch may have gone to another broker.
-   * `isOnLane` is true if the records cross zones over the network, and not through the bucket.
-   */
-  readonly relayed?: { readonly mayOvertake: boolean; readonly isOnLane?: boolean };
-  /**
    * A signal that ends the request's wait for records. For a Fetch, it fires when a FindCoordinator request is queued behind the Fetch, or
-   * when the connection closes. A ShareFetch is split into parts that run concurrently, and one part's signal fires when another part has a
-   * result.
+   * when the connection closes.
    */
   readonly stopWaiting?: Signal | undefined;
   /**
@@ -129,9 +116,9 @@ export interface RequestContext {
    * event-loop iterations (`listings/split-work.ts`).
    */
   splitMs?: number;
-  /** Limits the large responses that are built at the same time. It is missing if a relay has forwarded the request. */
+  /** Limits the large responses that are built at the same time. */
   readonly largeResponses?: LargeResponses;
-  /** The memory for the request's items and its response. It is missing if a relay has forwarded the request. */
+  /** The memory for the request's items and its response. */
   readonly work?: RequestWork;
   /**
    * The quotas that are charged for `splitMs`, the time that the request uses in later event-loop iterations. `request-time.ts` sets this

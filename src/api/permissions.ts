@@ -63,7 +63,7 @@ export const CHANGE_TENANTS = cluster(ALTER);
 export const RESTORE_TOPICS = cluster(ALTER);
 
 /**
- * The permission to choose the zone, the relays or the replicas of a tenant's topic. It is needed besides the permission on the
+ * The permission to choose the zone, the parcels or the replicas of a tenant's topic. It is needed besides the permission on the
  * topic.
  */
 export const PLACE_FOR_TENANT = cluster(ALTER_CONFIGS);

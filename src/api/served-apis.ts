@@ -89,16 +89,12 @@ import { LinkedProduce } from "./produce/linked-produce.ts";
 import { RejectedPipelines } from "./produce/rejected-pipelines.ts";
 import { SchemaDemands } from "./produce/schema-demands.ts";
 import { UnknownTopics } from "./produce/unknown-topics.ts";
-import { addRelaying } from "./relay/add-relaying.ts";
-import { ReadReplicas } from "./relay/read-replicas.ts";
-import { RelayedProduce } from "./relay/relayed-produce.ts";
 import { timeHandlers } from "./request-time.ts";
 import type { ApiServices } from "./services.ts";
 import { declareTenantMetrics } from "./stats/tenant-metrics.ts";
 import { addShortNames } from "./tenants/short-names.ts";
 
 export function createApiHandlers(services: ApiServices): readonly ApiHandler[] {
-  const { relay } = services;
   declareTenantMetrics(services);
   services.storeUsage.names = {
     findTopicName: (topicId) => services.metadata.image.getTopicById(topicId)?.name,
@@ -108,8 +104,8 @@ export function createApiHandlers(services: ApiServices): readonly ApiHandler[] 
   const appending = new ProduceHandler(services, new SchemaDemands(services));
   const produce = new UnknownTopics(services, new LinkedProduce(services, appending));
   const handlers: ApiHandler[] = [
-    new RejectedPipelines(relay === undefined ? produce : new RelayedProduce(services, relay, produce), appending.order),
-    new FetchHandler(services, relay && new ReadReplicas(services, relay)),
+    new RejectedPipelines(produce, appending.order),
+    new FetchHandler(services),
     new ListOffsetsHandler(services),
     new MetadataHandler(services),
     new OffsetCommitHandler(services),
@@ -193,6 +189,5 @@ export function createApiHandlers(services: ApiServices): readonly ApiHandler[] 
   const guarded = timeHandlers(services, guardHandlers(services.authorizer, handlers));
   const { authorizer, config, logger } = services;
   const audited = authorizer.isEnabled || config.get("audit.log") !== "" ? auditHandlers(logger, guarded) : guarded;
-  const fenced = fenceHandlers(services, audited);
-  return addShortNames(services, relay === undefined ? fenced : addRelaying(services, relay, produce, fenced));
+  return addShortNames(services, fenceHandlers(services, audited));
 }

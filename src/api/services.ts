@@ -25,6 +25,7 @@ import type { TransactionGate } from "../partition/transaction-ports.ts";
 import type { FetchWaiters } from "../partition/waiters/fetch-waiters.ts";
 import type { ReportPart, ReportParts } from "../protocol/bug-report-call.ts";
 import type { BlockCodecs } from "../protocol/compression.ts";
+import type { RelayCostFields } from "../protocol/cost-report.ts";
 import type { RegistryPort } from "../registry/registry.ts";
 import type { StartChecker } from "../schema/decoder/batch-checker.ts";
 import type { Authorizer } from "../security/authorizer.ts";
@@ -43,7 +44,7 @@ import type { LiveLogLevel } from "../telemetry/log-level.ts";
 import type { Logger, Metrics } from "../telemetry/telemetry.ts";
 import type { OpenTransactions } from "../transaction/open-transactions.ts";
 import type { TransactionCoordinator } from "../transaction/transaction-coordinator.ts";
-import type { Relay } from "../zones/relay.ts";
+import type { ClientAddresses } from "../zones/relayed-clients.ts";
 import type { ZoneTraffic } from "../zones/zone-traffic.ts";
 import type { Applications } from "./applications/applications.ts";
 import type { StatsSources } from "./stats/stats-sources.ts";
@@ -91,8 +92,9 @@ export interface ApiServices {
    * The lock on the WAL then rules out a failover while this broker runs.
    */
   readonly fencing: Fencing | undefined;
-  /** Forwards requests between availability zones, as a relay. It is undefined if this broker has no zone, or is the only broker. */
-  readonly relay: Relay | undefined;
+  /** The relays' addresses, and what relaying has cost here. Both are undefined if this broker has no zone, or is the only broker. */
+  readonly addresses: ClientAddresses | undefined;
+  readonly reportRelayCosts: (() => Omit<RelayCostFields, "bucketBytes" | "laneBytes">) | undefined;
   readonly zoneTraffic: ZoneTraffic;
 
   // Security.

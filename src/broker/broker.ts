@@ -38,6 +38,8 @@ const HTTP_CHANGES_MS = 2_000;
  * waits at most this long for that.
  */
 const GROUP_MOVES_MS = 2_000;
+/** The longest time that a stopping broker without partitions waits for the open requests of relayed clients. */
+const RELAYED_REQUESTS_MS = 1_000;
 /**
  * The shutdown timeout of a broker that has stopped writing to the object store because the store has failed a safety check. Such a broker
  * cannot upload its WAL, so waiting longer would not help.
@@ -46,8 +48,10 @@ const DISTRUSTING_DRAIN_MS = 2_000;
 
 /** What a graceful shutdown needs of this broker's relay. */
 interface StoppingRelay {
-  /** Resolves when the forwarded requests are answered, or after `withinMs`. */
+  /** Resolves when this relay's clients have moved to other addresses, or after `withinMs`. */
   drain(withinMs: number): Promise<void>;
+  /** Resolves when the connections that other relays bring here are closed, or after `withinMs`. */
+  drainRelayed(withinMs: number): Promise<void>;
   readonly writer: { deleteAll(): Promise<void> };
 }
 
@@ -297,6 +301,7 @@ export class Broker {
       const beforeLeaving = async (): Promise<void> => {
         await endUserStreams?.();
         await groups.whenMovesTold(Math.min(GROUP_MOVES_MS, plannedMs / 10));
+        await relay?.drainRelayed(Math.min(RELAYED_REQUESTS_MS, plannedMs / 10));
       };
       const othersMs = plannedMs * OTHERS_SHARE;
       const hasLeft = await cluster.depart(othersMs, relay?.drain(othersMs), beforeLeaving, () => groups.hasStaleMembers);

@@ -93,7 +93,7 @@ export interface Cluster extends Service {
   readonly fitness: Pick<Fitness, "describe">;
   /** Counts the record bytes and requests that this broker has relayed. They are part of the load that autoscalers see. */
   countRelayed(bytes: number, requests: number): void;
-  readonly moves: Pick<MoveQueue, "renew" | "list">;
+  readonly moves: Pick<MoveQueue, "list">;
   /**
    * Hands all partitions over to other brokers, and returns true if this broker has then left the cluster. Before leaving, it does the
    * following:

@@ -3,7 +3,7 @@
  * metrics that build on them: one for detected application problems (findings), and one that is compatible with kafka_exporter.
  */
 import type { Applications } from "../api/applications/applications.ts";
-import { declareExporterMetrics, type ExporterSources } from "../api/exporter/exporter-metrics.ts";
+import { declareExporterMetrics } from "../api/exporter/exporter-metrics.ts";
 import { FindingMetrics } from "../api/findings/finding-metrics.ts";
 import type { LagSources } from "../api/services.ts";
 import { declareLagMetrics } from "../group/lag/lag-metrics.ts";
@@ -22,7 +22,6 @@ export function wireLag(
   { groups, transactions, shareState, shareOwners }: Coordinators,
   { admin }: Cluster,
   applications: Applications,
-  relay: ExporterSources["relay"],
 ): (LagSources & { readonly findings: FindingMetrics }) | undefined {
   if (parts.world.startHttpServer === undefined) return undefined;
   const common = { ...toCommonOptions(parts), peers: parts.peers };
@@ -30,8 +29,7 @@ export function wireLag(
   const fetchers = applications.fetchPositions;
   const sampler = new LagSampler({ ...common, shareState, shareOwners, listShards, fetchers, history: groups.history });
   declareLagMetrics(common.metrics, sampler);
-  if (parts.config.getBoolean("exporter.metrics.enable"))
-    declareExporterMetrics(common.metrics, { ...common, admin, relay, listShards, sampler });
+  if (parts.config.getBoolean("exporter.metrics.enable")) declareExporterMetrics(common.metrics, { ...common, admin, listShards, sampler });
   groups.getSampled = (topicId, partition) => sampler.getPartition(topicId, partition);
   const sources = { sampler, transactions: new OpenTransactions({ ...common, transactions }) };
   return { ...sources, findings: new FindingMetrics({ ...common, ...sources, applications, history: groups.history }) };

@@ -388,9 +388,9 @@ function wireServices(early: EarlyParts, status: Status): BrokerParts {
   const cluster = services.add("ended", wireCluster(parts, early.membership, early.replicas.holder, early.mirror));
   const security = services.add("begun", wireSecurity(parts, early.logins));
   const registry = services.add("handed-over", wireRegistry(parts, security.authorizer));
-  const relay = services.add("answered", wireRelay(parts, cluster));
+  const relay = services.add("answered", wireRelay(parts, cluster, early.membership));
   services.add("ended", relay?.zoneStores);
-  const lag = wireLag(parts, coordinators, cluster, server.applications, relay);
+  const lag = wireLag(parts, coordinators, cluster, server.applications);
   services.add("begun", lag?.sampler);
   services.add("begun", lag?.findings);
   observeClientState(parts, lag);

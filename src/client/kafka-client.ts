@@ -191,7 +191,7 @@ export class KafkaClient {
     return answer;
   }
 
-  /** Like `topics`, but returns each partition's real leader. It never returns a relay, which only forwards requests to the leader. */
+  /** Like `topics`, but also returns the leaders of topics that are being restored. */
   owners(names: readonly string[] | null): Promise<readonly TopicInfo[]> {
     return this.topics(names, false, true);
   }

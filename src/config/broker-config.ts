@@ -33,6 +33,7 @@ import type { TableConfig } from "./table-config.ts";
 import { deriveWorkerCount, readTableConfig } from "./tables/read-table-config.ts";
 import { deriveTableStore } from "./tables/table-store.ts";
 import { badValue, parseBrokerCount, type SetValue, splitList } from "./values.ts";
+import { tryParsePortRange } from "./zones/relay-settings.ts";
 import { parseZoneBucketPrices } from "./zones/zone-bucket-prices.ts";
 import { parseZoneBuckets } from "./zones/zone-buckets.ts";
 import { listenerZoneKey, parseZoneSubnets } from "./zones/zone-settings.ts";
@@ -166,6 +167,9 @@ export class BrokerConfig implements Config {
 
   private checkZoneSettings(): void {
     parseZoneBucketPrices(this.get("cost.zone.buckets"), this.sourceOf("cost.zone.buckets"));
+    const ports = this.get("zone.relay.ports");
+    if (ports !== "" && tryParsePortRange(ports) === undefined)
+      throw badValue("zone.relay.ports", ports, "a range of ports, such as 9100-9199", this.sourceOf("zone.relay.ports"));
     const parsed = parseZoneSubnets(this.get("zone.subnets"));
     if ("error" in parsed) {
       const expected = `a list of ZONE=NETWORK, such as a=10.0.1.0/24,a=10.0.4.0/24,b=fd00:2::/64; ${parsed.error}`;
@@ -253,6 +257,7 @@ export class BrokerConfig implements Config {
     if (name === "wal") return getDefaultWal(this);
     if (name === "object.store") return getDefaultStore(this);
     if (name === "cluster.brokers" && parseWalSides(this.get("wal"), this.sourceOf("wal")).remote !== undefined) return "many";
+    if (name === "zone.relay") return this.get("zone.relay.ports") === "" ? "none" : "all";
     if (name === "deleted.records.removal.ms") return String(Math.max(Number(setting.default), getNeededRemovalMs(this)));
     const value = setting.default;
     if (value !== null) return value;

@@ -128,15 +128,11 @@ export interface HandedPartition extends StreamId {
 }
 
 /**
- * The reason for a request to change a partition's leader or leader epoch. Times are by the current leader's wall clock.
+ * The reason for a request to change a partition's leader. Times are by the current leader's wall clock.
  * - "operator": An operator moves the partition. The automatic balancer must then leave it in place until `pinUntilMs`.
  * - "balancer": The automatic balancer moves the partition.
- * - "renewal": The leader stays, and only the leader epoch goes up.
  */
-export type MoveCause =
-  | { readonly kind: "renewal" }
-  | { readonly kind: "operator"; readonly pinUntilMs: number }
-  | { readonly kind: "balancer"; readonly nowMs: number };
+export type MoveCause = { readonly kind: "operator"; readonly pinUntilMs: number } | { readonly kind: "balancer"; readonly nowMs: number };
 
 export type UncleanedRelease = RecordBodies["uncleaned-released"];
 

@@ -521,17 +521,6 @@ export class Evaluation implements DraftEditor {
     if (partition === undefined || partition.leaderEpoch !== leaderEpoch || partition.ownerWalId !== asker.walId) return false;
     if (partition.committedEndOffset !== endOffset) return false;
     assert(partition.ownerNodeId === asker.nodeId, `broker ${asker.nodeId} hands over a partition of broker ${partition.ownerNodeId}`);
-    if (cause?.kind === "renewal") {
-      this.add({
-        type: "partition-owner",
-        topicId,
-        partition: index,
-        nodeId: asker.nodeId,
-        walId: asker.walId,
-        leaderEpoch: leaderEpoch + 1,
-      });
-      return true;
-    }
     if (cause?.kind === "balancer" && !mayBalance(this.draft, handed, toNodeId, cause.nowMs)) return false;
     const owner = this.#placer.pickOther(handed, asker, toNodeId);
     if (owner === undefined) return false;

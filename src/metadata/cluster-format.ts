@@ -32,6 +32,8 @@ export const FORMAT_LEVELS = {
   zones: 8,
   /** Metadata pages with their settled counts, and deleted topics that are kept. It adds the record types from 35 on. */
   pages: 11,
+  /** Relays that stand for one broker. It adds no record type, but all brokers must give clients the same addresses. */
+  relays: 20,
 } as const;
 export type FormatFeature = keyof typeof FORMAT_LEVELS;
 export const NEWEST_FORMAT = Math.max(SERVED_FORMAT, ...Object.values(FORMAT_LEVELS));

@@ -81,4 +81,6 @@ export const OwnResourceType = {
   PAUSED_RETENTION: 248,
   /** Stores the console sessions that have logged out and not yet expired, by user name (`console/access/ended-sessions.ts`). */
   ENDED_SESSION: 251,
+  /** Stores at which relay the clients of a zone reach each broker of other zones (`maps/relay-routes.ts`). */
+  RELAY_ROUTE: 252,
 } as const;

@@ -135,9 +135,9 @@ export class HandOver {
    * object store is unavailable. All partitions are then served here as before.
    */
   async handOver(partitions: readonly StreamId[], destination: Destination = {}): Promise<HandOverResult> {
-    const { toNodeId, cause, why = "the broker is leaving" } = destination;
+    const { toNodeId, why = "the broker is leaving" } = destination;
     const note = { toNodeId, why, partitions };
-    if (cause?.kind !== "renewal") this.#notes = [note, ...this.#notes];
+    this.#notes = [note, ...this.#notes];
     let result: HandOverResult;
     let endHold: (() => void) | undefined;
     try {
@@ -151,7 +151,6 @@ export class HandOver {
       this.#notes = this.#notes.filter((other) => other !== note);
     }
     const fields = { moved: result.moved.length, kept: result.kept.length, pauseMs: result.pauseMs };
-    if (cause?.kind === "renewal") return result;
     const end = { atMs: this.#options.clock.wallMs(), pauseMs: result.pauseMs };
     if (result.moved.length > 0) this.#notes = [{ ...note, partitions: result.moved, end }, ...this.#notes].slice(0, NOTES_MAX);
     const text =

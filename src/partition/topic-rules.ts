@@ -8,7 +8,6 @@ import { getMaxBatchBytes } from "../config/topics/batch-limit.ts";
 import { RECORD_PARTS } from "../config/topics/record-parts.ts";
 import { SHARE_STATE_TOPIC } from "../config/topics/topic-names.ts";
 import type { SubjectStrategy } from "../config/topics/weir-topic-settings.ts";
-import type { RelayMode } from "../config/zones/traffic-settings.ts";
 import type { TopicView } from "../metadata/cluster-metadata.ts";
 import { BATCH_HEADER_BYTES } from "../protocol/record-batch.ts";
 import type { BatchRules } from "./batch/batch-validation.ts";
@@ -20,11 +19,6 @@ export interface TopicRules extends BatchRules {
   readonly retentionMs: number;
   readonly retentionBytes: number;
   readonly compaction: CompactionRules;
-  /**
-   * The topic's `weir.zone.relay`, which says whether brokers in other zones forward its requests. It is set even if the cluster cannot do
-   * that. For internal topics it is always "none".
-   */
-  readonly relay: RelayMode;
   /** The topic's `weir.zone.parcels`. */
   readonly allowsParcels: boolean;
   /**
@@ -127,13 +121,12 @@ export class TopicRulesCache {
     return rules;
   }
 
-  #parse({ name: topicName, configs, isInternal }: TopicView): TopicRules {
+  #parse({ name: topicName, configs }: TopicView): TopicRules {
     const get: GetValue = (name) => getTopicValue(configs, name, this.#config);
     const policies = get("cleanup.policy");
     const { sizeLimits } = this.#config;
     const maxMessageBytes = getMaxBatchBytes(this.#config, configs);
     return {
-      relay: isInternal ? "none" : get("weir.zone.relay"),
       allowsParcels: get("weir.zone.parcels"),
       ...parseSchemaDemands(topicName, get),
       // Retention never applies to __share_group_state. Its records are deltas, and retention would remove the snapshots that they apply

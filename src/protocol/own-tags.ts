@@ -126,10 +126,7 @@ export const OWNER_MOVE = ownField<{ readonly isDrain: boolean }>(10_102, {
   decode: (data) => ({ isDrain: data[0] === 1 }),
 });
 
-/**
- * A tagged field of the Metadata request that asks for the real partition leaders. Without it, the response for a topic with zone relaying
- * names a proxy broker in the client's zone as the leader.
- */
+/** A tagged field of the Metadata request that also asks for the leaders of topics that are being restored. */
 export const OWNER_LISTING = ownField(10_105, EMPTY);
 
 /**

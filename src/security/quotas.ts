@@ -28,11 +28,6 @@ export interface QuotaClient {
     pauseReading(delayMs: number): void;
     readonly activity?: { noteThrottled(throttleMs: number, throttling: Throttling): void } | undefined;
   };
-  /**
-   * Set if a broker in the client's availability zone has forwarded the request to this broker. The forwarding broker has already counted
-   * the request against the quotas.
-   */
-  readonly relayed?: unknown;
 }
 
 /** Why a client is throttled. */
@@ -170,7 +165,7 @@ export class Quotas {
   #getOwnFetchRoom(client: QuotaClient): FetchRoom {
     const { fetched } = this.#refresh();
     const limit = fetched.isEmpty ? undefined : fetched.find(...namesOf(client));
-    if (limit === undefined || client.relayed !== undefined) return UNLIMITED;
+    if (limit === undefined) return UNLIMITED;
     const nowMs = this.#options.clock.monotonicMs();
     const roomBytes = this.#meters.fetch.get(keyOf(limit), nowMs).getRoom(nowMs, limit.rate, this.#windowS);
     // Allow the fetch at least as many bytes as the quota grants in one window. Otherwise a client that is always at its quota would fetch
@@ -196,7 +191,7 @@ export class Quotas {
   }
 
   #count(kind: ClientQuota, limit: ClientLimit | undefined, client: QuotaClient, amount: number, maxThrottleMs?: number): number {
-    if (limit === undefined || client.relayed !== undefined) return 0;
+    if (limit === undefined) return 0;
     const nowMs = this.#options.clock.monotonicMs();
     const meter = this.#meters[kind].get(keyOf(limit), nowMs);
     const room = meter.getRoom(nowMs, limit.rate, this.#windowS) - amount;

@@ -29,9 +29,11 @@ import { findSliceBytes } from "../base/time-slices.ts";
 import type { ConnectionEvents, ConnectionMeter, TransportConnection } from "../base/transport.ts";
 import { messageOf } from "../base/trouble.ts";
 import { TooLargeError } from "../protocol/codec-error.ts";
+import { metadataApi } from "../protocol/messages/metadata.ts";
 import type { Output } from "../protocol/writer.ts";
 import { resolveUser } from "../security/authorizer.ts";
 import type { PrincipalMapping } from "../security/principal-mapping.ts";
+import type { RelayedSocket } from "../zones/relayed-clients.ts";
 import { POOLED_CHUNK_BYTES } from "./chunk-pool.ts";
 import { ClientWatch } from "./client-watch.ts";
 import { makeLogin } from "./connection-login.ts";
@@ -43,9 +45,10 @@ import { isGivenUp } from "./lasting-effects.ts";
 import { type ListenerIdentity, LOGIN_MS, type Login } from "./login.ts";
 import { type MemoryGate, MemoryLease } from "./memory-gate.ts";
 import { OutputQueue } from "./output-queue.ts";
+import { BOUND_API_KEYS } from "./reached-listeners.ts";
 import { PAUSE, ReadPauses } from "./read-pauses.ts";
 import { RequestQueue } from "./request-queue.ts";
-import type { CloseCause, CloseReason, ServerShared } from "./server-shared.ts";
+import type { CloseCause, ServerShared } from "./server-shared.ts";
 import { SocketEnding } from "./socket-ending.ts";
 import { Throttle } from "./throttle.ts";
 
@@ -61,11 +64,17 @@ const OUTPUT_HIGH_WATER_BYTES = 1024 * 1024;
  */
 const CLOSED = new Error("the connection was closed");
 
+/** How long a client has to leave a former address by itself. Java and the Python clients stay until the connection is closed. */
+const TURNED_AWAY_MS = 500;
+
 export class Connection implements ConnectionEvents, ConnectionView {
   readonly id: number;
   readonly listenerName: string;
   readonly remoteAddress: string;
   readonly host: string;
+  readonly openedMs: number;
+  readonly relayed: RelayedSocket | undefined;
+  isTurnedAway = false;
   principal = "User:ANONYMOUS";
   tenantName = "";
   groups: readonly string[] | undefined;
@@ -160,6 +169,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.remoteAddress = transport.remoteAddress;
     this.host = hostOf(transport.remoteAddress);
     this.transport = transport;
+    this.relayed = "relayId" in transport ? (transport as RelayedSocket) : undefined;
     this.shared = shared;
     this.activity = new ClientActivity(shared.applications, this);
     this.throttle = new Throttle(shared, () => this.readOn());
@@ -167,8 +177,8 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.ending = new SocketEnding(transport, shared.clock);
     this.isHttpUser = identity.principal !== undefined;
     this.usesStoredNames = this.isHttpUser;
-    if (identity.principal === undefined) this.meter = shared.traffic?.meterClient(transport, this);
-    else this.setPrincipal(identity.principal);
+    if (identity.principal !== undefined) this.setPrincipal(identity.principal);
+    else if (this.relayed === undefined) this.meter = shared.traffic?.meterClient(transport, this);
     this.groups = identity.groups;
     const { logins, limits, clock } = shared;
     this.login =
@@ -178,6 +188,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.gate.connections.add(this);
     this.cutter = new FrameCutter(asked === undefined ? limits.maxFrameBytes : logins.maxFrameBytes, shared.frameBuffers);
     this.lastActivityMs = clock.monotonicMs();
+    this.openedMs = this.lastActivityMs;
     this.servedSinceMs = this.lastActivityMs;
     this.progress = new FrameProgress(this.lastActivityMs);
     this.output = new OutputQueue(transport, shared.staging, (error) => this.loaded(error), shared.dispatcher.work);
@@ -302,6 +313,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
     if (this.isGone || this.ending.way === "linger") return;
     this.ending.way = "reset";
     this.stopTaking();
+    if (this.relayed !== undefined) this.queue.endLongPoll();
     this.endIfSent();
   }
 
@@ -309,10 +321,19 @@ export class Connection implements ConnectionEvents, ConnectionView {
     if (!this.isClosed) this.endTimer ??= this.shared.clock.schedule(delayMs, () => this.drain());
   }
 
-  interrupt(reason: CloseReason, message: string): void {
+  /** Turns the client away if this broker has another address for it now. Its batches are then rejected, as after a move. */
+  private checkAddress(apiKey: number): void {
+    const kind = apiKey === metadataApi.key ? "metadata" : BOUND_API_KEYS.has(apiKey) ? "bound" : undefined;
+    if (kind === undefined || this.isTurnedAway || this.shared.addresses?.isOutdated(this, kind) !== true) return;
+    this.isTurnedAway = true;
+    this.endTimer ??= this.shared.clock.schedule(TURNED_AWAY_MS, () => this.interrupt());
+  }
+
+  /** Drops the requests that have not begun, and closes the connection so that the client gets the responses to all others. */
+  private interrupt(): void {
     // A client that has left retries nothing, so its last requests are finished.
     if (this.isEnding || this.watch.hasLeft) return;
-    this.shared.logClosed(this, { reason, message, clientId: this.clientId });
+    this.shared.metrics.countClose("former-address");
     this.ending.way = "linger";
     this.stopTaking();
     this.releaseInput();
@@ -503,7 +524,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.progress.beginWindow(this.lastActivityMs);
     this.clientId = request.clientId ?? this.clientId;
     this.isRecycling = leavesNothing(request);
-    if (request.kind === "routed" && !this.isHttpUser)
+    if (request.kind === "routed" && !this.isHttpUser && this.relayed === undefined)
       this.shared.reached.note(this.listenerName, request.handler.api.key, this.lastActivityMs);
     this.queue.add(request, lease);
   }
@@ -686,6 +707,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
     const refusal = this.login?.findRefusal(handler.api.key);
     if (refusal !== undefined)
       return { kind: "rejected", reason: "login", message: refusal.reason, fault: refusal.fault, clientId, api: handler.api.name };
+    if (this.shared.addresses !== undefined) this.checkAddress(handler.api.key);
     if (this.isCharged || this.login?.isDone === false) return undefined;
     const message = this.shared.charge?.(this, clientId);
     this.isCharged = message === undefined;

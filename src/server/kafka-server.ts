@@ -15,14 +15,7 @@ import { forEachInSlices } from "../base/collections/in-slices.ts";
 import { hostOf } from "../base/ip-address.ts";
 import { PeriodicTasks } from "../base/periodic.ts";
 import { TimeSlices } from "../base/time-slices.ts";
-import type {
-  AcceptEvents,
-  ConnectionEvents,
-  HandshakeFailure,
-  Transport,
-  TransportConnection,
-  TransportListener,
-} from "../base/transport.ts";
+import type { AcceptEvents, ConnectionEvents, HandshakeFailure, Transport, TransportConnection } from "../base/transport.ts";
 import { stackOf, Trouble } from "../base/trouble.ts";
 import type { LastingCondition } from "../base/waits/lasting-condition.ts";
 import type { AcceptLimits } from "../config/accept-limits.ts";
@@ -31,6 +24,7 @@ import { resolveUser } from "../security/authorizer.ts";
 import { parsePrincipalRules } from "../security/principal-mapping.ts";
 import type { LoginRefusal, Mechanisms } from "../security/sasl/exchange.ts";
 import type { Counter, Logger, Metrics } from "../telemetry/telemetry.ts";
+import type { ClientAddresses, RelayedSocket } from "../zones/relayed-clients.ts";
 import { AcceptControl, type FullLimit } from "./accept-control.ts";
 import { ApplicationConnections, type ApplicationConnectionsOptions } from "./application-connections.ts";
 import { CertificateWatch, type CertificateWatchOptions } from "./certificate-watch.ts";
@@ -42,6 +36,7 @@ import { LeftConnections } from "./left-connections.ts";
 import type { ListenerIdentity } from "./login.ts";
 import { LoginFailures, type LoginFailuresOptions } from "./login-failures.ts";
 import { MEMORY_WARNING, MemoryGate, watchMemoryWaits } from "./memory-gate.ts";
+import { OpenListener } from "./open-listener.ts";
 import { STAGING_BYTES } from "./output-queue.ts";
 import { ReachedListeners } from "./reached-listeners.ts";
 import {
@@ -107,7 +102,7 @@ export class KafkaServer {
   private readonly dispatcher: Dispatcher;
   private readonly gate: MemoryGate;
   private readonly connections = new Set<Connection>();
-  private readonly listeners = new Map<string, TransportListener>();
+  private readonly listeners = new Map<string, OpenListener>();
   private readonly accepting: AcceptControl;
   /** Reloads the certificates of all TLS listeners when their files change. The HTTP listener may add its certificate too. */
   readonly certificates: CertificateWatch;
@@ -333,6 +328,24 @@ export class KafkaServer {
     return connection;
   }
 
+  /** Sets the source of the addresses that clients get. Connections to a former address of this broker are then turned away. */
+  followAddresses(addresses: ClientAddresses): void {
+    this.shared.addresses = addresses;
+  }
+
+  /** Opens a relay's port with the host and the TLS settings of a listener. Throws a Trouble. */
+  listenBeside(name: string, port: number, accept: AcceptEvents["accept"]): { close(): void } {
+    const listener = this.listeners.get(name);
+    if (listener === undefined) throw new Trouble({ code: "listen-failed", message: `the listener ${name} is closed`, retryable: false });
+    return listener.openBeside(port, (socket) => (this.failures.isBanned(socket.remoteAddress) ? this.ban(socket) : accept(socket)));
+  }
+
+  acceptRelayed(socket: RelayedSocket): void {
+    const listener = this.listeners.get(socket.listenerName);
+    if (listener === undefined) socket.terminate();
+    else listener.acceptRelayed(socket);
+  }
+
   /** Aborts when the server stops accepting connections. */
   get closed(): AbortSignal {
     return this.closing.signal;
@@ -442,14 +455,16 @@ export class KafkaServer {
     this.catchUp().then(() => this.serve(), this.options.onBug);
   }
 
-  private listen({ name, host, port, security }: ListenerConfig): TransportListener {
+  private listen({ name, host, port, security }: ListenerConfig): OpenListener {
     const isTls = security?.tls !== undefined;
     const login = security?.sasl && { ...security.sasl, isTls };
     const identity = login === undefined ? { toName: parsePrincipalRules(security?.principalRules ?? "DEFAULT"), isTls } : { login };
-    const { transport, backlog } = this.options;
+    const { transport, clock, backlog } = this.options;
     const loaded = security?.tls && this.certificates.load(security.tls);
     const isGuarded = login !== undefined || isTls;
-    const opened = transport.listen(
+    const opened = new OpenListener(
+      transport,
+      clock,
       { host, port, backlog, tls: loaded?.tls },
       {
         accept: (socket) =>
@@ -515,6 +530,7 @@ export class KafkaServer {
     // Applies the tenants' connection limits only if the connection is still open. An authentication can finish after its connection has
     // closed.
     if (!this.connections.has(connection)) return;
+    connection.relayed?.noteLogin(this.shared.findNamePrefix?.(connection) ?? "");
     this.#findCrowding(connection.tenantName, connection.listenerName);
     const excess = this.#tenantConnections?.admit(connection);
     if (excess === undefined) return;
@@ -553,7 +569,7 @@ export class KafkaServer {
   }
 
   private holdListener(name: string, reason: string | undefined, isBrief: boolean): void {
-    this.listeners.get(name)?.hold?.(reason !== undefined);
+    this.listeners.get(name)?.hold(reason !== undefined);
     this.noteAccepting(`bound ${name}`, name, isBrief ? undefined : reason);
     if (isBrief) this.pauseCount.add(1);
   }

@@ -30,6 +30,8 @@ export type FlushOutcome = "empty" | "blocked" | "loading" | "paused";
 
 export interface OutputSink {
   write(bytes: Uint8Array): number;
+  /** A relayed socket takes records as references, because it chooses their way. Returns undefined if they are not in memory. */
+  writeRecords?(source: ByteSource, from: number): number | undefined;
 }
 
 const sizeOf = (piece: OutputPiece): number => (piece instanceof Uint8Array ? piece.length : piece.sizeBytes);
@@ -124,16 +126,19 @@ export class OutputQueue {
       const head = this.#pieces[this.#first];
       if (head === undefined) return { outcome: "empty", writtenBytes };
       if (writtenBytes >= maxBytes) return { outcome: "paused", writtenBytes };
-      const bytes = directBytes(head, this.#firstOffset)?.subarray(0, maxBytes - writtenBytes) ?? this.#stage();
-      if (bytes.length === 0) {
+      const isReferred = this.#sink.writeRecords !== undefined && !(head instanceof Uint8Array);
+      const bytes = isReferred ? undefined : (directBytes(head, this.#firstOffset)?.subarray(0, maxBytes - writtenBytes) ?? this.#stage());
+      let taken: number | undefined;
+      if (bytes === undefined) taken = this.#sink.writeRecords?.(head as ByteSource, this.#firstOffset);
+      else if (bytes.length > 0) taken = this.#sink.write(bytes);
+      if (taken === undefined) {
         this.#load(head as ByteSource);
         break;
       }
-      const taken = this.#sink.write(bytes);
       this.#advance(taken);
       this.#work?.set(this.#account, this.#heldBytes);
       writtenBytes += taken;
-      if (taken < bytes.length) return { outcome: "blocked", writtenBytes };
+      if (taken < (bytes?.length ?? 1)) return { outcome: "blocked", writtenBytes };
     }
     return { outcome: "loading", writtenBytes };
   }
@@ -157,6 +162,7 @@ export class OutputQueue {
     for (let index = this.#first; index < this.#pieces.length && filled < this.#staging.length; index++) {
       const piece = this.#pieces[index]!;
       if (index > this.#first && directBytes(piece, 0) !== undefined) break;
+      if (this.#sink.writeRecords !== undefined && !(piece instanceof Uint8Array)) break;
       const length = Math.min(sizeOf(piece) - offset, this.#staging.length - filled);
       if (piece instanceof Uint8Array) {
         this.#staging.set(length === piece.length ? piece : piece.subarray(offset, offset + length), filled);

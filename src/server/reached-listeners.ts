@@ -8,7 +8,7 @@ import type { Clock } from "../base/clock.ts";
  * The API keys of the frequent requests that clients send to a specific broker: Produce, Fetch, OffsetCommit, Heartbeat,
  * ConsumerGroupHeartbeat, ShareGroupHeartbeat, ShareFetch and StreamsGroupHeartbeat.
  */
-const API_KEYS: ReadonlySet<number> = new Set([0, 1, 8, 12, 68, 76, 78, 88]);
+export const BOUND_API_KEYS: ReadonlySet<number> = new Set([0, 1, 8, 12, 68, 76, 78, 88]);
 const WITHIN_MS = 8_000;
 
 export class ReachedListeners {
@@ -21,7 +21,7 @@ export class ReachedListeners {
 
   /** Records that a client has used this listener. It is called for every request, so it must be cheap. */
   note(listenerName: string, apiKey: number, nowMs: number): void {
-    if (API_KEYS.has(apiKey)) this.#reachedMs.set(listenerName, nowMs);
+    if (BOUND_API_KEYS.has(apiKey)) this.#reachedMs.set(listenerName, nowMs);
   }
 
   list(sinceMs = this.#clock.monotonicMs() - WITHIN_MS): readonly string[] {

@@ -135,7 +135,7 @@ export class RequestQueue {
   /** Goes on without a client. No response is sent any more, and only requests with a lasting effect begin. */
   finish(): void {
     this.#isFinishing = true;
-    this.#endLongPoll();
+    this.endLongPoll();
   }
 
   /** Queues a request. `lease` is its reservation of request memory, which is released when the request is done. */
@@ -151,14 +151,14 @@ export class RequestQueue {
       state: "waiting",
       output: undefined,
     });
-    if (isFindCoordinator(request)) this.#endLongPoll();
+    if (isFindCoordinator(request)) this.endLongPoll();
     this.#advance();
   }
 
   /** Closes the queue, so that no request begins and no response is sent any more. Running requests release their memory when they end. */
   close(): void {
     this.#isClosed = true;
-    this.#endLongPoll();
+    this.endLongPoll();
     for (const entry of this.#entries) {
       if (entry.state === "waiting") entry.lease.release();
       else if (entry.state === "answered") for (const piece of entry.output?.pieces ?? []) releasePiece(piece);
@@ -168,8 +168,9 @@ export class RequestQueue {
     this.#nextToBegin = 0;
   }
 
-  /** Drops the requests that have not begun. The others still get their responses. */
+  /** Drops the requests that have not begun. The others still get their responses, and a Fetch gets it now. */
   dropWaiting(): void {
+    this.endLongPoll();
     for (const entry of this.#entries.splice(this.#nextToBegin)) this.#release(entry);
   }
 
@@ -178,7 +179,7 @@ export class RequestQueue {
     this.#dispatcher.work.release(account);
   }
 
-  #endLongPoll(): void {
+  endLongPoll(): void {
     this.#stopWaiting?.abort();
     this.#stopWaiting = undefined;
   }

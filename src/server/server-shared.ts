@@ -8,6 +8,7 @@ import type { User } from "../security/authorizer.ts";
 import type { TenantQuotasPort } from "../security/quotas.ts";
 import type { LoginRefusal } from "../security/sasl/exchange.ts";
 import type { Counter } from "../telemetry/telemetry.ts";
+import type { ClientAddresses } from "../zones/relayed-clients.ts";
 import type { ZoneTraffic } from "../zones/zone-traffic.ts";
 import type { ChunkPool } from "./chunk-pool.ts";
 import type { Dispatcher, RoutedRequest } from "./dispatcher.ts";
@@ -51,7 +52,7 @@ export const CLOSE_REASONS = [
   "application-limit",
   "tls",
   "cut-off",
-  "retry-order",
+  "former-address",
 ] as const;
 export type CloseReason = (typeof CLOSE_REASONS)[number];
 
@@ -95,6 +96,8 @@ export interface ServerShared<Connection> {
   readonly limits: ConnectionLimits;
   readonly logins: LoginRules;
   readonly traffic?: Pick<ZoneTraffic, "meterClient" | "clientZones"> | undefined;
+  /** It is undefined at a broker without a zone or without peers. */
+  addresses?: Pick<ClientAddresses, "isOutdated"> | undefined;
   /** The rate limiters of the tenants. It is undefined until the broker has read the metadata log. */
   tenants?: Pick<TenantQuotasPort, "findLimiter"> | undefined;
   /**

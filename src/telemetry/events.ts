@@ -63,15 +63,14 @@ export const EVENTS = {
   "parcels.zone-bucket-unused": "`zone.buckets` is set, but records are relayed through the cluster's bucket. The message says why.",
   "parcels.unreadable": "Another broker's parcel (relay object) is missing, damaged or late. That broker sends the records directly.",
   "relay.read-failed":
-    "This broker, as a zone proxy, could not read the segment objects that the leader named. The leader reads them instead.",
-  "relay.batches-failed":
-    "This relay has lost a leader. The batches that were open there get REQUEST_TIMED_OUT, and a producer without idempotence may store them twice. Those with `acks=0` may be lost.",
+    "This relay could not read the segment objects that the leader named. The leader sends those records over the network.",
   "relay.way-changed":
     "This broker now sends relayed records in parcels, or over the network, because that is cheaper at its load. The line has both prices.",
-  "relay.gone":
-    "A zone proxy to which this leader sent consumers has stopped or is down. Their partitions get a new leader epoch, and keep their leader.",
-  "relay.unreached": "This broker has not reached these brokers in other zones for 5 s. It no longer acts as their zone proxy.",
-  "relay.reaches": "This broker can act as a zone proxy for all running brokers in other zones again.",
+  "relay.no-port":
+    "`zone.relay.ports` has no free port, so this broker is no relay for these brokers. Clients get another relay, or their own addresses.",
+  "relay.unreached":
+    "This relay has not reached a broker of another zone for 5 s. Its clients get another relay, or that broker's own address.",
+  "relay.reaches": "This relay reaches that broker again, and may stand for it.",
   "cloud.watching":
     "The broker has detected this cloud, or `cloud` names it. It polls the metadata service for termination notices once a second.",
   "cloud.notice": "The cloud has announced an interruption of this machine. The line has its kind and the remaining time.",

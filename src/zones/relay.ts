@@ -1,178 +1,159 @@
 /**
- * The services with which a broker acts as a relay: it forwards requests of clients in its availability zone to leaders in
- * other zones, and serves other relays. A broker has them if it has a zone and may have peers.
+ * Both parts of relaying (decision 0092). As a relay, this broker copies the bytes of its zone's clients to owners in other zones. As an
+ * owner, it serves the clients of other relays. A broker has them if it has a zone and may have peers.
  */
 
+import { hostOf } from "../base/ip-address.ts";
 import { PeriodicTasks } from "../base/periodic.ts";
-import { withDeadline } from "../base/waits/deadline.ts";
 import type { Config } from "../config/config.ts";
+import { findRelayPorts } from "../config/zones/relay-settings.ts";
 import { getZonePrice } from "../config/zones/zone-bucket-prices.ts";
+import { isRunning } from "../metadata/broker-status.ts";
+import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
 import type { StoreUsage } from "../objectstore/store-usage.ts";
-import type { PeerNetwork } from "../peer/peer-network.ts";
 import type { Condition } from "../protocol/causes/conditions.ts";
 import type { RelayCostFields } from "../protocol/cost-report.ts";
-import { MemoryBudget } from "../storage/cache/memory-budget.ts";
 import type { Counter } from "../telemetry/telemetry.ts";
 import type { CompressedStreams } from "./compression/zone-streams.ts";
-import { InboundRelays } from "./lanes/inbound-relays.ts";
-import { STREAM_BYTE } from "./lanes/lane-messages.ts";
-import { OwnerChannels } from "./lanes/owner-channels.ts";
-import type { OpenLaneHandler } from "./lanes/owner-lane.ts";
+import { InboundLanes, type InboundLanesOptions } from "./lanes/inbound-lanes.ts";
+import { LANE_BYTE } from "./lanes/lane-messages.ts";
+import { OutboundLanes, type OutboundLanesOptions } from "./lanes/outbound-lanes.ts";
+import type { CountedWay } from "./lanes/relay-end.ts";
+import { FetchedEnds } from "./parcels/fetched-ends.ts";
 import { ParcelBill } from "./parcels/parcel-bill.ts";
 import { ParcelReader } from "./parcels/parcel-reader.ts";
 import { chooseTimings } from "./parcels/parcel-timing.ts";
 import { ParcelWriter, type ParcelWriterOptions } from "./parcels/parcel-writer.ts";
+import { TailShipper } from "./parcels/tail-shipper.ts";
 import { ZoneStores, type ZoneStoresOptions } from "./parcels/zone-stores.ts";
-import { ReachWatch, type ReachWatchOptions } from "./reach-watch.ts";
 import { RelayBuffers } from "./relay-buffers.ts";
-import { RelayRoutes, type RelayRoutesOptions } from "./relay-routes.ts";
-import { RelayedSlices } from "./relayed-slices.ts";
-import { StrandedReaders, type StrandedReadersOptions } from "./stranded-readers.ts";
+import { ANNOUNCE_AFTER_MS, RelayAddresses } from "./routes/relay-addresses.ts";
+import { RelayClaims, type RelayClaimsOptions } from "./routes/relay-claims.ts";
+import { RelayPorts, type RelayPortsOptions } from "./routes/relay-ports.ts";
 import { WayChoice } from "./way-choice.ts";
+import type { ZoneTraffic } from "./zone-traffic.ts";
 
 export interface RelayOptions
   extends Omit<ParcelWriterOptions, "timings" | "buffers" | "bill">,
     Pick<ZoneStoresOptions, "openSideStore">,
-    Pick<RelayRoutesOptions, "topicRules" | "isDown">,
-    Pick<StrandedReadersOptions, "renewLeaderEpochs"> {
+    Pick<RelayClaimsOptions, "peers" | "isDown">,
+    Pick<RelayPortsOptions, "listenBeside">,
+    Pick<OutboundLanesOptions, "storage" | "countWork">,
+    Pick<InboundLanesOptions, "topicRules" | "ranges" | "serve"> {
   readonly config: Config;
-  readonly metadata: RelayRoutesOptions["metadata"] & ReachWatchOptions["metadata"] & ZoneStoresOptions["metadata"];
-  readonly peers: PeerNetwork;
+  readonly metadata: RelayClaimsOptions["metadata"] & ZoneStoresOptions["metadata"] & Pick<ClusterMetadata, "onChange">;
   readonly streams: CompressedStreams;
+  readonly traffic: ZoneTraffic;
   readonly storeUsage: Pick<StoreUsage, "prices">;
-  /** Called with the bytes of records that this broker has relayed for one request, so that they count towards its load. */
-  readonly countWork: (bytes: number) => void;
   /** If true, buffers are overwritten when they return to the pool, so that the simulator detects their use after that. */
   readonly poisonReused?: boolean;
 }
 
-/**
- * How relayed records travelled between this relay and the leader. They avoid the fee between zones in a `parcel` or in a `segment` object.
- * They take the `lane` if that is cheaper, and `peer` is the lane for records that had no other way.
- */
-export type RelayWay = "parcel" | "segment" | "lane" | "peer";
-
-/** The memory budgets of relaying. Each purpose has its own, because two brokers that relay for each other could otherwise deadlock. */
-export interface RelayBudgets {
-  /** The memory for the Produce requests that this broker forwards as a relay. It is held until the leader has responded. */
-  readonly outgoing: MemoryBudget;
-  /**
-   * The memory for fetched records that this leader sends to relays. It is held until they are stored in a temporary object (parcel).
-   */
-  readonly shipping: MemoryBudget;
-}
-
-const CHECK_EVERY_MS = 250;
-const COUNTED_WAYS = [
-  "Produce parcel",
-  "Produce lane",
-  "Produce peer",
-  "Fetch parcel",
-  "Fetch segment",
-  "Fetch lane",
-  "Fetch peer",
-  "ShareFetch peer",
-];
+const CHECK_EVERY_MS = 1_000;
+const DRAIN_CHECK_MS = 50;
+/** The steps of a relay's stop take at most this long. Clients need the second one to read their new addresses. */
+const DRAIN_MS = { routes: 4_000, clients: ANNOUNCE_AFTER_MS + 1_000, connections: 2_000, refresh: 500 };
+const COUNTED_WAYS = ["Produce parcel", "Produce lane", "Produce peer", "Fetch parcel", "Fetch segment", "Fetch lane", "Fetch peer"];
+const MEBIBYTE = 1024 * 1024;
+const ROOM_BYTES = { least: 8 * MEBIBYTE, most: 64 * MEBIBYTE };
 
 export class Relay {
-  readonly routes: RelayRoutes;
-  readonly channels: OwnerChannels;
-  readonly way: WayChoice;
+  readonly addresses: RelayAddresses;
   readonly writer: ParcelWriter;
-  readonly reader: ParcelReader;
   /**
    * The clients of the single-zone buckets. `close` leaves them open, because a broker that shuts down still deletes its temporary relay
    * objects afterwards.
    */
   readonly zoneStores: ZoneStores;
-  readonly stranded: StrandedReaders;
-  readonly buffers: RelayBuffers;
-  readonly budgets: RelayBudgets;
-  readonly fetched: RelayedSlices;
-  readonly onBug: (error: unknown) => void;
   readonly #options: RelayOptions;
   readonly #tasks: PeriodicTasks;
-  readonly #bytes = new Map<string, Counter>();
-  /** The forwarded requests that still await the leader's response. A shutdown waits for them, so that their clients learn the outcome. */
-  readonly #forwarded = new Set<Promise<unknown>>();
+  readonly #ports: RelayPorts;
+  readonly #claims: RelayClaims;
+  readonly #outbound: OutboundLanes;
+  readonly #inbound: InboundLanes;
   readonly #bill: ParcelBill;
-  readonly #repeated: Counter;
   readonly #totals = { repeatedBytes: 0, failedBytes: 0 };
-  #inbound: InboundRelays | undefined;
-  #isDraining = false;
+  #checkSoon = (): void => {};
 
   constructor(options: RelayOptions) {
-    const { config, metadata, metrics, streams } = options;
+    const { config, metadata, metrics, streams, traffic, isDown } = options;
     this.#options = options;
-    this.onBug = options.onBug;
-    this.routes = new RelayRoutes(options);
-    this.channels = new OwnerChannels({ ...options, peers: streams });
-    const buffers = new RelayBuffers(options.clock, options.poisonReused);
-    this.buffers = buffers;
-    const zoneStores = new ZoneStores(options);
-    this.zoneStores = zoneStores;
-    const bill = new ParcelBill(config, options.storeUsage.prices);
-    this.#bill = bill;
-    this.writer = new ParcelWriter({ ...options, buffers, bill, timings: chooseTimings(config, zoneStores.hasOwn) });
-    const prices = { zonePrice: getZonePrice(config), bill, getSentShare: streams.getSentShare };
-    this.way = new WayChoice({ ...options, ...prices, writer: this.writer });
-    streams.carriesRecords = () => !this.way.usesParcels;
-    this.stranded = new StrandedReaders(options);
-    this.reader = new ParcelReader({ ...options, buffers, bill, zoneStores });
-    this.budgets = { outgoing: this.#makeBudget(), shipping: this.#makeBudget() };
-    this.fetched = new RelayedSlices(this.#makeBudget(), buffers, options.clock);
-    const help =
-      "Bytes of records that this broker has relayed. Those by way of `lane` have crossed zones, because that was cheaper than a parcel. Those by way of `peer` have crossed too: those of share groups always do, and the others when the bucket fails.";
-    for (const name of COUNTED_WAYS) {
-      const [api = "", way = ""] = name.split(" ");
-      this.#bytes.set(name, metrics.counter("weir_relay_bytes_total", help, { api, way }));
-    }
-    this.#repeated = metrics.counter(
-      "weir_relay_repeated_bytes_total",
-      "Bytes of fetched records that this leader did not send to a relay again, because that relay had them from another consumer.",
-    );
     this.#tasks = new PeriodicTasks(options, "relaying");
-    const reach = new ReachWatch(options);
-    const getPauseMs = (): number | undefined =>
-      this.routes.isInUse || !this.channels.isEmpty || !this.stranded.isEmpty ? CHECK_EVERY_MS : undefined;
-    const checks = [() => this.#check(), () => reach.check(), () => this.stranded.check()].map((run) => this.#tasks.every(getPauseMs, run));
-    const lacksZoneBucket = (): boolean => config.zoneBuckets.length > 0 && !this.writer.hasZoneBucket;
-    checks.push(
-      this.#tasks.every(
-        () => (lacksZoneBucket() ? getPauseMs() : undefined),
-        () => this.#takeZoneBucket(),
-      ),
+    this.zoneStores = new ZoneStores(options);
+    this.#bill = new ParcelBill(config, options.storeUsage.prices);
+    const ofParcels = { ...options, buffers: new RelayBuffers(options.clock, options.poisonReused), bill: this.#bill };
+    const writer = new ParcelWriter({ ...ofParcels, timings: chooseTimings(config, this.zoneStores.hasOwn) });
+    const way = new WayChoice({ ...ofParcels, zonePrice: getZonePrice(config), getSentShare: streams.getSentShare, writer });
+    const reader = new ParcelReader({ ...ofParcels, zoneStores: this.zoneStores });
+    this.writer = writer;
+    streams.carriesRecords = () => !way.usesParcels;
+
+    const roomBytes = Math.min(Math.max(config.requestMemoryBytes >> 2, ROOM_BYTES.least), ROOM_BYTES.most);
+    const ofLanes = { ...options, ...this.#makeReports(), roomBytes, writer, reader, way };
+    const shipper = new TailShipper(ofLanes);
+    this.#inbound = new InboundLanes({ ...ofLanes, shipper, fetchedEnds: new FetchedEnds(), topicTraffic: traffic.topics });
+    streams.onStream((relayId, stream) => this.#inbound.accept(relayId, stream), LANE_BYTE);
+    this.#outbound = new OutboundLanes({
+      ...ofLanes,
+      mayOpen: (owner) => {
+        const broker = metadata.image.getBroker(owner);
+        return broker !== undefined && isRunning(broker) && !isDown(owner) && this.#claims.reaches(owner);
+      },
+      meter: (socket, listenerName) =>
+        traffic.meterClient(socket, { listenerName, host: hostOf(socket.remoteAddress), clientId: `zone=${config.rack}`, rack: undefined }),
+    });
+
+    const isTls = (listenerName: string) => config.listeners.some(({ name, security }) => name === listenerName && security?.tls);
+    this.#ports = new RelayPorts({
+      ...options,
+      accept: ({ owner, listenerName }, socket) => this.#outbound.accept(owner, { listenerName, isTls: isTls(listenerName) }, socket),
+    });
+    this.addresses = new RelayAddresses({ ...options, nodeId: config.nodeId, clientZones: traffic.clientZones });
+    const onUnreached = (owner: number): void => this.#outbound.close(owner);
+    this.#claims = new RelayClaims({ ...options, addresses: this.addresses, ports: this.#ports, onUnreached });
+    const routesHelp = "Brokers of other zones for which this broker is the relay.";
+    metrics.observedGauge("weir_relay_routes", routesHelp, () => this.#claims.listOwn().length);
+    const connectionsHelp = "Client connections that this broker relays to other zones.";
+    metrics.observedGauge("weir_relay_connections", connectionsHelp, () => this.#outbound.listEnds().length);
+  }
+
+  start(): void {
+    const { config, metadata } = this.#options;
+    const isInUse = (): boolean => {
+      const { routes, ports } = this.addresses.readEntries(metadata.image);
+      return findRelayPorts(config) !== undefined || routes.length + ports.length > 0 || !this.#outbound.isEmpty;
+    };
+    let isDue = true;
+    const claims = this.#tasks.every(
+      () => (isInUse() ? (isDue ? 0 : CHECK_EVERY_MS) : undefined),
+      () => {
+        isDue = false;
+        return this.#claims.check();
+      },
+    );
+    this.#checkSoon = () => {
+      isDue = true;
+      claims.reschedule();
+    };
+    // This task is apart from the claims, because those can wait for the bucket.
+    const lanes = this.#tasks.every(
+      () => (isInUse() ? CHECK_EVERY_MS : undefined),
+      () => {
+        this.addresses.refresh();
+        this.#outbound.check();
+      },
+    );
+    const lacksZoneBucket = (): boolean => config.zoneBuckets.length > 0 && !this.writer.hasZoneBucket && isInUse();
+    const bucket = this.#tasks.every(
+      () => (lacksZoneBucket() ? CHECK_EVERY_MS / 4 : undefined),
+      () => this.#takeZoneBucket(),
     );
     metadata.onChange(() => {
-      for (const check of checks) check.wake();
+      this.addresses.refresh();
+      this.#checkSoon();
+      for (const task of [lanes, bucket]) task.wake();
     });
-  }
-
-  /** True once this broker is shutting down. It then forwards no more requests that change state, such as Produce. */
-  get isDraining(): boolean {
-    return this.#isDraining;
-  }
-
-  /** Starts to accept the requests that relays forward to this broker as the leader. */
-  serve(openHandler: OpenLaneHandler): void {
-    const inbound = new InboundRelays(openHandler, {
-      ...this.#options,
-      parcels: this.reader,
-      buffers: this.buffers,
-      incoming: this.#makeBudget(),
-      onRepeated: (bytes) => {
-        this.#repeated.add(bytes);
-        this.#totals.repeatedBytes += bytes;
-      },
-    });
-    this.#inbound = inbound;
-    this.#options.streams.onStream((relay, connection) => inbound.accept(relay, connection), STREAM_BYTE);
-  }
-
-  count(api: "Produce" | "Fetch" | "ShareFetch", way: RelayWay, bytes: number): void {
-    this.#bytes.get(`${api} ${way}`)?.add(bytes);
-    if (way === "peer" && api !== "ShareFetch") this.#totals.failedBytes += bytes;
-    this.#options.countWork(bytes);
+    this.addresses.refresh();
   }
 
   reportCosts(): Omit<RelayCostFields, "bucketBytes" | "laneBytes"> {
@@ -180,46 +161,81 @@ export class Relay {
     return { ...counts, ...this.#totals, parcelDollars: this.#bill.dollars, laneShare: getSentShare() };
   }
 
-  /** Tracks a forwarded request, so that `drain` waits for its outcome. */
-  track<Outcome>(outcome: Promise<Outcome>): Promise<Outcome> {
-    const forget = (): void => void this.#forwarded.delete(outcome);
-    this.#forwarded.add(outcome);
-    outcome.then(forget, forget);
-    return outcome;
-  }
-
   /**
-   * Waits during a shutdown until the forwarded requests are answered, for at most `withinMs`. This must come before the broker leaves the
-   * cluster, because the leaders then disconnect it.
+   * Moves this relay's clients to other addresses, within `withinMs`. This must come before the broker leaves the cluster, because the
+   * owners then end its lanes.
    */
   async drain(withinMs: number): Promise<void> {
-    this.#isDraining = true;
-    if (this.#forwarded.size > 0) await withDeadline(this.#options.clock, withinMs, Promise.allSettled(this.#forwarded));
+    const untilMs = this.#options.clock.monotonicMs() + withinMs;
+    const isFinished = (): boolean => this.#outbound.listEnds().every((end) => end.isFinished);
+    this.#claims.isDraining = true;
+    this.#checkSoon();
+    if (isFinished()) return;
+    await this.#waitFor(() => this.#claims.listOwn().length === 0, DRAIN_MS.routes, untilMs);
+    await this.#waitFor(() => false, DRAIN_MS.clients, untilMs);
+    for (const port of this.#ports.list()) this.#ports.close(port);
+    for (const end of this.#outbound.listEnds()) end.leave();
+    await this.#waitFor(isFinished, DRAIN_MS.connections, untilMs);
+    // An idle client reads the addresses when its connection closes. All that it knows may lead to this machine.
+    await this.#waitFor(() => false, DRAIN_MS.refresh, untilMs);
+  }
+
+  /** Closes the connections that other relays bring to this broker, after their open responses. Its lanes end when it leaves the cluster. */
+  async drainRelayed(withinMs: number): Promise<void> {
+    const ends = this.#inbound.listEnds();
+    for (const end of ends) end.drain();
+    await this.#waitFor(() => ends.every(({ isGone }) => isGone), withinMs);
   }
 
   getWarnings(): readonly Condition[] {
-    return this.writer.getWarnings();
+    const { withoutPort } = this.#claims;
+    const text = `zone.relay.ports has no free port, so this broker is no relay for the brokers ${withoutPort.join(", ")}`;
+    return [...this.writer.getWarnings(), ...(withoutPort.length === 0 ? [] : [{ text }])];
   }
 
   /** Stops relaying, and ends all relayed client connections at once. */
   close(): void {
     this.#tasks.close();
-    this.channels.close();
-    this.#inbound?.close();
+    for (const port of this.#ports.list()) this.#ports.close(port);
+    this.#outbound.close();
+    this.#inbound.close();
     this.writer.stop();
   }
 
-  #check(): void {
-    this.routes.refresh();
-    this.channels.check();
+  #makeReports(): Pick<OutboundLanesOptions, "count" | "onRepeated" | "onDamaged"> {
+    const { metrics, logger } = this.#options;
+    const help =
+      "Bytes of Produce requests that this broker has sent as a relay, and of fetched records that it has sent to relays. Those by way of `lane` have crossed zones, because that was cheaper or faster than the bucket. Those by way of `peer` have crossed because the bucket failed.";
+    const counters = new Map<string, Counter>();
+    for (const name of COUNTED_WAYS) {
+      const [api = "", way = ""] = name.split(" ");
+      counters.set(name, metrics.counter("weir_relay_bytes_total", help, { api, way }));
+    }
+    const repeated = metrics.counter(
+      "weir_relay_repeated_bytes_total",
+      "Bytes of fetched records that this leader did not send to a relay again, because that relay had them from another consumer.",
+    );
+    return {
+      count: (api, way: CountedWay, bytes) => {
+        counters.get(`${api} ${way}`)?.add(bytes);
+        if (way === "peer") this.#totals.failedBytes += bytes;
+      },
+      onRepeated: (bytes) => {
+        repeated.add(bytes);
+        this.#totals.repeatedBytes += bytes;
+      },
+      onDamaged: (reason) => logger.warn("peer.stream-damaged", `a lane was closed, because it has delivered ${reason}`, { kind: "relay" }),
+    };
+  }
+
+  async #waitFor(isDone: () => boolean, withinMs: number, untilMs = Number.POSITIVE_INFINITY): Promise<void> {
+    const { clock } = this.#options;
+    const endMs = Math.min(clock.monotonicMs() + withinMs, untilMs);
+    while (!isDone() && !this.#tasks.isClosed && clock.monotonicMs() < endMs) await clock.sleep(DRAIN_CHECK_MS);
   }
 
   async #takeZoneBucket(): Promise<void> {
     const store = await this.zoneStores.tryOpenOwn();
     if (store !== undefined) this.writer.useZoneBucket(store);
-  }
-
-  #makeBudget(): MemoryBudget {
-    return new MemoryBudget(Math.ceil(this.#options.config.requestMemoryBytes / 2));
   }
 }

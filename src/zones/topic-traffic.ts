@@ -2,7 +2,7 @@
  * Counts, for each topic, how many bytes stay in a zone, cross zones, or pass between zones through the bucket. It also counts how many
  * parcels the bytes of other zones would take, from which `weir cluster cost` estimates what relays would save.
  *
- * Records for share groups are counted separately, because they cross zones even if the topic is relayed. The file also estimates how many
+ * Records for share groups are counted separately, because they cross zones even through a relay. The file also estimates how many
  * PUTs a WAL in S3 Express One Zone (`wal=express:`) takes, or would take.
  */
 import type { Clock } from "../base/clock.ts";
@@ -17,6 +17,7 @@ import {
 import { WalObjectCount } from "../storage/wal/sides/object-count.ts";
 import type { ClientZones, ZoneClient } from "./client-zones.ts";
 import type { KnownZones } from "./known-zones.ts";
+import type { RelayedWay } from "./relayed-clients.ts";
 
 /**
  * When the traffic counters have entries for this many topics, those of deleted topics are removed. After that, this cleanup runs whenever
@@ -28,8 +29,7 @@ type RecordPaths = { -readonly [Path in keyof RecordPathFields]: number };
 
 /** The part of a request's context that says where its client is. */
 export interface CountedRequest extends ZoneClient {
-  readonly connection: ZoneClient["connection"] & { readonly rack?: string | undefined };
-  readonly relayed?: { readonly isOnLane?: boolean } | undefined;
+  readonly connection: ZoneClient["connection"] & { readonly rack?: string | undefined; readonly relayed?: unknown };
 }
 
 interface CountedTopic {
@@ -81,25 +81,29 @@ export class TopicTraffic {
     this.#walObjects = new WalObjectCount({ ...ZONE_BUCKET_TIMING, intervalMs: parts.expressMs });
   }
 
-  countProduced(request: CountedRequest, topic: CountedTopic, bytes: number, hasKeys = false): void {
+  /** `way` matters only for a relayed client. */
+  countProduced(request: CountedRequest, topic: CountedTopic, bytes: number, hasKeys = false, way: RelayedWay = "lane"): void {
     const { zones, clock } = this.#parts;
     if (zones.own === undefined) return;
     this.#walObjects.add(bytes, clock.monotonicMs());
-    this.#count(request, topic, bytes, false, hasKeys);
+    this.#count(request, topic, bytes, way, false, hasKeys);
   }
 
-  countFetched(request: CountedRequest, topic: CountedTopic, bytes: number, isForShareGroup = false): void {
+  countFetched(request: CountedRequest, topic: CountedTopic, bytes: number, isForShareGroup = false, way: RelayedWay = "lane"): void {
     if (this.#parts.zones.own === undefined) return;
     if (isForShareGroup) this.#countShared(request, topic, bytes);
-    else this.#count(request, topic, bytes, true);
+    else this.#count(request, topic, bytes, way, true);
   }
 
-  /** Takes back fetched bytes that were counted as relayed, because the relay could not read them from the bucket. */
-  takeBackFetched({ topicId }: CountedTopic, bytes: number): void {
-    const fetched = this.#topics.get(topicId)?.fetched;
-    if (fetched === undefined || fetched.relayed < bytes) return;
-    fetched.relayed -= bytes;
+  /** Corrects the counts of fetched bytes that should have taken the bucket, and have taken a lane. */
+  moveToLane({ topicId }: CountedTopic, bytes: number): void {
+    const counts = this.#topics.get(topicId);
+    if (counts === undefined || counts.fetched.relayed < bytes) return;
+    counts.fetched.relayed -= bytes;
+    counts.fetched.crossed += bytes;
+    counts.onLanes.fetched += bytes;
     this.carried.bucketBytes -= bytes;
+    this.carried.laneBytes += bytes;
   }
 
   /** The number of parcels that the bytes of all topics would take. */
@@ -125,16 +129,23 @@ export class TopicTraffic {
     return structuredClone(this.#topics.get(topicId));
   }
 
-  #count(request: CountedRequest, { topicId, isInternal }: CountedTopic, bytes: number, isFetch: boolean, hasKeys = false): void {
-    // Internal topics are not counted, because their records are never relayed between zones through a bucket.
+  #count(
+    request: CountedRequest,
+    { topicId, isInternal }: CountedTopic,
+    bytes: number,
+    way: RelayedWay,
+    isFetch: boolean,
+    hasKeys = false,
+  ): void {
     if (isInternal || bytes === 0) return;
     const counts = this.#topics.get(topicId) ?? this.#add(topicId);
-    const path = this.#findPath(request);
+    const path = this.#findPath(request, way);
     (isFetch ? counts.fetched : counts.produced)[path] += bytes;
     if (hasKeys) counts.keyedBytes += bytes;
     if (path === "local" || path === "unknown") return;
-    if (request.relayed !== undefined) this.carried[path === "relayed" ? "bucketBytes" : "laneBytes"] += bytes;
-    if (request.relayed?.isOnLane === true) counts.onLanes[isFetch ? "fetched" : "produced"] += bytes;
+    const isRelayed = request.connection.relayed !== undefined;
+    if (isRelayed) this.carried[path === "relayed" ? "bucketBytes" : "laneBytes"] += bytes;
+    if (isRelayed && path === "crossed") counts.onLanes[isFetch ? "fetched" : "produced"] += bytes;
     const { clock, parcels } = this.#parts;
     parcels.add(bytes, clock.monotonicMs(), isFetch);
   }
@@ -142,15 +153,12 @@ export class TopicTraffic {
   #countShared(request: CountedRequest, { topicId, isInternal }: CountedTopic, bytes: number): void {
     if (isInternal || bytes === 0) return;
     const counts = this.#topics.get(topicId) ?? this.#add(topicId);
-    const path = this.#findPath(request);
     counts.shareFetched ??= newPaths();
-    // Records for share groups cross zones even if the topic is relayed. The relay in the client's zone gets them directly from the
-    // leader, not through the object store.
-    counts.shareFetched[path === "relayed" ? "crossed" : path] += bytes;
+    counts.shareFetched[this.#findPath(request, "lane")] += bytes;
   }
 
-  #findPath(request: CountedRequest): keyof RecordPaths {
-    if (request.relayed !== undefined) return request.relayed.isOnLane === true ? "crossed" : "relayed";
+  #findPath(request: CountedRequest, way: RelayedWay): keyof RecordPaths {
+    if (request.connection.relayed !== undefined) return way === "lane" ? "crossed" : "relayed";
     const { zones, clientZones } = this.#parts;
     const zone = zones.labelOf(clientZones.find(request, request.connection.rack));
     if (zone === zones.own) return "local";

@@ -8,7 +8,7 @@
  *
  * Example: 1 MB/s that does not compress costs $52 a month over lanes, and $129 in 40 parcels a second. 10 MB/s cost $518 and $218.
  *
- * Clients do not notice the choice. A lane keeps its order when the way changes (`lanes/relay-lane.ts`).
+ * Clients do not notice the choice. A connection keeps its order when the way changes (`lanes/lane-pipe.ts`).
  */
 import type { Clock } from "../base/clock.ts";
 import { FadingSum } from "../base/rates/fading-sum.ts";
@@ -53,7 +53,7 @@ export class WayChoice {
     return this.#areParcelsCheaper;
   }
 
-  /** Counts a request that is about to be forwarded to its owner. */
+  /** Counts bytes of Produce requests that are about to be sent to their owner. */
   noteProduced(owner: number, bytes: number): void {
     this.#note(2 * owner, { written: bytes, read: bytes, onLane: bytes });
   }

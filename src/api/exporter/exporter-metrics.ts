@@ -27,7 +27,6 @@ export interface ExporterSources extends GroupSources {
   readonly clock: GroupSources["clock"] & ReplicaSources["clock"];
   readonly metadata: Pick<ClusterMetadata, "image">;
   readonly admin: Pick<ClusterAdmin, "isDown">;
-  readonly relay: ReplicaSources["relay"];
   readonly partitions: Pick<PartitionRegistry, "find" | "isFrozen">;
   readonly storage: Pick<MovableStorage, "getWaitingBytes">;
 }

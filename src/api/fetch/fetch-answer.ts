@@ -43,10 +43,7 @@ export function groupByTopic(reads: readonly TargetRead[], partitions: readonly 
   return topics;
 }
 
-/**
- * Explains OFFSET_OUT_OF_RANGE for operators. The text leaves out the log's start and end offsets if this broker only forwarded the fetch
- * to the leader, because it does not know them then.
- */
+/** Explains OFFSET_OUT_OF_RANGE for operators. */
 function describeRange({ target: { fetchOffset, partition }, log }: TargetRead): string {
   const asked = `the consumer asked for offset ${fetchOffset} of partition ${partition}`;
   if (log === undefined) return `${asked}, which does not have it`;
@@ -56,8 +53,7 @@ function describeRange({ target: { fetchOffset, partition }, log }: TargetRead):
 }
 
 export function describePartition(one: TargetRead, apiVersion: number, isReadCommitted: boolean): PartitionData {
-  const { errorCode, slice, divergingEpoch } = one;
-  const ends = one.ends ?? one.log;
+  const { errorCode, slice, divergingEpoch, log } = one;
   // This literal is cheaper than `newPartitionData`, which allocates five objects. That matters because a client without a fetch session
   // gets all its partitions in every response.
   const data: PartitionData = {
@@ -73,7 +69,7 @@ export function describePartition(one: TargetRead, apiVersion: number, isReadCom
     preferredReadReplica: -1,
     records: NO_RECORDS,
   };
-  if (errorCode !== ErrorCodes.NONE || ends === undefined) {
+  if (errorCode !== ErrorCodes.NONE || log === undefined) {
     // Clients of v5 and below do not know KAFKA_STORAGE_ERROR and would not retry.
     const isUnknownToClient = errorCode === ErrorCodes.KAFKA_STORAGE_ERROR && apiVersion <= 5;
     data.errorCode = isUnknownToClient ? ErrorCodes.NOT_LEADER_OR_FOLLOWER : errorCode;
@@ -81,11 +77,10 @@ export function describePartition(one: TargetRead, apiVersion: number, isReadCom
     if (errorCode === ErrorCodes.OFFSET_OUT_OF_RANGE) attachReasonText(data, describeRange(one));
     return data;
   }
-  const { highWatermark, lastStableOffset, logStartOffset } = ends;
+  const { highWatermark, lastStableOffset, logStartOffset } = log;
   data.highWatermark = BigInt(highWatermark);
   data.lastStableOffset = lastStableOffset === highWatermark ? data.highWatermark : BigInt(lastStableOffset);
   data.logStartOffset = BigInt(logStartOffset);
-  data.preferredReadReplica = one.replica ?? -1;
   // As in Kafka, a partition with a diverging epoch gets no list of aborted transactions, because no records are read for it.
   if (isReadCommitted && divergingEpoch === undefined)
     data.abortedTransactions = one.aborted.length === 0 ? NONE_ABORTED : one.aborted.map(describeAborted);

@@ -20,16 +20,14 @@ import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { MAX_PENDING_ENTRIES } from "../../protocol/lists/write-lists.ts";
 import { ZERO_UUID } from "../../protocol/reader.ts";
 import { BATCH_HEADER_BYTES } from "../../protocol/record-batch.ts";
-import { findCachedRange, resolveRange } from "../../storage/stream/paged-ranges.ts";
 import type { ReadLimits, RecordsSlice } from "../../storage/types.ts";
 import type { RequestContext } from "../handler.ts";
 import { isAllowed, mayUseRecords, PERMISSIONS } from "../permissions.ts";
 import { codeForEpoch, codeOfUnavailable, findServedLog } from "../served-log.ts";
 import type { ApiServices } from "../services.ts";
 import { beginInRotation, endsWithWalWindow, findColdRotation, orderByAge } from "./cold-rotation.ts";
-import { type NamedRanges, nameRanges } from "./fetch-ranges.ts";
 
-type Services = Pick<ApiServices, "authorizer" | "clock" | "config" | "logger" | "metadata" | "partitions" | "ranges">;
+type Services = Pick<ApiServices, "authorizer" | "clock" | "config" | "logger" | "metadata" | "partitions">;
 
 const NONE_ABORTED: readonly AbortedStart[] = [];
 const MAX_COLD_READS = 16;
@@ -68,19 +66,9 @@ export interface TargetRead {
    */
   isUnverified: boolean;
   log: PartitionLog | undefined;
-  /**
-   * The log's offsets as the partition's leader reported them. They are set in place of `log` if this broker forwarded the fetch to the
-   * leader.
-   */
-  ends: LogEnds | undefined;
   slice: RecordsSlice | undefined;
-  /**
-   * The locations of the records in the object store, and an estimate of their size. They are set in place of `slice` if the fetch was
-   * forwarded by another broker, which reads the objects itself.
-   */
-  named: { readonly records: NamedRanges; readonly sizeBytes: number } | undefined;
-  /** The node id of the relay that the client should read from. It is sent as the preferred read replica. */
-  replica: number | undefined;
+  /** True if the records were not in the WAL's memory. */
+  isCold: boolean;
   /** The offset at which the read continues. It is the fetch offset, or a later offset if no record lies between them. */
   fromOffset: number;
   /** The aborted transactions that may have records in `slice`. They are listed only for read_committed. */
@@ -109,15 +97,6 @@ export interface FetchReadOptions {
   readonly maxBytes: number;
   /** The request's `minBytes`. With fewer bytes, the fetch would wait for more. */
   readonly minBytes?: number;
-  /** Returns the node id of the relay from which the client should read this topic, if there is one. */
-  readonly findReplica?: ((topic: TopicView) => number | undefined) | undefined;
-  /**
-   * Returns true if the response should give the locations of this partition's uploaded records in the object store, instead of the records
-   * themselves (`fetch-ranges.ts`).
-   */
-  readonly namesRanges?: (target: FetchTarget) => boolean;
-  /** If true, locations are given only for records that are not in memory, for which this broker would wait for the object store too. */
-  readonly namesOnlyCold?: boolean;
 }
 
 export function isSameTopic(left: FetchTarget, right: FetchTarget): boolean {
@@ -135,8 +114,8 @@ export function releaseRead(read: FetchRead): void {
  * Returns true if the fetch offset is below the end of the log, but there are no records from that offset on. Log compaction can cause
  * that.
  */
-export function isInLastGap({ errorCode, slice, replica, target, fromOffset, seenEnd }: TargetRead): boolean {
-  return errorCode === ErrorCodes.NONE && (slice ?? replica) === undefined && fromOffset > target.fetchOffset && fromOffset >= seenEnd;
+export function isInLastGap({ errorCode, slice, target, fromOffset, seenEnd }: TargetRead): boolean {
+  return errorCode === ErrorCodes.NONE && slice === undefined && fromOffset > target.fetchOffset && fromOffset >= seenEnd;
 }
 
 /**
@@ -173,7 +152,7 @@ export function tryReadTargets(services: Services, targets: readonly FetchTarget
   const read = startRead(services, targets, options);
   if (read.reads.some(mayNeedWait)) return undefined;
   const isCold = (one: TargetRead): boolean =>
-    isReadable(one) && checkPosition(one, options.isReadCommitted) && !tryReadOne(services, read, one, options);
+    isReadable(one) && checkPosition(one, options.isReadCommitted) && !tryReadOne(read, one, options);
   if (!read.reads.some(isCold)) return noteUrgency(read);
   releaseRead(read);
   return undefined;
@@ -220,10 +199,8 @@ function readLogs(services: Services, read: FetchRead, options: FetchReadOptions
   /** The first partition of the request that has records to return, but only if those records are not in memory. */
   let first: TargetRead | undefined;
   for (const one of read.reads) {
-    if (!isReadable(one)) continue;
-    const hasRecords = checkPosition(one, options.isReadCommitted);
-    if (trySendToReplica(one, options) || !hasRecords) continue;
-    if (!tryReadOne(services, read, one, options) && cold.push(one) === 1 && read.bytes === 0) first = one;
+    if (!isReadable(one) || !checkPosition(one, options.isReadCommitted)) continue;
+    if (!tryReadOne(read, one, options) && cold.push(one) === 1 && read.bytes === 0) first = one;
   }
   return cold.length === 0 ? noteUrgency(read) : finishCold(services, read, cold, first, options);
 }
@@ -291,10 +268,8 @@ export function newTargetRead(target: FetchTarget): TargetRead {
     isUrgent: false,
     isUnverified: false,
     log: undefined,
-    ends: undefined,
     slice: undefined,
-    named: undefined,
-    replica: undefined,
+    isCold: false,
     fromOffset: target.fetchOffset,
     aborted: NONE_ABORTED,
     divergingEpoch: undefined,
@@ -448,48 +423,20 @@ export function checkLeaderEpoch(requested: number, current: number): number {
   return requested < current ? ErrorCodes.FENCED_LEADER_EPOCH : ErrorCodes.UNKNOWN_LEADER_EPOCH;
 }
 
-/**
- * Sets the partition's preferred read replica, and returns whether there is one. As in Kafka, this is done only if the fetch offset is
- * valid. A client whose offset the replica rejects returns to the leader, and must get the error there.
- */
-function trySendToReplica(one: TargetRead, { findReplica }: FetchReadOptions): boolean {
-  if (findReplica === undefined || one.isUrgent || one.topic === undefined) return false;
-  one.replica = findReplica(one.topic);
-  one.isUrgent = one.replica !== undefined;
-  return one.isUrgent;
-}
-
 /** Reads one partition from memory. Returns false if its first batch is not in memory. */
-function tryReadOne(services: Services, read: FetchRead, one: TargetRead & { log: PartitionLog }, options: FetchReadOptions): boolean {
+function tryReadOne(read: FetchRead, one: TargetRead & { log: PartitionLog }, options: FetchReadOptions): boolean {
   const left = Math.min(one.target.maxBytes, options.maxBytes - read.bytes);
   const atLeastOneBatch = read.bytes === 0;
   if (left <= 0 && !atLeastOneBatch) return true;
-  const limits = { endOffset: one.seenEnd, maxBytes: Math.max(left, 0), atLeastOneBatch };
-  if (!options.namesOnlyCold && tryName(services, read, one, limits, options)) return true;
-  const bounds = { endOffset: limits.endOffset, maxBytes: limits.maxBytes, atLeastOneBatch, emptyBatchBytes: BATCH_HEADER_BYTES };
+  const bounds = { endOffset: one.seenEnd, maxBytes: Math.max(left, 0), atLeastOneBatch, emptyBatchBytes: BATCH_HEADER_BYTES };
   let slice = one.log.tryRead(one.fromOffset, bounds);
   while (slice?.sizeBytes === 0 && slice.nextOffset > one.fromOffset) {
     one.fromOffset = slice.nextOffset;
     slice.release();
     slice = one.log.tryRead(one.fromOffset, bounds);
   }
-  if (slice === undefined) return options.namesOnlyCold === true && tryName(services, read, one, limits, options);
+  if (slice === undefined) return false;
   take(read, one, one.log, slice, options.isReadCommitted);
-  return true;
-}
-
-function tryName(
-  services: Services,
-  read: FetchRead,
-  one: TargetRead & { log: PartitionLog },
-  limits: ReadLimits,
-  options: FetchReadOptions,
-): boolean {
-  const found = options.namesRanges?.(one.target) && nameRanges(services.ranges, one.log, one.fromOffset, limits, options.isReadCommitted);
-  if (!found) return false;
-  one.named = { records: found.named, sizeBytes: found.sizeBytes };
-  one.aborted = found.aborted;
-  read.bytes += found.sizeBytes;
   return true;
 }
 
@@ -515,10 +462,10 @@ function readCold(
   const coldBytes = Math.floor(services.config.catchUpMemoryBytes / 2);
   const maxBytes = Math.min(asked.maxBytes, read.bytes + coldBytes);
   const options = { ...asked, maxBytes };
-  const { namesRanges, context, minBytes = 1 } = options;
-  const rotation = namesRanges === undefined && cold.length > 1 ? findColdRotation(context.connection, services.clock) : undefined;
+  const { context, minBytes = 1 } = options;
+  const rotation = cold.length > 1 ? findColdRotation(context.connection, services.clock) : undefined;
   // While the response is empty, whichever partition is read first gets a whole batch. So the consumer still makes progress.
-  orderByAge(cold, read.bytes === 0 && (rotation !== undefined || namesRanges !== undefined));
+  orderByAge(cold, read.bytes === 0 && rotation !== undefined);
   if (rotation === undefined) return readGroups(services, read, cold, first, options);
   return rotation.read({
     cold,
@@ -563,17 +510,17 @@ async function readGroups(
  * `first` was still being read from storage, because `first` always gets one complete batch (KIP-74).
  */
 function makeRoomFor(first: TargetRead, read: FetchRead, maxBytes: number): void {
-  if ((first.slice ?? first.named) === undefined) return;
+  if (first.slice === undefined) return;
   for (const one of read.reads.toReversed()) {
     if (read.bytes <= maxBytes || one === first) return;
-    read.bytes -= (one.slice ?? one.named)?.sizeBytes ?? 0;
+    read.bytes -= one.slice?.sizeBytes ?? 0;
     dropRecords(one);
   }
 }
 
 export function dropRecords(one: TargetRead): TargetRead {
   one.slice?.release();
-  return Object.assign(one, { slice: undefined, named: undefined, aborted: [] });
+  return Object.assign(one, { slice: undefined, aborted: [] });
 }
 
 async function readColdOne(
@@ -586,15 +533,11 @@ async function readColdOne(
 ): Promise<void> {
   if (!isReadable(one)) return;
   const { log } = one;
+  one.isCold = true;
   const { context, isReadCommitted, streamsInRotation } = options;
   const signal = context.connection.closed;
   const maxBytes = Math.max(0, Math.min(one.target.maxBytes, share));
   try {
-    if (options.namesRanges?.(one.target) && findCachedRange(services.ranges, log, one.fromOffset)?.page !== undefined) {
-      await resolveRange(services.ranges, log, one.fromOffset);
-      if (!checkPosition(one, isReadCommitted) || (maxBytes === 0 && !atLeastOneBatch)) return;
-      if (tryName(services, read, one, { endOffset: one.seenEnd, maxBytes, atLeastOneBatch }, options)) return;
-    }
     const limits = { endOffset: one.seenEnd, maxBytes, atLeastOneBatch, emptyBatchBytes: BATCH_HEADER_BYTES, streamsInRotation };
     while (one.fromOffset < one.seenEnd) {
       const { fromOffset } = one;

@@ -28,7 +28,7 @@ import type { SessionPartitions } from "./session-partitions.ts";
 
 export type FetchWaitServices = Pick<
   ApiServices,
-  "authorizer" | "clock" | "config" | "crc32c" | "fencing" | "logger" | "metadata" | "partitions" | "ranges" | "waiters"
+  "authorizer" | "clock" | "config" | "crc32c" | "fencing" | "logger" | "metadata" | "partitions" | "waiters"
 >;
 
 /** A fetch in a session. A later request has used the session if the two epochs differ. */

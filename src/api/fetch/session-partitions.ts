@@ -6,9 +6,6 @@
  * wakes when new records become visible, when the log start moves, and when the log is handed over or closed. It also wakes when a request
  * lists it, and when the client may no longer read its topic.
  *
- * At a relay, a partition whose leader is in another zone is *remote*. It is never listed as awake. The relay keeps reading it from the
- * leader, and `route` gives it to the relay again only if it has been woken.
- *
  * Invariant: a partition that sleeps is among the waiters of its log.
  */
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
@@ -26,22 +23,8 @@ export interface PartitionResult {
   readonly highWatermark: number;
   readonly logStartOffset: number;
   readonly recordsBytes: number;
-  /** True if the result has a diverging epoch or a preferred read replica. */
+  /** True if the result has a diverging epoch. */
   readonly isDiverging: boolean;
-  /** It is needed only for remote partitions. */
-  readonly target?: PartitionName;
-}
-
-/** A partition of a Fetch, with its position in the order in which partitions are served. */
-export interface Turn {
-  readonly target: FetchTarget;
-  readonly turn: number;
-}
-
-/** A relay's reading of one remote partition. */
-export interface RemoteReading {
-  /** Called when the session no longer reads the partition this way. */
-  stop(): void;
 }
 
 /**
@@ -72,7 +55,6 @@ class Member implements FetchWaiter {
   logStartOffset = -1;
   isAwake = false;
   isInList = false;
-  remote: RemoteReading | undefined;
 
   constructor(session: SessionPartitions, topic: SessionTopic, target: FetchTarget, turn: number) {
     this.#session = session;
@@ -125,9 +107,6 @@ export class SessionPartitions {
   #awake: Member[] = [];
   /** The partitions that the current fetch reads, as `listAwake` last returned them. */
   #listed: readonly Member[] = [];
-  /** The remote partitions that must be routed again. */
-  readonly #awakeRemote = new Set<Member>();
-  #remoteCount = 0;
   #size = 0;
   #weight = 0;
   #awakeCount = 0;
@@ -149,12 +128,7 @@ export class SessionPartitions {
   }
 
   get hasSleepers(): boolean {
-    return this.#awakeCount + this.#remoteCount < this.#size;
-  }
-
-  /** Whether any partition is not remote. */
-  get hasLocal(): boolean {
-    return this.#remoteCount < this.#size;
+    return this.#awakeCount < this.#size;
   }
 
   /** True if a partition has changed, and so needs a read, since the last call of `listAwake`. */
@@ -186,20 +160,12 @@ export class SessionPartitions {
     const topic = this.#topics.get(this.#keyOf(name));
     const member = topic?.members.get(name.partition);
     if (topic === undefined || member === undefined) return;
-    this.#setRemote(member, undefined);
     member.follow(undefined);
     this.#putToSleep(member);
     this.#size -= 1;
     this.#weight -= weighPartition(this.#keyOf(name));
     topic.members.delete(name.partition);
     if (topic.members.size === 0) this.#topics.delete(this.#keyOf(name));
-  }
-
-  /** Offers each partition that has been woken to a relay. `tryRead` returns undefined for one that this broker must read itself. */
-  route(tryRead: (partition: Turn) => RemoteReading | undefined): void {
-    for (const member of [...this.#awakeRemote]) this.#setRemote(member, undefined);
-    for (const member of this.#awake) if (member.isAwake) this.#setRemote(member, tryRead(member));
-    this.listAwake();
   }
 
   /**
@@ -250,11 +216,9 @@ export class SessionPartitions {
 
   /**
    * Returns, for each result, whether the incremental response must include it. Partitions that have returned records move to the end of
-   * the order in which partitions are served. The results of remote partitions follow those of the listed ones.
+   * the order in which partitions are served.
    */
   select(results: readonly PartitionResult[]): boolean[] {
-    if (results.length > this.#listed.length)
-      this.#listed = [...this.#listed, ...results.slice(this.#listed.length).map(({ target }) => this.#find(target!)!)];
     const selected = results.map((result, index) => {
       const known = this.#listed[index] as Member;
       const isNews =
@@ -292,29 +256,12 @@ export class SessionPartitions {
   }
 
   wakeMember(member: Member): void {
-    if (member.remote !== undefined) this.#awakeRemote.add(member);
-    if (member.isAwake || member.remote !== undefined) return;
+    if (member.isAwake) return;
     member.isAwake = true;
     this.#awakeCount += 1;
     this.#hasWoken = true;
     if (!member.isInList) this.#awake.push(member);
     member.isInList = true;
-  }
-
-  /** A partition that stops being remote is awake. */
-  #setRemote(member: Member, remote: RemoteReading | undefined): void {
-    if (member.remote === remote) return;
-    member.remote?.stop();
-    member.remote = remote;
-    this.#awakeRemote.delete(member);
-    this.#remoteCount += remote === undefined ? -1 : 1;
-    member.follow(undefined);
-    if (remote === undefined) this.wakeMember(member);
-    else this.#putToSleep(member);
-  }
-
-  #find(name: PartitionName): Member | undefined {
-    return this.#topics.get(this.#keyOf(name))?.members.get(name.partition);
   }
 
   #putToSleep(member: Member): void {

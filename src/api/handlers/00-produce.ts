@@ -323,7 +323,7 @@ export class ProduceHandler implements ProduceServer {
         this.order.noteRefused([append]);
         continue;
       }
-      const outcome = this.order.holdsBack(append, log, produce.context) ? NOT_OWNER : log.append(batch, reservation, nowMs, guard, owner);
+      const outcome = this.order.holdsBack(append, log) ? NOT_OWNER : log.append(batch, reservation, nowMs, guard, owner);
       if (outcome.kind === "appended") {
         produce.needsDurability = true;
         this.order.noteAppended(append);
@@ -333,7 +333,7 @@ export class ProduceHandler implements ProduceServer {
         answer.logStartOffset = BigInt(log.logStartOffset);
         this.counts.countProduced(produce.context, append.topic, batch.bytes.length, batch.hasKeys);
       } else {
-        const isEarly = outcome.kind === "out-of-order" && this.order.isEarly(append, log, produce.context);
+        const isEarly = outcome.kind === "out-of-order" && this.order.isEarly(append, log);
         answerNotAppended(produce, append, log, isEarly ? NOT_OWNER : outcome, this.#services.metadata.image);
       }
     }

@@ -18,8 +18,7 @@
  * - Overload: on a saturated network, a lagging consumer gets a share of the bandwidth (`flow/catch-up-share.ts`). Only bytes that are sent
  *   count towards it. While the event loop is busy, a consumer that is up to date gets fewer and larger responses
  *   (`flow/fetch-interval.ts`).
- * - Zones: for a relayed topic, the leader sends a client in another zone to the relay there (KIP-392). The relay fetches from the
- *   leader (`fetch/fetch-routes.ts`).
+ * - Zones: no preferred read replica is named (KIP-392). A relay changes only the leader's address, and takes its records by their own way.
  * - Followers: Weir has none. A client that sends a replica id is served like a consumer. The fields for followers (log start offset,
  *   directory id, high watermark) are ignored.
  */
@@ -40,10 +39,9 @@ import type { Counter } from "../../telemetry/telemetry.ts";
 import { listNodeEndpoints } from "../answers.ts";
 import { describePartition, groupByTopic } from "../fetch/fetch-answer.ts";
 import { type FetchRead, type FetchTarget, releaseRead, type TargetRead, UNKNOWN_ENDS } from "../fetch/fetch-read.ts";
-import type { FetchRoutes } from "../fetch/fetch-routes.ts";
 import { FetchSessions, NO_SESSION, type OpenFetch } from "../fetch/fetch-sessions.ts";
 import { countTargets, listForgotten, listTargets } from "../fetch/fetch-targets.ts";
-import { type FetchWaitOptions, type FetchWaitServices, readWhenEnough } from "../fetch/fetch-wait.ts";
+import { type FetchWaitServices, readWhenEnough } from "../fetch/fetch-wait.ts";
 import { RepeatedFetches } from "../fetch/repeated-fetches.ts";
 import type { PartitionResult } from "../fetch/session-partitions.ts";
 import { BaseHandler, hasClosed, type RequestContext } from "../handler.ts";
@@ -52,7 +50,7 @@ import { measureRead, type RecordCountServices, RecordCounts } from "../topics/r
 
 type Services = FetchWaitServices &
   RecordCountServices &
-  Pick<ApiServices, "clientState" | "fetchInterval" | "quotas" | "random" | "storage">;
+  Pick<ApiServices, "addresses" | "clientState" | "fetchInterval" | "quotas" | "random" | "storage">;
 
 export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchResponse> {
   readonly api: typeof fetchApi;
@@ -63,11 +61,10 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
   readonly #counts: RecordCounts;
   readonly #sessions: FetchSessions;
   readonly #repeated: RepeatedFetches;
-  readonly #routes: FetchRoutes | undefined;
   readonly #maxBytes: number;
   readonly #bytesOut: Counter;
 
-  constructor(services: Services, routes: FetchRoutes | undefined) {
+  constructor(services: Services) {
     super(services);
     const { config, clock, random, metrics, waiters } = services;
     this.#counts = new RecordCounts(services);
@@ -79,7 +76,6 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
       read: () => ({ items: this.#sessions.size, limitItems }),
       listOwners: () => this.#sessions.listOpeners(),
     });
-    this.#routes = routes;
     this.#maxBytes = config.getNumber("fetch.max.bytes");
     this.#bytesOut = metrics.counter("weir_fetched_bytes_total", "Bytes of record batches returned to fetches.");
     this.#repeated = new RepeatedFetches({ services, counts: this.#counts, bytesOut: this.#bytesOut, serve: this.#serve.bind(this) });
@@ -97,13 +93,13 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
   }
 
   /**
-   * Returns whether equal requests can share one response. They cannot if it depends on a fetch session, on the client's zone, or on the
-   * client's share of a saturated network.
+   * Returns whether equal requests can share one response. They cannot if it depends on a fetch session, or on the client's share of a
+   * saturated network. A relayed client needs its own too, because its records may take another way than the other bytes.
    */
   #mayShare(request: FetchRequest, context: RequestContext): boolean {
     const { storage } = this.services;
     const { sessionId, sessionEpoch } = request;
-    if (sessionId !== NO_SESSION || this.#routes?.wasInUse === true) return false;
+    if (sessionId !== NO_SESSION || context.connection.relayed !== undefined) return false;
     if (storage.admission.catchUp.findLimit(context.connection) !== undefined) return false;
     return sessionEpoch === CLOSING_EPOCH || (sessionEpoch === OPENING_EPOCH && !this.#sessions.hasRoom(countTargets(request)));
   }
@@ -145,25 +141,18 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
       maxWaitMs: request.maxWaitMs,
       waitedMs: waitedMs + Math.max(paceMs, 0),
       stopWaiting: context.stopWaiting ?? context.connection.closed,
-      findReplica: this.#routes?.chooseReplicas(context, request.rackId),
     };
     const pauseMs = Math.max(Math.ceil(share?.pauseMs ?? 0), paceMs);
     if (pauseMs > 0) await waiters.wait([], 1, pauseMs, options.stopWaiting);
-    const read = await this.#read(fetch, options);
+    const read = await readWhenEnough(this.services, fetch.kind === "incremental" ? fetch : fetch.targets, options);
     if (hasClosed(context.connection)) {
       releaseRead(read);
       return undefined;
     }
-    this.#routes?.followReplicas(read, context, request.rackId);
     const behind = listBehind(read);
     catchUp.noteResponse(context.connection, read.bytes, behind);
-    if (read.bytes > 0 && behind === undefined && !read.reads.some(isRelayed)) fetchInterval.noteUpToDate(context.connection);
+    if (read.bytes > 0 && behind === undefined) fetchInterval.noteUpToDate(context.connection);
     return this.#answer(fetch, read, context, isReadCommitted);
-  }
-
-  #read(fetch: OpenFetch, options: FetchWaitOptions): Promise<FetchRead> {
-    const wanted = fetch.kind === "incremental" ? fetch : fetch.targets;
-    return this.#routes?.tryRead(wanted, options) ?? readWhenEnough(this.services, wanted, options);
   }
 
   #answer(fetch: OpenFetch, read: FetchRead, context: RequestContext, isReadCommitted: boolean): FetchResponse {
@@ -191,11 +180,10 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
     response.responses = groupByTopic(told, partitions);
     if (context.apiVersion >= 16) this.#addLeaders(response, told, partitions, context);
     this.#bytesOut.add(read.bytes);
-    for (const { log, slice, topic } of read.reads) {
-      // `log` is undefined if this broker only fetched the records from their leader on the client's behalf. The leader counts those
-      // records.
-      if (slice !== undefined && log !== undefined) this.#counts.countFetched(context, topic, log, measureRead(slice));
-    }
+    const ways = context.connection.relayed?.planFetched(read.reads);
+    read.reads.forEach(({ log, slice, topic }, index) => {
+      if (slice !== undefined) this.#counts.countFetched(context, topic, log, measureRead(slice), ways?.[index]);
+    });
     return response;
   }
 
@@ -207,28 +195,19 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
       const { errorCode, topic, target } = one;
       if (one.isUnverified || (errorCode !== ErrorCodes.NOT_LEADER_OR_FOLLOWER && errorCode !== ErrorCodes.FENCED_LEADER_EPOCH)) return;
       const view = topic === undefined ? undefined : image.getPartition(topic.topicId, target.partition);
-      if (topic === undefined || view === undefined) return;
-      const leaderId = this.#routes === undefined ? view.ownerNodeId : this.#routes.findLeader(context, topic, view.ownerNodeId);
-      if (leaderId === undefined) return;
-      (partitions[index] as PartitionData).currentLeader = { leaderId, leaderEpoch: view.leaderEpoch };
-      leaders.push(leaderId);
+      if (view === undefined) return;
+      (partitions[index] as PartitionData).currentLeader = { leaderId: view.ownerNodeId, leaderEpoch: view.leaderEpoch };
+      leaders.push(view.ownerNodeId);
     });
-    if (leaders.length > 0) response.nodeEndpoints = listNodeEndpoints(image, leaders, context.connection.listenerName);
+    if (leaders.length > 0) response.nodeEndpoints = listNodeEndpoints(this.services, leaders, context);
   }
 }
-
-/**
- * Returns whether this broker has forwarded the partition's fetch to the leader. This broker then has no log of the partition, and so
- * cannot tell whether the consumer lags.
- */
-const isRelayed = ({ ends }: TargetRead): boolean => ends !== undefined;
 
 /** Lists the logs in which the consumer still lags, because the response does not reach their end. Returns undefined if there are none. */
 function listBehind({ reads }: FetchRead): PartitionLog[] | undefined {
   let logs: PartitionLog[] | undefined;
-  for (const { log, slice, replica, errorCode, fromOffset, seenEnd } of reads) {
-    if (log === undefined || errorCode !== ErrorCodes.NONE || replica !== undefined || (slice?.nextOffset ?? fromOffset) >= seenEnd)
-      continue;
+  for (const { log, slice, errorCode, fromOffset, seenEnd } of reads) {
+    if (log === undefined || errorCode !== ErrorCodes.NONE || (slice?.nextOffset ?? fromOffset) >= seenEnd) continue;
     logs ??= [];
     logs.push(log);
   }
@@ -241,13 +220,12 @@ function sessionErrorCode(kind: "unknown-session" | "wrong-epoch" | "topic-id-mi
 }
 
 function toResult(one: TargetRead): PartitionResult {
-  const ends = (one.errorCode === ErrorCodes.NONE ? (one.ends ?? one.log) : undefined) ?? UNKNOWN_ENDS;
+  const ends = (one.errorCode === ErrorCodes.NONE ? one.log : undefined) ?? UNKNOWN_ENDS;
   return {
     errorCode: one.errorCode,
     highWatermark: ends.highWatermark,
     logStartOffset: ends.logStartOffset,
     recordsBytes: one.slice?.sizeBytes ?? 0,
-    isDiverging: (one.divergingEpoch ?? one.replica) !== undefined,
-    target: one.target,
+    isDiverging: one.divergingEpoch !== undefined,
   };
 }

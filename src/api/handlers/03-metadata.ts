@@ -3,8 +3,7 @@
  *
  * A null list of topics means all topics, and an empty list means none. In v0, an empty list means all. Topics can be requested by id from
  * v12. Unknown topics are created if both the broker and the request allow it, and the response already has their partitions with a leader.
- * `replicas.ts` says which replicas a partition lists. For a relayed topic, the response depends on the client's zone
- * (`relay/client-routes.ts`).
+ * `replicas.ts` says which replicas a partition lists. The brokers' addresses depend on the client's zone (decision 0092).
  *
  * ACLs are checked before a topic is described or created. A request for all topics leaves out those on which the client lacks DESCRIBE.
  *
@@ -30,19 +29,18 @@ import {
 import { OWNER_LISTING } from "../../protocol/own-tags.ts";
 import { ZERO_UUID } from "../../protocol/reader.ts";
 import { AclResource } from "../../security/authorizer.ts";
-import { findEndpoint } from "../answers.ts";
+import { findClientEndpoint } from "../answers.ts";
 import { listAuthorized, listClusterOperations } from "../authorized-operations.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { visitAll } from "../listings/split-work.ts";
 import { isAllowed, isAllowedOnCluster, mayList, PERMISSIONS } from "../permissions.ts";
-import { routeReplicas } from "../relay/client-routes.ts";
 import type { ApiServices } from "../services.ts";
 import { Replicas } from "../topics/replicas.ts";
 import { findCountError, planTopic } from "../topics/topic-creation.ts";
 
 type Services = Pick<
   ApiServices,
-  "admin" | "authorizer" | "clock" | "config" | "links" | "logger" | "metadata" | "quotas" | "relay" | "tenants" | "zoneTraffic"
+  "addresses" | "admin" | "authorizer" | "clock" | "config" | "links" | "logger" | "metadata" | "quotas" | "tenants"
 >;
 
 type TopicAnswer = Lazy<MetadataResponseTopic>;
@@ -94,7 +92,7 @@ export class MetadataHandler extends BaseHandler<Services, MetadataRequest, Lazy
     const response = newMetadataResponse({ clusterId: image.clusterId, controllerId: this.services.admin.controllerNodeId });
     for (const broker of image.brokers()) {
       const isAway = broker.isFenced || this.services.admin.isDown(broker.nodeId);
-      const endpoint = isAway ? undefined : findEndpoint(broker, context.connection.listenerName);
+      const endpoint = isAway ? undefined : findClientEndpoint(this.services, broker, context);
       if (endpoint === undefined) continue;
       response.brokers.push({ nodeId: broker.nodeId, host: endpoint.host, port: endpoint.port, rack: broker.rack ?? null });
     }
@@ -138,13 +136,10 @@ export class MetadataHandler extends BaseHandler<Services, MetadataRequest, Lazy
   }
 
   #describeTopic(request: MetadataRequest, replicas: Replicas, topic: TopicView, context: RequestContext): TopicAnswer {
-    const listsOwners = OWNER_LISTING.read(request) !== undefined;
-    const route = listsOwners ? undefined : routeReplicas(this.services, context, request, replicas, topic);
     // A topic that is being restored is listed without leaders, so that producers and consumers retry with their usual backoff.
-    const isWithheld = isRestoring(topic) && !listsOwners;
+    const isWithheld = isRestoring(topic) && OWNER_LISTING.read(request) === undefined;
     const partitions = indexedList(topic.partitionCount, (partitionIndex): MetadataResponsePartition => {
-      const usual = replicas.describe(topic, partitionIndex);
-      const { leaderId: listedId, leaderEpoch, replicaNodes, isrNodes, offlineReplicas } = route?.(usual) ?? usual;
+      const { leaderId: listedId, leaderEpoch, replicaNodes, isrNodes, offlineReplicas } = replicas.describe(topic, partitionIndex);
       const leaderId = isWithheld ? -1 : listedId;
       const errorCode = leaderId < 0 ? ErrorCodes.LEADER_NOT_AVAILABLE : ErrorCodes.NONE;
       // As in Kafka, version 0 lists no offline broker as a replica, because its clients look up each replica in the response's list of

@@ -19,13 +19,13 @@ import {
   newFindCoordinatorResponse,
 } from "../../protocol/messages/find-coordinator.ts";
 import { nameState } from "../../share/state/stored-state.ts";
-import { findBroker, findEndpoint } from "../answers.ts";
+import { findBroker, findClientEndpoint } from "../answers.ts";
 import { groupErrorCode } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, isAllowedOnCluster, PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 
-type Services = Pick<ApiServices, "admin" | "authorizer" | "groups" | "metadata" | "shareCoordinator" | "transactions">;
+type Services = Pick<ApiServices, "addresses" | "admin" | "authorizer" | "groups" | "metadata" | "shareCoordinator" | "transactions">;
 
 const GROUP_KEY = 0;
 const TRANSACTION_KEY = 1;
@@ -70,7 +70,7 @@ export class FindCoordinatorHandler extends BaseHandler<Services, FindCoordinato
   #describe(key: string, found: number | GroupError, context: RequestContext): Coordinator {
     if (typeof found === "string") return refuse(key, groupErrorCode(found));
     const broker = this.services.admin.isDown(found) ? undefined : findBroker(this.services.metadata.image, found);
-    const endpoint = broker === undefined ? undefined : findEndpoint(broker, context.connection.listenerName);
+    const endpoint = broker === undefined ? undefined : findClientEndpoint(this.services, broker, context);
     if (endpoint === undefined) return refuse(key, ErrorCodes.COORDINATOR_NOT_AVAILABLE);
     return newCoordinator({ key, nodeId: found, host: endpoint.host, port: endpoint.port });
   }

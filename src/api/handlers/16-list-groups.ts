@@ -20,7 +20,7 @@ import { isAllowed, isAllowedOnCluster, PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 import { Replicas } from "../topics/replicas.ts";
 
-type Services = Pick<ApiServices, "admin" | "authorizer" | "clock" | "groups" | "metadata" | "relay">;
+type Services = Pick<ApiServices, "admin" | "authorizer" | "clock" | "groups" | "metadata">;
 
 export class ListGroupsHandler extends BaseHandler<Services, ListGroupsRequest, Lazy<ListGroupsResponse>> {
   readonly api = listGroupsApi;

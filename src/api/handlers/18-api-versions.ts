@@ -75,7 +75,7 @@ export class ApiVersionsHandler extends BaseHandler<Services, ApiVersionsRequest
         const isServed = context.clientId !== IDENTITY_CHECK_CLIENT_ID && this.#hasEnded(request, connection.listenerName);
         // The client expected another broker, so this broker closes the connection itself. After REBOOTSTRAP_REQUIRED, the Java client 4.4
         // does not close a connection to a coordinator, and would wait on it for ever.
-        connection.endAfter?.(isServed ? STAND_IN_MS : 0);
+        connection.endAfter(isServed ? STAND_IN_MS : 0);
         if (!isServed) return newApiVersionsResponse({ errorCode: ErrorCodes.REBOOTSTRAP_REQUIRED });
       }
     }

@@ -45,7 +45,7 @@ import { readOnIfAnyUnknown } from "../served-log.ts";
 import type { ApiServices } from "../services.ts";
 import { Replicas } from "../topics/replicas.ts";
 
-type Services = Pick<ApiServices, "admin" | "authorizer" | "clock" | "config" | "logLevel" | "metadata" | "relay" | "tenantGuard">;
+type Services = Pick<ApiServices, "admin" | "authorizer" | "clock" | "config" | "logLevel" | "metadata" | "tenantGuard">;
 
 const MIN_ISR = "min.insync.replicas";
 const MIN_ISR_SETTINGS: ReadonlyMap<string, SettingName> = new Map([

@@ -22,7 +22,7 @@ import { unlessEmpty, visitAll } from "../listings/split-work.ts";
 import type { ApiServices } from "../services.ts";
 import { Replicas } from "../topics/replicas.ts";
 
-type Services = Pick<ApiServices, "admin" | "clock" | "config" | "metadata" | "ranges" | "relay">;
+type Services = Pick<ApiServices, "admin" | "clock" | "config" | "metadata" | "ranges">;
 
 export class DescribeLogDirsHandler extends BaseHandler<Services, DescribeLogDirsRequest, Lazy<DescribeLogDirsResponse>> {
   readonly api = describeLogDirsApi;

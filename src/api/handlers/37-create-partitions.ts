@@ -37,10 +37,7 @@ import {
   outcomeError,
 } from "../topics/topic-creation.ts";
 
-type Services = Pick<
-  ApiServices,
-  "admin" | "authorizer" | "clock" | "logger" | "metadata" | "quotas" | "relay" | "tenantGuard" | "tenants"
->;
+type Services = Pick<ApiServices, "admin" | "authorizer" | "clock" | "logger" | "metadata" | "quotas" | "tenantGuard" | "tenants">;
 
 /** The first version whose clients know THROTTLING_QUOTA_EXCEEDED. */
 const STRICT_SINCE = 3;

@@ -16,7 +16,7 @@ import { BaseHandler, type RequestContext } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
 import { Replicas } from "../topics/replicas.ts";
 
-type Services = Pick<ApiServices, "admin" | "clock" | "metadata" | "relay">;
+type Services = Pick<ApiServices, "admin" | "clock" | "metadata">;
 
 const PREFERRED = 0;
 const UNCLEAN = 1;

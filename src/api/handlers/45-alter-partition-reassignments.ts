@@ -35,7 +35,7 @@ import type { ApiServices } from "../services.ts";
 import { getReplicationFactor, Replicas } from "../topics/replicas.ts";
 import { findAssignmentError } from "../topics/topic-creation.ts";
 
-type Services = Pick<ApiServices, "admin" | "clock" | "config" | "logger" | "metadata" | "relay">;
+type Services = Pick<ApiServices, "admin" | "clock" | "config" | "logger" | "metadata">;
 
 interface Reassignment extends MoveRequest {
   /** The partition's new replica list. Null cancels the ongoing reassignment. */

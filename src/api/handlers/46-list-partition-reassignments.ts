@@ -17,7 +17,7 @@ import { unlessEmpty, visitAll } from "../listings/split-work.ts";
 import type { ApiServices } from "../services.ts";
 import { Replicas } from "../topics/replicas.ts";
 
-type Services = Pick<ApiServices, "admin" | "clock" | "metadata" | "relay">;
+type Services = Pick<ApiServices, "admin" | "clock" | "metadata">;
 
 export class ListPartitionReassignmentsHandler extends BaseHandler<
   Services,

@@ -11,14 +11,14 @@ import {
   describeClusterApi,
   newDescribeClusterResponse,
 } from "../../protocol/messages/describe-cluster.ts";
-import { type ApiError, findEndpoint } from "../answers.ts";
+import { type ApiError, findClientEndpoint } from "../answers.ts";
 import { listClusterOperations } from "../authorized-operations.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { type OwnHandler, startReport } from "../own/own-service.ts";
 import { isAllowedOnCluster, PERMISSIONS, refusalOf } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 
-type Services = Pick<ApiServices, "admin" | "authorizer" | "clock" | "metadata">;
+type Services = Pick<ApiServices, "addresses" | "admin" | "authorizer" | "clock" | "metadata">;
 
 const BROKER_ENDPOINTS = 1;
 const CONTROLLER_ENDPOINTS = 2;
@@ -66,7 +66,7 @@ export class DescribeClusterHandler extends BaseHandler<Services, DescribeCluste
     for (const broker of image.brokers()) {
       const isFenced = broker.isFenced || this.services.admin.isDown(broker.nodeId);
       if (isFenced && (context.apiVersion < 2 || !request.includeFencedBrokers || image.isGone(broker.nodeId))) continue;
-      const endpoint = findEndpoint(broker, context.connection.listenerName);
+      const endpoint = findClientEndpoint(this.services, broker, context);
       if (endpoint === undefined) continue;
       response.brokers.push({
         brokerId: broker.nodeId,

@@ -27,7 +27,7 @@ import { isAllowed, mayList, PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 import { Replicas } from "../topics/replicas.ts";
 
-type Services = Pick<ApiServices, "admin" | "authorizer" | "clock" | "config" | "metadata" | "relay">;
+type Services = Pick<ApiServices, "admin" | "authorizer" | "clock" | "config" | "metadata">;
 
 /** The partitions of one topic that fit into the response, from `first` (inclusive) to `end` (exclusive). */
 interface PagePart {

@@ -149,7 +149,6 @@ export class ShareFetchHandler extends BaseHandler<Services, ShareFetchRequest, 
         partitions: served.map(({ shared }) => shared!),
         maxRecords: request.maxRecords,
         minBytes: Math.min(request.minBytes, request.maxBytes, this.#maxBytes),
-        stopWaiting: context.stopWaiting,
         maxWaitMs: isUrgent ? 0 : fetch.deadlineMs - services.clock.monotonicMs(),
         isRecordLimit: request.shareAcquireMode === RECORD_LIMIT_MODE,
         batchSize: request.batchSize,
@@ -181,7 +180,7 @@ export class ShareFetchHandler extends BaseHandler<Services, ShareFetchRequest, 
   #waitOut({ context, deadlineMs }: Fetch): Promise<void> | undefined {
     const { clock, waiters } = this.services;
     const leftMs = deadlineMs - clock.monotonicMs();
-    return leftMs > 0 ? waiters.wait([], 1, leftMs, context.stopWaiting ?? context.connection.closed) : undefined;
+    return leftMs > 0 ? waiters.wait([], 1, leftMs, context.connection.closed) : undefined;
   }
 
   async #open({ session, turn }: Fetch, one: SessionPartition, errors: Map<SessionPartition, ApiError>): Promise<void> {
@@ -214,7 +213,7 @@ export class ShareFetchHandler extends BaseHandler<Services, ShareFetchRequest, 
     fetch.throttleMs = quotas.countFetched(fetch.context, sizeBytes);
     this.#bytesOut.add(sizeBytes);
     const records = delivery.acquired.reduce((sum, { firstOffset, lastOffset }) => sum + lastOffset - firstOffset + 1, 0);
-    const fetched = { bytes: sizeBytes, records, readBytes: sizeBytes, isForShareGroup: true };
+    const fetched = { bytes: sizeBytes, records, isForShareGroup: true };
     this.#counts.countFetched(fetch.context, metadata.image.getTopicById(log.topicId), log, fetched);
   }
 }

@@ -29,7 +29,7 @@ type Services = Pick<
   | "metadata"
   | "partitions"
   | "ranges"
-  | "relay"
+  | "reportRelayCosts"
   | "storeUsage"
   | "tables"
   | "topicRules"
@@ -96,7 +96,7 @@ function reportZoneBuckets({ storeUsage, config }: Pick<ApiServices, "config" | 
 }
 
 async function reportZones(
-  { zoneTraffic, metadata, topicRules, config, relay: relaying }: Services,
+  { zoneTraffic, metadata, topicRules, config, reportRelayCosts }: Services,
   isVisible: (name: string) => boolean,
   slices: TimeSlices,
 ): Promise<ZoneCostFields | undefined> {
@@ -114,7 +114,7 @@ async function reportZones(
     const shareFetched = counts.shareFetched === undefined ? before?.shareFetched : addPaths(counts.shareFetched, before?.shareFetched);
     topics.set(name, {
       name,
-      relay: rules?.relay ?? null,
+      relay: rules === undefined ? null : config.get("zone.relay") === "none" ? "none" : "all",
       ...(rules?.allowsParcels === false && { allowsParcels: false }),
       produced: addPaths(counts.produced, before?.produced),
       fetched: addPaths(counts.fetched, before?.fetched),
@@ -131,7 +131,7 @@ async function reportZones(
   const { sharedParcels: parcels, parcelDelay } = zoneTraffic.topics;
   const ofStreams = {
     ...(walStreams && { walStream: { ...walStreams.counts } }),
-    ...(relaying && { relay: { ...relaying.reportCosts(), ...zoneTraffic.topics.carried } }),
+    ...(reportRelayCosts && { relay: { ...reportRelayCosts(), ...zoneTraffic.topics.carried } }),
   };
   const rows = divideParcels([...topics.values()], parcels);
   return { zone, price, pairs: zoneTraffic.listPairs(), topics: rows, parcels, parcelDelay, ...ofExpress, ...ofStreams };

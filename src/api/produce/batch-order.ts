@@ -9,8 +9,8 @@
  * Clients retry in order. So a batch that keeps returning without its predecessor follows one that the client has given up, or that was
  * acknowledged long ago. No rule waits for a time, because the client's own timeout could be shorter.
  *
- * The predecessor may have taken another route if the partition has just moved here, if its relay has just changed, or if the
- * relay says so. For example, Java's producer sends batch 2 to the new leader while batch 1 is still in flight at the old leader.
+ * The predecessor may have taken another route if the partition has just moved here. For example, Java's producer sends batch 2 to the new
+ * leader while batch 1 is still in flight at the old leader.
  *
  * The rules apply to transactional producers too. `partition/verification.ts` cannot protect them, because it sees only the batches that
  * get as far as the transaction's verification. Nothing here is persisted, because no batch stays in flight when the process ends.
@@ -25,16 +25,15 @@ import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { Records } from "../../protocol/field-types.ts";
 import { newPartitionProduceResponse, type PartitionProduceResponse, type TopicProduceData } from "../../protocol/messages/produce.ts";
 import { batchRecordCount } from "../../protocol/record-batch.ts";
-import type { RequestContext } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
 import { isTemporaryRejection, type PendingAppend } from "./produce-answers.ts";
 import type { VerifiedAppend } from "./produce-verification.ts";
 
-export type BatchOrderServices = Pick<ApiServices, "clock" | "config" | "relay">;
+export type BatchOrderServices = Pick<ApiServices, "clock">;
 
 /**
  * An unknown producer's batch is rejected this often in a row without any earlier batch, and then accepted. A wrong guess loses the
- * predecessor, so once is too little: a relay could reject the predecessor's retry, and forward the batch behind it. Sarama makes only
+ * predecessor, so once is too little: the former leader could reject the predecessor's retry too. Sarama makes only
  * four attempts by default.
  */
 export const HELD_TIMES = 2;
@@ -80,16 +79,16 @@ export class BatchOrder {
   // --- producers that the partition does not know (KAFKA-14359, KAFKA-15591) ---
 
   /** Returns true if the batch must be rejected, because it could overtake an earlier batch of the same producer. */
-  holdsBack(append: VerifiedAppend, log: PartitionLog, context: RequestContext): boolean {
+  holdsBack(append: VerifiedAppend, log: PartitionLog): boolean {
     const { batch } = append;
     const { producerId, producerEpoch, baseSequence } = batch;
-    const isQuiet = this.#awaited.size === 0 && !log.hasMovedHere && this.#services.relay === undefined;
+    const isQuiet = this.#awaited.size === 0 && !log.hasMovedHere;
     if (isQuiet || producerId < 0 || log.knowsProducer(producerId)) return false;
     // If the loss of a WAL has left a gap in the log, the partition treats every producer as unknown. But if the log has the sequence
     // number just before this batch, the batch cannot overtake an earlier one.
     if (log.hasSequenceOf({ producerId, producerEpoch, lastSequence: baseSequence - 1 })) return false;
     const key = this.#findKey(append);
-    const hasOtherRoute = baseSequence > 0 && this.#mayHaveOtherRoute(append, log, context);
+    const hasOtherRoute = baseSequence > 0 && log.expectsFirstBatches(this.#services.clock.monotonicMs());
     if (hasOtherRoute) this.#await(key, batch, true);
     const awaited = this.#findAwaited(key, batch);
     if (awaited === undefined || (awaited.isGuess && !hasOtherRoute && baseSequence === awaited.sequence + 1)) return false;
@@ -154,18 +153,12 @@ export class BatchOrder {
     return isCurrent && isAfter(baseSequence, awaited.sequence) ? awaited : undefined;
   }
 
-  #mayHaveOtherRoute({ topic }: VerifiedAppend, log: PartitionLog, { relayed }: RequestContext): boolean {
-    const { clock, relay, config } = this.#services;
-    if (log.expectsFirstBatches(clock.monotonicMs()) || relayed?.mayOvertake === true) return true;
-    return relay?.routes.hasChangedLately(topic, config.nodeId) === true;
-  }
-
   // --- producers that the partition knows ---
 
   /** Returns true if an out-of-order batch may merely have overtaken its predecessor on another route. That happens once for each batch. */
-  isEarly(append: PendingAppend, log: PartitionLog, context: RequestContext): boolean {
+  isEarly(append: PendingAppend, log: PartitionLog): boolean {
     const { batch } = append;
-    if (log.hasSequenceOf(batch) || !this.#mayHaveOtherRoute(append, log, context)) return false;
+    if (log.hasSequenceOf(batch) || !log.expectsFirstBatches(this.#services.clock.monotonicMs())) return false;
     const key = `${toKey(log.topicId, log.partition, batch.producerId)}/${batch.producerEpoch}/${batch.baseSequence}`;
     if (this.#early.has(key)) return false;
     this.#early.set(key, true);

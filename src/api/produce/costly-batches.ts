@@ -13,7 +13,6 @@ import { deriveWorkLimit } from "../../config/limits.ts";
 import { type BatchRefusal, readBatchProducer } from "../../partition/batch/batch-validation.ts";
 import { NO_GUARD } from "../../partition/verification.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
-import { clampDeadline } from "../answers.ts";
 import { hasClosed } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
 import { WorkMemory } from "../work-memory.ts";
@@ -28,7 +27,6 @@ export const findContentAllowance = (requestBytes: number): number => Math.min(1
 export class CostlyBatches {
   readonly #services: CostlyBatchServices;
   readonly #order: BatchOrder;
-  /** It is apart from the server's, because the requests that relays forward need it too. */
   readonly #memory: WorkMemory;
   readonly #tooLarge: BatchRefusal;
 
@@ -67,10 +65,7 @@ export class CostlyBatches {
   /** Validates the postponed batches. `tryValidate` returns false if `tryCharge` has. */
   async finish(produce: Produce, postponed: readonly FramedBatch[], tryValidate: (batch: FramedBatch) => boolean): Promise<void> {
     const { clock } = this.#services;
-    const { connection, relayed } = produce.context;
-    // A relay stops waiting after the request's timeout, and its connection stays open.
-    const deadlineMs = relayed === undefined ? Number.POSITIVE_INFINITY : clock.monotonicMs() + clampDeadline(produce.timeoutMs);
-    const isGivenUp = (): boolean => hasClosed(connection) || clock.monotonicMs() > deadlineMs;
+    const isGivenUp = (): boolean => hasClosed(produce.context.connection);
     produce.contentBytesLeft = Number.POSITIVE_INFINITY;
     for (let at = 0; at < postponed.length && !isGivenUp(); ) {
       await produce.memoryWait;

@@ -15,7 +15,6 @@
  *   (`metadata/links/early-producer-ids.ts`).
  */
 
-import { Trouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
 import type { Forward, Forwarder } from "../../link/forward/forwarder.ts";
 import { type ForwardOutcome, isFailure, notWritten, unknown } from "../../link/forward/source-answers.ts";
@@ -291,11 +290,11 @@ export class LinkedProduce extends ProduceWrapper<ProduceHandler> implements Cop
       if (this.#forwarder.isFull) return retry("too many batches wait for the source");
     } else if (queue.unanswered > 0) return retry("an earlier batch waits for the source");
     if (hasFailed()) {
-      this.#end(produce);
+      produce.context.connection.endAfter(0);
       return retry(EARLIER_FAILED);
     }
     if (entry === undefined || link === undefined) return undefined;
-    if (this.inner.order.holdsBack(append, log, context)) return refuse(answer, ErrorCodes.NOT_LEADER_OR_FOLLOWER, null);
+    if (this.inner.order.holdsBack(append, log)) return refuse(answer, ErrorCodes.NOT_LEADER_OR_FOLLOWER, null);
     return { link, entry, topicName: topic.name, log, batch, isWanted: () => !hasFailed() && !isAbandoned(produce, context), onFailure };
   }
 
@@ -310,7 +309,7 @@ export class LinkedProduce extends ProduceWrapper<ProduceHandler> implements Cop
       const code = outcome.kind === "unknown" ? ErrorCodes.REQUEST_TIMED_OUT : ErrorCodes.NOT_ENOUGH_REPLICAS;
       refuse(answer, code, describeFailure(this.#services, topic, outcome.message));
       this.inner.order.noteRefused([append]);
-      this.#end(produce);
+      produce.context.connection.endAfter(0);
     } else if (outcome.kind === "refused") {
       const { errorCode, errorMessage, recordErrors, logStartOffset } = outcome.answer;
       Object.assign(answer, { errorCode, errorMessage, recordErrors, logStartOffset });
@@ -322,19 +321,6 @@ export class LinkedProduce extends ProduceWrapper<ProduceHandler> implements Cop
       answer.logStartOffset = BigInt(log.logStartOffset);
       this.inner.order.noteAppended(append);
       this.inner.counts.countProduced(produce.context, topic, batch.bytes.length, batch.hasKeys);
-    }
-  }
-
-  /**
-   * Closes the client's connection once its responses are sent. If a relay (another broker) has forwarded the request, the client is
-   * connected to that relay instead. This method then fails the request, which makes the relay close the connection.
-   */
-  #end(produce: Produce): void {
-    const { connection } = produce.context;
-    if (connection.endAfter !== undefined) connection.endAfter(0);
-    else {
-      const message = "Closing the connection: a batch for a linked topic has failed, and later ones must not overtake it.";
-      produce.failure = new Trouble({ code: "link-forward-failed", message, retryable: true });
     }
   }
 }

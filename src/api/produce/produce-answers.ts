@@ -22,7 +22,7 @@ import type { ApiServices, Fencing } from "../services.ts";
 import type { WorkAccount } from "../work-memory.ts";
 import { refuseLateAppend, type VerifiedAppend } from "./produce-verification.ts";
 
-type Services = Pick<ApiServices, "fencing" | "metadata" | "stats" | "storage">;
+type Services = Pick<ApiServices, "addresses" | "fencing" | "metadata" | "stats" | "storage">;
 
 const REFUSAL_CODES: Readonly<Record<RefusalReason, number>> = {
   "invalid-record": ErrorCodes.INVALID_RECORD,
@@ -291,7 +291,7 @@ function addEndpoints(services: Services, produce: Produce): void {
     for (const { currentLeader } of topic.partitionResponses) if (currentLeader.leaderId >= 0) leaders.push(currentLeader.leaderId);
   }
   if (leaders.length === 0) return;
-  produce.response.nodeEndpoints = listNodeEndpoints(services.metadata.image, leaders, produce.context.connection.listenerName);
+  produce.response.nodeEndpoints = listNodeEndpoints(services, leaders, produce.context);
 }
 
 /** Sets REQUEST_TIMED_OUT for batches whose WAL write has failed before it was durable. They may or may not exist after recovery. */

@@ -27,7 +27,7 @@ import type { Begun } from "./produce-wrapper.ts";
 
 export type ProduceWaitServices = Pick<
   ApiServices,
-  "clock" | "config" | "fencing" | "gate" | "logger" | "metadata" | "partitions" | "stats" | "storage"
+  "addresses" | "clock" | "config" | "fencing" | "gate" | "logger" | "metadata" | "partitions" | "stats" | "storage"
 >;
 
 /** A transaction verification that ends with one of these codes has failed neither the producer nor its transaction. */
@@ -154,11 +154,8 @@ export class ProduceWaits {
     // the WAL usually has space.
     const atOnce = ready.some(hasValueCheck) ? storage.tryReserve(sizeBytes, ready.length, produce.context.connection) : undefined;
     if (atOnce !== undefined) return atOnce;
-    // For a directly connected client, the timeout restarts whenever the queue of producers that wait for WAL space makes progress. A
-    // request forwarded by a relay gets a fixed timeout instead. The relay stops waiting after a while anyway, and the client behind
-    // it cannot end the wait by closing this connection.
-    const queue = produce.context.relayed === undefined ? storage.admission : undefined;
-    const timeout = new CallTimeout(clock, clampDeadline(timeoutMs), produce.context.connection.closed, undefined, queue);
+    // The timeout restarts whenever the queue of producers that wait for WAL space makes progress.
+    const timeout = new CallTimeout(clock, clampDeadline(timeoutMs), produce.context.connection.closed, undefined, storage.admission);
     const beganMs = clock.monotonicMs();
     try {
       return await storage.reserve(sizeBytes, ready.length, timeout.signal, produce.context.connection);

@@ -17,7 +17,7 @@ export class RecreatedWriters {
   }
 
   note(image: ImageView, { topicId }: TopicView, connection: ConnectionView): void {
-    if (RECREATED.get(image, topicId) === undefined || connection.endAfter === undefined || hasClosed(connection)) return;
+    if (RECREATED.get(image, topicId) === undefined || hasClosed(connection)) return;
     (this.#written.get(connection) ?? this.#add(connection)).add(topicId);
   }
 
@@ -31,7 +31,7 @@ export class RecreatedWriters {
       for (const topicId of topicIds) {
         if (image.getTopicById(topicId) !== undefined) continue;
         topicIds.delete(topicId);
-        if (REPLACED.get(image, topicId)) connection.endAfter?.(0);
+        if (REPLACED.get(image, topicId)) connection.endAfter(0);
       }
     }
   }

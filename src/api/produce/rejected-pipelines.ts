@@ -6,13 +6,19 @@
  * it aborts its transaction, or raises its epoch and sends all open batches again as new ones. So 11 gets NOT_LEADER_OR_FOLLOWER too, and
  * the client retries both.
  *
- * This class wraps all other Produce handlers, at the broker that has the client's connection. So it sees the rejections of this broker, of
- * leaders that it forwards to as a relay, and of a link's source cluster.
+ * This class wraps all other Produce handlers. So it sees the rejections of this broker and of a link's source cluster. It also rejects all
+ * batches of a connection that is turned away, so that none is stored whose response the client will not read (decision 0092).
  */
 
 import { findTopicNameError } from "../../config/topics/topic-names.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
-import type { ProduceRequest, ProduceResponse } from "../../protocol/messages/produce.ts";
+import {
+  newPartitionProduceResponse,
+  newProduceResponse,
+  newTopicProduceResponse,
+  type ProduceRequest,
+  type ProduceResponse,
+} from "../../protocol/messages/produce.ts";
 import type { ConnectionView, RequestContext } from "../handler.ts";
 import type { BatchOrder } from "./batch-order.ts";
 import { type Begun, type ProduceServer, ProduceWrapper } from "./produce-wrapper.ts";
@@ -30,9 +36,9 @@ export class RejectedPipelines extends ProduceWrapper {
   }
 
   begin(request: ProduceRequest, context: RequestContext): Begun {
-    const begun = this.inner.begin(request, context);
-    if (request.acks === 0) return begun;
+    if (request.acks === 0) return this.inner.begin(request, context);
     const { connection } = context;
+    const begun = connection.isTurnedAway === true ? rejectAll(request) : this.inner.begin(request, context);
     const open = this.#open.getOrInsertComputed(connection, newSet);
     const answer: Answer = begun.answer.then((response) => {
       if (response !== undefined && hasError(response)) return this.#review(request, response, connection, open, answer);
@@ -47,7 +53,7 @@ export class RejectedPipelines extends ProduceWrapper {
   async #review(request: ProduceRequest, response: ProduceResponse, connection: ConnectionView, open: Set<Answer>, own: Answer): Answer {
     if (hasGap(response)) {
       // This response has a sequence error. Whether to replace it depends on the connection's earlier responses, so wait for them. An
-      // earlier request may still be waiting for another leader, or for its other partitions to be durable.
+      // earlier request may still be waiting for a link's source, or for its other partitions to be durable.
       const all = [...open];
       await Promise.allSettled(all.slice(0, all.indexOf(own)));
     }
@@ -62,6 +68,15 @@ export class RejectedPipelines extends ProduceWrapper {
     open.delete(own);
     return response;
   }
+}
+
+function rejectAll({ topicData }: ProduceRequest): Begun {
+  const errorCode = ErrorCodes.NOT_LEADER_OR_FOLLOWER;
+  const responses = topicData.map(({ name, topicId, partitionData }) => {
+    const partitionResponses = partitionData.map(({ index }) => newPartitionProduceResponse({ index, baseOffset: -1n, errorCode }));
+    return newTopicProduceResponse({ name, topicId, partitionResponses });
+  });
+  return { admitted: undefined, answer: Promise.resolve(newProduceResponse({ responses })) };
 }
 
 const newSet = (): Set<Answer> => new Set();

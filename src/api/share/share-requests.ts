@@ -11,12 +11,11 @@ import { type Acknowledgement, AcknowledgeType } from "../../share/window.ts";
 import { type ApiError, listNodeEndpoints, type NodeEndpointFields, toOffset } from "../answers.ts";
 import type { RequestContext } from "../handler.ts";
 import { isAllowed, mayUseRecords, PERMISSIONS } from "../permissions.ts";
-import { findHintedLeader } from "../relay/client-routes.ts";
 import type { ApiServices } from "../services.ts";
 
 export type ShareRequestServices = Pick<
   ApiServices,
-  "admin" | "authorizer" | "config" | "fencing" | "metadata" | "partitions" | "relay" | "shares" | "zoneTraffic"
+  "addresses" | "authorizer" | "config" | "fencing" | "metadata" | "partitions" | "shares"
 >;
 
 const MAX_MEMBER_ID_LENGTH = 36;
@@ -183,17 +182,14 @@ export class LeaderHints {
    */
   find({ topicId, partition }: PartitionPlace): LeaderIdAndEpoch {
     const { metadata, config } = this.#services;
-    const topic = metadata.image.getTopicById(topicId);
     const view = metadata.image.getPartition(topicId, partition);
-    if (topic === undefined || view === undefined || view.ownerNodeId === config.nodeId) return NO_HINT;
-    const leaderId = findHintedLeader(this.#services, this.#context, topic, view.ownerNodeId);
-    if (leaderId === undefined) return NO_HINT;
-    this.#nodeIds.push(leaderId);
-    return { leaderId, leaderEpoch: view.leaderEpoch };
+    if (view === undefined || view.ownerNodeId === config.nodeId) return NO_HINT;
+    this.#nodeIds.push(view.ownerNodeId);
+    return { leaderId: view.ownerNodeId, leaderEpoch: view.leaderEpoch };
   }
 
   listEndpoints(): NodeEndpointFields[] {
     if (this.#nodeIds.length === 0) return [];
-    return listNodeEndpoints(this.#services.metadata.image, this.#nodeIds, this.#context.connection.listenerName);
+    return listNodeEndpoints(this.#services, this.#nodeIds, this.#context);
   }
 }

@@ -3,7 +3,7 @@
  * is "shop.orders" (the stored name). The codecs rename most fields. This file renames those where another field says whether a string is a
  * name: in configs, ACLs, delegation tokens and classic group metadata. `scripts/protocol/name-fields.ts` lists these fields.
  *
- * These wrappers run before all others. So permissions, the audit log and relays see only stored names. A DescribeGroups response may
+ * These wrappers run before all others. So permissions and the audit log see only stored names. A DescribeGroups response may
  * already be encoded when it gets here, so its handler renames it with `embedded-topics.ts`.
  */
 

@@ -7,6 +7,7 @@ import { dropWholeGaps } from "../../base/collections/offset-gaps.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import type { PartitionLog } from "../../partition/partition-log.ts";
 import type { Counter } from "../../telemetry/telemetry.ts";
+import type { RelayedWay } from "../../zones/relayed-clients.ts";
 import type { RequestContext } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
 
@@ -22,13 +23,11 @@ interface Read {
 export interface Fetched {
   readonly bytes: number;
   readonly records: number;
-  /** The part of `bytes` that the leader has read itself. The rest is read from the object store by a relay. */
-  readonly readBytes: number;
   readonly isForShareGroup?: boolean;
 }
 
 export function measureRead({ sizeBytes, firstOffset, nextOffset }: Read): Fetched {
-  return { bytes: sizeBytes, records: dropWholeGaps(nextOffset - firstOffset), readBytes: sizeBytes };
+  return { bytes: sizeBytes, records: dropWholeGaps(nextOffset - firstOffset) };
 }
 
 export class RecordCounts {
@@ -45,18 +44,24 @@ export class RecordCounts {
   countProduced(request: RequestContext, topic: TopicView, batchBytes: number, hasKeys = false): void {
     this.#producedBytes.add(batchBytes);
     this.#producedBatches.add(1);
-    this.#services.zoneTraffic.topics.countProduced(request, topic, batchBytes, hasKeys);
+    this.#services.zoneTraffic.topics.countProduced(request, topic, batchBytes, hasKeys, request.connection.relayed?.noteProduced(topic));
   }
 
   /** Counts the records that a fetch has returned from one partition. `topic` is undefined if the topic was deleted meanwhile. */
-  countFetched(request: RequestContext, topic: TopicView | undefined, log: PartitionLog | undefined, fetched: Fetched): void {
-    const { bytes, records, readBytes, isForShareGroup } = fetched;
-    log?.traffic.countFetch(readBytes);
+  countFetched(
+    request: RequestContext,
+    topic: TopicView | undefined,
+    log: PartitionLog | undefined,
+    fetched: Fetched,
+    way?: RelayedWay,
+  ): void {
+    const { bytes, records, isForShareGroup } = fetched;
+    log?.traffic.countFetch(bytes);
     if (bytes === 0) return;
     log?.flow.countFetched(bytes, records);
     if (topic === undefined) return;
     const { zoneTraffic, storeUsage, authorizer } = this.#services;
-    zoneTraffic.topics.countFetched(request, topic, bytes, isForShareGroup);
+    zoneTraffic.topics.countFetched(request, topic, bytes, isForShareGroup, way);
     storeUsage.noteFetch(authorizer.findTenant(request.connection)?.name ?? topic.tenantName, bytes);
   }
 }

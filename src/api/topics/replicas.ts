@@ -1,9 +1,8 @@
 /**
  * Computes the replica lists that clients see. Weir does not replicate partitions between brokers, but any running broker can take a
  * partition over. So a partition lists its leader first, and then other running brokers up to its replication factor, all as in sync.
- * Brokers that a client has assigned come before the others (`metadata/replica-assignments.ts`). Without an assignment, the leader's relays
- * come first, because consumers read from them. If too few brokers run, absent ones fill the list as offline replicas
- * (`absent-brokers.ts`), because clients derive the replication factor from the list's length.
+ * Brokers that a client has assigned come before the others (`metadata/replica-assignments.ts`). If too few brokers run, absent ones fill
+ * the list as offline replicas (`absent-brokers.ts`), because clients derive the replication factor from the list's length.
  *
  * A partition has no leader while its broker is stopped or down. All brokers give nearly the same response. They notice at almost the same
  * time that a broker is down, and everything else depends only on the cluster's metadata and the time.
@@ -30,18 +29,9 @@ export interface PartitionReplicas {
 
 type Lists = Pick<PartitionReplicas, "replicaNodes" | "isrNodes" | "offlineReplicas">;
 
-/** Which brokers read a topic's records for the clients of other zones. */
-export interface ReadRoutes {
-  /** "none" if the topic's clients use its leaders. */
-  getMode(topic: TopicView): string;
-  /** Returns the node id of the leader's relay in each other zone. */
-  getRelays(leaderId: number): ReadonlyMap<string, number>;
-}
-
 export interface ReplicaSources {
   readonly admin: Pick<ClusterAdmin, "isDown">;
   readonly clock: Pick<Clock, "wallMs">;
-  readonly relay: { readonly routes: ReadRoutes } | undefined;
 }
 
 const NONE: number[] = [];
@@ -57,12 +47,10 @@ export class Replicas {
   readonly #ring: readonly number[];
   readonly #leaders: ReadonlySet<number>;
   /** Caches the replica lists of partitions without a manual assignment, by the leader's node id and then by the list's length. */
-  readonly #usual = { direct: new Map<number, Lists[]>(), relayed: new Map<number, Lists[]>() };
-  readonly #relay: ReplicaSources["relay"];
+  readonly #usual = new Map<number, Lists[]>();
   #absent: readonly number[] | undefined;
 
-  constructor(image: ImageView, { admin, clock, relay }: ReplicaSources) {
-    this.#relay = relay;
+  constructor(image: ImageView, { admin, clock }: ReplicaSources) {
     this.#image = image;
     this.#clock = clock;
     this.#ring = alternateRacks(image.brokers().filter((broker) => isRunning(broker) && !admin.isDown(broker.nodeId)));
@@ -139,11 +127,9 @@ export class Replicas {
 
   #listUsual(owner: number, topic: TopicView): Lists {
     const factor = topic.replicationFactor;
-    const routes = this.#relay?.routes;
-    const isRelayed = routes !== undefined && routes.getMode(topic) !== "none";
-    const byLength = this.#usual[isRelayed ? "relayed" : "direct"].getOrInsert(owner, []);
+    const byLength = this.#usual.getOrInsert(owner, []);
     const length = factor <= this.#ring.length ? factor : Math.min(factor, this.#ring.length + this.absent.length + 1);
-    byLength[length] ??= this.#split(this.list(owner, length, isRelayed ? [...routes.getRelays(owner).values()] : NONE));
+    byLength[length] ??= this.#split(this.list(owner, length, NONE));
     return byLength[length];
   }
 }

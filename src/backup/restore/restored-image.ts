@@ -69,6 +69,7 @@ const IS_DROPPED: Readonly<Record<keyof typeof OwnResourceType, boolean>> = {
   REBOOT: true,
   QUARANTINE: true,
   PARCEL_BUCKET: true,
+  RELAY_ROUTE: true,
   EVENT: true,
   TABLE_POINTER: true,
   TABLE_BINDING: true,

@@ -5,7 +5,6 @@ import { describeEffect, listFormatEffects } from "../../broker/start/format-eff
 import { acceptsEffects, EFFECTS_REMEDY, listOldBrokers } from "../../broker/start/migration.ts";
 import type { World } from "../../broker/world.ts";
 import type { Config } from "../../config/config.ts";
-import { parseTopicValue } from "../../config/topic-settings.ts";
 import { usesPeers } from "../../config/wal-kinds.ts";
 import { listServing } from "../../metadata/broker-status.ts";
 import { needsMigration, SERVED_FORMAT } from "../../metadata/cluster-format.ts";
@@ -34,11 +33,10 @@ export function checkMigration(config: Config, image: ClusterImage | undefined):
   return rows;
 }
 
-/** Returns whether relaying of records between zones is turned on for this broker, for the cluster or for any topic. */
+/** Returns whether relaying of records between zones is turned on for this broker or for the cluster. */
 export function asksForRelaying(config: Pick<Config, "get">, image: ClusterImage | undefined): boolean {
   const byDefault = image?.getConfigs(ConfigResourceType.BROKER, "").get("zone.relay") ?? config.get("zone.relay");
-  const ofTopics = Array.from(image?.topics() ?? [], ({ configs }) => configs.get("weir.zone.relay") ?? "none");
-  return [byDefault, ...ofTopics].some((mode) => parseTopicValue("weir.zone.relay", mode) !== "none");
+  return byDefault.trim() !== "none";
 }
 
 /**

@@ -158,13 +158,6 @@ export class MoveQueue {
     return toNodeId === this.#options.nodeId ? Promise.resolve([]) : this.#plan(partitions, toNodeId, why, hasCoordinators);
   }
 
-  /** Raises the partitions' leader epochs by moving them from this broker to itself. Like a move by the balancer, it is not retried. */
-  async renew(partitions: readonly Held[]): Promise<void> {
-    for (let at = 0; at < partitions.length; at += BATCH_PARTITIONS) {
-      await this.#plan(partitions.slice(at, at + BATCH_PARTITIONS), this.#options.nodeId);
-    }
-  }
-
   #plan(
     partitions: readonly Held[],
     toNodeId: number,
@@ -290,9 +283,8 @@ export class MoveQueue {
     );
   }
 
-  #findCause({ origin, toNodeId }: QueuedMove): MoveCause | undefined {
-    const { pinMs, clock, nodeId } = this.#options;
-    if (toNodeId === nodeId) return { kind: "renewal" };
+  #findCause({ origin }: QueuedMove): MoveCause | undefined {
+    const { pinMs, clock } = this.#options;
     if (typeof origin === "object") return { kind: "balancer", nowMs: clock.wallMs() };
     return origin === "operator" && pinMs > 0 ? { kind: "operator", pinUntilMs: clock.wallMs() + pinMs } : undefined;
   }
@@ -309,10 +301,7 @@ export class MoveQueue {
     const { handOver, nodeId, logger } = this.#options;
     const toNodeId = batch[0]?.toNodeId;
     // `toNodeId` must be defined. Without it, `handOver` would let the controller choose the new leader.
-    assert(
-      toNodeId !== undefined && (toNodeId !== nodeId || isPlanned(batch[0])),
-      `broker ${nodeId} moves partitions to broker ${toNodeId}`,
-    );
+    assert(toNodeId !== undefined && toNodeId !== nodeId, `broker ${nodeId} moves partitions to broker ${toNodeId}`);
     assert(
       batch.every((move) => move.toNodeId === toNodeId),
       "a batch of moves has more than one target",

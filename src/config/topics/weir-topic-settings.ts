@@ -1,14 +1,13 @@
 /**
  * Declares the topic settings that Kafka does not have. Those that begin with `confluent.` have Confluent's names.
  *
- * Internal topics cannot have the settings for a zone, for relaying between zones, or for schema checks. Their partitions are spread over
- * the brokers by count and are never relayed, and their records have no schemas. They cannot be kept as Iceberg tables either, but
+ * Internal topics cannot have the settings for a zone, for parcels, or for schema checks. Their partitions are spread over
+ * the brokers by count, and their records have no schemas. They cannot be kept as Iceberg tables either, but
  * `api/topics/table-topic.ts` rejects that with its own message.
  */
 import { atLeast, between } from "../checks/setting-checks.ts";
 import { MAX_TABLE_NAME_LENGTH, TABLE_MODES, TABLE_NAME } from "../table-config.ts";
 import { acts, type TopicSetting } from "../topic-setting.ts";
-import { RELAY_MODES } from "../zones/traffic-settings.ts";
 import { RECORD_PARTS } from "./record-parts.ts";
 import { SCHEMAS_TOPIC } from "./topic-names.ts";
 
@@ -33,21 +32,9 @@ export const WEIR_TOPIC_SETTINGS = [
     doc: "The zone (broker.rack) whose brokers own the partitions of this topic, while it has a serving broker. Empty: any zone.",
   },
   {
-    name: "weir.zone.relay",
-    type: "string",
-    defaultValue: "none",
-    isInternal: true,
-    values: RELAY_MODES,
-    synonyms: ["zone.relay"],
-    isForInternalTopics: false,
-    isPlacement: true,
-    meaning: acts("Only in Weir. With `reads`, consumers read from a broker in their own zone. With `all`, producers write to one too."),
-    doc: "With reads, consumers read this topic from a broker in their own zone. With all, producers write to one too.",
-  },
-  {
     name: "weir.zone.parcels",
     type: "boolean",
-    defaultValue: "true",
+    defaultValue: "false",
     isInternal: true,
     synonyms: ["zone.parcels"],
     isForInternalTopics: false,

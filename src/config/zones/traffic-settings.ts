@@ -1,25 +1,28 @@
 /** The settings for traffic between availability zones. `weir-settings.ts` includes them. */
 import { ours } from "../setting.ts";
 
-export const RELAY_MODES = ["none", "reads", "all"] as const;
-export type RelayMode = (typeof RELAY_MODES)[number];
-
 export const TRAFFIC_SETTINGS = [
   {
     ...ours(
       "zone.relay",
       "string",
-      "none",
-      "The default of `weir.zone.relay`. With `reads`, consumers read from a broker in their own zone. With `all`, producers write to one too. Give all brokers the same value, or set it at run time for the whole cluster.",
-      { values: RELAY_MODES },
+      null,
+      "With `all`, this broker is a relay: the clients of its zone reach brokers of other zones through its `zone.relay.ports`. Default: `all` if those are set, and otherwise `none`. `reads` is read as `all`. Give all brokers the same value, or set it at run time for the whole cluster.",
+      { values: ["none", "reads", "all"] },
     ),
     updateMode: "cluster-wide",
   },
+  ours(
+    "zone.relay.ports",
+    "string",
+    "",
+    "The ports on which this machine's brokers are relays, such as 9100-9199. Clients must reach them at the advertised hosts. Each port stands for one listener of one broker in another zone, and the brokers of a machine take free ones. Without ports, clients go to each broker directly.",
+  ),
   {
     ...ours(
       "zone.parcels",
       "boolean",
-      "true",
+      "false",
       "The default of `weir.zone.parcels`. With `true`, relays send records through the bucket while that is cheaper than the network, which takes about 200 ms on S3 Standard. With `false` they never do. Give all brokers the same value, or set it at run time for the whole cluster.",
     ),
     updateMode: "cluster-wide",
@@ -41,7 +44,7 @@ export const TRAFFIC_SETTINGS = [
     "zone.compression",
     "string",
     "auto",
-    "Whether this broker compresses its WAL replica and relayed requests on their way to other zones. `auto` does so unless the cluster has tenants, because the sizes of packets could tell one tenant about another's records. Nothing is compressed if `zone.price` is 0.",
+    "Whether this broker compresses its WAL replica and relayed requests on their way to other zones. With `auto`, the replica is not compressed if the cluster has tenants, because the sizes of its packets could tell one tenant about another's records. Relays keep tenants apart. Nothing is compressed if `zone.price` is 0.",
     { values: ["auto", "on", "off"] },
     "low",
   ),

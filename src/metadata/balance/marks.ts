@@ -99,10 +99,7 @@ export function markNote({ nodeId, brokerEpoch }: Registration, mark: Mark, unti
   return BROKER_MARKS.record([nodeId, mark], { brokerEpoch, untilMs });
 }
 
-/**
- * Returns the metadata records that remove all of a broker's marks, the flags that keep partitions away from it. They also remove the list
- * of leaders that the broker cannot reach as a relay (`unreached.ts`), because that list is stored with the marks.
- */
+/** Returns the metadata records that remove all of a broker's marks, the flags that keep partitions away from it. */
 export function markRemovals(source: ResourceSource, nodeId: number): MetadataRecord[] {
   return BROKER_MARKS.listRemovals(source, (resource) => resource === String(nodeId));
 }

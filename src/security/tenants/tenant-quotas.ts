@@ -72,7 +72,7 @@ export class TenantQuotas implements TenantQuotasPort {
   /** The connection is not paused, because its next request waits in the tenant's rate limiter. */
   count(quota: RequestQuota, client: QuotaClient, amount: number): number {
     const use = this.find(client.connection);
-    if (use === undefined || client.relayed !== undefined) return 0;
+    if (use === undefined) return 0;
     const { limiter, counts } = use;
     counts[quota].amount += amount;
     // Count the usage in the tenant's rate limiter. Produced bytes are left out, because the limiter counted them when it admitted the
@@ -89,7 +89,7 @@ export class TenantQuotas implements TenantQuotasPort {
   }
 
   limitFetch(client: QuotaClient, own: FetchRoom): FetchRoom {
-    const limiter = client.relayed === undefined ? this.find(client.connection)?.limiter : undefined;
+    const limiter = this.find(client.connection)?.limiter;
     const rate = limiter?.getRate("fetch");
     if (rate === undefined) return own;
     const tenantMs = this.count("fetch", client, 0);

@@ -6,13 +6,22 @@
  * - Each write leaves at once. Nothing waits for more bytes.
  * - The protocol receives only content whose checksum is right. A damaged piece ends the connection.
  * - A protocol that pauses receives nothing, and what has arrived stays compressed.
+ * - The size of a piece never depends on the bytes of another tenant.
  */
 import { allocateUnfilled } from "../../base/buffer-pool.ts";
 import type { Clock } from "../../base/clock.ts";
 import { copyBytes } from "../../base/copy-bytes.ts";
 import type { ConnectionEvents, TcpMovement, TransportConnection } from "../../base/transport.ts";
 import { DamagedBytes } from "../../metadata/byte-codec.ts";
-import { PIECE_BYTES_MAX, PieceReader, type PieceTools, PieceWriter, STORED_BYTES_MAX } from "./pieces.ts";
+import {
+  CONTEXTS_MAX,
+  PIECE_BYTES_MAX,
+  PIECE_HEADER_BYTES,
+  PieceReader,
+  type PieceTools,
+  PieceWriter,
+  STORED_BYTES_MAX,
+} from "./pieces.ts";
 
 export interface CompressedConnectionOptions extends PieceTools {
   readonly clock: Pick<Clock, "defer" | "monotonicMs">;
@@ -33,10 +42,29 @@ export const LEAST_STREAM_RATIO = 1.5;
 /** How long pieces are raw after a trial with a lower ratio. */
 const RAW_MS = 1_000;
 
-/** All connections pack their pieces here, because a socket copies what it takes. */
-const PACKED = allocateUnfilled(5 * STORED_BYTES_MAX);
+/** If all contexts are in use, a further tenant's bytes are raw until a context has been unused for this long. */
+const CONTEXT_KEPT_MS = 10_000;
 
-export class CompressedConnection implements TransportConnection, ConnectionEvents {
+/** The compression of one tenant's bytes. */
+interface Context {
+  readonly number: number;
+  /** True until the other end knows that the number had another tenant before. */
+  isReused: boolean;
+  usedMs: number;
+  readonly trial: { contentBytes: number; sentBytes: number };
+  rawUntilMs: number;
+}
+
+/** A connection whose writes may be compressed. */
+export interface TenantStream extends TransportConnection {
+  /** Says whose bytes the next writes have. The tenant "" stands for all other users. The bytes of `undefined` are never compressed. */
+  setTenant?(tenant: string | undefined): void;
+}
+
+/** All connections pack their pieces here, because a socket copies what it takes. */
+const PACKED = allocateUnfilled(5 * (PIECE_HEADER_BYTES + STORED_BYTES_MAX));
+
+export class CompressedConnection implements TenantStream, ConnectionEvents {
   readonly #options: CompressedConnectionOptions;
   readonly #writer: PieceWriter;
   readonly #reader: PieceReader;
@@ -44,8 +72,8 @@ export class CompressedConnection implements TransportConnection, ConnectionEven
   #events: ConnectionEvents | undefined;
   /** Pieces of accepted bytes that the socket has not taken yet. */
   #unsent: Uint8Array | undefined;
-  readonly #trial = { contentBytes: 0, sentBytes: 0 };
-  #rawUntilMs = Number.NEGATIVE_INFINITY;
+  readonly #contexts = new Map<string, Context>();
+  #tenant: string | undefined = "";
   #skipsFirstByte = false;
   /** `resuming`: the protocol reads again, but the socket stays paused until what has arrived is delivered. */
   #reading: "open" | "paused" | "resuming" = "open";
@@ -78,12 +106,16 @@ export class CompressedConnection implements TransportConnection, ConnectionEven
     return this.#outer!.remoteAddress;
   }
 
+  setTenant(tenant: string | undefined): void {
+    this.#tenant = tenant;
+  }
+
   write(bytes: Uint8Array): number {
     let takenBytes = 0;
     while (takenBytes < bytes.length && this.#unsent === undefined && this.#state === "open") {
       const start = takenBytes;
       let packedBytes = 0;
-      while (takenBytes < bytes.length && packedBytes + STORED_BYTES_MAX <= PACKED.length) {
+      while (takenBytes < bytes.length && packedBytes + PIECE_HEADER_BYTES + STORED_BYTES_MAX <= PACKED.length) {
         const end = Math.min(bytes.length, takenBytes + PIECE_BYTES_MAX);
         packedBytes = this.#pack(bytes, takenBytes, end, packedBytes);
         takenBytes = end;
@@ -156,17 +188,35 @@ export class CompressedConnection implements TransportConnection, ConnectionEven
 
   #pack(bytes: Uint8Array, start: number, end: number, at: number): number {
     const { clock, takeTurn } = this.#options;
-    const isRaw = end - start < COMPRESSED_FROM_BYTES || clock.monotonicMs() < this.#rawUntilMs || !takeTurn(end - start);
-    const packedEnd = this.#writer.write(bytes, start, end, isRaw, PACKED, at);
-    if (isRaw) return packedEnd;
-    const trial = this.#trial;
+    const nowMs = clock.monotonicMs();
+    const context = end - start < COMPRESSED_FROM_BYTES ? undefined : this.#findContext(nowMs);
+    if (context === undefined || nowMs < context.rawUntilMs || !takeTurn(end - start))
+      return this.#writer.write(bytes, start, end, true, PACKED, at);
+    const pieceAt = this.#writer.switchTo(context.number, context.isReused, PACKED, at);
+    const packedEnd = this.#writer.write(bytes, start, end, false, PACKED, pieceAt);
+    context.isReused = false;
+    context.usedMs = nowMs;
+    const { trial } = context;
     trial.contentBytes += end - start;
     trial.sentBytes += packedEnd - at;
     if (trial.contentBytes < TRIAL_BYTES) return packedEnd;
-    if (trial.contentBytes < LEAST_STREAM_RATIO * trial.sentBytes) this.#rawUntilMs = clock.monotonicMs() + RAW_MS;
+    if (trial.contentBytes < LEAST_STREAM_RATIO * trial.sentBytes) context.rawUntilMs = nowMs + RAW_MS;
     trial.contentBytes = 0;
     trial.sentBytes = 0;
     return packedEnd;
+  }
+
+  #findContext(nowMs: number): Context | undefined {
+    const [contexts, tenant] = [this.#contexts, this.#tenant];
+    if (tenant === undefined) return undefined;
+    const known = contexts.get(tenant);
+    if (known !== undefined) return known;
+    const unused = contexts.entries().find(([, { usedMs }]) => nowMs - usedMs >= CONTEXT_KEPT_MS);
+    if (unused === undefined && contexts.size === CONTEXTS_MAX) return undefined;
+    const number = unused?.[1].number ?? contexts.size + 1;
+    if (unused !== undefined) contexts.delete(unused[0]);
+    const trial = { contentBytes: 0, sentBytes: 0 };
+    return contexts.getOrInsert(tenant, { number, isReused: unused !== undefined, usedMs: nowMs, trial, rawUntilMs: nowMs });
   }
 
   #send(packed: Uint8Array): void {

@@ -8,8 +8,11 @@
  * | 4  | 4     | CRC32C of all content of this direction, up to the end of this piece       |
  * | 8  |       | the content, raw or compressed                                             |
  *
- * The compressed pieces of a direction form one zstd frame, of which raw pieces are no part. The checksum runs through all pieces, so it
+ * The compressed pieces of a *context* form one zstd frame, of which raw pieces are no part. The checksum runs through all pieces, so it
  * also reveals a piece that is missing or repeated.
+ *
+ * A direction begins in context 1. A header with the content length 0 is a *switch*. Its second field is the context of the following
+ * pieces, plus NEW_FRAME if that context begins a new frame. Only the lanes of relays have switches.
  */
 import { assert } from "../../base/assert.ts";
 import { allocateUnfilled } from "../../base/buffer-pool.ts";
@@ -25,6 +28,10 @@ export const STORED_BYTES_MAX = PIECE_HEADER_BYTES + 0xffff;
 /** The reader returns at most this much content at once, however well it was compressed. */
 export const CONTENT_BYTES_MAX = 4 * PIECE_BYTES_MAX;
 
+/** A context takes about 1 MiB, at both ends together. */
+export const CONTEXTS_MAX = 32;
+const NEW_FRAME = 0x8000;
+
 export interface PieceTools {
   readonly streamCodec: StreamCodec;
   readonly crc32c: Crc32c;
@@ -32,7 +39,8 @@ export interface PieceTools {
 
 export class PieceWriter {
   readonly #tools: PieceTools;
-  #compressor: StreamCompressor | undefined;
+  readonly #compressors = new Map<number, StreamCompressor>();
+  #context = 1;
   #crc = 0;
 
   constructor(tools: PieceTools) {
@@ -46,20 +54,40 @@ export class PieceWriter {
     let compressedBytes = 0;
     if (isRaw) target.set(end - start === bytes.length ? bytes : bytes.subarray(start, end), contentAt);
     else {
-      this.#compressor ??= new this.#tools.streamCodec.StreamCompressor();
-      compressedBytes = this.#compressor.compress(bytes, start, end, target, contentAt, at + STORED_BYTES_MAX);
+      const compressor = this.#compressors.getOrInsertComputed(this.#context, this.#makeCompressor);
+      compressedBytes = compressor.compress(bytes, start, end, target, contentAt, at + STORED_BYTES_MAX);
     }
     this.#crc = this.#tools.crc32c(bytes, start, end, this.#crc);
-    writeUint16(target, at, end - start);
-    writeUint16(target, at + 2, compressedBytes);
-    writeUint16(target, at + 4, this.#crc);
-    writeUint16(target, at + 6, this.#crc >>> 16);
-    return contentAt + (compressedBytes || end - start);
+    return this.#writeHeader(target, at, end - start, compressedBytes) + (compressedBytes || end - start);
+  }
+
+  /** Writes a switch if one is needed, and returns where it ends. With `isNew`, the context forgets its earlier content. */
+  switchTo(context: number, isNew: boolean, target: Uint8Array, at: number): number {
+    assert(context >= 1 && context <= CONTEXTS_MAX, "no such context", context);
+    if (context === this.#context && !isNew) return at;
+    this.#context = context;
+    if (isNew) endFrame(this.#compressors, context);
+    return this.#writeHeader(target, at, 0, context + (isNew ? NEW_FRAME : 0));
   }
 
   close(): void {
-    this.#compressor?.close();
+    for (const compressor of this.#compressors.values()) compressor.close();
   }
+
+  readonly #makeCompressor = (): StreamCompressor => new this.#tools.streamCodec.StreamCompressor();
+
+  #writeHeader(target: Uint8Array, at: number, first: number, second: number): number {
+    writeUint16(target, at, first);
+    writeUint16(target, at + 2, second);
+    writeUint16(target, at + 4, this.#crc);
+    writeUint16(target, at + 6, this.#crc >>> 16);
+    return at + PIECE_HEADER_BYTES;
+  }
+}
+
+function endFrame(contexts: Map<number, { close(): void }>, context: number): void {
+  contexts.get(context)?.close();
+  contexts.delete(context);
 }
 
 function writeUint16(bytes: Uint8Array, at: number, value: number): void {
@@ -68,7 +96,8 @@ function writeUint16(bytes: Uint8Array, at: number, value: number): void {
 }
 
 const readUint16 = (bytes: Uint8Array, at: number): number => bytes[at]! | (bytes[at + 1]! << 8);
-const getStoredBytes = (bytes: Uint8Array, at: number): number => PIECE_HEADER_BYTES + (readUint16(bytes, at + 2) || readUint16(bytes, at));
+const getStoredBytes = (bytes: Uint8Array, at: number): number =>
+  PIECE_HEADER_BYTES + (readUint16(bytes, at) && (readUint16(bytes, at + 2) || readUint16(bytes, at)));
 
 /** Turns received chunks into content. It expands pieces only when it is asked to, so a reader that pauses holds no expanded bytes. */
 export class PieceReader {
@@ -81,7 +110,8 @@ export class PieceReader {
   readonly #partial = allocateUnfilled(STORED_BYTES_MAX);
   #partialBytes = 0;
   #spare: ArrayBuffer | undefined;
-  #decompressor: StreamDecompressor | undefined;
+  readonly #decompressors = new Map<number, StreamDecompressor>();
+  #context = 1;
   #crc = 0;
 
   /** `recycle` receives each chunk when it has been read. */
@@ -101,6 +131,7 @@ export class PieceReader {
   next(): Uint8Array | undefined {
     for (let chunk = this.#chunks[0]; chunk !== undefined; chunk = this.#chunks[0]) {
       const content = this.#readFrom(chunk);
+      if (content?.length === 0) continue;
       if (content !== undefined) return content;
       this.#chunks.shift();
       this.#at = 0;
@@ -115,7 +146,7 @@ export class PieceReader {
   }
 
   close(): void {
-    this.#decompressor?.close();
+    for (const decompressor of this.#decompressors.values()) decompressor.close();
     this.#chunks.length = 0;
   }
 
@@ -130,7 +161,7 @@ export class PieceReader {
       contentBytes += readContentBytes(chunk, end);
       end += getStoredBytes(chunk, end);
     }
-    if (contentBytes === 0) return void this.#gather(chunk);
+    if (!hasPartial && end === this.#at) return void this.#gather(chunk);
     const content = this.#allocate(contentBytes);
     let filled = hasPartial ? this.#expand(this.#partial, 0, content, 0) : 0;
     this.#partialBytes = 0;
@@ -162,13 +193,14 @@ export class PieceReader {
 
   /** Writes the content of the piece at `at` to `target`, and returns where it ends there. */
   #expand(source: Uint8Array, at: number, target: Uint8Array, targetAt: number): number {
-    const { streamCodec, crc32c } = this.#tools;
+    const { crc32c } = this.#tools;
     const [start, end] = [at + PIECE_HEADER_BYTES, at + getStoredBytes(source, at)];
     const targetEnd = targetAt + readContentBytes(source, at);
-    if (readUint16(source, at + 2) === 0) target.set(source.subarray(start, end), targetAt);
+    if (targetEnd === targetAt) this.#switchTo(readUint16(source, at + 2));
+    else if (readUint16(source, at + 2) === 0) target.set(source.subarray(start, end), targetAt);
     else {
-      this.#decompressor ??= new streamCodec.StreamDecompressor();
-      const fault = this.#decompressor.decompress(source, start, end, target, targetAt, targetEnd);
+      const decompressor = this.#decompressors.getOrInsertComputed(this.#context, this.#makeDecompressor);
+      const fault = decompressor.decompress(source, start, end, target, targetAt, targetEnd);
       if (fault !== null) throw new DamagedBytes(`a piece that cannot be expanded: ${fault}`);
     }
     this.#crc = crc32c(target, targetAt, targetEnd, this.#crc);
@@ -176,10 +208,18 @@ export class PieceReader {
     if (this.#crc !== statedCrc) throw new DamagedBytes("a piece with a wrong checksum");
     return targetEnd;
   }
+
+  #switchTo(field: number): void {
+    this.#context = field % NEW_FRAME;
+    if (this.#context < 1 || this.#context > CONTEXTS_MAX) throw new DamagedBytes(`a switch to context ${this.#context}`);
+    if (field >= NEW_FRAME) endFrame(this.#decompressors, this.#context);
+  }
+
+  readonly #makeDecompressor = (): StreamDecompressor => new this.#tools.streamCodec.StreamDecompressor();
 }
 
 function readContentBytes(bytes: Uint8Array, at: number): number {
   const contentBytes = readUint16(bytes, at);
-  if (contentBytes === 0 || contentBytes > PIECE_BYTES_MAX) throw new DamagedBytes(`a piece of ${contentBytes} bytes`);
+  if (contentBytes > PIECE_BYTES_MAX) throw new DamagedBytes(`a piece of ${contentBytes} bytes`);
   return contentBytes;
 }

@@ -2,8 +2,8 @@
  * Compresses the streams between brokers of different zones, because clouds bill those bytes (docs/decisions/0077). The protocols on the
  * streams do not notice it.
  *
- * Such a stream consists of pieces (`pieces.ts`). Whether a piece is compressed is decided for each piece. So open streams follow when the
- * first tenant is created, or the last one is deleted.
+ * Such a stream consists of pieces (`pieces.ts`). Whether a piece is compressed is decided for each piece. So an open WAL replica follows
+ * when the first tenant is created, or the last one is deleted.
  */
 
 import type { ConnectionEvents } from "../../base/transport.ts";
@@ -46,8 +46,8 @@ export interface CompressedStreams extends StreamPeers {
   carriesRecords: () => boolean;
 }
 
-/** The first byte of a stream that consists of pieces: "w" for a WAL replica, and "r" for a relay's lanes. */
-const FIRST_BYTES = { wal: 0x77, relay: 0x72 } as const;
+/** The first byte of a stream that consists of pieces: "w" for a WAL replica, and "l" for a relay's lane. */
+const FIRST_BYTES = { wal: 0x77, relay: 0x6c } as const;
 
 type StreamKind = keyof typeof FIRST_BYTES;
 
@@ -68,8 +68,9 @@ export class ZoneStreams {
     this.relay = this.#makeStreams("relay");
   }
 
-  /** Clients share zstd's window, so the sizes of pieces could tell one tenant about another's records. */
-  #isCompressing(): boolean {
+  /** A WAL's commits mix the records of tenants, so the sizes of its pieces could tell one about another's. A lane keeps them apart. */
+  #isCompressing(kind: StreamKind): boolean {
+    if (kind === "relay") return this.#mode !== "off";
     const { image } = this.#options.metadata;
     if (image.slot !== this.#judged.slot) {
       const isCompressing = this.#mode === "on" || (this.#mode === "auto" && !this.#options.tenants.hasTenants());
@@ -89,7 +90,7 @@ export class ZoneStreams {
     const counts = { bytes: 0, sentBytes: 0 };
     // A relay with `zone.compression=off` opens a plain stream, on which this broker cannot compress its responses either.
     let plainCount = 0;
-    const share = new SentShare({ ...this.#options, isCompressing: () => this.#isCompressing() && plainCount === 0 });
+    const share = new SentShare({ ...this.#options, isCompressing: () => this.#isCompressing(kind) && plainCount === 0 });
     const countPlain = (events: ConnectionEvents): ConnectionEvents => {
       plainCount += 1;
       const ended = (): void => {
@@ -115,7 +116,7 @@ export class ZoneStreams {
     const makeConnection = (peer: number, isCounted: boolean): CompressedConnection =>
       new CompressedConnection({
         ...this.#options,
-        takeTurn: (bytes) => this.#isCompressing() && this.#allowance.take(bytes),
+        takeTurn: (bytes) => this.#isCompressing(kind) && this.#allowance.take(bytes),
         onWritten: isCounted ? onWritten : () => {},
         onDamaged: (reason) =>
           logger.warn("peer.stream-damaged", `a stream with broker ${peer} was closed, because it has delivered ${reason}`, { peer, kind }),

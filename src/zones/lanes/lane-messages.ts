@@ -1,137 +1,179 @@
 /**
- * The protocol between a relay and a partition leader in another zone. One connection from the relay to the leader carries the
- * requests of all clients. The requests of one client connection form a *lane*, which has a number.
+ * The protocol of a *lane*, the stream from a relay to one owner in another zone. It carries the bytes of all relayed connections.
  *
- * The relay begins the connection with the byte STREAM_BYTE. Each frame has a length (4 bytes, big-endian), a type, the lane's number, and
- * the fields of its type, coded by `metadata/byte-codec.ts`. The encoding is compact, because these bytes are cross-zone traffic.
+ * The relay begins with the byte LANE_BYTE. Each frame has a length (4 bytes, big-endian) and whole messages. A message has a type, the
+ * number of its connection, and the fields of its type, coded by `metadata/byte-codec.ts`. A *position* counts the bytes of one direction
+ * of one connection.
  *
- * | type | from   | name   | fields                                          | meaning                                                  |
- * |------|--------|--------|-------------------------------------------------|----------------------------------------------------------|
- * | 1    | relay  | open   | principal, host, listener, client id            | a client connection has its first request for the leader |
- * | 2    | relay  | ask    | number, API key, version, time left, head, body | a request, numbered within its lane                      |
- * | 3    | relay  | bytes  | number, bytes                                   | the body that the leader has asked for with `want`       |
- * | 4    | relay  | wake   |                                                 | the leader must answer a waiting Fetch now               |
- * | 5    | leader | answer | number, bytes                                   | the response to a request                                |
- * | 6    | leader | want   | number                                          | the leader cannot read the body from the bucket          |
- * | 7    | both   | end    | reason                                          | no further request of the lane is started or answered    |
- * | 8    | leader | packed | number, bytes, repeats (at, distance, length)   | an answer with records (`repeated-batches.ts`)           |
+ * | type | from  | name    | fields                          | meaning                                                             |
+ * |------|-------|---------|---------------------------------|---------------------------------------------------------------------|
+ * | 1    | relay | open    | listener, address, TLS, subject | A client has connected. The owner confirms that with a credit.      |
+ * | 2    | both  | data    | bytes                           | The next bytes.                                                     |
+ * | 3    | owner | records | bytes                           | The same. They also enter the window of `repeated-batches.ts`.      |
+ * | 4    | owner | repeat  | distance, size                  | The next bytes are in that window.                                  |
+ * | 5    | both  | parcel  | place                           | The next bytes are in a parcel.                                     |
+ * | 6    | owner | stored  | partition, offsets, CRC, ranges | The next bytes are these batches of segment objects.                |
+ * | 7    | both  | want    | position                        | The bucket has failed for the `parcel` or `stored` at the position. |
+ * | 8    | both  | wanted  | position, bytes                 | Its bytes.                                                          |
+ * | 9    | both  | credit  | position                        | The bytes below it have left the receiver's memory.                 |
+ * | 10   | owner | login   | tenant, whether parcels may do  | The client is logged in, or its topics have changed that choice.    |
+ * | 11   | owner | ask     |                                 | Is the client still there?                                          |
+ * | 12   | relay | client  | state                           | The answer. `closed` is also sent unasked.                          |
+ * | 13   | both  | close   | way                             | The sender has closed the connection, behind its last bytes.        |
+ * | 14   | owner | drop    |                                 | The connection is over. Its socket is closed at once.               |
+ * | 15   | relay | leave   |                                 | The relay stops, so the owner must close the connection.            |
  *
- * The body of an `ask` is either bytes, or a location in a temporary object in a bucket (a parcel). An `ask` ends with the authorization
- * groups of the client's user if they have changed. A lane begins with none.
- *
- * A later release may append fields. A new type needs a new cluster format.
+ * A new type or field needs a new cluster format.
  */
-import { ByteReader, ByteWriter, DamagedBytes } from "../../metadata/byte-codec.ts";
+import type { PeerState } from "../../base/transport.ts";
+import { ByteReader, type ByteWriter, DamagedBytes } from "../../metadata/byte-codec.ts";
 import { readList } from "../../metadata/layout.ts";
+import type { CommittedRange } from "../../storage/ports.ts";
+import type { StreamId } from "../../storage/types.ts";
 import { type ParcelPlace, readPlace, writePlace } from "../parcels/parcel-place.ts";
-import type { PackedAnswer } from "./repeated-batches.ts";
 
-/**
- * The first byte that a relay sends on its connection to a partition leader, "R". It distinguishes the connection from those for WAL
- * replication, which begin with other bytes.
- */
-export const STREAM_BYTE = 0x52;
+/** The first byte of a lane, "L". The streams of WAL replicas and HTTP users begin with other bytes. */
+export const LANE_BYTE = 0x4c;
 
-/** The Kafka client whose requests a relay forwards to a partition leader. The leader authorizes them with this identity. */
+const STATES = ["open", "awaited", "closed"] as const satisfies readonly PeerState[];
+/** They are named after the methods of `TransportConnection`. */
+const CLOSE_WAYS = ["close", "closeAndReset", "halfClose"] as const;
+export type CloseWay = (typeof CLOSE_WAYS)[number];
+
 export interface LaneClient {
-  readonly principal: string;
-  readonly host: string;
   readonly listenerName: string;
-  readonly clientId: string;
+  readonly remoteAddress: string;
+  readonly isTls: boolean;
+  /** The subject of the certificate that the relay has verified. */
+  readonly peerSubject: string | undefined;
 }
 
-export interface LaneRequest {
-  readonly apiKey: number;
-  readonly apiVersion: number;
-  /** The time left for the request. The leader does not begin it after that, because its client has given up. */
-  readonly leftMs: number;
-  /**
-   * The header that the relay adds to the client's request. It is always sent directly to the leader, even if the request's body
-   * travels through a temporary object in a bucket (a parcel).
-   */
-  readonly head: Uint8Array;
-  /** The authorization groups of the client's user, from this request on. If the field is absent, they are unchanged. */
-  readonly groups?: readonly string[];
+export interface StoredBatches {
+  readonly stream: StreamId;
+  readonly fromOffset: number;
+  readonly endOffset: number;
+  readonly sizeBytes: number;
+  /** The CRC32C of the bytes that the owner has read. The relay sends nothing else. */
+  readonly crc: number;
+  readonly ranges: readonly CommittedRange[];
 }
 
-export interface AskMessage extends LaneRequest {
-  readonly type: "ask";
-  readonly number: number;
-  readonly body: Uint8Array | ParcelPlace;
-}
+/** A message that stands for bytes in a bucket. */
+export type Reference = ({ readonly type: "parcel" } & ParcelPlace) | ({ readonly type: "stored" } & StoredBatches);
 
-export type LaneContent =
+export type LaneMessage =
   | ({ readonly type: "open" } & LaneClient)
-  | AskMessage
-  | { readonly type: "bytes" | "answer"; readonly number: number; readonly bytes: Uint8Array }
-  | ({ readonly type: "packed"; readonly number: number } & PackedAnswer)
-  | { readonly type: "wake" }
-  | { readonly type: "want"; readonly number: number }
-  | { readonly type: "end"; readonly reason: string };
+  | { readonly type: "data" | "records"; readonly bytes: Uint8Array }
+  | { readonly type: "repeat"; readonly distance: number; readonly sizeBytes: number }
+  | Reference
+  | { readonly type: "want" | "credit"; readonly position: number }
+  | { readonly type: "wanted"; readonly position: number; readonly bytes: Uint8Array }
+  | { readonly type: "login"; readonly tenant: string; readonly allowsParcels: boolean }
+  | { readonly type: "client"; readonly state: PeerState }
+  | { readonly type: "close"; readonly way: CloseWay }
+  | { readonly type: "ask" | "drop" | "leave" };
 
-export type LaneMessage = LaneContent & { readonly lane: number };
+// biome-ignore format: the order is that of the table.
+const TYPES = ["open", "data", "records", "repeat", "parcel", "stored", "want", "wanted", "credit", "login", "ask", "client", "close", "drop", "leave"] as const;
 
-const TYPES = ["open", "ask", "bytes", "wake", "answer", "want", "end", "packed"] as const;
-
-/** Encodes a message as a frame with its length prefix. */
-export function encodeLaneMessage(message: LaneMessage): Uint8Array {
-  const body = "bytes" in message ? message.bytes : "body" in message ? message.body : undefined;
-  const w = new ByteWriter(64 + (body instanceof Uint8Array ? body.length : 0));
-  w.u32(0);
+export function writeLaneMessage(w: ByteWriter, connection: number, message: LaneMessage): void {
   w.u8(TYPES.indexOf(message.type) + 1);
-  w.varint(message.lane);
-  if ("number" in message) w.varint(message.number);
+  w.varint(connection);
+  if ("position" in message) w.varint(message.position);
   if ("bytes" in message) w.bytes(message.bytes);
-  if (message.type === "open") for (const text of [message.principal, message.host, message.listenerName, message.clientId]) w.string(text);
-  if (message.type === "ask") writeAsk(w, message);
-  if (message.type === "end") w.string(message.reason);
-  if (message.type === "packed") {
-    w.varint(message.repeats.length);
-    for (const { at, distance, length } of message.repeats) for (const value of [at, distance, length]) w.varint(value);
+  else if (message.type === "repeat") for (const value of [message.distance, message.sizeBytes]) w.varint(value);
+  else if (message.type === "parcel") writePlace(w, message);
+  else if (message.type === "stored") writeStored(w, message);
+  else if (message.type === "client") w.u8(STATES.indexOf(message.state));
+  else if (message.type === "close") w.u8(CLOSE_WAYS.indexOf(message.way));
+  else if (message.type === "login") {
+    w.string(message.tenant);
+    w.boolean(message.allowsParcels);
+  } else if (message.type === "open") {
+    for (const text of [message.listenerName, message.remoteAddress]) w.string(text);
+    w.boolean(message.isTls);
+    w.boolean(message.peerSubject !== undefined);
+    if (message.peerSubject !== undefined) w.string(message.peerSubject);
   }
-  const frame = w.view();
-  new DataView(frame.buffer, frame.byteOffset).setUint32(0, frame.length - 4);
-  return frame;
 }
 
-function writeAsk(w: ByteWriter, { apiKey, apiVersion, leftMs, head, body, groups }: AskMessage): void {
-  for (const value of [apiKey, apiVersion, leftMs]) w.varint(value);
-  w.bytes(head);
-  w.boolean(body instanceof Uint8Array);
-  if (body instanceof Uint8Array) w.bytes(body);
-  else writePlace(w, body);
-  if (groups === undefined) return;
-  w.varint(groups.length);
-  for (const group of groups) w.string(group);
-}
-
-/** Decodes a frame without its length prefix. Throws DamagedBytes. */
-export function decodeLaneMessage(frame: Uint8Array): LaneMessage {
+/** Decodes a frame without its length into the number of each connection and its message. Throws DamagedBytes. */
+export function decodeLaneFrame(frame: Uint8Array): (readonly [number, LaneMessage])[] {
   const r = new ByteReader(frame);
-  const type = TYPES[r.u8() - 1];
-  const lane = r.varint();
+  const messages: (readonly [number, LaneMessage])[] = [];
+  while (r.remaining > 0) {
+    const type = choose(TYPES, r.u8() - 1);
+    messages.push([r.varint(), readFields(r, type)]);
+  }
+  return messages;
+}
+
+function readFields(r: ByteReader, type: LaneMessage["type"]): LaneMessage {
   switch (type) {
     case "open":
-      return { type, lane, principal: r.string(), host: r.string(), listenerName: r.string(), clientId: r.string() };
-    case "ask": {
-      const request = { number: r.varint(), apiKey: r.varint(), apiVersion: r.varint(), leftMs: r.varint(), head: r.bytes() };
-      const ask = { type, lane, ...request, body: r.boolean() ? r.bytes() : readPlace(r) };
-      return r.remaining === 0 ? ask : { ...ask, groups: Array.from({ length: r.count(1) }, () => r.string()) };
+      return {
+        type,
+        listenerName: r.string(),
+        remoteAddress: r.string(),
+        isTls: r.boolean(),
+        peerSubject: r.boolean() ? r.string() : undefined,
+      };
+    case "data":
+    case "records":
+      return { type, bytes: r.bytes() };
+    case "repeat":
+      return { type, distance: r.varint(), sizeBytes: r.varint() };
+    case "parcel":
+      return { type, ...readPlace(r) };
+    case "stored": {
+      const batches = { stream: readStream(r), fromOffset: r.varint(), endOffset: r.varint(), sizeBytes: r.varint(), crc: r.u32() };
+      return { type, ...batches, ranges: readList(r, 4, readRange) };
     }
-    case "bytes":
-    case "answer":
-      return { type, lane, number: r.varint(), bytes: r.bytes() };
-    case "packed": {
-      const answer = { type, lane, number: r.varint(), bytes: r.bytes() };
-      return { ...answer, repeats: readList(r, 3, () => ({ at: r.varint(), distance: r.varint(), length: r.varint() })) };
-    }
-    case "wake":
-      return { type, lane };
     case "want":
-      return { type, lane, number: r.varint() };
-    case "end":
-      return { type, lane, reason: r.string() };
+    case "credit":
+      return { type, position: r.varint() };
+    case "wanted":
+      return { type, position: r.varint(), bytes: r.bytes() };
+    case "login":
+      return { type, tenant: r.string(), allowsParcels: r.boolean() };
+    case "client":
+      return { type, state: choose(STATES, r.u8()) };
+    case "close":
+      return { type, way: choose(CLOSE_WAYS, r.u8()) };
     default:
-      throw new DamagedBytes(`unknown type ${frame[0]}`);
+      return { type };
   }
+}
+
+function choose<Value>(values: readonly Value[], index: number): Value {
+  if (values[index] === undefined) throw new DamagedBytes(`${index} is none of ${values.join(", ")}`);
+  return values[index];
+}
+
+function writeStored(w: ByteWriter, { stream, fromOffset, endOffset, sizeBytes, crc, ranges }: StoredBatches): void {
+  writeStream(w, stream);
+  for (const value of [fromOffset, endOffset, sizeBytes]) w.varint(value);
+  w.u32(crc);
+  w.varint(ranges.length);
+  for (const range of ranges) {
+    w.string(range.objectKey);
+    for (const value of [range.baseOffset, range.endOffset]) w.varint(value);
+    w.boolean(range.storedAs !== undefined);
+    if (range.storedAs !== undefined) writeStream(w, range.storedAs);
+  }
+}
+
+/** A range's timestamp and size are not sent, because reading its records needs neither. */
+function readRange(r: ByteReader): CommittedRange {
+  const range = { objectKey: r.string(), baseOffset: r.varint(), endOffset: r.varint(), maxTimestampMs: -1, sizeBytes: 0 };
+  return r.boolean() ? { ...range, storedAs: readStream(r) } : range;
+}
+
+function writeStream(w: ByteWriter, { topicId, partition }: StreamId): void {
+  w.uuid(topicId);
+  w.varint(partition);
+}
+
+function readStream(r: ByteReader): StreamId {
+  return { topicId: r.uuid(), partition: r.varint() };
 }

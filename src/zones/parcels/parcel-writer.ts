@@ -49,7 +49,6 @@ export class ParcelWriter {
   #zone: ParcelBucket | undefined;
   #items: Item[] = [];
   #itemBytes = 0;
-  #closing: PromiseWithResolvers<void> | undefined;
   #timer: TimerHandle | undefined;
   #closedMs = Number.NEGATIVE_INFINITY;
   #number = 0;
@@ -141,18 +140,8 @@ export class ParcelWriter {
     this.#items.push({ section, bytes, resolve });
     this.#itemBytes += bytes.length;
     if (this.#itemBytes >= bucket.timing.fullBytes) this.#close();
-    else void this.#planClosing();
+    else if (this.#items.length === 1) this.#planClosing();
     return promise;
-  }
-
-  /**
-   * Resolves when the open temporary object (parcel) is about to be stored. Bytes that are added in that event-loop iteration are still
-   * included. Returns undefined if the caller should not wait: the parcel is due now, the bucket is failing, the writer is stopped, or
-   * `sizeBytes` would fill half a parcel.
-   */
-  whenClosing(sizeBytes: number): Promise<void> | undefined {
-    const { isFailing, timing } = this.#getBucket();
-    return isFailing || this.#isStopped || sizeBytes >= timing.fullBytes / 2 || this.#getWaitMs() === 0 ? undefined : this.#planClosing();
   }
 
   /** Stops storing temporary objects (parcels), and stops their periodic deletion. */
@@ -176,22 +165,15 @@ export class ParcelWriter {
     return Math.max(0, this.#closedMs + this.#getBucket().timing.intervalMs - this.#options.clock.monotonicMs());
   }
 
-  #planClosing(): Promise<void> {
-    if (this.#closing !== undefined) return this.#closing.promise;
-    const { clock } = this.#options;
-    const closing = Promise.withResolvers<void>();
-    this.#closing = closing;
-    const closeAfterIteration = (): void => {
-      closing.resolve();
-      clock.defer(() => {
-        if (this.#closing === closing) this.#close();
-      });
+  #planClosing(): void {
+    const [{ clock }, items] = [this.#options, this.#items];
+    const close = (): void => {
+      if (this.#items === items) this.#close();
     };
     const waitMs = this.#getWaitMs();
     // If the temporary object is due now, no timer is used, because even a timer of 0 ms would add a millisecond of latency.
-    if (waitMs === 0) closeAfterIteration();
-    else this.#timer = clock.schedule(waitMs, closeAfterIteration);
-    return closing.promise;
+    if (waitMs === 0) clock.defer(close);
+    else this.#timer = clock.schedule(waitMs, close);
   }
 
   #close(): void {
@@ -206,8 +188,6 @@ export class ParcelWriter {
     this.#items = [];
     this.#itemBytes = 0;
     this.#timer?.cancel();
-    this.#closing?.resolve();
-    this.#closing = undefined;
     return items;
   }
 

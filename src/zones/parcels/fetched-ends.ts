@@ -1,7 +1,7 @@
 /** Finds out what each way of relaying would have to carry of a fetch, so that the two can be priced. */
 import type { RecordsSlice } from "../../storage/types.ts";
-import { WINDOW_BYTES } from "../../zones/lanes/repeated-batches.ts";
-import type { FetchedBytes } from "../../zones/way-choice.ts";
+import { WINDOW_BYTES } from "../lanes/repeated-batches.ts";
+import type { FetchedBytes } from "../way-choice.ts";
 
 const ANY_RELAY = -1;
 const MARK_EVERY_BYTES = WINDOW_BYTES / 8;

@@ -1,0 +1,35 @@
+/** The settings that say whether a broker is a relay, on which ports, and for which listeners. */
+import type { Config, ListenerConfig } from "../config.ts";
+import { isLoopbackHost } from "../values.ts";
+import { listenerZoneKey } from "./zone-settings.ts";
+
+/** Both ends belong to it. */
+export interface PortRange {
+  readonly from: number;
+  readonly to: number;
+}
+
+/** Parses `FROM-TO`. Returns undefined for any other text. */
+export function tryParsePortRange(text: string): PortRange | undefined {
+  const [, from = 0, to = 0] = /^(\d+)\s*-\s*(\d+)$/.exec(text)?.map(Number) ?? [];
+  return from >= 1 && from <= to && to <= 65_535 ? { from, to } : undefined;
+}
+
+/** Returns undefined unless this broker may be a relay. */
+export function findRelayPorts(config: Pick<Config, "get">): PortRange | undefined {
+  return config.get("zone.relay") === "none" ? undefined : tryParsePortRange(config.get("zone.relay.ports"));
+}
+
+const hasLogin = ({ security }: ListenerConfig): boolean => security?.sasl !== undefined || security?.tls?.clientAuth === "required";
+
+/**
+ * Returns the names of the listeners that get relay ports. A listener without a login gets none if another one has a login. A firewall may
+ * be all that protects it, and that firewall lets the other listener's clients reach the whole range.
+ */
+export function listRelayedListeners(config: Pick<Config, "listeners" | "rack" | "getStatic">): readonly string[] {
+  const { listeners, rack } = config;
+  return listeners
+    .filter((listener) => hasLogin(listener) || isLoopbackHost(listener.host) || !listeners.some(hasLogin))
+    .map(({ name }) => name)
+    .filter((name) => (config.getStatic(listenerZoneKey(name)) || rack) === rack);
+}

@@ -1,0 +1,104 @@
+/**
+ * The addresses at which clients reach the brokers of other zones, and the detection of connections to a former one.
+ *
+ * When librdkafka learns a new address, it closes the old connection at once, and sends all unanswered batches again. So a change has two
+ * steps. The owner first stops appending the batches of such connections. Only ANNOUNCE_AFTER_MS later do responses name the new address.
+ */
+import type { Clock } from "../../base/clock.ts";
+import { isRunning } from "../../metadata/broker-status.ts";
+import type { ClusterImage } from "../../metadata/image.ts";
+import { RELAY_ROUTES, readRelayEntries, type StoredRoute } from "../../metadata/maps/relay-routes.ts";
+import type { ClientZones, ZoneClient } from "../client-zones.ts";
+import type { AddressedConnection, ClientAddresses } from "../relayed-clients.ts";
+
+export interface RelayAddressesOptions {
+  readonly nodeId: number;
+  readonly clock: Pick<Clock, "monotonicMs" | "schedule">;
+  readonly metadata: { readonly image: ClusterImage };
+  readonly clientZones: Pick<ClientZones, "find">;
+  readonly isDown: (nodeId: number) => boolean;
+}
+
+export interface Route extends StoredRoute {
+  /** By the name of the listener. */
+  readonly addresses: ReadonlyMap<string, { readonly host: string; readonly port: number }>;
+}
+
+/** By zone, and then by the owner's node id. */
+type Routes = ReadonlyMap<string, ReadonlyMap<number, Route>>;
+
+/** It covers the durable write of the last batches. Sarama gives up after 300 ms, so it must be well below that. */
+export const ANNOUNCE_AFTER_MS = 150;
+/** A client that reconnects within this time after a change may not have read the new address yet. */
+const LEARNING_MS = 5_000;
+
+export class RelayAddresses implements ClientAddresses {
+  readonly readEntries = RELAY_ROUTES.derive(readRelayEntries);
+  /** The stored routes whose relay runs. */
+  routes: readonly Route[] = [];
+  readonly #options: RelayAddressesOptions;
+  #current: Routes = new Map();
+  #announced: Routes;
+  /** When this broker's own address has last changed, by the zone of the clients. */
+  readonly #changedMs = new Map<string, number>();
+  /** The connections on which this broker has named another address for itself. */
+  readonly #told = new WeakSet<AddressedConnection>();
+
+  constructor(options: RelayAddressesOptions) {
+    this.#options = options;
+    this.#replace(this.#listRoutes());
+    this.#announced = this.#current;
+  }
+
+  /** Call it after each change of the metadata, and periodically, because a relay can be found down without one. */
+  refresh(): void {
+    const { nodeId, clock } = this.#options;
+    const [before, routes] = [this.#current, this.#listRoutes()];
+    if (routes.map(describe).join() === this.routes.map(describe).join()) return;
+    const current = this.#replace(routes);
+    for (const zone of [...before.keys(), ...current.keys()]) {
+      const [former, present] = [before, current].map((each) => each.get(zone)?.get(nodeId)?.relay);
+      if (former !== present) this.#changedMs.set(zone, clock.monotonicMs());
+    }
+    clock.schedule(ANNOUNCE_AFTER_MS, () => (this.#announced = current));
+  }
+
+  find(nodeId: number, client: ZoneClient) {
+    const zone = this.#announced.size === 0 ? undefined : this.#options.clientZones.find(client);
+    return zone === undefined ? undefined : this.#announced.get(zone)?.get(nodeId)?.addresses.get(client.connection.listenerName);
+  }
+
+  /**
+   * A wrong address alone is not enough. A client may get its Metadata through a load balancer that hides its zone, and must still be
+   * served. So the client must have been told the right address, or must have connected before it could know of a change.
+   */
+  isOutdated(connection: AddressedConnection, request: "metadata" | "bound"): boolean {
+    const { nodeId, clientZones } = this.#options;
+    if (this.#current.size === 0 && connection.relayed === undefined) return false;
+    const zone = clientZones.find({ clientId: connection.clientId, connection }) ?? "";
+    const route = this.#current.get(zone)?.get(nodeId);
+    if ((route?.addresses.has(connection.listenerName) ? route.relay : undefined) === connection.relayed?.relayId) return false;
+    if (request === "metadata") this.#told.add(connection);
+    const isOfFormerRoute = connection.openedMs < (this.#changedMs.get(zone) ?? Number.NEGATIVE_INFINITY) + LEARNING_MS;
+    return request === "bound" && (isOfFormerRoute || this.#told.has(connection));
+  }
+
+  #listRoutes(): Route[] {
+    const { metadata, isDown } = this.#options;
+    return this.readEntries(metadata.image).routes.flatMap((route) => {
+      const relay = metadata.image.getBroker(route.relay);
+      if (relay?.brokerEpoch !== route.relayEpoch || !isRunning(relay) || isDown(route.relay)) return [];
+      const listeners = relay.listeners.filter(({ name }) => route.ports.has(name));
+      return [{ ...route, addresses: new Map(listeners.map(({ name, host }) => [name, { host, port: route.ports.get(name)! }])) }];
+    });
+  }
+
+  #replace(routes: readonly Route[]): Routes {
+    const byZone = Map.groupBy(routes, ({ zone }) => zone);
+    this.routes = routes;
+    this.#current = new Map(Array.from(byZone, ([zone, ofZone]) => [zone, new Map(ofZone.map((route) => [route.owner, route]))]));
+    return this.#current;
+  }
+}
+
+const describe = ({ name, relayEpoch, ports }: Route): string => `${name} ${relayEpoch} ${[...ports]}`;
