@@ -1,10 +1,8 @@
 /** A cluster with the tenants `shop` and `bank`. All clients are in the zone of broker 1, which relays for the others. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { waitUntil } from "../../chaos/cluster/stage.ts";
-import type { KafkaConnection } from "../../support/kafka-connection.ts";
 import { sumSamples } from "../../support/metric-samples.ts";
-import { createTopicRaw, listOffset } from "../../support/raw-client.ts";
+import { createTopicRaw } from "../../support/raw-client.ts";
 import { basicLogin } from "../../support/secured-broker.ts";
 import { TemporaryFolder } from "../../support/temporary.ts";
 import { mustRunTool } from "../../support/tools.ts";
@@ -39,28 +37,26 @@ export async function runWeirAs(cluster: ZonedBrokers, user: string, ...words: r
 /** `root` is the operator. */
 export async function startTenantBrokers(zones: readonly string[] = ["a", "b", "c"]): Promise<ZonedBrokers> {
   await using unlessStarted = new AsyncDisposableStack();
-  const settings = { "zone.subnets": "a=127.0.0.0/8", "zone.relay": "all", "group.min.session.timeout.ms": "1000" };
+  const settings = { "zone.subnets": "a=127.0.0.0/8", "group.min.session.timeout.ms": "1000" };
   const cluster = unlessStarted.use(await ZonedBrokers.start(zones, { settings, users: ["root", ...TENANT_NAMES.map(adminOf)] }));
   for (const tenant of TENANT_NAMES) await runWeirAs(cluster, "root", "tenant", "create", tenant, "--admin", adminOf(tenant));
   unlessStarted.move();
   return cluster;
 }
 
-/** The bytes of records that broker 1 has relayed. */
+/** The bytes of records that were relayed. The sender counts them, which is broker 1 for Produce, and broker 2 for its Fetch responses. */
 export async function countRelayed(cluster: ZonedBrokers, api: "Produce" | "Fetch"): Promise<number> {
   // The HTTP listener takes only stored passwords.
   await runWeirAs(cluster, "root", "user", "create", "root", "--if-not-exists", "--password-file", "-");
-  const answer = await fetch(`http://127.0.0.1:${cluster.get(1).httpPort}/metrics`, {
-    headers: { authorization: basicLogin("root", "root") },
-  });
-  return sumSamples(await answer.text(), "weir_relay_bytes_total", { api });
+  const metrics = await cluster.get(api === "Produce" ? 1 : 2).metrics({ headers: { authorization: basicLogin("root", "root") } });
+  return sumSamples(metrics, "weir_relay_bytes_total", { api });
 }
 
-/** Resolves when broker 1 serves all its partitions. */
-export async function createServedTopic(connection: KafkaConnection, name: string, partitions: number): Promise<void> {
+/** Resolves when all its partitions are served. */
+export async function createServedTopic(cluster: ZonedBrokers, user: string, name: string, partitions: number): Promise<void> {
+  using connection = await cluster.connect(1, { user });
   // The records of `produceValues` are years old.
   const { errorCode, errorMessage } = await createTopicRaw(connection, name, { partitions, configs: { "retention.ms": "-1" } });
   if (errorCode !== 0) throw new Error(`topic ${name} was refused: ${errorMessage}`);
-  for (let partition = 0; partition < partitions; partition++)
-    await waitUntil(`${name} is served`, async () => (await listOffset(connection, name, partition, -1n)).errorCode === 0);
+  for (let partition = 0; partition < partitions; partition++) await cluster.askLeader(name, partition, { user }, async () => {});
 }

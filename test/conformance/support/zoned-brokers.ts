@@ -1,12 +1,10 @@
-/** Brokers on loopback that name different zones. Partitions stay where a test puts them. */
+/** Brokers on loopback that name different zones, and relay for each other. Partitions stay where a test puts them. */
 
 import { STANDARD_AUTHORIZER } from "../../../src/config/security/authorizer-settings.ts";
-import { apiVersionsApi, newApiVersionsRequest } from "../../../src/protocol/messages/api-versions.ts";
 import {
   createTopicsApi,
   newCreatableReplicaAssignment,
   newCreatableTopic,
-  newCreatableTopicConfig,
   newCreateTopicsRequest,
 } from "../../../src/protocol/messages/create-topics.ts";
 import { newSaslAuthenticateRequest, saslAuthenticateApi } from "../../../src/protocol/messages/sasl-authenticate.ts";
@@ -14,8 +12,8 @@ import { newSaslHandshakeRequest, saslHandshakeApi } from "../../../src/protocol
 import { waitUntil } from "../../chaos/cluster/stage.ts";
 import { KafkaConnection } from "../../support/kafka-connection.ts";
 import { sumSamples } from "../../support/metric-samples.ts";
-import { getFreePorts } from "../../support/ports.ts";
-import { readMetadata } from "../../support/raw-client.ts";
+import { getFreePortRun, getFreePorts } from "../../support/ports.ts";
+import { listOffset, readMetadata } from "../../support/raw-client.ts";
 import { TemporaryFolder } from "../../support/temporary.ts";
 import { WeirProcess } from "../../support/weir-process.ts";
 
@@ -27,7 +25,7 @@ export interface ZonedOptions {
 }
 
 /** With these settings, even one small record is cheaper in a parcel than over a lane. */
-export const ALWAYS_PARCELS = { "zone.price": "1000", "zone.compression": "off" };
+export const ALWAYS_PARCELS = { "zone.parcels": "true", "zone.price": "1000", "zone.compression": "off" };
 
 export interface ConnectOptions {
   readonly clientId?: string;
@@ -47,9 +45,22 @@ function secure(users: readonly string[], port: number): Record<string, string> 
   };
 }
 
-export async function introduceAsJava(connection: KafkaConnection): Promise<void> {
-  const software = { clientSoftwareName: "apache-kafka-java", clientSoftwareVersion: "4.0.0" };
-  await connection.request(apiVersionsApi, 3, newApiVersionsRequest(software));
+/** A value for `zone.relay.ports` that no other broker or test has. */
+export function getRelayPorts(count: number): string {
+  const first = getFreePortRun(count);
+  return `${first}-${first + count - 1}`;
+}
+
+/**
+ * Resolves when the broker at `connection` gives the clients of `zone` a relay's address for each broker of another zone. `ownPorts` are
+ * the ports of all brokers for the connection's listener.
+ */
+export async function waitForRoutes(connection: KafkaConnection, zone: string, ownPorts: readonly number[]): Promise<void> {
+  connection.clientId = `zone=${zone}`;
+  await waitUntil(`the clients of zone ${zone} have relays`, async () => {
+    const { brokers } = await readMetadata(connection, []);
+    return brokers.length === ownPorts.length && brokers.every(({ rack, port }) => ownPorts.includes(port) === (rack === zone));
+  });
 }
 
 export class ZonedBrokers {
@@ -61,22 +72,29 @@ export class ZonedBrokers {
     this.#admin = admin;
   }
 
-  /** One broker for each of `zones`, with the node ids 1, 2, ... */
+  /** One broker for each of `zones`, with the node ids 1, 2, ... Resolves when all of them name the relays. */
   static async start(zones: readonly string[], { settings = {}, environment = {}, users = [] }: ZonedOptions = {}): Promise<ZonedBrokers> {
     await using unlessStarted = new AsyncDisposableStack();
     const cluster = unlessStarted.use(new ZonedBrokers(users[0]));
     const folder = cluster.#cleanup.use(new TemporaryFolder("zoned")).path;
     const shared = { "cluster.brokers": "many", "auto.leader.rebalance.enable": "false", "group.initial.rebalance.delay.ms": "0" };
+    const hasRelays = new Set(zones).size > 1 && settings["zone.relay"] !== "none";
     for (const [index, zone] of zones.entries()) {
       const [kafkaPort = 0] = getFreePorts(1);
       const own = { "node.id": `${index + 1}`, "broker.rack": zone, wal: `file:${folder}/wal-${index}?size=64MiB` };
+      const ports = hasRelays ? { "zone.relay.ports": getRelayPorts(zones.length) } : {};
       const broker = await WeirProcess.start({
         folder,
         kafkaPort,
         environment,
-        settings: { ...shared, ...own, ...secure(users, kafkaPort), ...settings },
+        settings: { ...shared, ...own, ...ports, ...secure(users, kafkaPort), ...settings },
       });
       cluster.#brokers.push(cluster.#cleanup.use(broker));
+    }
+    const ownPorts = cluster.#brokers.map(({ kafkaPort }) => kafkaPort);
+    for (const index of hasRelays ? zones.keys() : []) {
+      using asked = await cluster.connect(index + 1);
+      for (const zone of new Set(zones)) await waitForRoutes(asked, zone, ownPorts);
     }
     unlessStarted.move();
     return cluster;
@@ -92,8 +110,45 @@ export class ZonedBrokers {
     return broker;
   }
 
-  async connect(nodeId: number, { clientId = "test", user = this.#admin, localAddress }: ConnectOptions = {}): Promise<KafkaConnection> {
-    const connection = await KafkaConnection.open(this.get(nodeId).kafkaPort, "127.0.0.1", localAddress);
+  /** Connects to the broker's own address, whatever the client's zone. */
+  connect(nodeId: number, options: ConnectOptions = {}): Promise<KafkaConnection> {
+    return this.#open(this.get(nodeId).kafkaPort, options);
+  }
+
+  /** Returns the port that Metadata gives this client for the broker. For a broker in another zone, it is a relay's. */
+  async findPort(nodeId: number, options: ConnectOptions = {}): Promise<number> {
+    using asked = await this.connect(nodeId, options);
+    return (await readMetadata(asked, [])).brokers.find((broker) => broker.nodeId === nodeId)!.port;
+  }
+
+  /** Connects to the address that Metadata gives this client for the broker. */
+  async reach(nodeId: number, options: ConnectOptions = {}): Promise<KafkaConnection> {
+    return this.#open(await this.findPort(nodeId, options), options);
+  }
+
+  /** Waits until the partition is served, and calls `ask` with a connection to the address that broker 1 names for its leader. */
+  async askLeader<Result>(
+    topic: string,
+    partition: number,
+    options: ConnectOptions,
+    ask: (leader: KafkaConnection) => Promise<Result>,
+  ): Promise<Result> {
+    let port = 0;
+    await waitUntil(`${topic}-${partition} is served`, async () => {
+      using bootstrap = await this.connect(1, options);
+      const { brokers, topics } = await readMetadata(bootstrap, [topic]);
+      const leaderId = topics[0]?.partitions.find(({ partitionIndex }) => partitionIndex === partition)?.leaderId;
+      port = brokers.find(({ nodeId }) => nodeId === leaderId)?.port ?? 0;
+      if (port === 0) return false;
+      using probe = await this.#open(port, options);
+      return (await listOffset(probe, topic, partition, -1n)).errorCode === 0;
+    });
+    using leader = await this.#open(port, options);
+    return await ask(leader);
+  }
+
+  async #open(port: number, { clientId = "test", user = this.#admin, localAddress }: ConnectOptions): Promise<KafkaConnection> {
+    const connection = await KafkaConnection.open(port, "127.0.0.1", localAddress);
     connection.clientId = clientId;
     if (user === undefined) return connection;
     await connection.request(saslHandshakeApi, 1, newSaslHandshakeRequest({ mechanism: "PLAIN" }));
@@ -103,29 +158,20 @@ export class ZonedBrokers {
     return connection;
   }
 
-  /** `owners`: a node id for each partition. Resolves when every broker names the owner or its relay in each zone. */
-  async createTopic(name: string, owners: readonly number[], relay: "reads" | "all"): Promise<void> {
+  /** `owners`: a node id for each partition. Resolves when every broker names them. */
+  async createTopic(name: string, owners: readonly number[]): Promise<void> {
     const topic = newCreatableTopic({
       ...{ name, numPartitions: -1, replicationFactor: -1 },
       assignments: owners.map((owner, partitionIndex) => newCreatableReplicaAssignment({ partitionIndex, brokerIds: [owner] })),
-      configs: [newCreatableTopicConfig({ name: "weir.zone.relay", value: relay })],
     });
     using connection = await this.connect(this.#brokers.length);
     const { topics } = await connection.request(createTopicsApi, 7, newCreateTopicsRequest({ topics: [topic], timeoutMs: 30_000 }));
     if (topics[0]?.errorCode !== 0) throw new Error(`topic ${name} was refused: ${topics[0]?.errorMessage}`);
     for (const index of this.#brokers.keys()) {
       using asked = await this.connect(index + 1);
-      await introduceAsJava(asked);
-      await waitUntil(`broker ${index + 1} lists the relays of ${name}`, async () => {
-        const { brokers } = await readMetadata(asked, []);
-        for (const zone of new Set(brokers.map(({ rack }) => rack))) {
-          asked.clientId = `consumer,zone=${zone}`;
-          const partitions = (await readMetadata(asked, [name])).topics[0]?.partitions ?? [];
-          const isInZone = (id: number): boolean => brokers.some(({ nodeId, rack }) => nodeId === id && rack === zone);
-          const served = partitions.filter(({ leaderId, replicaNodes }) => (relay === "all" ? [leaderId] : replicaNodes).some(isInZone));
-          if (served.length < owners.length) return false;
-        }
-        return true;
+      await waitUntil(`broker ${index + 1} names the leaders of ${name}`, async () => {
+        const partitions = (await readMetadata(asked, [name])).topics[0]?.partitions ?? [];
+        return partitions.filter(({ leaderId }) => leaderId >= 0).length === owners.length;
       });
     }
   }

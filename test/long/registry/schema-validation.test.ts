@@ -8,7 +8,6 @@ import { setConfigs } from "../../conformance/kafka/admin/config-requests.ts";
 import { ZonedBrokers } from "../../conformance/support/zoned-brokers.ts";
 import { HttpRecords } from "../../support/http-records.ts";
 import { python, whyNoPythonClient } from "../../support/installed-tools.ts";
-import { askUntil } from "../../support/local-brokers.ts";
 import { listOffset, produceBatch, readMetadata } from "../../support/raw-client.ts";
 import { mustRunTool, repositoryRoot, testIf } from "../../support/tools.ts";
 import { hasWeir, weirMissing } from "../../support/weir-process.ts";
@@ -53,7 +52,7 @@ testIf(missing === undefined, missing ?? "")(
       { topic: "relayed", at: other, through: owner },
     ];
     const tryWay = async ({ topic, at, through }: (typeof ways)[number]): Promise<void> => {
-      await cluster.createTopic(topic, [at], "all");
+      await cluster.createTopic(topic, [at]);
       using connection = await cluster.connect(at);
       await setConfigs(connection, TOPIC, topic, { "confluent.value.schema.validation": "true" });
       if (topic === "relayed") await setConfigs(connection, TOPIC, topic, { "weir.schema.check": "refuse" });
@@ -86,14 +85,12 @@ testIf(missing === undefined, missing ?? "")(
     // The leader checks the content of what a relay forwards.
     using leader = await cluster.connect(other);
     await setConfigs(leader, TOPIC, "relayed", { "confluent.value.schema.validation": "false", "weir.schema.check": "refuse" });
-    using zoned = await cluster.connect(owner, { clientId: `zone=${ZONES[owner - 1]}` });
+    using zoned = await cluster.reach(other, { clientId: `zone=${ZONES[owner - 1]}` });
     expect((await produceBatch(zoned, "relayed", 0, batchOf(Buffer.from("text")))).errorCode).toBe(ErrorCodes.INVALID_RECORD);
     expect(await cluster.sum([other], "weir_schema_validation_refusals_total", { reason: "content" })).toBe(1);
 
-    using relay = await cluster.connect(other, { clientId: `zone=${ZONES[other - 1]}` });
-    await setConfigs(relay, TOPIC, "_schemas", { "weir.zone.relay": "all" });
-    const write = async () => (await produceBatch(relay, "_schemas", 0, batchOf(Uint8Array.of(1)))).errorCode;
-    expect(await askUntil(write, (code) => code !== ErrorCodes.NOT_LEADER_OR_FOLLOWER)).toBe(ErrorCodes.POLICY_VIOLATION);
+    using relayed = await cluster.reach(owner, { clientId: `zone=${ZONES[other - 1]}` });
+    expect((await produceBatch(relayed, "_schemas", 0, batchOf(Uint8Array.of(1)))).errorCode).toBe(ErrorCodes.POLICY_VIOLATION);
     const overHttp = await new HttpRecords(cluster.get(other)).post("_schemas", "x", "key=k");
     expect([overHttp.status, JSON.stringify(overHttp)]).toEqual([400, expect.stringContaining("clients cannot write to it")]);
   },

@@ -84,12 +84,12 @@ describe.each([...CLOUD_KINDS])("%s", (kind) => {
     const buckets = `a=${beside(store, "zone-a")},b=${beside(store, "zone-b")}`;
     const settings = { "object.store": store.setting, "zone.buckets": buckets, ...ALWAYS_PARCELS };
     await using cluster = await ZonedBrokers.start(["a", "b"], { settings, environment: store.environment });
-    await cluster.createTopic("orders", [1], "all");
-    using relay = await cluster.connect(2, { clientId: "zone=b" });
+    await cluster.createTopic("orders", [1]);
+    using relay = await cluster.reach(1, { clientId: "zone=b" });
     const sent: string[] = [];
     const count = () =>
       Promise.all([cluster.sum([2], "weir_zone_bucket_parcels_total"), cluster.sum([1, 2], "weir_parcel_failures_total")]);
-    // Records cross directly while the relay notes its bucket, and when a parcel is late.
+    // Records cross directly in the first request, while the relay notes its bucket, and when a parcel is late.
     await waitUntil("a record has travelled through the bucket of zone b", async () => {
       const [value, [parcels, failures]] = [`${sent.length}`.repeat(100_000), await count()];
       if ((await produceValues(relay, "orders", 0, [value])).errorCode !== 0) return false;

@@ -19,8 +19,7 @@ testIf(hasWeir && hasMirrorMaker, hasWeir ? noKafkaTools : weirMissing)(
     await using cluster = await startTenantBrokers();
     await using running = new AsyncDisposableStack();
     const start = async (tenant: string) => {
-      const connection = running.use(await cluster.connect(1, { user: adminOf(tenant) }));
-      await createServedTopic(connection, "orders", PARTITIONS.length);
+      await createServedTopic(cluster, adminOf(tenant), "orders", PARTITIONS.length);
       const worker = new ConnectWorker(
         running.use(new TemporaryFolder("connect")).path,
         cluster.get(1).bootstrap,
@@ -29,22 +28,26 @@ testIf(hasWeir && hasMirrorMaker, hasWeir ? noKafkaTools : weirMissing)(
       running.defer(() => worker.stop());
       await worker.start();
       await worker.addConnector("copy", "orders");
-      return { tenant, connection, worker };
+      return { tenant, worker };
     };
     const workers = await Promise.all(TENANT_NAMES.map(start));
     for (const step of [0, 1]) {
-      for (const { tenant, connection } of workers) {
+      for (const { tenant } of workers) {
         for (const partition of PARTITIONS) {
-          const produce = () => produceValues(connection, "orders", partition, [`${tenant}-${step}`]);
+          const produce = () =>
+            cluster.askLeader("orders", partition, { user: adminOf(tenant) }, (leader) =>
+              produceValues(leader, "orders", partition, [`${tenant}-${step}`]),
+            );
           expect((await insist(produce, ({ errorCode }) => errorCode)).errorCode).toBe(0);
         }
       }
       if (step === 1) await cluster.get(3).kill();
-      for (const { tenant, connection, worker } of workers) {
+      for (const { tenant, worker } of workers) {
         for (const partition of PARTITIONS) {
           // Connect delivers at least once.
-          const read = async () =>
-            new Set((await fetchAll(connection, "copy.orders", partition).catch(() => [])).map(({ value }) => `${value}`));
+          const fetch = () =>
+            cluster.askLeader("copy.orders", partition, { user: adminOf(tenant) }, (leader) => fetchAll(leader, "copy.orders", partition));
+          const read = async () => new Set((await fetch().catch(() => [])).map(({ value }) => `${value}`));
           await worker.until("the records are copied", async () => (await read()).has(`${tenant}-${step}`));
           expect([...(await read())]).toEqual([`${tenant}-0`, `${tenant}-1`].slice(0, step + 1));
         }

@@ -24,7 +24,7 @@ async function askAs(user: string): Promise<ToolAnswers> {
   if (user !== "root") {
     for (const other of ["root", adminOf("bank")]) {
       using connection = await cluster.connect(1, { user: other });
-      for (const name of ["orders", "foreign"]) await createServedTopic(connection, name, 1);
+      for (const name of ["orders", "foreign"]) await createServedTopic(cluster, other, name, 1);
       for (const group of ["readers", "foreign"]) await commitRaw(connection, group, "orders", [0n]);
     }
   }

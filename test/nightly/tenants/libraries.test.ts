@@ -22,9 +22,9 @@ testIf(whyNot === undefined, whyNot ?? "")(
     const runs = TENANT_NAMES.flatMap((tenant) => clients.map((client) => ({ tenant, client })));
     for (const round of ["calm", "kill"]) {
       for (const { tenant, client } of runs) {
-        using connection = await cluster.connect(1, { user: adminOf(tenant) });
-        for (const end of ["in", "out"]) await createServedTopic(connection, `${client.name}-${round}-${end}`, 1);
-        const produce = () => produceValues(connection, `${client.name}-${round}-in`, 0, inputsOf(tenant));
+        const [user, input] = [adminOf(tenant), `${client.name}-${round}-in`];
+        for (const end of ["in", "out"]) await createServedTopic(cluster, user, `${client.name}-${round}-${end}`, 1);
+        const produce = () => cluster.askLeader(input, 0, { user }, (leader) => produceValues(leader, input, 0, inputsOf(tenant)));
         expect((await insist(produce, ({ errorCode }) => errorCode)).errorCode).toBe(0);
       }
       if (round === "kill") await cluster.get(3).kill();
@@ -33,9 +33,9 @@ testIf(whyNot === undefined, whyNot ?? "")(
         await mustRunTool([...client.command, cluster.get(1).bootstrap, `${name}-in`, `${name}-out`, name], {
           environment: { TEST_LOGIN: user },
         });
-        using connection = await cluster.connect(1, { user });
         const expected = [...WRITTEN, ...inputsOf(tenant).map((value) => `copy-${value}`)];
-        const read = async () => (await readCommitted(connection, `${name}-out`)).values;
+        const read = async () =>
+          (await cluster.askLeader(`${name}-out`, 0, { user }, (leader) => readCommitted(leader, `${name}-out`))).values;
         await waitUntil(`${tenant} has the output of ${name}`, async () => (await read()).length >= expected.length);
         expect(await read()).toEqual(expected);
       });

@@ -6,10 +6,12 @@ import { STANDARD_AUTHORIZER } from "../../../src/config/security/authorizer-set
 import { fetchApi } from "../../../src/protocol/messages/fetch.ts";
 import { newSaslAuthenticateRequest, saslAuthenticateApi } from "../../../src/protocol/messages/sasl-authenticate.ts";
 import { newSaslHandshakeRequest, saslHandshakeApi } from "../../../src/protocol/messages/sasl-handshake.ts";
+import { waitUntil } from "../../chaos/cluster/stage.ts";
+import { getRelayPorts } from "../../conformance/support/zoned-brokers.ts";
 import { HttpRecords } from "../../support/http-records.ts";
 import { KafkaConnection } from "../../support/kafka-connection.ts";
 import { getFreePorts } from "../../support/ports.ts";
-import { createTopicRaw, fetchRequest, fetchVersion, listOffset, produceValues } from "../../support/raw-client.ts";
+import { createTopicRaw, fetchRequest, fetchVersion, listOffset, produceValues, readMetadata } from "../../support/raw-client.ts";
 import { TemporaryFolder } from "../../support/temporary.ts";
 import { mustRunTool, testIf } from "../../support/tools.ts";
 import { hasWeir, WeirProcess, weirExecutable, weirMissing } from "../../support/weir-process.ts";
@@ -23,6 +25,7 @@ async function startBroker(folder: string, nodeId: number, zone: string) {
     ...{ "node.id": `${nodeId}`, "cluster.brokers": "many", "broker.rack": zone, "upload.interval.ms": "100" },
     wal: `file:${join(folder, `wal-${nodeId}`)}?size=256MiB`,
     listeners: `PLAINTEXT://127.0.0.1:${kafkaPort},SASL_PLAINTEXT://127.0.0.1:${memberPort}`,
+    "zone.relay.ports": getRelayPorts(2),
     "sasl.enabled.mechanisms": "PLAIN",
     "authorizer.class.name": STANDARD_AUTHORIZER,
     "super.users": "User:ANONYMOUS",
@@ -37,8 +40,8 @@ async function startBroker(folder: string, nodeId: number, zone: string) {
     const flags = ["--bootstrap-server", `127.0.0.1:${memberPort}`, ...login.flatMap((each) => ["--command-property", each])];
     return mustRunTool([weirExecutable, ...line.split(" "), ...flags], { stdin });
   };
-  const logIn = async (): Promise<KafkaConnection> => {
-    const connection = await KafkaConnection.open(memberPort);
+  const logIn = async (port = memberPort): Promise<KafkaConnection> => {
+    const connection = await KafkaConnection.open(port);
     connection.clientId = `zone=${zone}`;
     await connection.request(saslHandshakeApi, 1, newSaslHandshakeRequest({ mechanism: "PLAIN" }));
     await connection.request(saslAuthenticateApi, 1, newSaslAuthenticateRequest({ authBytes: Buffer.from(`\0shop.alice\0${PASSWORD}`) }));
@@ -46,7 +49,7 @@ async function startBroker(folder: string, nodeId: number, zone: string) {
   };
   const http = new HttpRecords(weir, `Basic ${btoa(`shop.alice:${PASSWORD}`)}`);
   const readUse = () => Promise.all(["produced", "fetched"].map((kind) => weir.readMetric(`weir_tenant_${kind}_bytes_total`)));
-  return { weir, run, runAsMember, logIn, http, readUse, [Symbol.asyncDispose]: () => weir.kill() };
+  return { weir, memberPort, run, runAsMember, logIn, http, readUse, [Symbol.asyncDispose]: () => weir.kill() };
 }
 
 testIf(hasWeir, weirMissing)(
@@ -57,27 +60,26 @@ testIf(hasWeir, weirMissing)(
     await owner.run("tenant create shop --admin shop.alice --produce-rate 1MiB --fetch-rate 1MiB");
     await owner.run("user create shop.alice", PASSWORD);
     using operator = await KafkaConnection.open(owner.weir.kafkaPort);
-    await createTopicRaw(operator, "shop.orders", { configs: { "weir.zone": "a", "weir.zone.relay": "all" } });
+    await createTopicRaw(operator, "shop.orders", { configs: { "weir.zone": "a" } });
     await using relay = await startBroker(folder.path, 2, "b");
 
-    using relayed = await relay.logIn();
-    let tries = 1;
-    for (; (await produceValues(relayed, "orders", 0, [VALUE])).errorCode !== 0; tries++) await Bun.sleep(100);
-    await relayed.request(fetchApi, fetchVersion, { ...fetchRequest("orders", 0, 0, { maxWaitMs: 10_000 }), rackId: "b" });
+    using bootstrap = await relay.logIn();
+    const findPort = async () => (await readMetadata(bootstrap, [])).brokers.find(({ nodeId }) => nodeId === 1)!.port;
+    await waitUntil("the owner has a relay", async () => (await findPort()) !== owner.memberPort);
+    using relayed = await relay.logIn(await findPort());
+    expect((await produceValues(relayed, "orders", 0, [VALUE])).errorCode).toBe(0);
+    await relayed.request(fetchApi, fetchVersion, fetchRequest("orders", 0, 0, { maxWaitMs: 10_000 }));
     await produceValues(operator, "shop.orders", 0, [VALUE]);
     const inValues = (use: readonly (number | undefined)[]) => use.map((bytes) => Math.floor(bytes! / VALUE.length));
-    expect([inValues(await relay.readUse()), await owner.readUse()]).toEqual([
-      [tries, 1],
-      [0, 0],
-    ]);
+    expect({ owner: inValues(await owner.readUse()), relay: await relay.readUse() }).toEqual({ owner: [1, 1], relay: [0, 0] });
 
     await owner.run("config set group shop.workers share.auto.offset.reset=earliest");
     await owner.runAsMember("consume shop.orders --share-group shop.workers --max-messages 2");
-    expect(inValues(await owner.readUse())).toEqual([0, 2]);
+    expect(inValues(await owner.readUse())).toEqual([1, 3]);
 
     await owner.run("tenant set shop --produce-rate 1 --fetch-rate 1");
     await owner.runAsMember("produce shop.orders --acks 0 --partition 0", `${VALUE}\n`);
-    while (inValues(await owner.readUse())[0] === 0) await Bun.sleep(10);
+    while (inValues(await owner.readUse())[0] === 1) await Bun.sleep(10);
     // The other broker's HTTP server reaches the owner by a new connection.
     const posted = relay.http.post("shop.orders", VALUE, "partition=0");
     using direct = await owner.logIn();

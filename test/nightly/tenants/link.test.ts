@@ -17,7 +17,7 @@ testIf(hasWeir, weirMissing)(
     await using source = await startTenantBrokers(["a"]);
     for (const tenant of TENANT_NAMES) {
       using member = await source.connect(1, { user: adminOf(tenant) });
-      await createServedTopic(member, "orders", 1);
+      await createServedTopic(source, adminOf(tenant), "orders", 1);
       await produceValues(member, "orders", 0, [tenant]);
     }
     using folder = new TemporaryFolder("link-copy");

@@ -50,14 +50,14 @@ testIf(missing === undefined, missing ?? "")(
       for (const [subject, body] of listImports(field))
         await send("POST", `/subjects/:.${tenant}:${subject}/versions`, { ...body, version: 1 });
     }
-    await cluster.createTopic("shop.orders", [1, 2], "all");
+    await cluster.createTopic("shop.orders", [1, 2]);
     await weir(OWNER, "config set topic shop.orders retention.ms=-1");
-    await createServedTopic(running.use(await cluster.connect(1, { user: READER })), "copies", 1);
-    const producer = running.use(await cluster.connect(1, { user: OWNER }));
+    await createServedTopic(cluster, READER, "copies", 1);
     const produce = async (first: number) => {
       for (const partition of PARTITIONS) {
         // The id 1, and a small number in Avro's encoding.
         const value = String.fromCharCode(0, 0, 0, 0, 1, 2 * (first + partition));
+        using producer = await cluster.reach(partition + 1, { user: OWNER });
         await waitUntil("a record is stored", async () => (await produceValues(producer, "orders", partition, [value])).errorCode === 0);
       }
     };

@@ -35,8 +35,8 @@ for (const protocol of ["classic", "streams"]) {
       await using running = new AsyncDisposableStack();
       const start = async (tenant: (typeof TENANT_NAMES)[number]) => {
         const connection = running.use(await cluster.connect(1, { user: adminOf(tenant) }));
-        await createServedTopic(connection, "in", PARTITIONS);
-        await createServedTopic(connection, "out", 1);
+        await createServedTopic(cluster, adminOf(tenant), "in", PARTITIONS);
+        await createServedTopic(cluster, adminOf(tenant), "out", 1);
         const login = Object.entries(loginOf(adminOf(tenant))).map(([key, value]) => `-D${key}=${value}`);
         const args = ["run", cluster.get(1).bootstrap, "1", join(folder.path, tenant), `${GROUPS}`, `${PARTITIONS}`, protocol, "one"];
         const program = startStreams("StreamsCount", args, () => {}, ["-Xmx256m", ...SHORT_LIVED, ...login]);
@@ -46,16 +46,19 @@ for (const protocol of ["classic", "streams"]) {
       const applications = await Promise.all(TENANT_NAMES.map(start));
 
       for (const step of [0, 1]) {
-        for (const { connection, count } of applications) {
+        for (const { tenant, count } of applications) {
           for (let partition = 0; partition < PARTITIONS; partition++) {
             const values = Array.from({ length: count / PARTITIONS }, (_, index) => `${step * count + index * PARTITIONS + partition}`);
-            const produce = () => produceValues(connection, "in", partition, values);
+            const produce = () =>
+              cluster.askLeader("in", partition, { user: adminOf(tenant) }, (leader) => produceValues(leader, "in", partition, values));
             expect((await insist(produce, ({ errorCode }) => errorCode)).errorCode).toBe(0);
           }
         }
         if (step === 1) await cluster.get(3).kill();
-        for (const { tenant, connection, program, count } of applications) {
-          const [read, total] = [async () => (await readCommitted(connection, "out")).values, (step + 1) * count];
+        for (const { tenant, program, count } of applications) {
+          const read = () =>
+            cluster.askLeader("out", 0, { user: adminOf(tenant) }, async (leader) => (await readCommitted(leader, "out")).values);
+          const total = (step + 1) * count;
           await waitUntil(`${tenant} has counted ${total}`, async () => program.hasExited || (await read()).length >= total, {
             limitMs: 150_000,
           });

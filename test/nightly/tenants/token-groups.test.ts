@@ -1,5 +1,5 @@
-// Watches: src/security/sasl/token-groups.ts src/security/acl-authorizer.ts src/zones/lanes src/api/relay/lane-server.ts src/console/users
-/** The groups of tokens at two brokers in two zones. Broker 1 owns every partition, and all clients ask broker 2. */
+// Watches: src/security/sasl/token-groups.ts src/security/acl-authorizer.ts src/zones/lanes src/console/users
+/** The groups of tokens at two brokers in two zones. Broker 1 owns every partition, and all clients are in the zone of broker 2. */
 import { afterAll, beforeAll, expect } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -43,7 +43,6 @@ beforeAll(async () => {
   issuer = running.use(await TokenIssuer.start());
   const settings = {
     cloud: "none",
-    "zone.parcel.ms": "10",
     "sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-256,OAUTHBEARER",
     "sasl.oauthbearer.jwks.endpoint.url": issuer.keysUrl,
     "sasl.oauthbearer.expected.issuer": issuer.name,
@@ -52,7 +51,7 @@ beforeAll(async () => {
     "delegation.token.secret.key": "key",
   };
   cluster = running.use(await ZonedBrokers.start(["a", "b"], { users: ["root"], settings }));
-  for (const topic of ["orders", "news"]) await cluster.createTopic(topic, [1], "all");
+  for (const topic of ["orders", "news"]) await cluster.createTopic(topic, [1]);
   const folder = running.use(new TemporaryFolder("groups")).path;
   rootFile = join(folder, "root.properties");
   writeFileSync(join(folder, "token"), await issuer.issue(ROOT));
@@ -75,8 +74,9 @@ async function logIn(connection: KafkaConnection, claims: TokenClaims): Promise<
   return connection;
 }
 
-async function connect(claims: TokenClaims, nodeId = 2): Promise<KafkaConnection> {
-  return logIn(Object.assign(await KafkaConnection.open(cluster.get(nodeId).kafkaPort), { clientId: "zone=b" }), claims);
+async function connect(claims: TokenClaims, nodeId = 1): Promise<KafkaConnection> {
+  const options = { clientId: "zone=b" };
+  return logIn(Object.assign(await KafkaConnection.open(await cluster.findPort(nodeId, options)), options), claims);
 }
 
 async function ask(route: string, claims: TokenClaims, { body, nodeId = 2 }: { body?: object; nodeId?: number } = {}): Promise<Response> {
@@ -85,7 +85,9 @@ async function ask(route: string, claims: TokenClaims, { body, nodeId = 2 }: { b
   return fetch(`http://127.0.0.1:${cluster.get(nodeId).httpPort}${path}`, { method, headers, body: body ? JSON.stringify(body) : null });
 }
 
-const readRelayed = async (api: string) => sumSamples(await (await ask("GET /metrics", ROOT)).text(), "weir_relay_bytes_total", { api });
+/** The sender counts the bytes. */
+const readRelayed = async (api: string) =>
+  sumSamples(await (await ask("GET /metrics", ROOT, { nodeId: api === "Produce" ? 2 : 1 })).text(), "weir_relay_bytes_total", { api });
 
 async function send(sasl: NonNullable<ConstructorParameters<typeof Kafka>[0]["sasl"]>, topic: string): Promise<string> {
   const options = { clientId: "zone=b", logLevel: logLevel.NOTHING, retry: { retries: 5 } };
@@ -105,7 +107,7 @@ check("KafkaJS writes through a relay by the role of a group, and a DENY of a gr
   expect(await sendWith({}, "orders")).toMatch(REFUSED);
   expect(await sendWith({}, "news")).toBe("sent");
   expect(await sendWith(GUEST, "news")).toMatch(REFUSED);
-  await cluster.get(2).waitForLog("Group:/company/guests;Group:readers;Group:offline_access");
+  await cluster.get(1).waitForLog("Group:/company/guests;Group:readers;Group:offline_access");
   expect(await weir("acl roles --user Group:readers")).toMatch(/Group:readers +consumer +orders +app/);
 });
 
@@ -117,7 +119,7 @@ check("a token that omits its groups escapes no DENY, and the session says why",
   expect(await read(WRITER)).toMatchObject({ groups: [`Group:${OBJECT_ID}`], groupsWarning: null });
 });
 
-check("a re-authentication changes the groups, also at the owner", async () => {
+check("a re-authentication changes the groups, also through a relay", async () => {
   using connection = await connect(WRITER);
   expect((await produceValues(connection, "orders", 0, ["two"])).errorCode).toBe(0);
   await logIn(connection, READER);

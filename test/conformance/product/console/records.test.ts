@@ -40,7 +40,7 @@ beforeAll(async () => {
 afterAll(() => cluster?.[Symbol.asyncDispose]());
 
 check("KafkaJS reads the bytes that were posted, and puts keys into the same partitions", async () => {
-  await cluster.createTopic("in", [1, 2, 3], "all");
+  await cluster.createTopic("in", [1, 2, 3]);
   const json = '{"id": 9007199254740993,"x":1.0, "s":"}\\",:"}';
   const answers = [
     await http.post("in", json, "key=k%C3%A4&header=a:1:2&header=a:3", { "content-type": "application/json", "weir-header-b": "4" }),
@@ -98,7 +98,7 @@ check("HTTP reads all codecs and headers of KafkaJS, and hides aborted and open 
 });
 
 check("a cursor that each broker continues in turn loses and repeats nothing, in both directions and with any budget", async () => {
-  await cluster.createTopic("turns", [1, 2, 3, 1], "all");
+  await cluster.createTopic("turns", [1, 2, 3, 1]);
   const records = count(240).map((n) => ({ key: `${n}`, value: `${n}`.padEnd(n % 7 === 0 ? 30_000 : 9), timestamp: 1000 + n }));
   for (const part of count(12))
     await brokers[part % 3]!.postLines("turns", records.slice(20 * part, 20 * part + 20), "allow=beyond-retention");
@@ -119,7 +119,7 @@ check("a cursor that each broker continues in turn loses and repeats nothing, in
 });
 
 check("a wait ends with a record at any broker, and a stream goes on at another broker by Last-Event-ID", async () => {
-  await cluster.createTopic("live", [1, 2, 3], "all");
+  await cluster.createTopic("live", [1, 2, 3]);
   const stream = http.stream("live", "from=end");
   const { id } = (await stream.next()).value!;
   const waiting = http.read("live", `cursor=${id}&waitMs=30000`);
@@ -229,7 +229,7 @@ check("bad input is refused with its cause, and stores nothing", async () => {
 });
 
 check("a producer and a reader that go from broker to broker lose and repeat nothing when the owner is killed", async () => {
-  await cluster.createTopic("killed", [3], "all");
+  await cluster.createTopic("killed", [3]);
   const { producerId } = (await (await http.fetch("/producers", {}, { method: "POST" })).json()) as { producerId: string };
   let turn = 0;
   const insist = async <Answer extends { status: number }>(ask: (broker: HttpRecords) => Promise<Answer>): Promise<Answer> => {
