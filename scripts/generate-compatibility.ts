@@ -34,7 +34,7 @@ What Weir supports of Kafka. Where it behaves differently is in [differences.md]
 | [tenants](tenants.md) with their own administrators and limits | |
 | [backups](restore.md#backups), and the restore of a cluster from its bucket | |
 | all codecs: gzip, snappy, lz4, zstd; \`compression.type\` with levels | |
-| a single broker, or brokers on many machines with takeover and moves ([production.md](production.md)); balancing by load and spot notices; clients that stay in their zone, also by \`client.rack\` (KIP-392, [scaling.md](scaling.md#traffic-between-zones)) | |
+| a single broker, or brokers on many machines with takeover and moves ([production.md](production.md)); balancing by load and spot notices; clients that stay in their zone ([scaling.md](scaling.md#traffic-between-zones)) | fetching from followers (KIP-392) |
 | WAL on a block device, in a file, in a bucket, or mirrored to a peer or a bucket; objects on S3, [Google Cloud Storage, Azure Blob Storage or Alibaba Cloud OSS](clouds.md), in a directory or in memory | |
 | TLS with client certificates; authentication by PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER, GSSAPI (Kerberos) and delegation tokens; ACLs, roles and an audit log ([security.md](security.md)); all client quotas of Kafka ([operations.md](operations.md#client-quotas)); metrics of clients (KIP-714) | |
 | \`/healthz\`, \`/readyz\`, \`/metrics\`, structured log; [the commands](cli.md) \`weir topic\`, \`produce\`, \`consume\`, \`schema\`, \`table\`, \`group\`, \`transaction\`, \`config\`, \`features\`, \`cluster\`, \`bench\`, \`tenant\`, \`link\`, \`user\`, \`acl\`, \`token\`, \`doctor\`, \`wal\`, \`backup\`, \`restore\`, \`audit\`, \`object\`; [a web console](console.md), [an HTTP API](console.md#the-http-api) | |

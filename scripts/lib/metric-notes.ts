@@ -76,7 +76,7 @@ export const LABELS: Readonly<Record<string, string>> = {
   priority: "wal, parcels, uploads, reads, background.",
   mark: "leaving, operator, slow, notice, unwritable, unreadable, unproven, unreachable, keyless.",
   step: "write, read.",
-  way: "parcel, segment, peer.",
+  way: "lane, parcel, segment, peer.",
   id: "The node ids of the brokers.",
   address: "HOST:PORT of a broker's first advertised listener.",
   node_id: "The other brokers of the cluster.",
