@@ -1,6 +1,7 @@
 /** "Traffic between zones" of docs/scaling.md on hosts in three zones. The first line of each `sh` block says where it runs. */
 import { expect } from "bun:test";
 import { dirname } from "node:path";
+import { waitUntil } from "../../chaos/cluster/stage.ts";
 import { Hosts, whyNoHosts, ZONES } from "../../chaos/hosts/hosts.ts";
 import { findBroken } from "../../conformance/docs/tour.ts";
 import { readSection } from "../../support/manual.ts";
@@ -24,9 +25,14 @@ testIf(whyNot === undefined, whyNot ?? "")(
             .replaceAll(`10.0.${index + 1}.10:`, `${brokers[index]?.address}:`),
         text,
       );
-    const settings = { "zone.subnets": withAddresses(/^zone\.subnets=(.*)$/m.exec(page)?.[1] ?? "") };
+    const lines = [...page.matchAll(/^(zone\.[\w.]+)=(.*)$/gm)];
+    const settings = Object.fromEntries(lines.map(([, name = "", value = ""]) => [name, withAddresses(value)]));
     // One after the other, so that the last one knows all when it is ready.
     for (const broker of brokers.toReversed()) await broker.start({ settings });
+    const readMetrics = () => Promise.all(brokers.map(async (broker) => (await broker.get("/metrics")).text));
+    await waitUntil("each broker is the relay for the other two", async () =>
+      (await readMetrics()).every((metrics) => sumSamples(metrics, "weir_relay_routes") === 2),
+    );
 
     const blocks = [...page.matchAll(/^```sh\n# On a client in (\S+)\n(.*?)^```\n(?:\n```text\n(.*?)\n```)?/gms)];
     expect(blocks).toHaveLength(2);
@@ -37,9 +43,9 @@ testIf(whyNot === undefined, whyNot ?? "")(
       expect(exitCode, `${script}${stdout}${stderr}`).toBe(0);
       expect(findBroken(promised?.split("\n") ?? [], stdout), stdout).toEqual([]);
     }
-    const [producers, consumers] = await Promise.all(brokers.map(async (broker) => (await broker.get("/metrics")).text));
-    expect(sumSamples(producers ?? "", "weir_relay_bytes_total", { api: "Produce" })).toBeGreaterThan(0);
-    expect(sumSamples(consumers ?? "", "weir_relay_bytes_total", { api: "Fetch" })).toBeGreaterThan(0);
+    // The sender counts the bytes. The broker of zone-a is the producer's relay, and owns a partition that the consumer reads.
+    const [ofZoneA = ""] = await readMetrics();
+    for (const api of ["Produce", "Fetch"]) expect(sumSamples(ofZoneA, "weir_relay_bytes_total", { api }), api).toBeGreaterThan(0);
   },
   300_000,
 );
