@@ -30,7 +30,7 @@ import type { ZoneNaming } from "./workloads/sim-client.ts";
 import type { ClientPlace } from "./workloads/sim-clients.ts";
 import { type HostAndPort, SimRoutes } from "./workloads/sim-routes.ts";
 import type { Workload, WorkloadContext } from "./workloads/workload.ts";
-import { pickNaming } from "./workloads/zones/sim-zones.ts";
+import { pickNaming, ZONES } from "./workloads/zones/sim-zones.ts";
 import { CALM, Faults, STORMY } from "./world/faults.ts";
 import { Pace } from "./world/pace.ts";
 import { type SimProcess, WALL_BASE_MS } from "./world/process.ts";
@@ -80,12 +80,13 @@ export interface Load {
   /** Of partitions, between brokers; and of dead brokers, by others. */
   readonly moves: number;
   readonly takeovers: number;
-  /** Record bytes, as the relays count them: by API and way. */
+  /** Record bytes, as their senders count them: by API and way. */
   readonly relayedBytes: Readonly<Record<string, number>>;
 }
 
 /** After the faults have healed, every operation must have ended by then. Repeats of a failing write or lost commit back off to a few seconds. */
 const LIVENESS_BOUND_MS = 120_000;
+const ROUTES_BOUND_MS = 10_000;
 const AUDIT_EVERY_MS = 7_000;
 /** An audit reads all metadata, so a long run is audited as often as a short one, not as much more often as it is longer. */
 const MAX_AUDITS = 20;
@@ -166,7 +167,6 @@ class Simulation {
       const fastZones = Array.from({ length: this.#scenario.express === undefined ? 0 : hosts.zones }, (_, index) => nameZone(index));
       this.#brokers = this.#hosts = new SimHosts(launcherOptions, hosts.hasStandby, fastZones);
       this.#hosts.readsNotices = hosts.strikes.notice !== undefined;
-      this.#hosts.hasRelays = this.#scenario.relays !== undefined;
       this.#pool = new HostPool(hosts, this.#hosts, this.#faults, launcherOptions.sizes.diskBytes);
       this.#nemesis = new HostNemesis({ ...parts, hosts: this.#hosts, pool: this.#pool, clients: context }, hosts, everyMs);
     } else if (nodes === undefined) {
@@ -216,7 +216,7 @@ class Simulation {
       scenario: this.#scenario,
       history: this.#history,
       random: this.#random,
-      lasting: (role, index = 0, naming) => this.#lasting(role, index, naming),
+      lasting: (role, index = 0) => this.#lasting(role, index),
       place: (name, pauseMs, naming) => this.#place(name, pauseMs, naming),
       begin: (name, work) => this.#begin(name, work),
       isHealed: () => this.#nemesis.isOver,
@@ -273,6 +273,8 @@ class Simulation {
     (this.#pool ?? this.#nodes ?? this.#cluster)?.start();
     while (this.#several?.isWhole === false) await driver.process.clock.sleep(20);
     for (const workload of this.#workloads) await workload.prepare(driver);
+    if (this.#scenario.relays !== undefined) await this.#awaitRoutes(driver.process);
+    const preparedBytes = this.#countRelayedBytes();
     this.#startClients();
     this.#auditOften();
     this.#faults.rates = { ...STORMY, ...this.#scenario.rates };
@@ -290,9 +292,21 @@ class Simulation {
       takeovers: this.#several?.takeovers ?? 0,
       relayedBytes: Object.fromEntries(this.#hosts?.launcher.relayedBytes ?? []),
     };
+    if (this.#scenario.relays !== undefined && this.#countRelayedBytes() === preparedBytes)
+      this.#history.find("nothing-relayed", "no record has passed a relay");
     await this.#heal(driver.process);
     await this.#finish(driver);
     this.#isOver = true;
+  }
+
+  async #awaitRoutes({ clock }: SimProcess): Promise<void> {
+    const endMs = this.#scheduler.nowMs + ROUTES_BOUND_MS;
+    while (!this.#hosts!.hasAllRoutes && this.#scheduler.nowMs < endMs) await clock.sleep(50);
+    if (!this.#hosts!.hasAllRoutes) this.#history.find("no-relay", `a route is missing after ${ROUTES_BOUND_MS} ms without faults`);
+  }
+
+  #countRelayedBytes(): number {
+    return [...(this.#hosts?.launcher.relayedBytes.values() ?? [])].reduce((sum, bytes) => sum + bytes, 0);
   }
 
   #startClients(): void {
@@ -351,7 +365,7 @@ class Simulation {
     if (this.#unfinished.size > 0) this.#history.find("stuck", `${[...this.#unfinished].join(", ")} did not end`);
     for (const workload of this.#workloads) await workload.checkBeforeRestart?.(driver);
     // No client sees a leak.
-    if (this.#hosts?.hasRelays === true && (this.#options.crashesAreFindings ?? true)) await checkRest(this.#hosts, driver);
+    if (this.#scenario.relays !== undefined && (this.#options.crashesAreFindings ?? true)) await checkRest(this.#hosts!, driver);
     await this.#operator?.settle();
     await sleep(Math.max(0, this.#healedMs + LATE_REQUEST_MS - this.#scheduler.nowMs));
     this.#brokers.restart("last restart");
@@ -404,18 +418,20 @@ class Simulation {
   }
 
   /** The place of a client that stays for the whole run; see `Scenario.pairsClients`. */
-  #lasting(role: string, index: number, naming?: ZoneNaming): ClientPlace {
+  #lasting(role: string, index: number): ClientPlace {
     const { pairsClients, clients = Number.POSITIVE_INFINITY } = this.#scenario;
     const name = pairsClients && PAIRED.has(role) ? `client-${index % clients}` : `${role}-${index}`;
     const known = this.#lastingPlaces.get(name);
     if (known !== undefined) return known;
-    const place = this.#place(name, undefined, naming);
+    // The first client of each role has relays for certain.
+    const isRelayed = this.#scenario.relays !== undefined && index === 0;
+    const place = this.#place(name, undefined, isRelayed ? { by: "client-id", zone: nameZone(this.#random.nextInt(ZONES)) } : undefined);
     this.#paces.push(place.pace);
     this.#lastingPlaces.set(name, place);
     return place;
   }
 
-  /** `wanted` null: the client names no zone, so Metadata tells it the owners. */
+  /** `wanted` null: the client names no zone, so it has no relays. */
   #place(name: string, pauseMs = this.#scenario.pauseMs, wanted?: ZoneNaming | null): ClientPlace {
     const process = this.#brokers.makeProcess(name, `client-${++this.#clientCount}`);
     const pace = new Pace(process, pauseMs);
@@ -433,7 +449,7 @@ class Simulation {
       pickHost,
       routes: this.#several === undefined ? undefined : new SimRoutes(process, this.#network, pickHost, naming),
       isCurrent: (host, target) => this.#brokers.isCurrent(host, target),
-      findUnrelayedLeaderEpoch: (host, { topic, partition }) => this.#hosts?.findUnrelayedLeaderEpoch(host, topic, partition),
+      getAddressChangedMs: (nodeId) => this.#hosts?.routes.getChangedMs(naming?.zone ?? "", nodeId) ?? Number.NEGATIVE_INFINITY,
       findTenure: (host, log) =>
         this.#brokers.isCurrent(host, log)
           ? (this.#hosts?.nameTenure(log.topic, log.partition) ?? this.#cluster?.current?.process.name)

@@ -35,8 +35,6 @@ interface WatchedPartition extends PartitionState {
 export interface Tenure {
   readonly leaderEpoch: number;
   readonly nodeId: number;
-  /** An image from this slot on has it. */
-  readonly sinceSlot: number;
 }
 
 export class OwnershipWatch {
@@ -153,7 +151,7 @@ export class OwnershipWatch {
             "two-owners",
             `${name}-${index}: broker ${nodeId} under leader epoch ${leaderEpoch} after ${before.nodeId} under ${before.leaderEpoch}`,
           );
-        this.owners.set(key, { leaderEpoch, nodeId, sinceSlot: parts.slot });
+        this.owners.set(key, { leaderEpoch, nodeId });
       }
     }
   }

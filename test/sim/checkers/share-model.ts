@@ -68,9 +68,6 @@ export interface SessionSpan {
   end: "session closed" | "connection lost" | undefined;
 }
 
-/** With faults, a relay can lose its own share session with the owner at any time. The member is not told. */
-export const THROUGH_RELAY: SessionSpan = { confirmedMs: 0, end: "connection lost" };
-
 export interface Exchange {
   readonly sentMs: number;
   readonly answeredMs: number;
@@ -171,5 +168,5 @@ export class Queue {
 
 /** The member certainly had the lock when the owner took this request of the same share session. */
 export function wasHeld(delivery: Delivery, { tenure, answeredMs }: Exchange): boolean {
-  return tenure !== undefined && tenure === delivery.tenure && answeredMs < delivery.expiresMs && delivery.session !== THROUGH_RELAY;
+  return tenure !== undefined && tenure === delivery.tenure && answeredMs < delivery.expiresMs;
 }

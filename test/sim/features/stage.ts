@@ -8,6 +8,7 @@ import { type Region, TwoRegions } from "../links/two-regions.ts";
 import { SCRIPTED_SIZES } from "../scripted-world.ts";
 import { addLogins, openMember } from "../tenants/member-clients.ts";
 import type { SimProcess } from "../world/process.ts";
+import { WITH_RELAYS } from "../world/relay-ports.ts";
 import type { Sizes } from "../world/sim-world.ts";
 
 export const FEATURES = [
@@ -57,7 +58,7 @@ function pickSizes(random: SeededRandom, features: ReadonlySet<Feature>): Sizes 
       ...SETTINGS,
       ...(features.has("undelete") ? ["deleted.topic.retention.ms=3600000"] : []),
       `merge.interval.ms=${hasPages ? 6_000 : 30_000}`,
-      ...(features.has("relays") ? ["zone.relay=all"] : []),
+      ...(features.has("relays") ? [WITH_RELAYS] : []),
     ],
   };
 }

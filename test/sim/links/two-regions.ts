@@ -7,6 +7,7 @@ import { ScriptedCluster, type ScriptedOptions } from "../scripted-cluster.ts";
 import { makeSurroundings, NEVER_MS, SCRIPTED_SEED, SCRIPTED_SIZES, type Surroundings } from "../scripted-world.ts";
 import { KAFKA_PORT } from "../world/broker-launcher.ts";
 import type { SimProcess } from "../world/process.ts";
+import { isRelayPort } from "../world/relay-ports.ts";
 import type { Sizes } from "../world/sim-world.ts";
 
 /** On a half-open connection, a command of `weir link` gives up two minutes after its request timeout. */
@@ -115,7 +116,7 @@ export class TwoRegions {
   join(): void {
     const { network, scheduler } = this.east;
     this.#eachPair((a, b) => network.cutBetween(a, b, scheduler.nowMs));
-    network.resetPort(KAFKA_PORT);
+    network.resetPorts((port) => port === KAFKA_PORT || isRelayPort(port));
   }
 
   #eachPair(visit: (eastHost: string, westHost: string) => void): void {

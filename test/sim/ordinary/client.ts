@@ -60,8 +60,8 @@ export abstract class Client {
     this.process.kill("the application ends");
   }
 
-  protected makeChannel(target: Target, isRead = false): Channel {
-    return new Channel(this.site, this.process, this.#routes, target, isRead);
+  protected makeChannel(target: Target): Channel {
+    return new Channel(this.site, this.process, this.#routes, target);
   }
 
   /** Calls `offer` every `everyMs` on average. The intervals vary by a quarter, so that no client keeps step with a broker's timer. */
@@ -80,21 +80,19 @@ export abstract class Client {
 /** The connection to whoever leads or coordinates one target. */
 export class Channel {
   readonly target: Target;
-  /** The last broker that it has connected to. */
+  /** The last host that it has connected to, which may be a relay's. */
   host: string | undefined;
   readonly #site: Site;
   readonly #process: SimProcess;
   readonly #routes: SimRoutes;
-  readonly #isRead: boolean;
   #connection: SimConnection | undefined;
   #throttledUntilMs = 0;
 
-  constructor(site: Site, process: SimProcess, routes: SimRoutes, target: Target, isRead: boolean) {
+  constructor(site: Site, process: SimProcess, routes: SimRoutes, target: Target) {
     this.#site = site;
     this.#process = process;
     this.#routes = routes;
     this.target = target;
-    this.#isRead = isRead;
   }
 
   /** Resolves when a request may be sent. One caller at a time. */
@@ -103,7 +101,7 @@ export class Channel {
     while (scheduler.nowMs < this.#throttledUntilMs) await clock.sleep(this.#throttledUntilMs - scheduler.nowMs);
     while (this.#connection?.isOpen !== true) {
       if (this.host !== undefined) await clock.sleep(RETRY_BACKOFF_MS);
-      const place = await this.#routes.find(this.target, this.#isRead);
+      const place = await this.#routes.find(this.target);
       this.host = place.host;
       this.#connection =
         (await SimConnection.open(this.#process, this.#site.network, place, REQUEST_TIMEOUT_MS).catch(ignoreLoss)) || undefined;

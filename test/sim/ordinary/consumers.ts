@@ -68,7 +68,7 @@ export class Consumer extends Client {
     const { clock, scheduler } = this.process;
     const { minBytes = 1, committedBy } = this.reading;
     const getPart = ({ responses }: FetchResponse) => responses[0]?.partitions[0];
-    this.#leader = this.makeChannel(this.ledger, true);
+    this.#leader = this.makeChannel(this.ledger);
     for (;;) {
       if (this.#busyUntilMs > scheduler.nowMs) await clock.sleep(this.#busyUntilMs - scheduler.nowMs);
       const positions = new Map([[this.ledger, this.position]]);

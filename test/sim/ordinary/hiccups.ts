@@ -96,8 +96,11 @@ function disturbBucket(trouble: Trouble, isOfZone: boolean): Draw {
     const { text, findFate } = trouble(stage);
     const isNeeded = (use: Use): boolean => {
       const path = listPath(cluster, use);
+      const isRelayStruck = path.length > 1 && path.some((host) => hosts.includes(host));
       // Parcels lie in the zone buckets, and in the cluster's bucket if there are none.
-      if (path.length > 1 && isOfZone === cluster.day.hasZoneBuckets && path.some((host) => hosts.includes(host))) return true;
+      if (isRelayStruck && cluster.day.relay === "parcels" && isOfZone === cluster.day.hasZoneBuckets) return true;
+      // A relay reads old records from the cluster's bucket.
+      if (isRelayStruck && !isOfZone && (use.part === "device" || use.part === "bucket")) return true;
       const owner = cluster.brokers.tryFindOwner(use.target);
       if (owner === undefined || !hosts.includes(owner) || use.part === "memory") return false;
       if (use.part !== "wal") return !isOfZone;

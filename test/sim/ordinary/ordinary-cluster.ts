@@ -6,6 +6,7 @@ import type { HostAndPort } from "../workloads/sim-routes.ts";
 import { KAFKA_PORT } from "../world/broker-launcher.ts";
 import type { NetworkLimit } from "../world/network-limits.ts";
 import type { SimProcess } from "../world/process.ts";
+import { WITH_RELAYS } from "../world/relay-ports.ts";
 import { hasDevice, type SimHost, usesFastBuckets, WAL_KINDS, type WalKindName } from "../world/sim-hosts.ts";
 import type { Client, Site } from "./client.ts";
 import { Consumer, GroupMember, type Reading } from "./consumers.ts";
@@ -45,7 +46,8 @@ const AUTO_SETTINGS = ["zone.price=0.2", "wal.auto.window.ms=60000"];
 export interface Day {
   readonly wal: WalKindName;
   readonly hasZoneBuckets: boolean;
-  readonly relay: "none" | "reads" | "all";
+  /** Whether there are relays, and whether they may use parcels. */
+  readonly relay: "none" | "lanes" | "parcels";
   readonly network: NetworkLimit | undefined;
   readonly memory: (typeof MEMORIES)[number];
   readonly tuning: Offering;
@@ -53,7 +55,7 @@ export interface Day {
 
 export function drawDay(seed: number, random: SeededRandom): Day {
   const wal = KINDS[seed % KINDS.length]!;
-  const relay = random.chance(25) ? random.pick(["reads", "all"] as const) : "none";
+  const relay = random.chance(25) ? random.pick(["parcels", "lanes"] as const) : "none";
   return {
     wal,
     hasZoneBuckets: usesFastBuckets(wal) || (relay !== "none" && random.chance(50)),
@@ -82,7 +84,7 @@ export class OrdinaryCluster extends ScriptedHosts implements Site {
       },
       settings: [
         "auto.leader.rebalance.enable=true",
-        `zone.relay=${day.relay}`,
+        ...(day.relay === "none" ? [] : [WITH_RELAYS, `zone.parcels=${day.relay === "parcels"}`]),
         "message.max.bytes=1048588",
         "request.memory.bytes=16MiB",
         "catch.up.memory.bytes=16MiB",
@@ -98,11 +100,11 @@ export class OrdinaryCluster extends ScriptedHosts implements Site {
     this.day = day;
     this.network.splitsWrites = false;
     this.faults.storeLatencyMs = 12;
-    this.brokers.hasRelays = day.relay !== "none";
     // The checks allow for one loss. Every upload fills the queue, so a second one would be a hiccup that nobody has drawn.
     if (day.network !== undefined)
       for (const { address } of this.hosts) this.faults.limits.set(address, { ...day.network, losesOnce: true });
     this.createTopic(1, TOPIC, this.ledgers.length);
+    if (day.relay !== "none") this.runUntil("all routes exist", () => this.brokers.hasAllRoutes);
   }
 
   /** A real client asks a broker to which it has a connection. */

@@ -66,15 +66,17 @@ export function runOrdinarySimulation({ seed, minutes = 4, day: given, kinds, te
       if (tell !== undefined) say(`it has ended at ${(round.during.toMs / 1_000).toFixed(3)} s\n${describeClients(cluster, round)}`);
     } while (scheduler.nowMs < minutes * 60_000 && history.findings.length === 0);
     cluster.readEverything();
+    if (day.relay !== "none" && brokers.launcher.relayedBytes.size === 0) history.find("nothing-relayed", "no record has passed a relay");
   } catch (error) {
     history.find("stuck", error instanceof Error ? error.message : String(error));
   }
   const operations = cluster.ledgers.reduce((sum, { entries }) => sum + entries.length, 0);
+  const relayedBytes = Object.fromEntries(brokers.launcher.relayedBytes);
   const counts = { faults: hiccupCount, moves: brokers.moves, takeovers: brokers.takeovers };
   return {
     ...{ virtualMs: scheduler.nowMs, operations, tallies: history.tallies, findings: history.findings },
     ...{ strikes: faults.strikes.counts, crashPoints: faults.crashPoints.counts },
-    load: { windowMs: scheduler.nowMs - beganMs, clients: 1, leastOperations: operations, ...counts, relayedBytes: {} },
+    load: { windowMs: scheduler.nowMs - beganMs, clients: 1, leastOperations: operations, ...counts, relayedBytes },
   };
 }
 

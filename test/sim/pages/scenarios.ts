@@ -6,6 +6,7 @@ import { CLUSTER_SCENARIO, MIXED_SCENARIO, type Scenario } from "../scenarios.ts
 import { UNDELETE_MS } from "../workloads/archives/archivist.ts";
 import type { PagesPlan } from "../workloads/archives/sim-archives.ts";
 import { ZONES } from "../workloads/zones/sim-zones.ts";
+import { WITH_RELAYS } from "../world/relay-ports.ts";
 import type { Sizes } from "../world/sim-world.ts";
 
 const KIBIBYTE = 1024;
@@ -99,6 +100,6 @@ export const PAGE_SCENARIOS: readonly Scenario[] = [
   onPageHosts("hosts", plan(2, 10), 3),
   onPageHosts("relays", plan(1, 10), ZONES, {
     relays: { clients: 0, soakShare: 0 },
-    pickSizes: withPages(pickHostSizes, { settings: ["zone.relay=all"] }),
+    pickSizes: withPages(pickHostSizes, { settings: [WITH_RELAYS] }),
   }),
 ];

@@ -6,6 +6,7 @@ import { pickRewriteBytes, pickTransactionSizes } from "../scenario-sizes.ts";
 import { MIXED_SCENARIO, type Scenario } from "../scenarios.ts";
 import type { SharesPlan } from "../workloads/shares/sim-shares.ts";
 import { CALM } from "../world/faults.ts";
+import { WITH_RELAYS } from "../world/relay-ports.ts";
 import type { Sizes } from "../world/sim-world.ts";
 
 const SHARE_SETTINGS = [
@@ -70,12 +71,12 @@ function onShareHosts(name: string, shares: SharesPlan, plan: Partial<HostsPlan>
 
 const SLOW_SIZES = withShares(pickHostSizes, 60_000);
 
-/** Metadata names a broker of the client's zone as the leader. */
+/** Clients reach the brokers of other zones through relays. */
 export const RELAYED = {
   relays: { clients: 0, soakShare: 0 },
   pickSizes: (random) => {
     const sizes = SLOW_SIZES(random);
-    return { ...sizes, settings: [...(sizes.settings ?? []), "zone.relay=all"] };
+    return { ...sizes, settings: [...(sizes.settings ?? []), WITH_RELAYS] };
   },
 } satisfies Partial<Scenario>;
 

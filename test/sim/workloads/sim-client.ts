@@ -2,16 +2,20 @@
 
 import type { TransportConnection } from "../../../src/base/transport.ts";
 import type { ApiDefinition } from "../../../src/protocol/api-definition.ts";
-import { type FetchRequest, type FetchResponse, fetchApi } from "../../../src/protocol/messages/fetch.ts";
+import { apiVersionsApi, newApiVersionsRequest } from "../../../src/protocol/messages/api-versions.ts";
+import { type FetchRequest, fetchApi } from "../../../src/protocol/messages/fetch.ts";
 import { writeRequestHeader } from "../../../src/protocol/messages/headers.ts";
 import { Writer } from "../../../src/protocol/writer.ts";
 import { decodeResponse } from "../../support/kafka-connection.ts";
 import type { SimProcess } from "../world/process.ts";
+import { isRelayPort } from "../world/relay-ports.ts";
 import type { SimNetwork } from "../world/sim-network.ts";
 import { concatShared } from "../world/slab.ts";
 import type { HostAndPort } from "./sim-routes.ts";
 
 export class ConnectionLost extends Error {}
+
+export const nameAddress = ({ host, port }: HostAndPort): string => `${host}:${port}`;
 
 const REQUEST_TIMEOUT_MS = 5_000;
 const CONNECT_TIMEOUT_MS = 1_500;
@@ -22,7 +26,7 @@ const SCRATCH = Buffer.alloc(16 * 1024);
 /** How a client tells its zone. */
 export interface ZoneNaming {
   readonly zone: string;
-  /** `rack`: only Fetch carries it. */
+  /** `rack`: only Fetch carries it, so it brings no relay. */
   readonly by: "client-id" | "rack";
 }
 
@@ -46,16 +50,19 @@ export class SimConnection {
   private isWatched = false;
   /** By the other side, or by the network. */
   wasDropped = false;
-  /** Where it leads. */
-  readonly host: string;
+  /** What the client has dialled. */
+  readonly address: HostAndPort;
+  /** Of the broker that serves it. With a relay, this is not the host of `address`. */
+  host: string;
+  readonly openedMs: number;
   naming: ZoneNaming | undefined;
-  /** Set for a client that reads from one broker at a time. An answer that names a preferred read replica then counts as a lost connection. */
-  onPreferredReplica: ((topic: string, partition: number, nodeId: number) => void) | undefined;
   private readonly timeoutMs: number;
 
-  private constructor(process: SimProcess, host: string, timeoutMs: number) {
+  private constructor(process: SimProcess, address: HostAndPort, timeoutMs: number) {
     this.process = process;
-    this.host = host;
+    this.address = address;
+    this.host = address.host;
+    this.openedMs = process.scheduler.nowMs;
     this.timeoutMs = timeoutMs;
   }
 
@@ -63,15 +70,15 @@ export class SimConnection {
   static async open(
     process: SimProcess,
     network: SimNetwork,
-    { host, port }: HostAndPort,
+    address: HostAndPort,
     timeoutMs = REQUEST_TIMEOUT_MS,
   ): Promise<SimConnection> {
-    const connection = new SimConnection(process, host, timeoutMs);
+    const connection = new SimConnection(process, address, timeoutMs);
     const { promise, resolve, reject } = Promise.withResolvers<TransportConnection>();
     const timer = process.clock.schedule(CONNECT_TIMEOUT_MS, () => reject(new ConnectionLost("no answer to connect")));
     network
       .transportOf(process)
-      .connect(host, port, {
+      .connect(address.host, address.port, {
         data: (chunk) => connection.take(chunk),
         drained: () => connection.flush(),
         ended: () => {
@@ -82,7 +89,27 @@ export class SimConnection {
       .then(resolve, () => reject(new ConnectionLost("refused")));
     connection.transport = await promise;
     timer.cancel();
+    if (isRelayPort(address.port)) await connection.#findBroker(network);
     return connection;
+  }
+
+  /** It begins with ApiVersions, as real clients do. After that, the checkers know which broker is behind the relay's port. */
+  async #findBroker(network: SimNetwork): Promise<void> {
+    await this.request(apiVersionsApi, 0, newApiVersionsRequest({}));
+    const broker = network.tryFindServingBroker(this.transport!);
+    if (broker === undefined) {
+      this.close();
+      throw new ConnectionLost("its broker has dropped it");
+    }
+    const { nodeId = broker.nodeId } = this.address;
+    if (nodeId !== broker.nodeId)
+      this.process.bug(new Error(`${nameAddress(this.address)} leads to broker ${broker.nodeId}, not to ${nodeId}`));
+    this.host = broker.host;
+  }
+
+  /** No request is open. */
+  get isIdle(): boolean {
+    return this.isOpen && this.waiting.length === 0;
   }
 
   get isOpen(): boolean {
@@ -95,33 +122,18 @@ export class SimConnection {
     const correlationId = ++this.correlationId;
     const { promise, resolve, reject } = Promise.withResolvers<Buffer>();
     this.waiting.push({ sentMs: this.process.scheduler.nowMs, resolve, reject });
-    const isFetch = api.key === fetchApi.key;
-    if (isFetch && this.naming?.by === "rack") (request as FetchRequest).rackId = this.naming.zone;
+    if (api.key === fetchApi.key && this.naming?.by === "rack") (request as FetchRequest).rackId = this.naming.zone;
     this.unsent.push(this.encode(api, version, request, correlationId));
     // What is asked in one go leaves in one go, as a socket's buffer has it.
     if (this.unsent.length === 1) this.process.clock.defer(() => this.flush());
     this.watch();
-    const answer = decodeResponse(api, version, await promise, correlationId);
-    if (isFetch && this.onPreferredReplica !== undefined) this.#followReplicas(answer as FetchResponse);
-    return answer;
+    return decodeResponse(api, version, await promise, correlationId);
   }
 
   /** For a request that gets no response. */
   sendOnly<Request>(api: ApiDefinition<Request, unknown>, version: number, request: Request): void {
     this.unsent.push(this.encode(api, version, request, ++this.correlationId));
     this.flush();
-  }
-
-  #followReplicas({ responses }: FetchResponse): void {
-    let isSentOn = false;
-    for (const { topic, partitions } of responses) {
-      for (const { partitionIndex, preferredReadReplica } of partitions) {
-        if (preferredReadReplica < 0) continue;
-        this.onPreferredReplica?.(topic, partitionIndex, preferredReadReplica);
-        isSentOn = true;
-      }
-    }
-    if (isSentOn) throw new ConnectionLost("another replica is preferred");
   }
 
   close(): void {

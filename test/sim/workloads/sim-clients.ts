@@ -55,10 +55,10 @@ export interface ClientPlace {
   pickHost(): HostAndPort;
   /** Where there are several brokers: who leads what. */
   readonly routes?: SimRoutes | undefined;
-  /** True when nobody else has taken over, `target` if it is given, from the process behind this host. A relay is current if it knows the owner. */
+  /** True when nobody else has taken over, `target` if it is given, from the process behind this host. */
   isCurrent(host: string, target?: Target): boolean;
-  /** The partition's leader epoch, if this broker cannot be its relay under that leader epoch. */
-  findUnrelayedLeaderEpoch(host: string, log: Pick<LogModel, "topic" | "partition">): number | undefined;
+  /** When the metadata log last gave the clients of this one's zone another address for the broker. */
+  getAddressChangedMs(nodeId: number): number;
   /**
    * Names the process that owns the partition, and its leader epoch. Undefined: the broker at this host is not current. Only for one broker
    * and for hosts.
@@ -74,15 +74,10 @@ export interface ClientPlace {
   followLog(): () => boolean;
 }
 
-/** Connects, runs `work` over the connection, and does so again after each loss until `work` returns. `target`: what the broker must lead or coordinate. `isRead`: as for `SimRoutes.find`. */
-export async function insist<T>(
-  place: ClientPlace,
-  work: (connection: SimConnection) => Promise<T>,
-  target?: Target,
-  isRead = false,
-): Promise<T> {
+/** Connects, runs `work` over the connection, and does so again after each loss until `work` returns. `target`: what the broker must lead or coordinate. */
+export async function insist<T>(place: ClientPlace, work: (connection: SimConnection) => Promise<T>, target?: Target): Promise<T> {
   for (;;) {
-    const found = target === undefined || place.routes === undefined ? place.pickHost() : await place.routes.find(target, isRead);
+    const found = target === undefined || place.routes === undefined ? place.pickHost() : await place.routes.find(target);
     let connection: SimConnection | undefined;
     try {
       connection = await SimConnection.open(place.process, place.network, found);
@@ -336,7 +331,7 @@ export class SimConsumer {
   }
 
   async run(): Promise<void> {
-    while (this.isBehind && !this.isStopping) await insist(this.place, (connection) => this.pollOver(connection), this.pickUnread(), true);
+    while (this.isBehind && !this.isStopping) await insist(this.place, (connection) => this.pollOver(connection), this.pickUnread());
   }
 
   private get isRoaming(): boolean {

@@ -3,11 +3,13 @@ import { findCoordinatorApi, newFindCoordinatorRequest } from "../../../src/prot
 import { metadataApi, newMetadataRequest, newMetadataRequestTopic } from "../../../src/protocol/messages/metadata.ts";
 import type { SimProcess } from "../world/process.ts";
 import type { SimNetwork } from "../world/sim-network.ts";
-import { ConnectionLost, SimConnection, type ZoneNaming } from "./sim-client.ts";
+import { ConnectionLost, nameAddress, SimConnection, type ZoneNaming } from "./sim-client.ts";
 
 export interface HostAndPort {
   readonly host: string;
   readonly port: number;
+  /** The broker for which a response has named this address. */
+  readonly nodeId?: number;
 }
 
 /** What a request is about: a partition has a leader, a group and a transactional id have coordinators. */
@@ -33,10 +35,8 @@ export class SimRoutes {
   private readonly process: SimProcess;
   private readonly network: SimNetwork;
   private readonly pickBootstrap: () => HostAndPort;
-  /** One to each broker, by host, for as long as it lasts. */
+  /** One to each broker, by address, for as long as it lasts. */
   private readonly connections = new Map<string, SimConnection>();
-  /** By partition: the read replica that a broker has named. It is tried once. */
-  readonly #preferred = new Map<string, number>();
 
   constructor(process: SimProcess, network: SimNetwork, pickBootstrap: () => HostAndPort, naming?: ZoneNaming) {
     this.naming = naming;
@@ -45,28 +45,25 @@ export class SimRoutes {
     this.pickBootstrap = pickBootstrap;
   }
 
-  /** From now on the connection names the client's zone, and preferred read replicas are followed. A former relay names one also to a client without a zone. */
+  /** From now on the connection names the client's zone. */
   adopt(connection: SimConnection): void {
     connection.naming = this.naming;
-    connection.onPreferredReplica = (topic, partition, nodeId) => this.#preferred.set(nameOf({ topic, partition }), nodeId);
   }
 
-  /** Asks one broker after the other until one names somebody. `isRead`: it is for Fetch. */
-  async find(target: Target, isRead = false): Promise<HostAndPort> {
+  /** Asks one broker after the other until one names somebody. */
+  async find(target: Target): Promise<HostAndPort> {
     for (;;) {
-      const found = await this.tryFind(target, isRead);
+      const found = await this.tryFind(target);
       if (found !== undefined) return found;
       await this.process.clock.sleep(20 + this.process.random.nextFloat() * 100);
     }
   }
 
   /** Asks one broker. */
-  async tryFind(target: Target, isRead = false): Promise<HostAndPort | undefined> {
-    const preferredId = isRead ? this.#preferred.get(nameOf(target)) : undefined;
-    if (isRead) this.#preferred.delete(nameOf(target));
+  async tryFind(target: Target): Promise<HostAndPort | undefined> {
     try {
       const connection = await this.connect(this.pickBootstrap());
-      return await ("topic" in target ? findLeader(connection, target, preferredId) : findCoordinator(connection, target));
+      return await ("topic" in target ? findLeader(connection, target) : findCoordinator(connection, target));
     } catch (error) {
       if (!(error instanceof ConnectionLost)) throw error;
       return undefined;
@@ -74,11 +71,11 @@ export class SimRoutes {
   }
 
   private async connect(place: HostAndPort): Promise<SimConnection> {
-    const known = this.connections.get(place.host);
+    const known = this.connections.get(nameAddress(place));
     if (known?.isOpen === true) return known;
     const connection = await SimConnection.open(this.process, this.network, place, PATIENCE_MS);
     this.adopt(connection);
-    this.connections.set(place.host, connection);
+    this.connections.set(nameAddress(place), connection);
     return connection;
   }
 }
@@ -86,13 +83,11 @@ export class SimRoutes {
 async function findLeader(
   connection: SimConnection,
   { topic, partition }: Extract<Target, { readonly topic: string }>,
-  preferredId: number | undefined,
 ): Promise<HostAndPort | undefined> {
   const request = newMetadataRequest({ topics: [newMetadataRequestTopic({ name: topic })], allowAutoTopicCreation: false });
   const { topics, brokers } = await connection.request(metadataApi, METADATA_VERSION, request);
   const found = topics[0]?.partitions.find(({ partitionIndex }) => partitionIndex === partition);
-  const wanted = brokers.some(({ nodeId }) => nodeId === preferredId) ? preferredId : found?.leaderId;
-  return brokers.find(({ nodeId }) => nodeId === wanted);
+  return brokers.find(({ nodeId }) => nodeId === found?.leaderId);
 }
 
 async function findCoordinator(
@@ -102,6 +97,6 @@ async function findCoordinator(
   const request = newFindCoordinatorRequest(
     "groupId" in target ? { key: target.groupId, keyType: 0 } : { key: target.transactionalId, keyType: 1 },
   );
-  const { errorCode, host, port } = await connection.request(findCoordinatorApi, FIND_COORDINATOR_VERSION, request);
-  return errorCode === 0 ? { host, port } : undefined;
+  const { errorCode, host, port, nodeId } = await connection.request(findCoordinatorApi, FIND_COORDINATOR_VERSION, request);
+  return errorCode === 0 ? { host, port, nodeId } : undefined;
 }

@@ -37,7 +37,7 @@ export interface WorkloadContext {
   /** The run's own generator. Each client has another one in its process. */
   readonly random: SeededRandom;
   /** The process of a client that stays for the whole run. Its operations count as the run's load. See `Scenario.pairsClients`. */
-  lasting(role: string, index?: number, naming?: ZoneNaming): ClientPlace;
+  lasting(role: string, index?: number): ClientPlace;
   /** A new process for a client. `pauseMs` is the time between its operations, by default the scenario's. With relays, `naming` is by default left to chance. */
   place(name: string, pauseMs?: number, naming?: ZoneNaming): ClientPlace;
   /** Tracks a client's work. It is a finding if the work throws, or does not end after the faults have healed. */

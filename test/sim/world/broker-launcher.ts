@@ -84,6 +84,13 @@ export interface LaunchStep {
   readonly onTrouble: (trouble: Trouble) => void;
 }
 
+/** The addresses of the clients that this broker serves through relays. */
+export function listRelayedClients(broker: Broker): readonly string[] {
+  // biome-ignore lint/complexity/useLiteralKeys: no metric has them, and the parts are private.
+  const connections = broker["parts"].server["connections"];
+  return [...connections].flatMap(({ relayed }) => relayed?.remoteAddress ?? []);
+}
+
 export class BrokerLauncher {
   readonly random: SeededRandom;
   /** A bit was flipped on purpose where it can be told from a torn write: now damage must be reported, and is no finding. */
@@ -169,6 +176,7 @@ export class BrokerLauncher {
           incarnation.life = life;
           incarnation.broker = life.broker;
           history.disturbedMs = scheduler.nowMs;
+          this.#exposeRelayedClients(process, life.broker);
           const device = world.getDevice();
           if (device !== undefined) device.flipsReads = true;
           scheduler.remember(`${process.name} serves`);
@@ -187,6 +195,16 @@ export class BrokerLauncher {
     incarnation.isDraining = true;
     this.options.scheduler.remember(`${process.name} drains`);
     process.post(0, "process.sigterm", () => life.stop("SIGTERM"));
+  }
+
+  #exposeRelayedClients(process: SimProcess, broker: Broker | undefined): void {
+    if (broker === undefined) return;
+    const { relayedClientFinders } = this.options.network;
+    // biome-ignore lint/complexity/useLiteralKeys: the parts are private.
+    const own = { host: process.host, nodeId: broker["parts"].config.nodeId };
+    const find = (clientAddress: string) => (listRelayedClients(broker).includes(clientAddress) ? own : undefined);
+    relayedClientFinders.add(find);
+    process.deathListeners.add(() => relayedClientFinders.delete(find));
   }
 
   private ended(incarnation: Incarnation, end: LifeEnd): void {

@@ -14,6 +14,7 @@ import { REGION_COUNT } from "../../../src/storage/wal/wal-format.ts";
 import type { SeededRandom } from "../../unit/support/seeded-random.ts";
 import { listRemains } from "../checkers/fast-bucket-remains.ts";
 import { OwnershipWatch } from "../checkers/ownership-watch.ts";
+import { RouteWatch } from "../checkers/route-watch.ts";
 import { isBornDead, SideAudit } from "../checkers/side-audit.ts";
 import type { HostAndPort, Target } from "../workloads/sim-routes.ts";
 import { BrokerLauncher, type Incarnation, KAFKA_PORT, type LauncherOptions } from "./broker-launcher.ts";
@@ -111,15 +112,12 @@ export class SimHosts implements SimBrokers {
   moves = 0;
   /** Brokers that start from now on ask the `cloud` of their host. */
   readsNotices = false;
-  /** A broker may answer for the partitions of an owner in another zone. */
-  hasRelays = false;
+  readonly routes: RouteWatch;
   readonly #options: LauncherOptions;
   readonly #ownership: OwnershipWatch;
   readonly #sideAudits: readonly SideAudit[];
   /** By address: the volume of the host that had it. */
   readonly #volumeNames = new Map<string, string>();
-  /** By address, also of hosts that are gone. */
-  readonly #zones = new Map<string, string | undefined>();
   readonly #namesOfDisks = new WeakMap<SimDisk, string>();
   #hostCount = 0;
   #bootCount = 0;
@@ -150,7 +148,9 @@ export class SimHosts implements SimBrokers {
       history.disturbedMs = history.nowMs;
       this.moves++;
     });
+    this.routes = new RouteWatch(history);
     this.#ownership.onImage = (image) => {
+      this.routes.follow(image);
       for (const listener of [...this.imageListeners]) listener(image);
     };
   }
@@ -182,14 +182,7 @@ export class SimHosts implements SimBrokers {
   isCurrent(address: string, target?: Target): boolean {
     if (target === undefined) return this.#tryFindRegistration(address) !== undefined;
     const broker = this.image?.getBroker(this.#ownership.getOwner(target) ?? -1);
-    if (broker !== undefined && isAt(broker, address)) return true;
-    return this.hasRelays && "topic" in target && this.#isCurrentRelay(address, target.topic, target.partition);
-  }
-
-  /** See `ClientPlace.findUnrelayedLeaderEpoch`. */
-  findUnrelayedLeaderEpoch(address: string, topic: string, partition: number): number | undefined {
-    const tenure = this.#ownership.tryGetTenure(topic, partition);
-    return tenure === undefined || this.#mayRelay(address, tenure.nodeId) ? undefined : tenure.leaderEpoch;
+    return broker !== undefined && isAt(broker, address);
   }
 
   /** See `ClientPlace.findTenure`. */
@@ -198,16 +191,12 @@ export class SimHosts implements SimBrokers {
     return owner && `${owner.name} in leader epoch ${this.#ownership.tryGetTenure(topic, partition)?.leaderEpoch}`;
   }
 
-  /** A relay that has not read of a move or a takeover asks the former owner. */
-  #isCurrentRelay(address: string, topic: string, partition: number): boolean {
-    const tenure = this.#ownership.tryGetTenure(topic, partition);
-    if (tenure === undefined || !this.#mayRelay(address, tenure.nodeId)) return false;
-    const relay = this.hosts.find((host) => host.address === address)?.current;
-    return (relay?.world.readGauge("weir_metadata_slot") ?? -1) >= tenure.sinceSlot;
-  }
-
-  #mayRelay(address: string, ownerId: number): boolean {
-    return this.hasRelays && this.#zones.get(address) !== this.image?.getBroker(ownerId)?.rack;
+  /** Each zone has a relay for each running broker of the other zones. */
+  get hasAllRoutes(): boolean {
+    return this.hosts.every((owner) => {
+      const nodeId = this.tryGetRegistration(owner)?.nodeId;
+      return nodeId === undefined || this.hosts.every(({ zone = "" }) => zone === owner.zone || this.routes.has(zone, nodeId));
+    });
   }
 
   /** A broker with a device-only WAL keeps its leader epochs when its volume gets another address. */
@@ -290,7 +279,6 @@ export class SimHosts implements SimBrokers {
     const volumeName = this.#namesOfDisks.get(host.disk) ?? `the volume of ${host.name}`;
     this.#namesOfDisks.set(host.disk, volumeName);
     this.#volumeNames.set(host.address, volumeName);
-    this.#zones.set(host.address, host.zone);
     this.startBroker(host);
   }
 

@@ -2,16 +2,13 @@
  * One client's connections. Of one broker it has one, to whoever serves. Of several it has one to each that it needs, and remembers who leads or coordinates what until
  * that has not helped.
  */
-import { ConnectionLost, SimConnection } from "../workloads/sim-client.ts";
+import { ConnectionLost, nameAddress, SimConnection } from "../workloads/sim-client.ts";
 import type { ClientPlace } from "../workloads/sim-clients.ts";
 import { type HostAndPort, nameOf, type Target } from "../workloads/sim-routes.ts";
 
-/** A client with a zone may read a partition from another broker than it writes to. */
-const FOR_READING = " for reading";
-
 export class SimLines {
   private readonly place: ClientPlace;
-  /** By host; "" where there is one broker. */
+  /** By address; "" where there is one broker. */
   private readonly connections = new Map<string, SimConnection>();
   private readonly known = new Map<string, HostAndPort>();
 
@@ -19,11 +16,11 @@ export class SimLines {
     this.place = place;
   }
 
-  /** `target`: what the request is about; undefined when any broker can answer it. `isRead`: it is a Fetch. Rejects with ConnectionLost. */
-  async connect(target: Target | undefined, isRead = false): Promise<SimConnection> {
+  /** `target`: what the request is about; undefined when any broker can answer it. Rejects with ConnectionLost. */
+  async connect(target: Target | undefined): Promise<SimConnection> {
     const { process, network, routes } = this.place;
-    const found = routes === undefined ? undefined : await this.find(target, isRead && routes.naming !== undefined);
-    const line = found?.host ?? "";
+    const found = routes === undefined ? undefined : await this.find(target);
+    const line = found === undefined ? "" : nameAddress(found);
     const open = this.connections.get(line);
     if (open?.isOpen === true) return open;
     const connection = await SimConnection.open(process, network, found ?? this.place.pickHost());
@@ -34,13 +31,9 @@ export class SimLines {
 
   /** Whoever was asked has not helped: the next request about it goes to whoever serves then. */
   leave(target: Target | undefined): void {
-    this.#forget(nameOf(target));
-    if (this.place.routes?.naming !== undefined) this.#forget(nameOf(target) + FOR_READING);
-  }
-
-  #forget(name: string): void {
-    const line = this.place.routes === undefined ? "" : this.known.get(name)?.host;
-    this.known.delete(name);
+    const known = this.known.get(nameOf(target));
+    const line = this.place.routes === undefined ? "" : known && nameAddress(known);
+    this.known.delete(nameOf(target));
     if (line === undefined) return;
     this.connections.get(line)?.close();
     this.connections.delete(line);
@@ -57,11 +50,11 @@ export class SimLines {
     return this.place.routes === undefined ? [logs] : logs.map((log) => [log]);
   }
 
-  private async find(target: Target | undefined, isRead: boolean): Promise<HostAndPort> {
-    const name = nameOf(target) + (isRead ? FOR_READING : "");
+  private async find(target: Target | undefined): Promise<HostAndPort> {
+    const name = nameOf(target);
     const known = this.known.get(name);
     if (known !== undefined) return known;
-    const found = target === undefined ? this.place.pickHost() : await this.place.routes?.tryFind(target, isRead);
+    const found = target === undefined ? this.place.pickHost() : await this.place.routes?.tryFind(target);
     if (found === undefined) throw new ConnectionLost(`nobody is known for ${name}`);
     this.known.set(name, found);
     return found;

@@ -16,6 +16,7 @@ import { Trouble } from "../../../src/base/trouble.ts";
 import type { Faults } from "./faults.ts";
 import { SMALL_PACKET_BYTES } from "./network-limits.ts";
 import type { SimProcess } from "./process.ts";
+import { isRelayPort, type ServingBroker } from "./relay-ports.ts";
 
 const WINDOW_BYTES = 48 * 1024;
 const TYPICAL_MS = 0.4;
@@ -45,11 +46,13 @@ export class SimNetwork {
   private nextPort = 40_000;
   readonly #silent = new Set<string>();
   readonly #shut = new Map<string, "refuse" | "drop">();
-  /** By `HOST:PORT`. */
+  /** By `HOST:PORT`, or `HOST:relay` for all relay ports. */
   readonly #broken = new Map<string, "refuse" | "drop">();
   readonly #onlyForClients = new Set<string>();
   /** Name -> address. */
   readonly names = new Map<string, string>();
+  /** Each running broker adds one. It returns that broker if a relay has brought it the client with this address. */
+  readonly relayedClientFinders = new Set<(clientAddress: string) => ServingBroker | undefined>();
   /** By way. */
   readonly #distancesMs = new Map<string, number>();
 
@@ -98,11 +101,14 @@ export class SimNetwork {
 
   /**
    * New connections to this port are refused or get no answer, also those of brokers. So it is with a name or a load balancer that still
-   * leads to a former address. Returns the function that ends the fault.
+   * leads to a former address. The host's relay ports have that name too. Returns the function that ends the fault.
    */
   breakAddress(host: string, port: number, how: "refuse" | "drop"): () => void {
-    this.#broken.set(`${host}:${port}`, how);
-    return () => void this.#broken.delete(`${host}:${port}`);
+    const places = [`${host}:${port}`, `${host}:relay`];
+    for (const place of places) this.#broken.set(place, how);
+    return () => {
+      for (const place of places) this.#broken.delete(place);
+    };
   }
 
   /** Only clients get an answer at this port. */
@@ -145,9 +151,18 @@ export class SimNetwork {
     for (const end of [...this.ends]) if (hosts.includes(end.process.host) && hosts.includes(end.peer.process.host)) end.reset();
   }
 
-  /** Resets the connections that were made to this port, also half-open ones. */
-  resetPort(port: number): void {
-    for (const end of [...this.ends]) if (end.dialledPort === port) end.reset();
+  /** Resets the connections that were made to these ports, also half-open ones. */
+  resetPorts(isMeant: (port: number) => boolean): void {
+    for (const end of [...this.ends]) if (isMeant(end.dialledPort ?? 0)) end.reset();
+  }
+
+  /** `connection` is a client's, to a relay's port. No real client can know this. */
+  tryFindServingBroker(connection: TransportConnection): ServingBroker | undefined {
+    const { remoteAddress } = (connection as End).peer;
+    return this.relayedClientFinders
+      .values()
+      .map((find) => find(remoteAddress))
+      .find((broker) => broker !== undefined);
   }
 
   forget(end: End): void {
@@ -179,7 +194,8 @@ export class SimNetwork {
     if (!process.effect("net.connect")) return promise;
     const { scheduler } = process;
     const waitMs = Math.max(this.waitOf(process.host, host, scheduler.nowMs), this.waitOf(host, process.host, scheduler.nowMs));
-    const shut = this.#broken.get(`${host}:${port}`) ?? (isClient(process) ? this.#shut.get(host) : undefined);
+    const shut =
+      this.#broken.get(`${host}:${isRelayPort(port) ? "relay" : port}`) ?? (isClient(process) ? this.#shut.get(host) : undefined);
     if (waitMs === NEVER_MS || shut === "drop") return promise;
     if (!isClient(process) && this.#onlyForClients.has(`${host}:${port}`)) return promise;
     const wayMs = (): number => TYPICAL_MS * (0.5 + process.random.nextFloat()) + waitMs;

@@ -5,6 +5,7 @@ import { ALL_KINDS, onHosts, pickHostSizes, WITH_DEVICE } from "../machines/scen
 import type { Scenario } from "../scenarios.ts";
 import { type RelaysPlan, ZONES } from "../workloads/zones/sim-zones.ts";
 import { CALM } from "../world/faults.ts";
+import { WITH_RELAYS } from "../world/relay-ports.ts";
 import type { Sizes } from "../world/sim-world.ts";
 
 export const AT_RELAYS = {
@@ -14,6 +15,7 @@ export const AT_RELAYS = {
   "parcels-damaged": 3,
   "pieces-damaged": 3,
   "streams-cut": 3,
+  "relay-stops": 5,
   "cut-relay": 5,
   "cut-zone": 3,
   "lose-zone": 3,
@@ -21,7 +23,7 @@ export const AT_RELAYS = {
   kill: 3,
 } satisfies HostsPlan["strikes"];
 
-const AIMED = { "relay-stops": 1, "moves-back": 2 } satisfies HostsPlan["strikes"];
+const AIMED = { "relay-stops": 1, "moves-back": 1 } satisfies HostsPlan["strikes"];
 
 /** Each must have struck often in a soak. */
 export const REQUIRED_STRIKES = [...Object.keys({ ...AT_RELAYS, ...AIMED }), "lose", "zombie"] as readonly StrikeName[];
@@ -32,8 +34,11 @@ const ANY_PRICE = [...PRICES.lanes, ...PRICES.lanes, ...PRICES.parcels, ...PRICE
 
 export function pickZoneSizes(random: SeededRandom, prices: readonly number[] = ANY_PRICE): Sizes {
   const sizes = pickHostSizes(random);
-  const relaying = [`zone.relay=${random.pick(["all", "all", "reads"])}`, `zone.parcel.ms=${random.pick([0, 20, 100, 100, 300])}`];
-  return { ...sizes, settings: [...(sizes.settings ?? []), ...relaying, `zone.price=${random.pick(prices)}`] };
+  const relaying = [WITH_RELAYS, `zone.parcel.ms=${random.pick([0, 20, 100, 100, 300])}`];
+  const price = random.pick(prices);
+  // Records never take parcels at the true price, so those seeds have the default.
+  const ways = [`zone.price=${price}`, ...(price === PRICES.lanes[0] ? [] : ["zone.parcels=true"])];
+  return { ...sizes, settings: [...(sizes.settings ?? []), ...relaying, ...ways] };
 }
 
 /** Objects are cleaned and merged every few seconds, so the ranges that an owner names are soon replaced. */
@@ -92,7 +97,7 @@ export const ZONE_SCENARIOS: readonly Scenario[] = [
     { clients: 2, changeEveryMs: 8_000, soakShare: 0 },
     { ...NO_GROUPS, everyMs: 4_000, pauseMs: 100, leisure: 2 },
   ),
-  // Nothing breaks. Partitions move and modes change, and answers must come in time.
+  // Nothing breaks. Partitions move and relays come and go, and answers must come in time.
   inZones(
     "calm",
     { strikes: {}, commandEveryMs: 4_000 },
@@ -114,6 +119,6 @@ export const ZONE_SCENARIOS: readonly Scenario[] = [
     { clients: 3, soakShare: 3 },
     { ...ONLY_LOGS, everyMs: 8_000, pauseMs: 300, ...priced(PRICES.changing) },
   ),
-  ...(["parcels-delayed", "relay-stops", "moves-back"] as const).map((name) => underOneStrike(name, PRICES.parcels)),
+  ...(["parcels-delayed", "parcels-damaged", "relay-stops"] as const).map((name) => underOneStrike(name, PRICES.parcels)),
   underOneStrike("pieces-damaged", PRICES.lanes),
 ];

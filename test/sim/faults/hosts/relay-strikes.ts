@@ -26,7 +26,7 @@ export const RELAY_STRIKES = {
   /** A bit flips in a compressed stream, or a chunk of it is lost or arrives twice. */
   "pieces-damaged": (stage) => forPieces(stage, (chunk) => damageChunk(stage, chunk)),
   "streams-cut": (stage) => forPieces(stage, () => "cut"),
-  /** Often for long enough that the map leaves the pair out. Everybody else reaches both. */
+  /** Often for long enough that a relay gives up its route. Everybody else reaches both. */
   "cut-relay": async (stage, host) => {
     const others = listElsewhere(stage, host);
     const forMs = stage.seconds(1, 20);

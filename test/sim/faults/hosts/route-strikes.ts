@@ -1,4 +1,4 @@
-/** Aimed strikes (`aiming.ts`) at requests that are on one route while the next ones take another. */
+/** Aimed strikes (`aiming.ts`) at the relay between a client and an owner. */
 import {
   alterPartitionReassignmentsApi,
   newAlterPartitionReassignmentsRequest,
@@ -10,10 +10,9 @@ import type { LogModel } from "../../checkers/history.ts";
 import { encodeSimBatch } from "../../workloads/sim-batch.ts";
 import { SimConnection } from "../../workloads/sim-client.ts";
 import { type ClientPlace, insist } from "../../workloads/sim-clients.ts";
+import type { HostAndPort } from "../../workloads/sim-routes.ts";
 import { produceRequest } from "../../workloads/transactions/txn-requests.ts";
-import { Straggler } from "../../workloads/zombies/straggler.ts";
 import { skipLoss } from "../../workloads/zones/cluster-view.ts";
-import { KAFKA_PORT } from "../../world/broker-launcher.ts";
 import type { SimHost } from "../../world/sim-hosts.ts";
 import { isOfParcel } from "../../world/store-rules.ts";
 import { listLedLogs, tryPickVictim } from "./aiming.ts";
@@ -25,42 +24,44 @@ interface Route {
   readonly log: LogModel;
   readonly relay: SimHost;
   readonly owner: SimHost;
+  /** Of the owner, at the relay. */
+  readonly address: HostAndPort;
 }
 
 export const ROUTE_STRIKES = {
-  /** A new producer's first batch waits at a relay that has stopped. Its second batch takes the new route meanwhile. */
+  /** A relay is drained or killed, and returns. Its clients get another address twice. */
   "relay-stops": async (stage) => {
     const route = await tryPickRoute(stage);
-    if (route === undefined) return;
-    const { hosts, clients } = stage;
-    const { place, log, relay } = route;
-    const straggler = new Straggler(place, log);
-    await straggler.prepare();
-    if (clients.isHealed()) return;
+    if (route === undefined || stage.clients.isHealed()) return;
+    const { hosts } = stage;
+    const { relay } = route;
     relay.isHeld = true;
-    hosts.drain(relay);
-    const hasEnded = await stage.next(hosts.endListeners, (ended) => ended === relay || undefined, 15_000);
-    await stage.sleep(2_000);
-    if (hasEnded === true) clients.begin(`straggler-${stage.nowMs}`, straggler.sendSecondBatchFirst());
-    await stage.sleep(3_000);
+    const ending = stage.next(hosts.endListeners, (ended) => ended === relay || undefined, 15_000);
+    if (stage.random.chance(70)) hosts.drain(relay);
+    else relay.current?.process.kill("at rest");
+    await ending;
+    await stage.sleep(stage.seconds(0.1, 6));
     relay.isHeld = false;
     hosts.startBroker(relay);
   },
 
-  /** While the owner reads a parcel, the partition moves away and back. The connection's next request is appended in between. */
+  /** While the owner reads a parcel, the partition moves away and back. The connection's next request must stay behind it. */
   "moves-back": async (stage) => {
     const route = await tryPickRoute(stage);
     if (route === undefined) return;
-    const { place, log, relay, owner } = route;
-    const connection = await SimConnection.open(place.process, place.network, { host: relay.address, port: KAFKA_PORT }).catch(skipLoss);
+    const { place, log, owner, address } = route;
+    const connection = await SimConnection.open(place.process, place.network, address).catch(skipLoss);
     if (connection === undefined || stage.clients.isHealed()) return;
+    place.routes?.adopt(connection);
     const producer = place.history.takeProducerNumber();
+    // Only the later batches of a connection take parcels.
+    await produce(place, connection, log, producer, 0);
     const until = stage.sleep(1_700);
     void stage.cutFromStore(owner, { kind: "hold-reply", until }, stage.sleep(400), (one) => isOfParcel(one) && one.operation === "get");
-    const first = produce(place, connection, log, producer, 0);
+    const first = produce(place, connection, log, producer, 1);
     await stage.sleep(400);
     await move(stage, route, stage.random.pick(stage.listOthers(owner)));
-    const both = Promise.all([first, produce(place, connection, log, producer, 1)]);
+    const both = Promise.all([first, produce(place, connection, log, producer, 2)]);
     stage.clients.begin(
       `moves-back-${producer}`,
       both.then(() => connection.close()),
@@ -80,7 +81,7 @@ async function tryPickRoute(stage: Stage): Promise<Route | undefined> {
   const place = stage.clients.place("aimed-client", undefined, { by: "client-id", zone });
   const leader = await place.routes?.tryFind(log);
   const relay = stage.listOthers(owner).find(({ address }) => address === leader?.host);
-  return relay && { place, log, relay, owner };
+  return leader && relay && { place, log, relay, owner, address: leader };
 }
 
 /** One record without idempotence. */

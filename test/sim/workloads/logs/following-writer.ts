@@ -51,6 +51,7 @@ export class FollowingWriter {
       const leader = await place.routes?.tryFind(log);
       const connection = leader !== undefined && (await SimConnection.open(process, network, leader).catch(ignoreLoss));
       if (connection !== false) {
+        place.routes?.adopt(connection);
         const sentMs = history.nowMs;
         if (await produceOnce(place, connection, log).catch(ignoreLoss)) this.#noteServed(log, sentMs);
         connection.close();

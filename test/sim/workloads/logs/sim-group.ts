@@ -196,7 +196,7 @@ export class SimGroupMember {
     const log = process.random.pick(assigned);
     for (let isDone = false; !isDone; ) {
       try {
-        await this.poll(await this.lines.connect(log, true), [log], positions);
+        await this.poll(await this.lines.connect(log), [log], positions);
         isDone = true;
       } catch (error) {
         if (!(error instanceof ConnectionLost)) throw error;

@@ -14,7 +14,6 @@ import {
   type Job,
   type Queue,
   type SessionSpan,
-  THROUGH_RELAY,
   wasHeld,
 } from "../../checkers/share-model.ts";
 import { ConnectionLost, type SimConnection } from "../sim-client.ts";
@@ -182,7 +181,6 @@ export class ShareLine {
         this.#settle(asking, queue, part.acknowledgeErrorCode);
         if (part.errorCode === 0) count += this.#take(asking, queue, part);
         else this.#refuse(queue, part.errorCode);
-        if (part.errorCode !== 0 && this.#isRelayedUnderFaults(queue)) queue.lostFetchesMs.push(asking.sentMs);
       }
     }
     if (count > (isRenewAck ? 0 : isRecordLimit ? maxRecords : count))
@@ -235,7 +233,7 @@ export class ShareLine {
     const seen = {
       ...this.#describe(asking, queue),
       member: this.#parts.memberId,
-      session: this.#isRelayedUnderFaults(queue) ? THROUGH_RELAY : holding.session,
+      session: holding.session,
     };
     let count = 0;
     for (const { firstOffset, lastOffset, deliveryCount } of acquiredRecords) {
@@ -256,11 +254,6 @@ export class ShareLine {
   #describe({ sentMs, tenures }: Asking, queue: Queue): Exchange {
     const tenure = this.#findTenure(queue);
     return { sentMs, answeredMs: this.#parts.place.history.nowMs, tenure: tenure === tenures.get(queue) ? tenure : undefined };
-  }
-
-  #isRelayedUnderFaults({ log }: Queue): boolean {
-    const { place, connection } = this.#parts;
-    return place.routes !== undefined && !place.history.isCalm && place.findUnrelayedLeaderEpoch(connection.host, log) === undefined;
   }
 
   #findTenure({ log }: Queue): string | undefined {

@@ -2,7 +2,7 @@
 import { newShareGroupHeartbeatRequest, shareGroupHeartbeatApi } from "../../../../src/protocol/messages/share-group-heartbeat.ts";
 import { Acknowledge, type Job, type Queue } from "../../checkers/share-model.ts";
 import { pickWeighted } from "../../faults/nemesis.ts";
-import { ConnectionLost, SimConnection } from "../sim-client.ts";
+import { ConnectionLost, nameAddress, SimConnection } from "../sim-client.ts";
 import type { ClientPlace } from "../sim-clients.ts";
 import type { HostAndPort } from "../sim-routes.ts";
 import { TxnChannel } from "../transactions/txn-channel.ts";
@@ -117,21 +117,21 @@ export class ShareMember {
     const { place } = this.#parts;
     const wanted = new Map<string, Queue[]>();
     let anyBroker: HostAndPort | undefined;
-    for (const [host, line] of this.#lines) {
+    for (const [address, line] of this.#lines) {
       if (line.isOpen) continue;
       line.drop();
-      this.#lines.delete(host);
+      this.#lines.delete(address);
     }
     for (const queue of this.#assigned) {
       anyBroker ??= place.pickHost();
       const leader = this.#leaders.get(queue) ?? (place.routes === undefined ? anyBroker : await place.routes.tryFind(queue.log));
-      if (leader === undefined || !(this.#lines.has(leader.host) || (await this.#connect(leader)))) this.#leaders.delete(queue);
+      if (leader === undefined || !(this.#lines.has(nameAddress(leader)) || (await this.#connect(leader)))) this.#leaders.delete(queue);
       else {
         this.#leaders.set(queue, leader);
-        wanted.set(leader.host, [...(wanted.get(leader.host) ?? []), queue]);
+        wanted.set(nameAddress(leader), [...(wanted.get(nameAddress(leader)) ?? []), queue]);
       }
     }
-    await Promise.all([...this.#lines].map(([host, line]) => (wanted.has(host) ? line.step(wanted.get(host)!) : line.close())));
+    await Promise.all([...this.#lines].map(([address, line]) => (wanted.has(address) ? line.step(wanted.get(address)!) : line.close())));
     if (this.#assigned.length === 0 || this.#assigned.some((queue) => !this.#leaders.has(queue))) await place.process.clock.sleep(RETRY_MS);
   }
 
@@ -147,7 +147,7 @@ export class ShareMember {
         decide: (queue, offset) => this.#decide(queue.log.jobs.get(offset)),
         onRefused: (queue) => this.#leaders.delete(queue),
       });
-      this.#lines.set(leader.host, line);
+      this.#lines.set(nameAddress(leader), line);
       return true;
     } catch (error) {
       if (!(error instanceof ConnectionLost)) throw error;

@@ -3,7 +3,6 @@
  * A broker that was replaced and does not know it yet may still answer from memory: its refusals count for nothing.
  */
 import type { ApiDefinition } from "../../../../src/protocol/api-definition.ts";
-import { fetchApi } from "../../../../src/protocol/messages/fetch.ts";
 import { offsetFetchApi } from "../../../../src/protocol/messages/offset-fetch.ts";
 import { SimLines } from "../../world/sim-lines.ts";
 import { ConnectionLost, type SimConnection } from "../sim-client.ts";
@@ -73,7 +72,7 @@ export class TxnChannel {
       let wasSent = false;
       onTry();
       try {
-        const connection = await this.lines.connect(target, api.key === fetchApi.key);
+        const connection = await this.lines.connect(target);
         const { host } = connection;
         const wasCurrent = this.place.isCurrent(host, target);
         wasSent = true;

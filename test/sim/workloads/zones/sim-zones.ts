@@ -1,6 +1,6 @@
 /**
  * The clients of scenarios with relays. Producers and consumers that behave as real ones use the topics of `logs/`, and an operator changes
- * what is relayed and where the owners are kept. The clients of the other workloads name zones too (`pickNaming`).
+ * whether brokers relay, which way records take, and where the owners are kept. The clients of the other workloads name zones too (`pickNaming`).
  */
 import {
   type IncrementalAlterConfigsResponse,
@@ -23,7 +23,7 @@ import { type ProducerKind, ZoneProducer } from "./zone-producer.ts";
 export interface RelaysPlan {
   /** Each has a consumer, and one producer after the other. The first client names its zone in its id. */
   readonly clients: number;
-  /** Between two changes of what is relayed, on average. Default: nothing changes. */
+  /** Between two changes of a setting, on average. Default: nothing changes. */
   readonly changeEveryMs?: number;
   /** Of 100 producers, so many behave as librdkafka's. Default: all behave as Java's. */
   readonly librdkafkaPercent?: number;
@@ -32,14 +32,16 @@ export interface RelaysPlan {
 }
 
 export const ZONES = 3;
-const MODES = ["all", "all", "all", "reads", "reads", "none"];
+const MODES = ["all", "reads", "none", "none"];
+/** Relays return after at most this long, so that most of a run has them. */
+const LONGEST_WITHOUT_RELAYS_MS = 8_000;
 const TOPIC_RESOURCE = 2;
 const BROKER_RESOURCE = 4;
 const SET = 0;
 const DELETE = 1;
 /** A producer's first batches are the ones that can be overtaken, so producers are often new. */
 const LONGEST_LIFE_MS = 40_000;
-const PARCELS_PERCENT = 20;
+const PARCELS_PERCENT = 50;
 const HOME_PERCENT = 25;
 const IDEMPOTENT_PERCENT = 65;
 
@@ -61,17 +63,13 @@ export class SimZones implements Workload {
     this.#plan = plan;
   }
 
-  /** The other topics follow the brokers' `zone.relay`. */
-  async prepare(driver: ClientPlace): Promise<void> {
-    await setMode(driver, TOPICS[0], "all");
-    await setMode(driver, TOPICS[1], this.#context.random.pick(["all", "reads"]));
-  }
+  async prepare(): Promise<void> {}
 
   start(): void {
-    const { lasting, place, begin, random } = this.#context;
+    const { lasting, place, begin } = this.#context;
     const { clients, changeEveryMs } = this.#plan;
     for (let index = 0; index < clients; index++) {
-      const client = lasting("zone-client", index, index === 0 ? { by: "client-id", zone: nameZone(random.nextInt(ZONES)) } : undefined);
+      const client = lasting("zone-client", index);
       const consumer = new ZoneConsumer(client, this.#logs.logs);
       this.#consumers.push(consumer);
       begin(`zone-producers-${index}`, this.#produce(client));
@@ -127,7 +125,7 @@ export class SimZones implements Workload {
           topic === undefined ? "zone.parcels" : "weir.zone.parcels",
           isRemoved ? null : `${random.chance(60)}`,
         );
-      else await setMode(place, topic, isRemoved ? null : random.pick(MODES));
+      else await changeMode(place, random.pick(MODES));
     }
     // The balancer would undo the last drain of `sim-operator.ts`.
     await configure(place, TOPICS[1], "weir.zone", null);
@@ -141,8 +139,11 @@ export function makeConfigRequest(topic: string | undefined, name: string, value
   return newIncrementalAlterConfigsRequest({ resources: [newAlterConfigsResource({ resourceType, resourceName: topic ?? "", configs })] });
 }
 
-function setMode(place: ClientPlace, topic: string | undefined, mode: string | null): Promise<void> {
-  return configure(place, topic, topic === undefined ? "zone.relay" : "weir.zone.relay", mode);
+async function changeMode(place: ClientPlace, mode: string): Promise<void> {
+  await configure(place, undefined, "zone.relay", mode);
+  if (mode !== "none") return;
+  await place.process.clock.sleep(place.process.random.nextFloat() * LONGEST_WITHOUT_RELAYS_MS);
+  await configure(place, undefined, "zone.relay", null);
 }
 
 async function configure(place: ClientPlace, topic: string | undefined, name: string, value: string | null): Promise<void> {

@@ -1,6 +1,6 @@
 /**
  * A consumer that reads as Java does. It has one Fetch open at each broker, for all partitions that it reads there, in an incremental session.
- * It names the leader epoch, and follows preferred read replicas. Now and then it leaves a partition out, or seeks.
+ * It names the leader epoch. Now and then it leaves a partition out, or seeks.
  *
  *   misplaced-records  the first batch of an answer does not hold the offset that was asked for
  *   false-truncation   an answer says that the log has diverged from what was read
@@ -46,8 +46,6 @@ interface Reading {
   isAsked: boolean;
   /** Answers in a row that had none of the records which were acknowledged. */
   stall?: { readonly sinceMs: number; readonly polls: number } | undefined;
-  /** Until the leader epoch changes, or the replica refuses. */
-  preferred: { readonly nodeId: number; readonly leaderEpoch: number } | undefined;
 }
 
 /** What a Fetch says of one partition. */
@@ -83,9 +81,9 @@ export class ZoneConsumer {
   constructor(place: ClientPlace, logs: readonly LogModel[]) {
     const { random } = place.process;
     this.#place = place;
-    this.#view = new ClusterView(place, logs);
+    this.#view = new ClusterView(place, logs, random.chance(50));
     this.#view.onChange = () => this.#wake();
-    this.#readings = logs.map((log) => ({ log, position: 0, lastEpoch: -1, reached: 0, isAsked: false, preferred: undefined }));
+    this.#readings = logs.map((log) => ({ log, position: 0, lastEpoch: -1, reached: 0, isAsked: false }));
     this.#version = random.pick([11, 12, 17]);
     this.#partitionMaxBytes = random.pick([4_096, WIDE_LIMIT_BYTES, WIDE_LIMIT_BYTES]);
     this.#usesSessions = random.chance(80);
@@ -124,14 +122,7 @@ export class ZoneConsumer {
     for (const reading of this.#readings) {
       const leader = reading.isAsked ? undefined : this.#view.tryGetLeader(reading.log);
       if (leader === undefined) continue;
-      const { leaderId, leaderEpoch, topicId } = leader;
-      const { preferred } = reading;
-      const isUsable = preferred?.leaderEpoch === leaderEpoch && this.#view.isReachable(preferred.nodeId);
-      if (preferred !== undefined && !isUsable) {
-        reading.preferred = undefined;
-        this.#view.refresh();
-      }
-      const nodeId = reading.preferred?.nodeId ?? leaderId;
+      const { leaderId: nodeId, leaderEpoch, topicId } = leader;
       byNode.set(nodeId, [
         ...(byNode.get(nodeId) ?? []),
         { reading, topicId, offset: reading.position, leaderEpoch, lastEpoch: reading.lastEpoch },
@@ -155,10 +146,8 @@ export class ZoneConsumer {
     for (const { reading } of requests) reading.isAsked = true;
     const answer = await connection.request(fetchApi, this.#version, this.#makeRequest(session, requests)).catch(skipLoss);
     let isRefused = answer?.errorCode !== 0;
-    if (answer === undefined) {
-      for (const { reading } of requests) reading.preferred = undefined;
-      this.#view.refresh();
-    } else if (answer.errorCode === 0) {
+    if (answer === undefined) this.#view.refresh();
+    else if (answer.errorCode === 0) {
       this.#place.done("poll");
       if (answer.sessionId !== 0) this.#sessions.set(nodeId, { id: answer.sessionId, epoch: session.epoch + 1, requests });
       for (const { topic, topicId, partitions } of answer.responses) {
@@ -217,23 +206,19 @@ export class ZoneConsumer {
     });
   }
 
-  #take({ reading, offset, leaderEpoch }: Request, part: PartitionData, host: string): void {
+  #take({ reading, offset }: Request, part: PartitionData, host: string): void {
     const { log } = reading;
     const { errorCode, preferredReadReplica, records, highWatermark } = part;
     const name = `${this.#place.process.name} at ${host}`;
     if (errorCode !== 0) {
       if (errorCode === OFFSET_OUT_OF_RANGE) log.find("nonmonotonic-poll", `${name} asked for offset ${offset} and the log ends before it`);
       else if (!RETRIABLE.has(errorCode) && errorCode !== UNKNOWN_TOPIC_ID) log.find("unexpected-error", `${name} got error ${errorCode}`);
-      reading.preferred = undefined;
       this.#view.noteRefusal(log, part.currentLeader);
       return;
     }
     if (part.divergingEpoch.endOffset >= 0n)
       log.find("false-truncation", `${name} has read up to ${offset}, and is told to go back to ${part.divergingEpoch.endOffset}`);
-    if (preferredReadReplica >= 0) {
-      reading.preferred = { nodeId: preferredReadReplica, leaderEpoch };
-      this.#place.history.done("preferred-replica");
-    }
+    if (preferredReadReplica >= 0) log.find("unexpected-error", `${name} is sent to the read replica ${preferredReadReplica}`);
     if (!(records instanceof Uint8Array) || records.length === 0) return;
     try {
       const batches = decodeTransactionalBatches(records);

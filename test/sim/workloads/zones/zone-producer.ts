@@ -45,7 +45,6 @@ interface Batch {
   /** At its last try. */
   wasFirst: boolean;
   connection?: SimConnection;
-  unrelayedLeaderEpoch: number | undefined;
 }
 
 /** A producer of the model. */
@@ -80,7 +79,7 @@ export class ZoneProducer {
     this.#isIdempotent = kind !== "java-without-idempotence";
     this.#isLibrdkafka = kind === "librdkafka";
     this.#version = place.process.random.pick([7, 9, 12, 13]);
-    this.#view = new ClusterView(place, logs);
+    this.#view = new ClusterView(place, logs, this.#isLibrdkafka);
     this.#view.onChange = () => this.#send();
     for (const log of logs) this.#queues.set(log, []);
   }
@@ -122,7 +121,7 @@ export class ZoneProducer {
     if (queue.length >= MAX_IN_FLIGHT) return;
     const largest = process.random.chance(2) ? 14_000 : 200;
     const fillers = Array.from({ length: 1 + process.random.nextInt(3) }, () => process.random.nextInt(largest));
-    queue.push({ log, fillers, madeMs: history.nowMs, state: "waiting", tries: 0, wasFirst: false, unrelayedLeaderEpoch: undefined });
+    queue.push({ log, fillers, madeMs: history.nowMs, state: "waiting", tries: 0, wasFirst: false });
   }
 
   #send(): void {
@@ -186,7 +185,6 @@ export class ZoneProducer {
     batch.state = "sent";
     batch.tries++;
     batch.wasFirst = this.#queues.get(log)?.[0] === batch;
-    batch.unrelayedLeaderEpoch = this.#place.findUnrelayedLeaderEpoch(connection.host, log);
     batch.connection = connection;
     batch.content ??= this.#number(batch, connection);
     const { producer, firstCounter, timestampMs } = batch.content;
@@ -243,20 +241,13 @@ export class ZoneProducer {
   }
 
   #acknowledge(batch: Batch, { errorCode, baseOffset }: PartitionProduceResponse, host: string): void {
-    const { history, findUnrelayedLeaderEpoch, nameBroker } = this.#place;
-    const { log, fillers, madeMs, tries, unrelayedLeaderEpoch } = batch;
+    const { history, nameBroker } = this.#place;
+    const { log, fillers, madeMs, tries } = batch;
     const { producer, firstCounter } = batch.content!;
     const waitedMs = history.nowMs - madeMs;
     if (history.isCalm && waitedMs > MAX_ACKNOWLEDGED_MS)
       log.find("late-acknowledgement", `producer ${producer}'s batch at ${firstCounter} had to wait for ${waitedMs.toFixed(0)} ms`);
-    // A relay passes on the acknowledgement of another broker.
-    if (
-      errorCode === 0 &&
-      tries === 1 &&
-      unrelayedLeaderEpoch !== undefined &&
-      unrelayedLeaderEpoch === findUnrelayedLeaderEpoch(host, log)
-    )
-      log.releases.acknowledged(Number(baseOffset), nameBroker(host));
+    if (errorCode === 0 && tries === 1) log.releases.acknowledged(Number(baseOffset), nameBroker(host));
     log.acknowledge(producer, firstCounter, fillers.length, errorCode === 0 ? Number(baseOffset) : -1);
     if (!this.#isLibrdkafka) return;
     const queue = this.#queues.get(log)!;
