@@ -4,7 +4,7 @@
  *   bun test/chaos/hosts.ts SCENARIO... [--wal s3,peer,mirror-s3] [--rounds 3] [--seconds 15] [--lasts 20]
  *                           [--partitions 60] [--rate 2000] (records a second) [--seed 1] [--override KEY=VALUE]... [--logs] [--json FILE]
  *                           [--terabytes 0.1] (in the bucket, for the scenario `long-past`)
- *                           [--relay none|reads|all] (the clients are in three zones, and this is `zone.relay`)
+ *                           [--relay none|all] (the clients are in three zones, and this is `zone.relay`)
  *
  * SCENARIO is a name, "cuts" for all cuts, or "all". Each runs with each kind of `--wal` that it applies to. `device`, `auto`, `express` and `mirror-express` are kinds too.
  * `--seconds` is the least time from one round to the next. `--lasts` is the length of a freeze, a cut, an outage or a watch for moves, in seconds.
@@ -13,7 +13,6 @@
  */
 import { writeFileSync } from "node:fs";
 import { parseArgs } from "node:util";
-import { RELAY_MODES } from "../../src/config/zones/traffic-settings.ts";
 import { hasLoadClients, noLoadClients } from "./cluster/load-clients.ts";
 import { parseWalKind, plainWalKinds, whyNoHosts } from "./hosts/hosts.ts";
 import { formatTable, type RunResult, runScenario } from "./hosts/run.ts";
@@ -57,8 +56,8 @@ async function main(): Promise<number> {
   if (whyNot !== undefined) throw new Error(whyNot);
   const names = new Set((positionals.length === 0 ? [""] : positionals).flatMap(expand));
   const wals = values.wal.split(",").map(parseWalKind);
-  const relay = RELAY_MODES.find((mode) => mode === values.relay);
-  if (relay !== values.relay) throw new Error(`--relay needs one of ${RELAY_MODES.join(", ")}, not "${values.relay}"`);
+  const { relay } = values;
+  if (relay !== undefined && relay !== "none" && relay !== "all") throw new Error(`--relay takes none or all, not "${relay}"`);
   const options = {
     relay,
     ...{

@@ -3,9 +3,10 @@
  *
  *   bun test/chaos/ordinary.ts [STEP...] [--age young,aged] [--executable FILE] [--override KEY=VALUE]... [--speed 15]
  *     [--slow-topics 30] [--fast-partitions 12] [--fast-rate 2] (MB a second) [--wal-size 16GiB] [--patience 300] (seconds)
+ *     [--faults relay-drained,rolling,...] (those of `ordinary/unsequenced.ts`)
  *   bun test/chaos/ordinary.ts --price HOURS    what the bucket costs, with the same options
  *
- * An override with an empty value leaves the setting out.
+ * An override with an empty value leaves the setting out. The age `new` begins with the steps at once.
  *
  * The steps are those of `ordinary/run.ts`. The default is all. The exit code is 1 after a finding. Times are never a finding.
  */
@@ -13,7 +14,8 @@ import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { FULL_SIZE, whyNoOrdinaryCluster } from "./ordinary/cluster.ts";
 import { measurePrice } from "./ordinary/price.ts";
-import { type Outcome, runOrdinary, STEPS, type Step } from "./ordinary/run.ts";
+import { AGES, type Outcome, runOrdinary, STEPS, type Step } from "./ordinary/run.ts";
+import { FAULTS, type FaultName } from "./ordinary/unsequenced.ts";
 
 const text = (fallback: string | number) => ({ type: "string", default: String(fallback) }) as const;
 const { values, positionals } = parseArgs({
@@ -21,6 +23,7 @@ const { values, positionals } = parseArgs({
   options: {
     age: text("young,aged"),
     executable: { type: "string" },
+    faults: { type: "string" },
     price: { type: "string" },
     override: { type: "string", multiple: true, default: [] },
     speed: text(15),
@@ -36,6 +39,8 @@ const whyNot = whyNoOrdinaryCluster();
 if (whyNot !== undefined) throw new Error(whyNot);
 const unknown = positionals.find((step) => !STEPS.includes(step as Step));
 if (unknown !== undefined) throw new Error(`no step "${unknown}"; there is ${STEPS.join(", ")}`);
+const faults = values.faults?.split(",") as FaultName[] | undefined;
+if (faults?.some((name) => !Object.hasOwn(FAULTS, name))) throw new Error(`the faults are ${Object.keys(FAULTS).join(", ")}`);
 
 const speed = Number(values.speed);
 const options = {
@@ -54,10 +59,10 @@ if (values.price !== undefined) {
 }
 
 const outcomes = new Map<string, Outcome>();
-for (const age of values.age.split(",")) {
-  if (age !== "young" && age !== "aged") throw new Error(`no age "${age}"; there is young, aged`);
+for (const age of values.age.split(",") as (keyof typeof AGES)[]) {
+  if (!Object.hasOwn(AGES, age)) throw new Error(`no age "${age}"; there is ${Object.keys(AGES).join(", ")}`);
   console.log(`--- ${age}`);
-  const outcome = await runOrdinary(positionals.length > 0 ? (positionals as Step[]) : STEPS, { ...options, age, speed });
+  const outcome = await runOrdinary(positionals.length > 0 ? (positionals as Step[]) : STEPS, { ...options, age, speed, faults });
   for (const finding of outcome.findings) console.log(`FINDING: ${finding}`);
   outcomes.set(age, outcome);
 }

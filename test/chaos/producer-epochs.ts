@@ -205,11 +205,17 @@ export async function runProducerEpochs(options: EpochsOptions): Promise<EpochsR
   const beganMs = performance.now();
   using folder = new TemporaryFolder("producer-epochs");
   await using bucket = await startSlowBucket("cluster");
+  const relaying = { "zone.relay": relay, "zone.parcels": "true" };
   // A busy machine must not cause a failover. After a kill, the wait also leaves time for a move.
-  const settings = { "object.store": bucket.urlOf("weir"), "takeover.wait.ms": kills > 0 ? "5000" : "60000", ...options.settings };
+  const settings = {
+    "object.store": bucket.urlOf("weir"),
+    "takeover.wait.ms": kills > 0 ? "5000" : "60000",
+    ...relaying,
+    ...options.settings,
+  };
   await using brokers = new Brokers({ folder: folder.path, executable, settings });
   await Promise.all(NODE_IDS.map((nodeId) => brokers.start(nodeId)));
-  await brokers.createTopics(relay);
+  await brokers.createTopics();
   await using producers = new Producers(brokers.bootstrap);
   const run = new Run(brokers, producers, seed);
   const { records, findings } = await run

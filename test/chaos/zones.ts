@@ -4,7 +4,7 @@
  *   bun test/chaos/zones.ts [CHOICE...] [--wal device,s3,peer] [--rate 15] (MB a second) [--warm-up 8] [--seconds 10]
  *                           [--override KEY=VALUE]...
  *
- * Without a choice, it runs none, zone, reads, reads-local and all. The choices local, local-share, all-fast and all-fast-hashed have fast
+ * Without a choice, it runs none, zone and all. The choices local, local-share, all-fast and all-fast-hashed have fast
  * buckets, and their defaults are `--wal mirror-express --rate 10`.
  *
  * The brokers get a high `zone.price`, so that relayed records take parcels. For lanes, add `--override zone.price=0.02`.
@@ -20,36 +20,28 @@ import { measure, type TopicLoad } from "./zones/measure.ts";
 import { formatRow, type Goals, listFindings, listWarnings, type Row, TABLE_HEAD } from "./zones/report.ts";
 
 interface Choice {
-  /** Latencies are those of the first one. */
-  readonly topics: readonly TopicLoad[];
+  readonly topic: TopicLoad;
   readonly goals?: Goals;
   readonly hasFastBuckets?: boolean;
 }
 
-const plain: TopicLoad = { configs: {}, clients: "everywhere", share: 1 };
-const all: TopicLoad = { ...plain, configs: { "weir.zone.relay": "all" } };
-const reads: TopicLoad = { ...plain, configs: { "weir.zone.relay": "reads" } };
-const halves = (...topics: TopicLoad[]): Choice => ({ topics: topics.map((topic) => ({ ...topic, share: 0.5 })) });
+const plain: TopicLoad = { configs: {}, clients: "everywhere" };
+const all: TopicLoad = { ...plain, isRelayed: true };
 
 const NONE_CROSS: Goals = { crossing: 0.005 };
 const FAST_RELAYS: Goals = { crossing: 0.02, ackP50Ms: 25, ackP99Ms: 45, readP99Ms: 70 };
-const fast = (topic: TopicLoad, goals: Goals): Choice => ({ topics: [topic], goals, hasFastBuckets: true });
+const fast = (topic: TopicLoad, goals: Goals): Choice => ({ topic, goals, hasFastBuckets: true });
 
 const choices: Readonly<Record<string, Choice>> = {
-  none: { topics: [plain] },
-  zone: { topics: [{ ...plain, configs: { "weir.zone": ZONES[0] }, clients: "own zone" }], goals: NONE_CROSS },
-  reads: { topics: [reads] },
-  // Producers send nothing across, so what crosses is due to the consumers.
-  "reads-local": { topics: [{ ...reads, clients: "beside owners" }], goals: NONE_CROSS },
-  all: { topics: [all], goals: NONE_CROSS },
+  none: { topic: plain },
+  zone: { topic: { ...plain, configs: { "weir.zone": ZONES[0] }, clients: "own zone" }, goals: NONE_CROSS },
+  all: { topic: all, goals: NONE_CROSS },
   // Rack-aware producers, and groups that the server assigns. Nothing is relayed.
   local: fast({ ...plain, application: { protocol: "consumer", hasKeys: false } }, { crossing: 0.01, readP99Ms: 25 }),
   "local-share": fast({ ...plain, application: { protocol: "share", hasKeys: false } }, { crossing: 0.02 }),
   "all-fast": fast(all, FAST_RELAYS),
   // Every producer spreads its keys over all partitions, so batches are small. The group uses the protocol of KIP-848.
   "all-fast-hashed": fast({ ...all, application: { protocol: "consumer", hasKeys: true } }, FAST_RELAYS),
-  // A topic without relaying beside one with it.
-  beside: halves(plain, all),
 };
 
 const text = (fallback: string) => ({ type: "string", default: fallback }) as const;
@@ -78,7 +70,7 @@ function plan(name: string) {
 async function main(): Promise<number> {
   const whyNot = whyNoHosts() ?? (hasLoadClients ? undefined : noLoadClients);
   if (whyNot !== undefined) throw new Error(whyNot);
-  const plans = (positionals.length > 0 ? positionals : ["none", "zone", "reads", "reads-local", "all"]).map(plan);
+  const plans = (positionals.length > 0 ? positionals : ["none", "zone", "all"]).map(plan);
   const settings = { "zone.price": "1", ...Object.fromEntries(values.override.map((pair) => pair.split(/=(.*)/, 2))) };
   const options = { warmUpSeconds: getNumber("warm-up"), seconds: getNumber("seconds"), settings };
   const runs = plans.flatMap(({ name, choice }) => {
@@ -94,7 +86,7 @@ async function main(): Promise<number> {
   console.log(TABLE_HEAD);
   for (const ofWal of Map.groupBy(runs, ({ wal }) => wal).values()) {
     for (const { name, choice, wal, own } of ofWal) {
-      const measurement = await measure(choice.topics, { ...options, ...own, wal });
+      const measurement = await measure(choice.topic, { ...options, ...own, wal });
       const row = { choice: name, wal, goals: choice.goals ?? {}, measurement };
       rows.push(row);
       console.log(formatRow(row));

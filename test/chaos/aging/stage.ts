@@ -9,7 +9,7 @@ import { STANDARD_AUTHORIZER } from "../../../src/config/security/authorizer-set
 import { BunTransport } from "../../../src/server/bun-transport.ts";
 import { askUntil } from "../../support/local-brokers.ts";
 import { wrapInOwnMachine } from "../../support/own-machine.ts";
-import { getFreePorts } from "../../support/ports.ts";
+import { getFreePortRun, getFreePorts } from "../../support/ports.ts";
 import { TemporaryFolder } from "../../support/temporary.ts";
 import { WeirProcess } from "../../support/weir-process.ts";
 import { Buckets } from "./buckets.ts";
@@ -21,6 +21,8 @@ export const UPLOAD_BYTES = 128 * 1024;
 export const SESSION_MS = 10_000;
 export const PATIENCE_MS = 120_000;
 const HOST = "127.0.0.1";
+/** A relay has a port for each of the two listeners of each other broker. */
+const RELAY_PORTS = 2 * (NODE_IDS.length - 1);
 
 const SHORT_TIMERS = {
   "upload.interval.ms": "5000",
@@ -80,6 +82,7 @@ export class Stage implements AsyncDisposable {
   readonly buckets = this.#parts.use(new Buckets(ZONES));
   readonly #folder = this.#parts.use(new TemporaryFolder("aging"));
   readonly #ports = { plain: getFreePorts(3), sasl: getFreePorts(3), http: getFreePorts(3) };
+  readonly #firstRelayPorts = NODE_IDS.map(() => getFreePortRun(RELAY_PORTS));
   readonly bootstrap = this.#ports.plain.map((port) => `${HOST}:${port}`).join();
   readonly #world = {
     transport: new BunTransport((error) => this.findings.push(`a bug in the client: ${error}`)),
@@ -133,6 +136,7 @@ export class Stage implements AsyncDisposable {
     const folder = join(this.#folder.path, `${nodeId}`);
     mkdirSync(folder, { recursive: true });
     const [kafkaPort, saslPort, httpPort] = Object.values(this.#ports).map((ports) => ports[nodeId - 1]!) as [number, number, number];
+    const firstRelayPort = this.#firstRelayPorts[nodeId - 1]!;
     const settings = {
       ...SHORT_TIMERS,
       ...SMALL_SIZES,
@@ -143,6 +147,8 @@ export class Stage implements AsyncDisposable {
       wal: `mirror:file:${join(folder, "wal")}?size=256MiB,auto:`,
       "object.store": this.buckets.urlOf("cluster"),
       "zone.buckets": ZONES.map((zone) => `${zone}=${this.buckets.urlOf(zone)}`).join(),
+      "zone.relay.ports": `${firstRelayPort}-${firstRelayPort + RELAY_PORTS - 1}`,
+      "zone.parcels": "true",
       "zone.price": ZONE_PRICE,
       ...(nodeId === PARCEL_BROKER && FREE_ZONE_BUCKETS),
       "exporter.metrics.enable": "true",

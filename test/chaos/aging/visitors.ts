@@ -33,7 +33,7 @@ export class Visitors {
   async #runApplication(round: number): Promise<void> {
     const name = `application-${round}`;
     if (round > TOPIC_ROUNDS) await this.#deleteTopic(this.#operator, `application-${round - TOPIC_ROUNDS}`, false);
-    await this.#createTopic(this.#operator, name, round % 2 === 0 ? [["weir.zone.relay", "all"]] : []);
+    await this.#createTopic(this.#operator, name);
     await this.#withClient(`${name},zone=${ZONES[round % ZONES.length]}`, undefined, async (client) => {
       await this.#useTopic(client, name, round % 4 !== 0);
       const member = { topics: [name, COMPACTED_TOPIC], leaves: round % 5 !== 0 };
@@ -77,8 +77,8 @@ export class Visitors {
     await use(client).finally(() => client.close());
   }
 
-  #createTopic(client: KafkaClient, name: string, settings: [string, string][] = []): Promise<void> {
-    return this.#chores.retry(() => createTopic(client, { name, partitions: 2, settings }), "topic-already-exists");
+  #createTopic(client: KafkaClient, name: string): Promise<void> {
+    return this.#chores.retry(() => createTopic(client, { name, partitions: 2, settings: [] }), "topic-already-exists");
   }
 
   #deleteTopic(client: KafkaClient, name: string, isPurged: boolean): Promise<void> {

@@ -11,6 +11,7 @@ import type { Network } from "./network.ts";
 
 export const KAFKA_PORT = 9092;
 export const HTTP_PORT = 8080;
+export const RELAY_PORTS = "19100-19199";
 
 const READY_POLL_MS = 25;
 const READY_TIMEOUT_MS = 120_000;

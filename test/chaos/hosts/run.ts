@@ -7,6 +7,7 @@ import { summarize } from "../../bench/statistics.ts";
 import { sumSamples } from "../../support/metric-samples.ts";
 import { LoadClients, largestRecordBytes, valueBytes } from "../cluster/load-clients.ts";
 import { type RequestCounts, subtractCounts } from "./bucket.ts";
+import { RELAY_PORTS } from "./host.ts";
 import { Hosts, type WalKind } from "./hosts.ts";
 import { SHAPED_START } from "./shaped-load.ts";
 import { type Figures, type RunOptions, type Scenario, Stage, sleepUntil } from "./stage.ts";
@@ -42,7 +43,8 @@ export async function runScenario(name: string, scenario: Scenario, options: Run
 
 async function runOnNewHosts(name: string, scenario: Scenario, options: RunOptions): Promise<RunResult> {
   const { wal, partitions, seed, say, relay } = options;
-  const settings = { "zone.relay": relay, ...scenario.settings, ...options.settings };
+  const relaying = relay === "all" && { "zone.relay.ports": RELAY_PORTS, "zone.parcels": "true" };
+  const settings = { ...relaying, ...scenario.settings, ...options.settings };
   await using hosts = await Hosts.create({ wal, restarts: true, settings, zones: relay !== undefined });
   await (scenario.start?.(hosts, options) ?? hosts.start(scenario.hosts ?? 3));
   const patient = scenario.forbidsClientErrors === true || scenario.hasPatientClients === true;
@@ -120,9 +122,9 @@ async function runRounds(stage: Stage, scenario: Scenario, rounds: Figures[]): P
 
 /** A run in which the clients went past the relays has shown nothing about relays. */
 async function checkRelayed({ hosts, options, findings }: Stage): Promise<void> {
-  if (options.relay === undefined || options.relay === "none") return;
+  if (options.relay !== "all") return;
   const metrics = (await Promise.all(hosts.present.map((host) => host.get("/metrics")))).map(({ text }) => text).join("\n");
-  for (const api of options.relay === "all" ? ["Produce", "Fetch"] : ["Fetch"]) {
+  for (const api of ["Produce", "Fetch"]) {
     const megabytes = (way: string): string => `${way} ${(sumSamples(metrics, RELAYED, { api, way }) / 1e6).toFixed(1)}`;
     options.say(`  MB of ${api} that the present brokers have relayed: ${["parcel", "lane", "segment", "peer"].map(megabytes).join(", ")}`);
     if (["parcel", "lane"].every((way) => sumSamples(metrics, RELAYED, { api, way }) === 0))

@@ -1,5 +1,4 @@
 /** What the scenarios of `../hosts.ts` share: the hosts, the clients, and the waits for states of both. Every wait has a deadline. */
-import type { RelayMode } from "../../../src/config/zones/traffic-settings.ts";
 import type { ClusterView, LoadClients, LoadFigures } from "../cluster/load-clients.ts";
 import { waitUntil } from "../cluster/stage.ts";
 import { type Host, KAFKA_PORT, type Settings } from "./host.ts";
@@ -29,7 +28,7 @@ export interface RunOptions {
   /** Keeps the brokers' logs also when nothing is found. */
   readonly logs: boolean;
   /** The hosts and the load's clients are in zones, and this is `zone.relay`. */
-  readonly relay?: RelayMode | undefined;
+  readonly relay?: "none" | "all" | undefined;
   /** In the bucket, for the scenario `long-past`. */
   readonly terabytes?: number;
   readonly say: (line: string) => void;

@@ -4,7 +4,7 @@ import { connect, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
 import type { ClientConnection } from "../../../src/client/client-connection.ts";
 import type { Caller, Fields, HttpOptions } from "./caller.ts";
-import { insist } from "./furnish.ts";
+import { connectRelayed, insist } from "./furnish.ts";
 import { V3_RECORD } from "./http-scenes.ts";
 import { findId, own } from "./kafka-scenes.ts";
 import { type Scenes, serial } from "./scene.ts";
@@ -62,8 +62,7 @@ async function abandon(connection: ClientConnection, request: Promise<unknown>, 
   if (!/^broker-|^connection-/.test(await outcome)) throw new Error(`a request that must wait has got ${await outcome}`);
 }
 
-async function abandonFetch(caller: Caller, topic: string, clientId: string, turn: number): Promise<void> {
-  const connection = await caller.connect(undefined, { clientId });
+async function abandonFetch(caller: Caller, topic: string, connection: ClientConnection, turn: number): Promise<void> {
   const partitions = [
     { partition: 0, currentLeaderEpoch: -1, fetchOffset: 0n, lastFetchedEpoch: -1, logStartOffset: -1n, partitionMaxBytes: 1000 },
   ];
@@ -93,9 +92,9 @@ export const ABANDONED_SCENES: Scenes = {
     await caller.kafka("Metadata", {}, connection);
   },
   "an HTTP connection serves one request": (caller) => leaveAfter(begin(caller, "GET /healthz", {}), /ok\n/),
-  "a Fetch is abandoned": (caller, _, turn) => abandonFetch(caller, own(caller, "quiet"), "leaks", turn),
-  "a relayed Fetch is abandoned": (caller, _, turn) =>
-    abandonFetch(caller, `distant${3 - caller.broker.nodeId}`, `leaks,zone=zone-${caller.broker.nodeId}`, turn),
+  "a Fetch is abandoned": async (caller, _, turn) => abandonFetch(caller, own(caller, "quiet"), await caller.connect(), turn),
+  "a relayed Fetch is abandoned": async (caller, _, turn) =>
+    abandonFetch(caller, `distant${3 - caller.broker.nodeId}`, await connectRelayed(caller), turn),
   async "a ShareFetch is abandoned"(caller, memberId, turn) {
     const [connection, topicId] = [await caller.connect(), await findId(caller, own(caller, "quiet"))];
     const topics = [{ topicId, partitions: [{ partitionIndex: 0, acknowledgementBatches: [] }] }];

@@ -1,8 +1,9 @@
 /** Creates what the scenes read: topics, a group, schemas, a table, a link, a connector and dead letters. */
+import type { Place } from "../../../src/client/client-connection.ts";
 import { askUntil } from "../../support/local-brokers.ts";
 import { transact } from "../aging/client-steps.ts";
 import type { Caller } from "./caller.ts";
-import { PATIENCE_MS, SPARE_NODE_ID } from "./stage.ts";
+import { PATIENCE_MS, SPARE_NODE_ID, type StagedBroker } from "./stage.ts";
 
 export const GROUP_RESOURCE = 32;
 export const avro = (...fields: string[]): { schema: string } => ({
@@ -46,8 +47,7 @@ async function furnishBroker(caller: Caller): Promise<void> {
   const { nodeId } = caller.broker;
   const [group, queue] = [`billing${nodeId}`, `queue${nodeId}`];
   caller.topicId = await createOwnTopic(caller, topic);
-  for (const name of ["written", "quiet", "moved"]) await createOwnTopic(caller, `${name}${nodeId}`);
-  for (const name of ["relayed", "distant"]) await createOwnTopic(caller, `${name}${nodeId}`, { "weir.zone.relay": "all" });
+  for (const name of ["written", "quiet", "moved", "relayed", "distant"]) await createOwnTopic(caller, `${name}${nodeId}`);
   for (let count = 0; count < 3; count++) await write(caller, topic);
   await insist(() => transact(client, `writer${nodeId}`, topic, true));
   await insist(() => caller.api("commitGroupOffsets", { group, topic, offset: "1" }));
@@ -61,6 +61,16 @@ async function furnishBroker(caller: Caller): Promise<void> {
   for (const name of [queue, `jobs${nodeId}`]) await openQueue(caller, name, name);
   await openQueue(caller, `idle${nodeId}`, `quiet${nodeId}`);
   Object.assign(caller.defaults, { topic, group });
+}
+
+/** Connects to the other broker through the port that stands for it on the caller's broker. */
+export async function connectRelayed(caller: Caller) {
+  const { nodeId } = caller.broker;
+  const [options, owner] = [{ clientId: `leaks,zone=zone-${nodeId}` }, caller.stage.brokers.find((other) => other.nodeId !== nodeId)!];
+  using direct = await caller.connect(undefined, options);
+  const findPlace = async (): Promise<Place> =>
+    (await caller.kafka("Metadata", {}, direct)).brokers.find((broker: StagedBroker) => broker.nodeId === owner.nodeId);
+  return await caller.connect(await askUntil(findPlace, ({ port }) => port !== owner.kafkaPort, PATIENCE_MS), options);
 }
 
 export async function furnish(callers: readonly Caller[]): Promise<void> {

@@ -6,7 +6,7 @@ import { encodeOtlp } from "../../support/otlp.ts";
 import { makeBatch } from "../../unit/support/record-batches.ts";
 import { fetchOnce } from "../aging/client-steps.ts";
 import type { Caller, Fields } from "./caller.ts";
-import { configure, createOwnTopic, insist } from "./furnish.ts";
+import { configure, connectRelayed, createOwnTopic, insist } from "./furnish.ts";
 import { type Scenes, serial } from "./scene.ts";
 import { PATIENCE_MS } from "./stage.ts";
 
@@ -64,7 +64,7 @@ export const KAFKA_SCENES: Scenes = {
   async "records pass a relay"(caller) {
     const topic = `relayed${3 - caller.broker.nodeId}`;
     const topicId = await findId(caller, topic);
-    using relay = await caller.connect(undefined, { clientId: `leaks,zone=zone-${caller.broker.nodeId}` });
+    using relay = await connectRelayed(caller);
     const topicData = [{ topicId, partitionData: [{ index: 0, records: makeBatch() }] }];
     const { responses } = await caller.kafka("Produce", { topicData, ...TIMEOUT }, relay);
     const fetchOffset = responses[0].partitionResponses[0].baseOffset;

@@ -13,7 +13,7 @@ import type { Census } from "../../support/heap/census.ts";
 import { countAll, HeapProbe } from "../../support/heap/heap-probe.ts";
 import { LinkSource } from "../../support/link-source.ts";
 import { askUntil } from "../../support/local-brokers.ts";
-import { getFreePorts } from "../../support/ports.ts";
+import { getFreePortRun, getFreePorts } from "../../support/ports.ts";
 import { passwordOf, ROOT } from "../../support/secured-broker.ts";
 import { TemporaryFolder } from "../../support/temporary.ts";
 import { repositoryRoot } from "../../support/tools.ts";
@@ -23,6 +23,8 @@ import { OIDC_CLIENT, startIdentityProvider } from "./identity-provider.ts";
 export const HOST = "127.0.0.1";
 export const PATIENCE_MS = 60_000;
 export const SPARE_NODE_ID = 3;
+/** A relay has a port for each of the two listeners of the other broker and of the spare one. */
+const RELAY_PORTS = 4;
 const CREDENTIALS = { AWS_ACCESS_KEY_ID: "leaks", AWS_SECRET_ACCESS_KEY: "secret", AWS_EC2_METADATA_DISABLED: "true" };
 
 const SETTINGS = {
@@ -109,10 +111,12 @@ export class Stage implements AsyncDisposable {
 
   async #startBroker({ nodeId, kafkaPort, tlsPort, httpPort, isHttps }: StagedBroker): Promise<void> {
     const origin = `${isHttps ? "https" : "http"}://${HOST}:${httpPort}`;
+    const firstRelayPort = getFreePortRun(RELAY_PORTS);
     const settings = {
       ...SETTINGS,
       "node.id": `${nodeId}`,
       "broker.rack": `zone-${nodeId}`,
+      "zone.relay.ports": `${firstRelayPort}-${firstRelayPort + RELAY_PORTS - 1}`,
       listeners: `SASL_PLAINTEXT://${HOST}:${kafkaPort},SASL_SSL://${HOST}:${tlsPort}`,
       "http.listener": origin,
       "ssl.keystore.location": "broker.pem",

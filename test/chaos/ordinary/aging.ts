@@ -27,9 +27,13 @@ export async function runUntilUploads(cluster: OrdinaryCluster, speed: number, c
   await clients.tell("pace", 0, 0);
 }
 
-export async function startYoung(cluster: OrdinaryCluster): Promise<void> {
+export async function startNew(cluster: OrdinaryCluster): Promise<void> {
   cluster.timers = NO_MERGES;
   await cluster.start();
+}
+
+export async function startYoung(cluster: OrdinaryCluster): Promise<void> {
+  await startNew(cluster);
   await runUntilUploads(cluster, 1, 60_000 / UPLOAD_MS);
   await cluster.restartAll();
 }

@@ -10,7 +10,9 @@ import { watchCores } from "./load-steps.ts";
 const PRODUCER = join(import.meta.dir, "..", "python", "timed_producer.py");
 /** With ten times the usual fee, 1 MB/s stands for 10 MB/s. */
 const DEAR_NETWORK = { "zone.price": "0.2" };
-const TOPICS = { bulk: "weir.zone.parcels=true", relayed: "weir.zone.relay=all", direct: "weir.zone.relay=none" };
+const TOPICS = { bulk: "weir.zone.parcels=true", quiet: "weir.zone.parcels=false" };
+/** A client that names a zone without brokers gets the brokers' own addresses. */
+const CLIENT_IDS = { relayed: "client.id=quiet", direct: "client.id=quiet,zone=elsewhere" };
 const ROUNDS = 5;
 
 /** The fast topic pauses, and the slow ones get a third of their records, so that the cores have room. */
@@ -19,6 +21,7 @@ export async function meetBulkJob(cluster: OrdinaryCluster): Promise<void> {
   await clients.tell("pace", 1 / 3, 0);
   await cluster.restartAll({ ...cluster.timers, ...DEAR_NETWORK });
   await cluster.waitWhole();
+  await cluster.waitRoutes();
   const [relay, owner] = ZONES.map((zone) => hosts.present.find((host) => host.zone === zone)!);
   for (const [topic, config] of Object.entries(TOPICS)) {
     await cluster.weir("topic", "create", topic, "--partitions", "1", "--config", config);
@@ -33,10 +36,10 @@ export async function meetBulkJob(cluster: OrdinaryCluster): Promise<void> {
     await cluster.waitUntil("the bulk job takes parcels", async () => (await readParcelBytes()) > 5e6);
     const [waits, readBusyPercent, before] = [{ relayed: [] as number[], direct: [] as number[] }, watchCores(), await readParcelBytes()];
     for (let round = 0; round < ROUNDS; round++) {
-      for (const topic of ["relayed", "direct"] as const) {
-        const { exitCode, stdout, stderr } = await machine.run(command("quiet", topic, "5"));
+      for (const way of ["relayed", "direct"] as const) {
+        const { exitCode, stdout, stderr } = await machine.run(command("quiet", "quiet", "5", CLIENT_IDS[way]));
         if (exitCode !== 0) findings.push(`the quiet producer has failed: ${stderr}`);
-        waits[topic].push(Number(stdout));
+        waits[way].push(Number(stdout));
       }
     }
     const show = (all: number[]): string => `${all.toSorted((left, right) => left - right)[ROUNDS >> 1]!.toFixed(2)} ms`;

@@ -5,7 +5,7 @@ import { TestAuthority } from "../../support/certificates.ts";
 import { canLimitMemory, LimitedMemory, noLimitedMemory } from "../../support/limited-memory.ts";
 import { hasLoadClients, noLoadClients } from "../cluster/load-clients.ts";
 import { waitUntil } from "../cluster/stage.ts";
-import { type Host, KAFKA_PORT, type Settings } from "../hosts/host.ts";
+import { type Host, KAFKA_PORT, RELAY_PORTS, type Settings } from "../hosts/host.ts";
 import { Hosts, WAL_FILE, whyNoHosts, ZONES } from "../hosts/hosts.ts";
 import { DISK, type Machine } from "../hosts/machine.ts";
 import { buildOrdinaryClients, type Leader, type Load, OrdinaryClients } from "./clients.ts";
@@ -25,8 +25,7 @@ export const JAVA_LOGIN = [
 
 /** Those of docs/production.md, step 4. */
 export const PRODUCTION: Settings = {
-  "zone.relay": "all",
-  "zone.parcels": "false",
+  "zone.relay.ports": RELAY_PORTS,
   "machine.capacity": "130000000",
   listeners: `SASL_SSL://:${KAFKA_PORT}`,
   "peer.listener": ":9192",
@@ -174,6 +173,18 @@ export class OrdinaryCluster {
       const metrics = await Promise.all(this.hosts.present.map((host) => host.get("/metrics")));
       return isEven && metrics.every(({ text }) => text.includes(`\nweir_wal_side{kind="${side}"} 1`));
     });
+  }
+
+  /** Waits until each zone has a relay for every broker of the other zones, unless the brokers have `zone.relay=none`. */
+  async waitRoutes(): Promise<void> {
+    if (this.options.settings?.["zone.relay"] === "none") return;
+    const count = (ZONES.length - 1) * this.hosts.present.length;
+    await this.waitUntil("every broker has its relays", async () => (await this.readMetric("weir_relay_routes")) === count);
+  }
+
+  /** The zone's oldest host. */
+  hostIn(zone: string): Host {
+    return this.hosts.present.find((host) => host.zone === zone)!;
   }
 
   async move(partitions: readonly Leader[], toNodeId: number): Promise<void> {

@@ -1,11 +1,12 @@
 /** Runs steps on the ordinary cluster at one age, prints their figures, and judges the counts. */
-import { serve, startAged, startYoung } from "./aging.ts";
+import { serve, startAged, startNew, startYoung } from "./aging.ts";
 import { meetBulkJob } from "./bulk-job.ts";
 import { type ClusterOptions, OrdinaryCluster } from "./cluster.ts";
-import { meetOwnerFaults, meetSilence } from "./default-clients.ts";
+import { meetMissingRelay, meetSilence } from "./default-clients.ts";
 import { measureLatency, meetOutage } from "./load-steps.ts";
 import { RECOVERIES, type Recovery } from "./recoveries.ts";
 import { REREADINGS, type Rereading } from "./rereading.ts";
+import { type FaultName, meetFaults } from "./unsequenced.ts";
 
 /** They run in this order. */
 export const STEPS = [
@@ -19,14 +20,19 @@ export const STEPS = [
   "rolling",
   "silent",
   "unsequenced",
+  "missing-relay",
   "bulk",
   "replay-moved",
   "outage",
 ] as const;
 export type Step = (typeof STEPS)[number];
 
+export const AGES = { new: startNew, young: startYoung, aged: startAged } as const;
+
 export interface RunOptions extends ClusterOptions {
-  readonly age: "young" | "aged";
+  readonly age: keyof typeof AGES;
+  /** Of the step `unsequenced`. The default is each one once. */
+  readonly faults?: readonly FaultName[] | undefined;
   /** How many times as fast the cluster ages. */
   readonly speed: number;
 }
@@ -39,7 +45,8 @@ export interface Outcome {
 const OTHER_STEPS = {
   latency: measureLatency,
   silent: meetSilence,
-  unsequenced: meetOwnerFaults,
+  unsequenced: (cluster: OrdinaryCluster, { faults }: RunOptions) => meetFaults(cluster, faults),
+  "missing-relay": meetMissingRelay,
   bulk: meetBulkJob,
   outage: meetOutage,
 } as const;
@@ -51,7 +58,7 @@ export async function runOrdinary(steps: readonly Step[], options: RunOptions): 
   await using cluster = await OrdinaryCluster.create(options);
   const recoveries = new Map<string, Recovery>();
   try {
-    await (options.age === "young" ? startYoung(cluster) : startAged(cluster, options.speed));
+    await AGES[options.age](cluster, options.speed);
     for (const step of STEPS.filter((each) => steps.includes(each))) {
       if (step in REREADINGS) {
         reportRereading(cluster, step, await REREADINGS[step as keyof typeof REREADINGS](cluster));
@@ -59,7 +66,7 @@ export async function runOrdinary(steps: readonly Step[], options: RunOptions): 
       }
       await serve(cluster);
       await cluster.clients.tell("begin");
-      if (step in OTHER_STEPS) await OTHER_STEPS[step as keyof typeof OTHER_STEPS](cluster);
+      if (step in OTHER_STEPS) await OTHER_STEPS[step as keyof typeof OTHER_STEPS](cluster, options);
       else recoveries.set(step, reportRecovery(cluster, step, await RECOVERIES[step as keyof typeof RECOVERIES](cluster)));
       const { acknowledged, errors } = await cluster.clients.tell("figures");
       options.say(`  the producers' longest wait: ${seconds(acknowledged.maxMs)}${errors.map((error) => `\n  ${error}`).join("")}`);

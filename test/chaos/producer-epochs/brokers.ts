@@ -8,7 +8,7 @@ import {
 import { KafkaConnection } from "../../support/kafka-connection.ts";
 import { sumSamples } from "../../support/metric-samples.ts";
 import { wrapInOwnMachine } from "../../support/own-machine.ts";
-import { getFreePorts } from "../../support/ports.ts";
+import { getFreePortRun, getFreePorts } from "../../support/ports.ts";
 import { createTopicRaw, readMetadata } from "../../support/raw-client.ts";
 import { type WeirOptions, WeirProcess } from "../../support/weir-process.ts";
 import { waitUntil } from "../cluster/stage.ts";
@@ -25,6 +25,12 @@ const SETTINGS = {
   "transaction.state.log.num.partitions": "3",
 };
 const READY_MS = 120_000;
+
+function takeRelayPorts(): string {
+  const count = ZONES.length - 1;
+  const first = getFreePortRun(count);
+  return `${first}-${first + count - 1}`;
+}
 
 export interface BrokersOptions {
   readonly folder: string;
@@ -52,7 +58,7 @@ export class Brokers implements AsyncDisposable {
   constructor({ folder, executable, settings }: BrokersOptions) {
     this.#options = ZONES.map((zone, index) => ({
       ...{ folder, executable, environment: ENVIRONMENT, kafkaPort: this.ports[index]!, wrapper: wrapInOwnMachine(folder) },
-      settings: { ...SETTINGS, "node.id": `${index + 1}`, "broker.rack": zone, ...settings },
+      settings: { ...SETTINGS, "node.id": `${index + 1}`, "broker.rack": zone, "zone.relay.ports": takeRelayPorts(), ...settings },
     }));
   }
 
@@ -77,15 +83,15 @@ export class Brokers implements AsyncDisposable {
     await (await this.#release(nodeId)).kill();
   }
 
-  async createTopics(relay: string): Promise<void> {
+  async createTopics(): Promise<void> {
     using connection = await this.#connect();
     for (const topic of TOPICS) {
-      const created = await createTopicRaw(connection, topic, { partitions: PARTITIONS, configs: { "weir.zone.relay": relay } });
+      const created = await createTopicRaw(connection, topic, { partitions: PARTITIONS });
       if (created.errorCode !== 0) throw new Error(`the topic ${topic} was not created: ${created.errorMessage}`);
     }
   }
 
-  /** The leaders of this partition of both topics. The request names no zone, so the response has no relays. */
+  /** The leaders of this partition of both topics. */
   async readLeaders(partition: number): Promise<number[]> {
     using connection = await this.#connect();
     const { topics } = await readMetadata(connection, TOPICS);

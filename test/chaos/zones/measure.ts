@@ -1,4 +1,4 @@
-/** One measurement of `../zones.ts`: a new cluster of three brokers in three zones, under the load of one or two topics. */
+/** One measurement of `../zones.ts`: a new cluster of three brokers in three zones, under the load of one topic. */
 import { availableParallelism } from "node:os";
 import { readCpuSeconds, readMachineBusySeconds } from "../../bench/process-usage.ts";
 import { KafkaConnection } from "../../support/kafka-connection.ts";
@@ -7,7 +7,7 @@ import { createTopicRaw, readMetadata } from "../../support/raw-client.ts";
 import { type Latencies, LoadClients, type LoadOptions, largestRecordBytes } from "../cluster/load-clients.ts";
 import { waitUntil } from "../cluster/stage.ts";
 import { type RequestCounts, subtractCounts } from "../hosts/bucket.ts";
-import type { Settings } from "../hosts/host.ts";
+import { RELAY_PORTS, type Settings } from "../hosts/host.ts";
 import { Hosts, type WalKind, ZONES } from "../hosts/hosts.ts";
 import { SteadyGroup } from "./steady-group.ts";
 
@@ -16,10 +16,10 @@ const PARTITIONS = 27;
 
 export interface TopicLoad {
   readonly configs: Readonly<Record<string, string>>;
-  /** `own zone`: all clients are in the topic's `weir.zone`. `beside owners`: each partition's producer is in its owner's zone. */
-  readonly clients: "everywhere" | "own zone" | "beside owners";
-  /** Of the run's rate. */
-  readonly share: number;
+  /** `own zone`: all clients are in the topic's `weir.zone`. */
+  readonly clients: "everywhere" | "own zone";
+  /** The brokers are relays, and may use parcels. */
+  readonly isRelayed?: boolean;
   /** Absent: each partition has one producer, and the group is classic. */
   readonly application?: NonNullable<LoadOptions["measured"]>["application"];
 }
@@ -36,8 +36,7 @@ export interface MeasureOptions {
 }
 
 export interface Measurement {
-  /** One for each topic. */
-  readonly latencies: readonly Latencies[];
+  readonly latencies: Latencies;
   readonly seconds: number;
   /** For each direction between two zones. */
   readonly crossings: readonly { readonly atInterface: number; readonly byWeir: number }[];
@@ -50,35 +49,31 @@ export interface Measurement {
   readonly findings: readonly string[];
 }
 
-export async function measure(topics: readonly TopicLoad[], options: MeasureOptions): Promise<Measurement> {
-  const settings = { "group.initial.rebalance.delay.ms": "500", ...options.settings };
+export async function measure(topic: TopicLoad, options: MeasureOptions): Promise<Measurement> {
+  const relaying = topic.isRelayed === true && { "zone.relay.ports": RELAY_PORTS, "zone.parcels": "true" };
+  const settings = { "group.initial.rebalance.delay.ms": "500", ...relaying, ...options.settings };
   await using hosts = await Hosts.create({ ...options, settings, zones: true });
   await hosts.start(ZONES.length);
   await waitUntil("every mirror has a holder", () => hosts.hasHolders());
   await using running = new AsyncDisposableStack();
-  const groups: SteadyGroup[] = [];
-  for (const [index, topic] of topics.entries()) {
-    groups.push(running.adopt(await startLoad(hosts, `measured-${index}`, topic, options), ({ load }) => load.end()));
-  }
+  const group = running.adopt(await startLoad(hosts, "measured", topic, options), ({ load }) => load.end());
   // A relayed record is on its way for up to half a second.
   const awaitSteady = () =>
-    Promise.all(groups.map((group, index) => group.awaitSteady(options.bytesPerSecond * topics[index]!.share))).catch((error) => {
+    group.awaitSteady(options.bytesPerSecond).catch((error) => {
       throw new Error(`${error.message}; logs: ${hosts.keepLogs(`zones-${options.wal}`)}`);
     });
   await awaitSteady();
   await Bun.sleep(options.warmUpSeconds * 1000);
-  const assignments = await awaitSteady();
+  const assignment = await awaitSteady();
 
-  const before = await readCounters(hosts, groups);
+  const before = await readCounters(hosts, group);
   await Bun.sleep(options.seconds * 1000);
-  const after = await readCounters(hosts, groups);
+  const after = await readCounters(hosts, group);
 
   const findings: string[] = [];
-  for (const [index, group] of groups.entries()) {
-    if ((await group.readAssignment().catch(String)) !== assignments[index]) findings.push("the group rebalanced in the measured time");
-  }
-  const verdicts = await Promise.all(groups.map(({ load }) => load.finish({ bytes: Number.POSITIVE_INFINITY, largestRecordBytes })));
-  findings.push(...verdicts.flatMap((verdict) => [...verdict.findings, ...verdict.clientErrors]));
+  if ((await group.readAssignment().catch(String)) !== assignment) findings.push("the group rebalanced in the measured time");
+  const verdict = await group.load.finish({ bytes: Number.POSITIVE_INFINITY, largestRecordBytes });
+  findings.push(...verdict.findings, ...verdict.clientErrors);
   if (findings.length > 0) findings.push(`logs: ${hosts.keepLogs(`zones-${options.wal}`)}`);
   const seconds = (after.atMs - before.atMs) / 1000;
   return {
@@ -102,11 +97,7 @@ async function startLoad(hosts: Hosts, name: string, topic: TopicLoad, options: 
   const partitions = (topics[0]?.partitions ?? []).toSorted((one, other) => one.partitionIndex - other.partitionIndex);
   const owners = partitions.map(({ leaderId }) => brokers.find(({ nodeId }) => nodeId === leaderId)?.rack);
   // The partitions of each owner take the producers in turn.
-  const writers = owners.map((owner, partition) =>
-    topic.clients === "beside owners"
-      ? (ZONES as readonly string[]).indexOf(owner ?? "")
-      : owners.slice(0, partition).filter((other) => other === owner).length % ZONES.length,
-  );
+  const writers = owners.map((owner, partition) => owners.slice(0, partition).filter((other) => other === owner).length % ZONES.length);
   const { wrapper, zones } = hosts.zonedLoad;
   const used = Object.entries(zones).filter(([zone]) => topic.clients !== "own zone" || zone === topic.configs["weir.zone"]);
   const load = await LoadClients.start({
@@ -116,14 +107,14 @@ async function startLoad(hosts: Hosts, name: string, topic: TopicLoad, options: 
       zones: Object.fromEntries(used),
       measured: { topic: name, writers, application: topic.application },
     },
-    ...{ partitions: PARTITIONS, rate: options.bytesPerSecond * topic.share, seed: 1, transactions: false, patient: false },
+    ...{ partitions: PARTITIONS, rate: options.bytesPerSecond, seed: 1, transactions: false, patient: false },
   });
   const protocol = topic.application?.protocol ?? "classic";
   return new SteadyGroup(hosts, load, { groupId: `${name}-${protocol}`, protocol, members: used.length, partitions: PARTITIONS });
 }
 
 /** The pages of metrics are slow to make. So they are asked first, and everything else is read when they have come. */
-async function readCounters(hosts: Hosts, groups: readonly SteadyGroup[]) {
+async function readCounters(hosts: Hosts, group: SteadyGroup) {
   const metrics = (await Promise.all(hosts.present.map((host) => host.get("/metrics")))).map(({ text }) => text).join("\n");
   return {
     atMs: performance.now(),
@@ -132,7 +123,7 @@ async function readCounters(hosts: Hosts, groups: readonly SteadyGroup[]) {
       .map(({ from, to, bytes }) => ({ atInterface: bytes, byWeir: sumSamples(metrics, "weir_zone_bytes_total", { from, to }) })),
     busySeconds: readMachineBusySeconds(),
     brokerCpuSeconds: hosts.present.flatMap((host) => host.listProcesses()).reduce((sum, pid) => sum + readCpuSeconds(pid), 0),
-    latencies: await Promise.all(groups.map((group) => group.takeLatencies())),
+    latencies: await group.takeLatencies(),
     requests: await hosts.bucket.readCounts(),
     fastRequests: await hosts.readFastCounts(),
   };

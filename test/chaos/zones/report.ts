@@ -29,18 +29,17 @@ export interface Row {
 const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
 const percent = (share: number, digits: number): string => `${(share * 100).toFixed(digits)} %`;
 
-/** Shares and amounts for each GB refer to the bytes of keys and values that were acknowledged. Latencies are those of the first topic. */
+/** Shares and amounts for each GB refer to the bytes of keys and values that were acknowledged. */
 function derive({ latencies, crossings, requests: usual, fastRequests, brokerCpuSeconds, seconds }: Measurement) {
   const requests = addCounts(usual, fastRequests ?? {});
-  const produced = sum(latencies.map(({ acknowledged }) => acknowledged.bytes));
-  const consumed = sum(latencies.map(({ read }) => read.bytes));
+  const [produced, consumed] = [latencies.acknowledged.bytes, latencies.read.bytes];
   const crossed = sum(crossings.map(({ atInterface }) => atInterface));
   const gigabytes = produced / 1e9;
   const writesPerGb = countRequests(requests, "PUT", "LIST") / gigabytes;
   const readsPerGb = countRequests(requests, "GET", "HEAD") / gigabytes;
   const requestDollars = (writesPerGb * S3_PRICES.writes + readsPerGb * S3_PRICES.reads) / 1000;
   return {
-    ...{ writesPerGb, readsPerGb, ...latencies[0]! },
+    ...{ writesPerGb, readsPerGb, ...latencies },
     megabytesPerSecond: produced / seconds / 1e6,
     ofProduced: crossed / produced,
     ofConsumed: crossed / consumed,
@@ -54,10 +53,9 @@ function derive({ latencies, crossings, requests: usual, fastRequests, brokerCpu
 export function listFindings({ measurement, wal, goals }: Row): string[] {
   const { ofProduced, ofConsumed, counterError } = derive(measurement);
   const findings = [...measurement.findings];
-  for (const { acknowledged, read } of measurement.latencies) {
-    if (read.bytes === 0 || read.bytes < LEAST_READ * acknowledged.bytes)
-      findings.push(`the figures are void: the group read ${read.bytes} bytes while ${acknowledged.bytes} were acknowledged`);
-  }
+  const { acknowledged, read } = measurement.latencies;
+  if (read.bytes === 0 || read.bytes < LEAST_READ * acknowledged.bytes)
+    findings.push(`the figures are void: the group read ${read.bytes} bytes while ${acknowledged.bytes} were acknowledged`);
   if (goals.crossing !== undefined && wal !== "peer" && !(Math.max(ofProduced, ofConsumed) <= goals.crossing)) {
     findings.push(`${percent(ofProduced, 2)} of the produced and ${percent(ofConsumed, 2)} of the consumed bytes crossed`);
   }

@@ -1,4 +1,4 @@
-/** A short run of `bun test/chaos/producer-epochs.ts`, which also has kills and topics without relays. */
+/** A short run of `bun test/chaos/producer-epochs.ts`, which also has kills, and runs without relays. */
 import { expect } from "bun:test";
 import { runProducerEpochs, whyNoProducerEpochs } from "../../chaos/producer-epochs.ts";
 import { testIf } from "../../support/tools.ts";

@@ -193,7 +193,7 @@ type leader struct {
 	InSync    int    `json:"inSync"`
 }
 
-// listLeaders asks from outside the zones, where no relay hides the owners. It includes the internal topics.
+// listLeaders includes the internal topics.
 func (l *load) listLeaders(ctx context.Context) (leaders []leader, err error) {
 	client := l.network.connect(noZone, "operator")
 	defer client.Close()
