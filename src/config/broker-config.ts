@@ -33,7 +33,7 @@ import type { TableConfig } from "./table-config.ts";
 import { deriveWorkerCount, readTableConfig } from "./tables/read-table-config.ts";
 import { deriveTableStore } from "./tables/table-store.ts";
 import { badValue, parseBrokerCount, type SetValue, splitList } from "./values.ts";
-import { tryParsePortRange } from "./zones/relay-settings.ts";
+import { listNamedListeners, tryParsePortRange } from "./zones/relay-settings.ts";
 import { parseZoneBucketPrices } from "./zones/zone-bucket-prices.ts";
 import { parseZoneBuckets } from "./zones/zone-buckets.ts";
 import { listenerZoneKey, parseZoneSubnets } from "./zones/zone-settings.ts";
@@ -169,7 +169,12 @@ export class BrokerConfig implements Config {
     parseZoneBucketPrices(this.get("cost.zone.buckets"), this.sourceOf("cost.zone.buckets"));
     const ports = this.get("zone.relay.ports");
     if (ports !== "" && tryParsePortRange(ports) === undefined)
-      throw badValue("zone.relay.ports", ports, "a range of ports, such as 9100-9199", this.sourceOf("zone.relay.ports"));
+      throw badValue("zone.relay.ports", ports, "a range of ports, such as 19100-19199", this.sourceOf("zone.relay.ports"));
+    const names = this.listeners.map(({ name }) => name);
+    if (listNamedListeners(this).some((name) => !names.includes(name))) {
+      const key = "zone.relay.listeners";
+      throw badValue(key, this.get(key), `names of this broker's listeners, which are ${names.join(", ")}`, this.sourceOf(key));
+    }
     const parsed = parseZoneSubnets(this.get("zone.subnets"));
     if ("error" in parsed) {
       const expected = `a list of ZONE=NETWORK, such as a=10.0.1.0/24,a=10.0.4.0/24,b=fd00:2::/64; ${parsed.error}`;

@@ -287,7 +287,7 @@ export const KAFKA_MEANINGS: Readonly<Record<string, Meaning>> = {
   "cordoned.log.dirs": replaced("`weir cluster drain ID --keep-empty` keeps partitions away from a broker."),
   "log.cleaner.io.max.bytes.per.second": replaced("`merge.bytes.per.second` limits log compaction."),
   "queued.max.request.bytes": replaced("`request.memory.bytes` limits the memory of requests."),
-  "replica.selector.class": replaced("Consumers read in their own zone with `zone.relay`."),
+  "replica.selector.class": replaced("Consumers read in their own zone with `zone.relay.ports`."),
   "process.roles": kraft,
   "initial.broker.registration.timeout.ms": kraft,
   "broker.heartbeat.interval.ms": kraft,

@@ -1,6 +1,6 @@
 /** The settings that say whether a broker is a relay, on which ports, and for which listeners. */
 import type { Config, ListenerConfig } from "../config.ts";
-import { isLoopbackHost } from "../values.ts";
+import { isLoopbackHost, splitList } from "../values.ts";
 import { listenerZoneKey } from "./zone-settings.ts";
 
 /** Both ends belong to it. */
@@ -22,14 +22,20 @@ export function findRelayPorts(config: Pick<Config, "get">): PortRange | undefin
 
 const hasLogin = ({ security }: ListenerConfig): boolean => security?.sasl !== undefined || security?.tls?.clientAuth === "required";
 
+/** Returns the names in `zone.relay.listeners`. */
+export const listNamedListeners = (config: Pick<Config, "get">): readonly string[] =>
+  splitList(config.get("zone.relay.listeners").toUpperCase());
+
 /**
- * Returns the names of the listeners that get relay ports. A listener without a login gets none if another one has a login. A firewall may
- * be all that protects it, and that firewall lets the other listener's clients reach the whole range.
+ * Returns the names of the listeners that get relay ports. Unless the operator names them, a listener without a login gets none if another
+ * one has a login. A firewall may be all that protects it, and that firewall lets the other listener's clients reach the whole range.
  */
-export function listRelayedListeners(config: Pick<Config, "listeners" | "rack" | "getStatic">): readonly string[] {
+export function listRelayedListeners(config: Pick<Config, "listeners" | "rack" | "get" | "getStatic">): readonly string[] {
   const { listeners, rack } = config;
+  const named = listNamedListeners(config);
+  const isSafe = (listener: ListenerConfig): boolean => hasLogin(listener) || isLoopbackHost(listener.host) || !listeners.some(hasLogin);
   return listeners
-    .filter((listener) => hasLogin(listener) || isLoopbackHost(listener.host) || !listeners.some(hasLogin))
+    .filter((listener) => (named.length > 0 ? named.includes(listener.name) : isSafe(listener)))
     .map(({ name }) => name)
     .filter((name) => (config.getStatic(listenerZoneKey(name)) || rack) === rack);
 }

@@ -16,7 +16,13 @@ export const TRAFFIC_SETTINGS = [
     "zone.relay.ports",
     "string",
     "",
-    "The ports on which this machine's brokers are relays, such as 9100-9199. Clients must reach them at the advertised hosts. Each port stands for one listener of one broker in another zone, and the brokers of a machine take free ones. Without ports, clients go to each broker directly.",
+    "The ports on which this machine's brokers are relays, such as 19100-19199. Clients must reach them at the advertised hosts. Each port stands for one listener of one broker in another zone, and the brokers of a machine take free ones. Without ports, clients go to each broker directly.",
+  ),
+  ours(
+    "zone.relay.listeners",
+    "string",
+    "",
+    "The names of the listeners that get relay ports, separated by commas. Leave out a listener whose clients cannot reach those ports, as behind a load balancer. Default: all listeners. If one has a login, only those with a login or on loopback, because everybody who reaches the range can use each of its ports.",
   ),
   {
     ...ours(
