@@ -18,7 +18,7 @@ function make(hasMovedHere = false) {
   const refuse = (...place: Parameters<typeof toAppend>) => order.noteRefused([toAppend(...place)]);
   /** As in a request that has waited, a batch that is held back is also noted as rejected. */
   const isHeld = (...place: Parameters<typeof toAppend>): boolean => {
-    const held = order.holdsBack(toAppend(...place), log as never, {} as never);
+    const held = order.holdsBack(toAppend(...place), log as never);
     if (held) refuse(...place);
     return held;
   };

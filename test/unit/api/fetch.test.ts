@@ -1,5 +1,4 @@
 import { describe, expect, spyOn, test } from "bun:test";
-import { type FetchReadOptions, readTargets } from "../../../src/api/fetch/fetch-read.ts";
 import { SAMPLE_MS } from "../../../src/flow/fetch-interval.ts";
 import { OwnResourceType } from "../../../src/metadata/own-resources.ts";
 import type { PartitionLog } from "../../../src/partition/partition-log.ts";
@@ -7,7 +6,6 @@ import { ErrorCodes } from "../../../src/protocol/error-codes.ts";
 import { type FetchResponse, fetchApi, newFetchPartition, newFetchRequest, newFetchTopic } from "../../../src/protocol/messages/fetch.ts";
 import { newPartitionProduceData, newProduceRequest, newTopicProduceData, produceApi } from "../../../src/protocol/messages/produce.ts";
 import { nameQuotaEntity, QuotaKey } from "../../../src/security/quota-entity.ts";
-import type { CommittedRange } from "../../../src/storage/ports.ts";
 import { ApiHarness } from "../support/api-harness.ts";
 import { settle } from "../support/manual-clock.ts";
 import { makeBatch } from "../support/record-batches.ts";
@@ -321,36 +319,6 @@ describe("Fetch", () => {
     api.closing.abort();
     expect(await left).toBeUndefined();
     expect(api.waiters.size).toBe(0);
-  });
-
-  test("for a relay the owner reads a page and names its members; a missing page is an error of that partition", async () => {
-    const api = await harness();
-    const { topicId } = api.metadata.topics.get("t") ?? { topicId: "" };
-    const member = { objectKey: "data/member", baseOffset: 0, endOffset: 1, maxTimestampMs: 0, sizeBytes: 80 };
-    let cached: readonly CommittedRange[] | undefined;
-    const ranges: typeof api.services.ranges = {
-      ...api.services.ranges,
-      findRange: () => ({ ...member, objectKey: "data/page", page: { depth: 1, hash: "", hasYielded: false } }),
-      readPage: async ({ partition }) => {
-        if (partition === 0) cached = [member];
-        return partition === 0 ? cached : undefined;
-      },
-      getCachedPage: ({ partition }) => (partition === 0 ? cached : undefined),
-    };
-    const targets = [0, 1].map((partition) => {
-      return { topicName: "t", topicId, partition, fetchOffset: 0, maxBytes: 1_000, currentLeaderEpoch: -1, lastFetchedEpoch: -1 };
-    });
-    for (const { partition } of targets) {
-      await produce(api, partition);
-      api.storage.stream(topicId, partition).coldBelow = 10;
-    }
-    const options = { context: { connection: api.connection }, maxBytes: 1_000, signal: api.closing.signal, namesRanges: () => true };
-    const { reads } = await readTargets({ ...api.services, ranges }, targets, options as unknown as FetchReadOptions);
-    expect(reads.map(({ errorCode, named, slice }) => [errorCode, named?.records.ranges, slice])).toEqual([
-      [ErrorCodes.NONE, [member], undefined],
-      [ErrorCodes.KAFKA_STORAGE_ERROR, undefined, undefined],
-    ]);
-    expect(api.logger.events.find(({ event }) => event === "fetch.read-failed")?.message).toContain("page data/page is not in the store");
   });
 
   test("a partition that cannot be read answers alone; cold partitions are read too", async () => {

@@ -37,7 +37,7 @@ async function set(api: ApiHarness, resourceType: number, resourceName: string, 
 
 test.each([
   ["weir.zone", "a", "a\u001b[2J"],
-  ["weir.zone.relay", "reads", "writes"],
+  ["weir.zone.parcels", "true", "sometimes"],
 ])("%s needs a valid value and an ordinary topic", async (name, value, wrong) => {
   const api = new ApiHarness();
   api.metadata.addTopic("old", 1);
@@ -64,14 +64,13 @@ test("zone.relay can be set at run time for all brokers only, and other settings
   expect(await set(api, BROKER, "", "zone.parcel.ms", "5")).toContain("Cannot update these configs dynamically");
 });
 
-test("a topic follows zone.relay unless it has its own value or is internal", async () => {
+test("a topic follows zone.parcels unless it has its own value, and a stored weir.zone.relay changes nothing", async () => {
   const api = new ApiHarness();
-  await create(api, "own", "weir.zone.relay", " none ");
-  const plain = api.metadata.addTopic("plain", 1);
-  const topics = [plain, api.metadata.image.getTopic("own")!, { ...plain, isInternal: true }];
+  await create(api, "own", "weir.zone.parcels", " false ");
+  const topics = [api.metadata.addTopic("plain", 1, { "weir.zone.relay": "all" }), api.metadata.image.getTopic("own")!];
   const config = new LiveConfig(api.services.config);
   const rules = new TopicRulesCache(config);
-  expect(topics.map((topic) => rules.get(topic).relay)).toEqual(["none", "none", "none"]);
-  config.follow(new Map([["zone.relay", "all "]]), new Map());
-  expect(topics.map((topic) => rules.get(topic).relay)).toEqual(["all", "none", "none"]);
+  expect(topics.map((topic) => rules.get(topic).allowsParcels)).toEqual([false, false]);
+  config.follow(new Map([["zone.parcels", "true "]]), new Map());
+  expect(topics.map((topic) => rules.get(topic).allowsParcels)).toEqual([true, false]);
 });

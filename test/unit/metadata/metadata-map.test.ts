@@ -4,7 +4,6 @@ import { ENDED_SESSIONS } from "../../../src/console/access/ended-sessions.ts";
 import { BROKER_MARKS, markRemovals, readMarkEnd } from "../../../src/metadata/balance/marks.ts";
 import { isPinned, PINS } from "../../../src/metadata/balance/pins.ts";
 import { QUARANTINES } from "../../../src/metadata/balance/quarantines.ts";
-import { readUnreached, UNREACHED } from "../../../src/metadata/balance/unreached.ts";
 import type { BrokerState } from "../../../src/metadata/entities.ts";
 import { DELETED_AFTER_SWITCH, EARLY_PRODUCER_IDS, LINKED_GROUPS, LINKS } from "../../../src/metadata/links/link-maps.ts";
 import { LINKED_PERMISSIONS } from "../../../src/metadata/links/linked-permissions.ts";
@@ -24,6 +23,7 @@ import { PARCEL_BUCKETS, PARCEL_SWEEPS } from "../../../src/metadata/maps/parcel
 import { PAUSED_RETENTION } from "../../../src/metadata/maps/paused-retention.ts";
 import { PRODUCER_ID_FLOOR } from "../../../src/metadata/maps/producer-id-floor.ts";
 import { isRebootOf, REBOOTS } from "../../../src/metadata/maps/reboots.ts";
+import { RELAY_ROUTES } from "../../../src/metadata/maps/relay-routes.ts";
 import { SETTLED_COUNTS } from "../../../src/metadata/maps/settled-counts.ts";
 import { TABLE_BINDINGS } from "../../../src/metadata/maps/table-bindings.ts";
 import { TABLE_HOLDS } from "../../../src/metadata/maps/table-holds.ts";
@@ -117,7 +117,6 @@ const ROWS = [
   row(SWEEP_NOTES, "w", { belowSide: 2, firstAtMs: undefined }, 208, "w", "swept", "2"),
   row(BROKER_MARKS, [3, "slow"], { brokerEpoch: 5, untilMs: 99 }, 209, "3", "slow", "5;99"),
   row(BROKER_MARKS, [3, "leaving"], { brokerEpoch: 5, untilMs: undefined }, 209, "3", "leaving", "5"),
-  row(UNREACHED, 3, { brokerEpoch: 5, owners: [1, 2] }, 209, "3", "unreached", "5;1,2"),
   row(PINS, ["t", 33], 99, 210, "t:2", "33", "99"),
   row(REGISTRY_NOTES, "reserved-id", 12, 211, "_schemas", "reserved-id", "12"),
   row(REBOOTS, "a b", true, 214, "", "a b", "1"),
@@ -156,6 +155,7 @@ const ROWS = [
   row(STOPPED_WRITES, "topic-id", "mark", 246, "", "topic-id", "mark"),
   row(PAUSED_RETENTION, "topic-id", '["1000",null]', 248, "", "topic-id", '["1000",null]'),
   row(ENDED_SESSIONS, "ann", { floorMs: 9, sessions: [["id", 99]] }, 251, "ann", "entry", '{"floorMs":9,"sessions":[["id",99]]}'),
+  row(RELAY_ROUTES, "route 2 a", "1 5 SSL=19100", 252, "", "route 2 a", "1 5 SSL=19100"),
 ];
 
 test.each(ROWS.map((each) => [each.stored.join(" "), each] as const))("a map writes and reads %s", (_, { table, key, value, stored }) => {
@@ -204,11 +204,7 @@ test("values that this release cannot read", () => {
   expect([isAwaitingSweep(5, source), ENDED_EPOCHS.get(source, 5)?.firstAtMs]).toEqual([true, undefined]);
   expect(getAssignment(source, "t", 0, 0)).toEqual({ replicas: [2, 3] });
   expect(SWEEP_NOTES.get(source, "w")).toEqual({ belowSide: 2, firstAtMs: 99 });
-  expect([readMarkEnd(source, broker, "slow"), readMarkEnd(source, broker, "notice"), readUnreached(source, broker)]).toEqual([
-    undefined,
-    99,
-    [],
-  ]);
+  expect([readMarkEnd(source, broker, "slow"), readMarkEnd(source, broker, "notice")]).toEqual([undefined, 99]);
   expect(markRemovals(source, 3)).toEqual(["slow", "notice", "unreached", "later"].map((name) => recordOf([209, "3", name, undefined])));
   expect([isPinned(source, "t", 0, -1), isRebootOf(source, "a", "b")]).toEqual([false, true]);
   expect(QUARANTINES.get(source, "h:1")).toEqual({ brokerEpoch: 5, count: 1, bytes: 0 });

@@ -159,7 +159,7 @@ test("a limit that is set, raised or removed holds at once, also for requests th
   expect(await countAfter({}, 0)).toBe(49 - raised);
 });
 
-test("the longer of the user's and the tenant's throttle wins, and a relayed request does not count again", async () => {
+test("the longer of the user's and the tenant's throttle wins", async () => {
   const { served, connect, run, metadata, quotas, setLimits } = await startBroker({
     produceBytesPerSecond: 1_000,
     fetchBytesPerSecond: 10,
@@ -173,12 +173,6 @@ test("the longer of the user's and the tenant's throttle wins, and a relayed req
   const { connection, send } = connect("shop.bob");
   send(PRODUCE);
   expect(served.map(({ throttleMs }) => throttleMs)).toEqual([10_000, 99_900]);
-  const relayed = { clientId: null, connection, relayed: {} };
-  expect([quotas.countProduced(relayed, 1e6), quotas.countFetched(relayed, 1e6), quotas.getFetchRoom(relayed).maxBytes]).toEqual([
-    0,
-    0,
-    Number.POSITIVE_INFINITY,
-  ]);
   expect(quotas.getFetchRoom({ clientId: null, connection })).toEqual({ maxBytes: 1, throttleMs: 0 });
 });
 

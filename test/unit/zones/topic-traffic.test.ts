@@ -3,12 +3,13 @@ import { makeTraffic } from "./traffic-rig.ts";
 
 const topic = (topicId: string, isInternal = false) => ({ topicId, isInternal });
 const from = (clientId: string, rack?: string) => ({ clientId, connection: { listenerName: "PLAINTEXT", host: "10.0.0.9", rack } });
+const RELAYED = { clientId: "zone=b", connection: { ...from("zone=b").connection, relayed: {} } };
 
 test("records are local, crossed, relayed or of an unknown zone", () => {
   const { topics } = makeTraffic().traffic;
   topics.countProduced(from("zone=a"), topic("t"), 1);
   topics.countProduced(from("zone=b"), topic("t"), 20);
-  topics.countProduced({ ...from("zone=b"), relayed: {} }, topic("t"), 300);
+  topics.countProduced(RELAYED, topic("t"), 300, false, "bucket");
   topics.countProduced(from("zone=nowhere"), topic("t"), 4000);
   topics.countFetched(from("app", "a"), topic("t"), 5);
   topics.countFetched(from("app", "c"), topic("t"), 60);
@@ -21,11 +22,9 @@ test("records are local, crossed, relayed or of an unknown zone", () => {
 
 test("records on a lane have crossed, and so have those that a relay could not read from the bucket", () => {
   const { topics } = makeTraffic().traffic;
-  const [onLane, inBucket] = [true, false].map((isOnLane) => ({ ...from("zone=b"), relayed: { isOnLane } }));
-  topics.countProduced(onLane!, topic("t"), 1);
-  topics.countFetched(inBucket!, topic("t"), 320);
-  topics.takeBackFetched(topic("t"), 20);
-  topics.countFetched(onLane!, topic("t"), 20);
+  topics.countProduced(RELAYED, topic("t"), 1, false, "lane");
+  topics.countFetched(RELAYED, topic("t"), 320, false, "bucket");
+  topics.moveToLane(topic("t"), 20);
   expect(topics.find("t")).toMatchObject({
     produced: { crossed: 1, relayed: 0 },
     fetched: { crossed: 20, relayed: 300 },

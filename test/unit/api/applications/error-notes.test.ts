@@ -4,19 +4,9 @@ import { expect, test } from "bun:test";
 import { getErrorKind } from "../../../../src/api/applications/error-kinds.ts";
 import { markAsBudgetRejection } from "../../../../src/api/applications/error-notes.ts";
 import { refuseLateAppend, type VerifiedAppend } from "../../../../src/api/produce/produce-verification.ts";
-import { decodeProduceAnswer, encodeProduceAnswer } from "../../../../src/api/relay/forwarded-produce.ts";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
-import {
-  newPartitionProduceResponse,
-  newProduceResponse,
-  newTopicProduceResponse,
-  type PartitionProduceResponse,
-  type ProduceResponse,
-  produceApi,
-} from "../../../../src/protocol/messages/produce.ts";
-import { Reader } from "../../../../src/protocol/reader.ts";
+import { newPartitionProduceResponse, type PartitionProduceResponse, produceApi } from "../../../../src/protocol/messages/produce.ts";
 import { buildBatch } from "../../../../src/protocol/records.ts";
-import { Writer } from "../../../../src/protocol/writer.ts";
 import { prefixSchemaId } from "../../../../src/schema/wire-format.ts";
 import { produceRequest } from "../../../support/raw-client.ts";
 import { drive } from "../../controller/cluster-harness.ts";
@@ -32,9 +22,6 @@ type Schema = { readonly id: number; readonly guid: string };
 const naming = (id: number) => prefixSchemaId(id, SECRET);
 const byGuid = (guid: string) => Buffer.concat([Buffer.from(`01${guid.replaceAll("-", "")}`, "hex"), SECRET]);
 
-const respond = (...partitionResponses: PartitionProduceResponse[]): ProduceResponse =>
-  newProduceResponse({ responses: [newTopicProduceResponse({ name: "orders", partitionResponses })] });
-
 test.each<[string, Record<string, string>, (schema: Schema) => Uint8Array, RegExp]>([
   ["no key", { "cleanup.policy": "compact" }, () => SECRET, /^a record has no key, and orders is compacted$/],
   [
@@ -47,44 +34,29 @@ test.each<[string, Record<string, string>, (schema: Schema) => Uint8Array, RegEx
   ["a wrong value", CHECKED, ({ id }) => naming(id), /^a value does not match schema 1, and orders has `weir.schema.check=refuse`$/],
   ["a wrong value and a GUID", CHECKED, ({ guid }) => byGuid(guid), /^a value does not match schema [\da-f-]{36}, and orders has \S+$/],
   ["a wrong value and no id", CHECKED, () => SECRET, /^a value has no schema id, and does not match the latest JSON Schema, and orders/],
-])("a record with %s is explained at its leader and at a relay", async (_, settings, makeValue, reason) => {
+])("a record with %s is explained", async (_, settings, makeValue, reason) => {
   const api = new GuardedApi();
   api.metadata.addTopic("orders", 1, settings);
   const value = makeValue(await api.register("orders-value", { schemaType: "JSON", schema: '{"type":"integer"}' }));
   const request = produceRequest("orders", 0, buildBatch({ records: [{ timestamp: BigInt(BASE_TIME), key: null, value }] }, tableCrc32c));
   const response = (await drive(api.clock, api.call(produceApi, 8, request), 20))!;
   response.responses[0]!.partitionResponses[0]!.errorMessage = "In other words.";
-  for (const sent of [response, decodeProduceAnswer(encodeProduceAnswer(response, 8), 8)]) {
-    const rig = new Rig();
-    rig.connect("shop").answer(produceApi, request, sent, { version: 8 });
-    expect(rig.find("shop").errors).toMatchObject([{ reason: expect.stringMatching(reason), remedy: expect.any(String) }]);
-  }
+  const rig = new Rig();
+  rig.connect("shop").answer(produceApi, request, response, { version: 8 });
+  expect(rig.find("shop").errors).toMatchObject([{ reason: expect.stringMatching(reason), remedy: expect.any(String) }]);
 });
 
-test.each([3, 12])("a cause reaches a relay with its own partition, and no client, in version %d", (version) => {
+const listKinds = (...parts: PartitionProduceResponse[]) => parts.map((part) => getErrorKind("Produce", { code: part.errorCode, part }));
+
+test("a cause belongs to its own partition, and does not depend on the message", () => {
   const late = newPartitionProduceResponse({ index: 1 });
   refuseLateAppend({ guard: 7, answer: late } as VerifiedAppend, 12);
   late.errorMessage = null;
-  const response = respond(newPartitionProduceResponse({ index: 0, errorCode: late.errorCode }), late);
-  const bytes = encodeProduceAnswer(response, version);
-  const relayed = decodeProduceAnswer(bytes, version);
-  const kinds = relayed.responses[0]!.partitionResponses.map((part) => getErrorKind("Produce", { code: part.errorCode, part }));
-  expect(kinds).toEqual(["broker", "routine"]);
-  // The bytes begin with Kafka's response.
-  expect([relayed, produceApi.readResponse(new Reader(bytes), version)]).toEqual([response, response]);
+  expect(listKinds(newPartitionProduceResponse({ index: 0, errorCode: late.errorCode }), late)).toEqual(["broker", "routine"]);
 });
 
-test.each([3, 12])("a budget's rejection counts as the client's error at a relay too, in version %d", (version) => {
+test("a budget's rejection counts as the client's error", () => {
   const answers = [0, 1].map((index) => newPartitionProduceResponse({ index, errorCode: ErrorCodes.NOT_ENOUGH_REPLICAS }));
   markAsBudgetRejection(answers[1]!);
-  const relayed = decodeProduceAnswer(encodeProduceAnswer(respond(...answers), version), version);
-  const kinds = relayed.responses[0]!.partitionResponses.map((part) => getErrorKind("Produce", { code: part.errorCode, part }));
-  expect(kinds).toEqual(["broker", "client"]);
-  expect(relayed).toEqual(respond(...answers));
-});
-
-test("a response without a cause travels as Kafka's bytes", () => {
-  const [response, writer] = [respond(newPartitionProduceResponse()), new Writer()];
-  produceApi.writeResponse(writer, response, 12);
-  expect(encodeProduceAnswer(response, 12)).toEqual(writer.toBytes());
+  expect(listKinds(...answers)).toEqual(["broker", "client"]);
 });

@@ -45,7 +45,6 @@ async function scrape({ partitionCount = 2, ownerOf = () => 1, committedTopicId 
   const metrics = new PrometheusMetrics();
   declareExporterMetrics(metrics, {
     nodeId: 1,
-    relay: undefined,
     clock: { schedule: () => ({ cancel() {} }), wallMs: () => 0 },
     metadata: { image },
     admin: { isDown: () => false },

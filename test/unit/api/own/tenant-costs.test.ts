@@ -120,7 +120,6 @@ test("a member's reads count for its own tenant, and an ordinary user's for that
     new RecordCounts(services).countFetched(context, metadata.image.getTopic("shop.orders"), undefined, {
       bytes,
       records: 1,
-      readBytes: 0,
     });
   }
   const { shop, bank } = await readRows(broker);

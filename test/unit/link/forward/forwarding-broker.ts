@@ -3,7 +3,6 @@ import type { ConnectionView, PipelinedHandler } from "../../../../src/api/handl
 import { ProduceHandler } from "../../../../src/api/handlers/00-produce.ts";
 import { LinkedProduce } from "../../../../src/api/produce/linked-produce.ts";
 import { SchemaDemands } from "../../../../src/api/produce/schema-demands.ts";
-import { RelayedProduce } from "../../../../src/api/relay/relayed-produce.ts";
 import { POISON_BYTE } from "../../../../src/base/buffer-pool.ts";
 import type { Trouble } from "../../../../src/base/trouble.ts";
 import type { ClientConnection, Place } from "../../../../src/client/client-connection.ts";
@@ -31,7 +30,6 @@ import {
   type ProduceResponse,
 } from "../../../../src/protocol/messages/produce.ts";
 import { ZERO_UUID } from "../../../../src/protocol/reader.ts";
-import type { Relay } from "../../../../src/zones/relay.ts";
 import { ApiHarness } from "../../support/api-harness.ts";
 import { onBug } from "../../support/on-bug.ts";
 import { NO_METRICS } from "../../support/recording-telemetry.ts";
@@ -65,7 +63,7 @@ export class ForwardingBroker extends ApiHarness {
   loginTrouble: Trouble | undefined;
   settle: (topicId: string) => Promise<boolean> = () => Promise.reject(new Error("nothing was registered"));
   log!: PartitionLog;
-  #handler: PipelinedHandler<ProduceRequest, ProduceResponse>;
+  readonly #handler: PipelinedHandler<ProduceRequest, ProduceResponse>;
   readonly #waiting = new Set<() => void>();
   #admitted: Promise<unknown> = Promise.resolve();
 
@@ -104,12 +102,6 @@ export class ForwardingBroker extends ApiHarness {
     this.forwarder = new Forwarder({ metadata, clock, logger, onBug, metrics: NO_METRICS, sources, copies });
     const services = { ...this.services, links: { commands: {} as LinkCommands, forwarder: this.forwarder } };
     this.#handler = new LinkedProduce(services, new ProduceHandler(services, new SchemaDemands(services)));
-  }
-
-  /** All topics get `weir.zone.relay=all`, and the client is in this broker's zone. */
-  enableRelays(): void {
-    const routes: Partial<Relay["routes"]> = { isInUse: true, getMode: () => "all", allowsParcels: () => true, findOwner: () => undefined };
-    this.#handler = new RelayedProduce(this.services, { routes } as Relay, this.#handler);
   }
 
   setLink(fields: Partial<Link>): void {

@@ -136,9 +136,8 @@ describe("a forwarded batch", () => {
     expect(sent.error).toMatchObject({ code: "produce-unacknowledged-error" });
   });
 
-  test("of a relayed topic waits for no poll of the metadata log, although the copy lacks the batch before it", async () => {
+  test("waits for no poll of the metadata log, although the copy lacks the batch before it", async () => {
     const broker = await ForwardingBroker.start();
-    broker.enableRelays();
     await broker.copy(numbered(0));
     let pollCount = 0;
     broker.metadata.onReadOn = () => void pollCount++;
@@ -234,14 +233,6 @@ describe("no batch overtakes a failed one of its connection", () => {
       hasFirstSucceeded: false,
       second: REQUEST_TIMED_OUT,
     });
-  });
-
-  test("a failed batch ends its relay's lane", async () => {
-    const broker = await ForwardingBroker.start();
-    const { endAfter: _, ...lane } = broker.connection;
-    const sent = await broker.produce({ t: plain() }, {}, lane);
-    await broker.requests[0]!.drop();
-    expect(sent.error).toMatchObject({ code: "link-forward-failed" });
   });
 });
 

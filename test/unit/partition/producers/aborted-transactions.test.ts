@@ -1,14 +1,11 @@
 /** The packed list of aborted transactions, against a plain array, and what it costs. */
 import { expect, test } from "bun:test";
 import { join } from "node:path";
-import { nameRanges } from "../../../../src/api/fetch/fetch-ranges.ts";
 import type { Crc32c } from "../../../../src/base/crc32c.ts";
 import { joinInSteps, PIECE_BYTES } from "../../../../src/base/pieced-bytes.ts";
 import { finishSteps, type Steps } from "../../../../src/base/work/steps.ts";
 import { decodeCheckpoint, encodeCheckpoint } from "../../../../src/partition/checkpoint-format.ts";
-import { PartitionLog } from "../../../../src/partition/partition-log.ts";
 import { type AbortedTransaction, AbortedTransactions, PAGE_ENTRIES } from "../../../../src/partition/producers/aborted-transactions.ts";
-import type { CommittedRangesPort } from "../../../../src/storage/ports.ts";
 import { decodePlain, packAborted, toBytes, unpackAborted } from "../../support/checkpoints.ts";
 import { SeededRandom } from "../../support/seeded-random.ts";
 import { tableCrc32c } from "../../support/table-crc32c.ts";
@@ -41,8 +38,6 @@ test.each(SHAPES)("searches, copies and trimming agree with a plain array: %s", 
       const [from, end] = [pick(), pick()].sort((left, right) => left - right) as [number, number];
       const overlapping = plain.filter(({ firstOffset, lastOffset }) => lastOffset >= from && firstOffset < end);
       expect(aborted.list(from, end)).toEqual(overlapping);
-      const begun = overlapping.map(({ firstOffset }) => firstOffset).filter((offset) => offset > from);
-      expect(aborted.findEndOf(5, from, end)).toBe(begun.sort((left, right) => left - right)[5] ?? end);
       const below = plain.filter(({ lastOffset }) => lastOffset < end);
       const cut = aborted.copy(end);
       expect({ size: cut.size, entries: unpackAborted(cut) }).toEqual({ size: below.length, entries: below });
@@ -133,20 +128,4 @@ test("a checkpoint whose count of aborted transactions is wrong is damaged, alth
     view.setUint32(bytes.length - 4, tableCrc32c(bytes, 0, bytes.length - 4));
     expect(() => finishSteps(decodeCheckpoint(bytes, tableCrc32c))).toThrow("checkpoint cannot be read");
   }
-});
-
-test("a zone proxy is told of a bounded number of aborted transactions, and no more are listed for that", () => {
-  const log = new PartitionLog({ topicId: "t", partition: 0, leaderEpoch: 3, logStartOffset: 0, crc32c: tableCrc32c });
-  log.restoreCheckpoint({ ...STATE, aborted: packAborted(abortMany(5_000, USUAL)) }, STATE.endOffset);
-  let listedCount = 0;
-  const listAborted = log.listAborted.bind(log);
-  log.listAborted = (from, end) => {
-    listedCount += listAborted(from, end).length;
-    return listAborted(from, end);
-  };
-  const range = { objectKey: "k", baseOffset: 0, endOffset: STATE.endOffset, maxTimestampMs: 0, sizeBytes: 1 };
-  const ranges = { findRange: () => range } as unknown as CommittedRangesPort;
-  const found = nameRanges(ranges, log, 0, { endOffset: STATE.endOffset, maxBytes: 1, atLeastOneBatch: true }, true)!;
-  expect({ told: found.aborted.length, listedCount }).toEqual({ told: 64, listedCount: 64 });
-  expect(listAborted(0, found.named.endOffset + 1)).toHaveLength(65);
 });

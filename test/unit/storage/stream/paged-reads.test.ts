@@ -1,9 +1,9 @@
 /** Reads of ranges that lie below pages. */
 import { expect, spyOn, test } from "bun:test";
-import { nameRanges } from "../../../../src/api/fetch/fetch-ranges.ts";
-import type { PartitionLog } from "../../../../src/partition/partition-log.ts";
 import { findCachedRange, resolveRange } from "../../../../src/storage/stream/paged-ranges.ts";
+import type { RecordsSlice } from "../../../../src/storage/types.ts";
 import { PrometheusMetrics } from "../../../../src/telemetry/prometheus-metrics.ts";
+import { findRanges } from "../../../../src/zones/lanes/stored-batches.ts";
 import { GateStore } from "../gate-store.ts";
 import { pageOut, readPagesFrom } from "../paged-stream.ts";
 import {
@@ -194,19 +194,16 @@ test("an owner names a tiny range to a relay only if its object has few others",
   await run(resolveRange(world.metadata, STREAM_A, 0));
   const name = (references: number) => {
     const committed = Object.assign(world.metadata, { countReferences: () => references });
-    return nameRanges(committed, STREAM_A as PartitionLog, 0, NO_LIMIT, false)?.named.ranges.length;
+    return findRanges(committed, STREAM_A, { firstOffset: 0, nextOffset: 12 } as RecordsSlice)?.length;
   };
   expect([name(64), name(65)]).toEqual([2, undefined]);
 });
 
-test("an owner names no page to a relay, and reads the next page ahead", async () => {
+test("an owner names no page to a relay", async () => {
   const { world, leaves, run } = await openPaged(4, 1);
   const name = () =>
-    nameRanges(world.metadata, STREAM_A as PartitionLog, 0, NO_LIMIT, false)?.named.ranges.map(({ objectKey }) => objectKey);
-  const keys = leaves.map(({ objectKey }) => objectKey);
+    findRanges(world.metadata, STREAM_A, { firstOffset: 0, nextOffset: 12 } as RecordsSlice)?.map(({ objectKey }) => objectKey);
   expect(name()).toBeUndefined();
   await run(resolveRange(world.metadata, STREAM_A, 0));
-  expect(name()).toEqual(keys.slice(0, 2));
-  await settleTurns(world.clock);
-  expect(name()).toEqual(keys);
+  expect(name()).toEqual(leaves.slice(0, 2).map(({ objectKey }) => objectKey));
 });

@@ -1,6 +1,5 @@
 import { expect, test } from "bun:test";
-import { DamagedBytes } from "../../../../src/metadata/byte-codec.ts";
-import { ReceivedBatches, SentBatches, WINDOW_BYTES } from "../../../../src/zones/lanes/repeated-batches.ts";
+import { BatchWindow, SentBatches, WINDOW_BYTES } from "../../../../src/zones/lanes/repeated-batches.ts";
 import { SeededRandom } from "../../support/seeded-random.ts";
 
 const NOISE = new SeededRandom(1).fillBytes(new Uint8Array(1 << 20));
@@ -14,31 +13,41 @@ function makeBatch(baseOffset: number, length: number): Buffer {
 }
 
 function setUp() {
-  const [sent, received] = [new SentBatches(), new ReceivedBatches()];
-  /** Each list is the batches of one partition, behind three other bytes. Returns how many bytes of batches were sent. */
-  return (...partitions: (readonly Uint8Array[])[]): number => {
-    const parts = partitions.map((batches) => Buffer.concat([Buffer.from("abc"), ...batches]));
-    let end = 0;
-    const spans = parts.map(({ length }) => {
-      end += length;
-      return { start: end - length + 3, end };
+  const [sent, window] = [new SentBatches(), new BatchWindow()];
+  /** Returns how many bytes of the batches were sent. */
+  return (batches: readonly Uint8Array[], tenant = ""): number => {
+    const [bytes, startBytes] = [Buffer.concat(batches), window.end];
+    const parts = sent.pack(bytes, tenant).map((message) => {
+      if (message.type === "repeat") return window.tryCopy(message.distance, message.sizeBytes)!;
+      if (message.type !== "records") throw new Error(`a message of the type ${message.type}`);
+      window.add(message.bytes);
+      return message.bytes;
     });
-    const answer = Buffer.concat(parts);
-    const packed = sent.pack(answer, spans);
-    expect(answer.equals(received.unpack(packed))).toBe(true);
-    return packed.bytes.length - 3 * partitions.length;
+    expect(bytes.equals(Buffer.concat(parts))).toBe(true);
+    return window.end - startBytes;
   };
 }
 
 test("a batch is sent once, however the fetches are cut", () => {
   const send = setUp();
   const log = [0, 1, 2, 3, 4].map((offset) => makeBatch(offset, 100));
-  expect([send(log.slice(0, 2)), send(log.slice(1, 4)), send(log.slice(0, 1), log.slice(2)), send(log)]).toEqual([200, 200, 100, 0]);
+  expect([send(log.slice(0, 2)), send(log.slice(1, 4)), send(log.toSpliced(1, 1)), send(log)]).toEqual([200, 200, 100, 0]);
 });
 
 test("a batch with the same offset and checksum field but another byte is sent", () => {
   const send = setUp();
   expect([send([makeBatch(7, 100)]), send([makeBatch(7, 100).fill(0, 99)])]).toEqual([100, 100]);
+});
+
+test("a batch is never a repeat of what another tenant has fetched", () => {
+  const [send, batches] = [setUp(), [makeBatch(7, 100)]];
+  expect(["shop", "bank", "bank", ""].map((tenant) => send(batches, tenant))).toEqual([100, 100, 0, 100]);
+});
+
+test("a batch is sent again if the new ones before it push it out of the window", () => {
+  const [send, first] = [setUp(), makeBatch(0, 1_000)];
+  send([first]);
+  expect(send([makeBatch(1, WINDOW_BYTES - 999), first])).toBe(WINDOW_BYTES + 1);
 });
 
 test("a batch is sent again when it has left the window", () => {
@@ -69,13 +78,11 @@ test.each([1, 2])("consumers at random positions get their bytes while the windo
 });
 
 test.each([
-  ["before the stream", [{ at: 0, distance: 101, length: 10 }]],
-  ["beyond the window's end", [{ at: 0, distance: 10, length: 11 }]],
-  ["beyond the response", [{ at: 6, distance: 10, length: 10 }]],
-  ["out of order", [3, 2].map((at) => ({ at, distance: 10, length: 10 }))],
-  ["larger than the window", Array(50_000).fill({ at: 0, distance: 100, length: 100 })],
-])("repeats %s are damage", (_, repeats) => {
-  const received = new ReceivedBatches();
-  received.unpack({ bytes: new Uint8Array(100), repeats: [] });
-  expect(() => received.unpack({ bytes: new Uint8Array(5), repeats })).toThrow(DamagedBytes);
+  ["before the stream", 100, 101, 10],
+  ["beyond the window's end", 100, 10, 11],
+  ["that have left the window", WINDOW_BYTES + 1, WINDOW_BYTES + 1, 10],
+])("a repeat of bytes %s is rejected", (_, sentBytes, distance, length) => {
+  const window = new BatchWindow();
+  window.add(new Uint8Array(sentBytes));
+  expect(window.tryCopy(distance, length)).toBeUndefined();
 });

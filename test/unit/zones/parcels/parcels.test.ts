@@ -91,11 +91,12 @@ describe("parcels", () => {
     expect(requests).toEqual({ puts: 2, gets: 2 });
   });
 
-  test("what is added when the parcel is due still gets in, and a full parcel leaves at once", async () => {
+  test("what is added just before the parcel is due still gets in, and a full parcel leaves at once", async () => {
     const { clock, writer, add } = setUp();
     await add(1, "first", 1);
-    const late = writer.whenClosing(4)?.then(() => writer.add(1, bytesOf("late")));
-    await clock.advance(100);
+    await clock.advance(90);
+    const late = writer.add(1, bytesOf("late"));
+    await clock.advance(10);
     expect(await late).toMatchObject({ number: 2 });
     expect(await writer.add(1, new Uint8Array(8 * 1024 * 1024))).toMatchObject({ number: 3 });
   });
@@ -212,7 +213,7 @@ describe("parcels in a zone's bucket", () => {
     expect([requests.puts, logger.names()]).toEqual([30, ["parcels.zone-bucket-failing"]]);
     zone.usualMs = 0;
     await addFor(2_200);
-    expect(await add(1, "one", 10)).toMatchObject({ isInZoneBucket: true });
+    expect(await add(1, "one", ZONE_TIMING.intervalMs)).toMatchObject({ isInZoneBucket: true });
   });
 
   test.each([

@@ -1,10 +1,7 @@
 import { describe, expect, test } from "bun:test";
-import { TailShipper } from "../../../../src/api/relay/tail-shipper.ts";
 import type { PartitionLog } from "../../../../src/partition/partition-log.ts";
-import type { CommittedRangesPort } from "../../../../src/storage/ports.ts";
-import { PrivateSlice } from "../../../../src/storage/stream/private-slice.ts";
 import type { ParcelPlace } from "../../../../src/zones/parcels/parcel-place.ts";
-import { RelayBuffers } from "../../../../src/zones/relay-buffers.ts";
+import { TailShipper } from "../../../../src/zones/parcels/tail-shipper.ts";
 import { encodeBatch } from "../../../support/record-batch.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { SeededRandom } from "../../support/seeded-random.ts";
@@ -26,14 +23,15 @@ function setUp() {
     const section = { isInZoneBucket: false, brokerEpoch: 1, sectionAt: 8, sectionBytes: bytes.length, sectionCrc: 0 };
     return { ...section, number: parcels.push(bytes) - 1, at: 0, sizeBytes: bytes.length };
   };
-  const ranges = { getCommittedEnd: () => state.committedEnd } as unknown as CommittedRangesPort;
-  const shipper = new TailShipper({ clock, ranges }, { writer: { add }, buffers: new RelayBuffers(clock) });
+  const shipper = new TailShipper({ clock, ranges: { getCommittedEnd: () => state.committedEnd }, writer: { add } });
   /** What the relay would read. */
   const ship = async (first: number, end: number): Promise<Uint8Array> => {
     const log = { topicId: "t", partition: 0, leaderEpoch: state.leaderEpoch } as PartitionLog;
-    const { content } = await shipper.ship(log, new PrivateSlice(2 * first, 2 * end, bytesOf(first, end), undefined), false);
-    if (content instanceof Uint8Array) return content;
-    return new Uint8Array(Buffer.concat(content.map(({ number, at, sizeBytes }) => parcels[number]!.subarray(at, at + sizeBytes))));
+    const parts = shipper.ship(log, bytesOf(first, end)).map(async ({ bytes, place }) => {
+      const found = await place;
+      return found === undefined ? bytes : parcels[found.number]!.subarray(found.at, found.at + found.sizeBytes);
+    });
+    return new Uint8Array(Buffer.concat(await Promise.all(parts)));
   };
   return { clock, state, parcels, ship };
 }
@@ -76,7 +74,7 @@ describe("the tail for relays", () => {
     expect(parcels).toHaveLength(2);
   });
 
-  test("is sent whole if a part has no parcel, and that part is tried again", async () => {
+  test("keeps the bytes of a part that has no parcel, and that part is tried again", async () => {
     const { state, parcels, ship } = setUp();
     await ship(0, 2);
     state.isFailing = true;

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { FetchedEnds } from "../../../../src/api/relay/fetched-ends.ts";
+import { FetchedEnds } from "../../../../src/zones/parcels/fetched-ends.ts";
 
 /** The function returns the records that are written to a parcel, read from it, and sent on the lane. */
 function setUp(recordBytes: number) {
