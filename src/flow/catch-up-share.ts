@@ -18,7 +18,7 @@ import { OptionalRateLimiter } from "./network/optional-rate-limiter.ts";
 export interface Reader {
   readonly closed: AbortSignal;
   /**
-   * Returns the state of the consumer's socket: its byte counter, and whether it is still sending. It is missing if the consumer is
+   * Returns the state of the consumer's socket: its byte counter, and whether it is still sending. It is unknown if the consumer is
    * connected through a relay in another zone.
    */
   readMovement?(): Movement | undefined;

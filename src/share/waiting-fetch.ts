@@ -1,5 +1,4 @@
 /** The long poll of one ShareFetch. It acquires records only in the step that ends its wait, so it holds no locks while it waits. */
-import type { Signal } from "../base/waits/plain-signal.ts";
 import type { Timer, TimerQueue } from "../coordinator/timer-queue.ts";
 import type { Room } from "./acquisition.ts";
 import type { Delivery } from "./delivery.ts";
@@ -14,8 +13,6 @@ export interface Demand {
   readonly maxRecords: number;
   readonly minBytes: number;
   readonly maxWaitMs: number;
-  /** When this signal aborts, the fetch behaves as if `maxWaitMs` had passed. */
-  readonly stopWaiting?: Signal | undefined;
   readonly isRecordLimit: boolean;
   readonly batchSize: number;
   /**
@@ -51,15 +48,12 @@ export class WaitingFetch implements WaitingMember {
     this.memberId = demand.memberId;
     this.#timer = timers.create(() => (this.isOverdue ? this.#giveUp() : this.#becomeOverdue()));
     for (const partition of demand.partitions) partition.waiting.add(this);
-    if (demand.maxWaitMs <= 0 || demand.stopWaiting?.aborted === true) this.#becomeOverdue();
+    if (demand.maxWaitMs <= 0) this.#becomeOverdue();
     else {
       this.check();
       if (this.#isDone) return;
       this.#timer.start(demand.maxWaitMs);
       for (const partition of demand.partitions) partition.shortenWaitsOfHolders();
-      demand.stopWaiting?.addEventListener("abort", () => {
-        if (!this.#isDone && !this.isOverdue) this.#becomeOverdue();
-      });
     }
   }
 

@@ -51,7 +51,7 @@ export interface FetchTarget {
   readonly lastFetchedEpoch: number;
 }
 
-export type LogEnds = Pick<PartitionLog, "highWatermark" | "lastStableOffset" | "logStartOffset">;
+type LogEnds = Pick<PartitionLog, "highWatermark" | "lastStableOffset" | "logStartOffset">;
 export const UNKNOWN_ENDS: LogEnds = { highWatermark: -1, lastStableOffset: -1, logStartOffset: -1 };
 export type AbortedStart = Pick<AbortedTransaction, "producerId" | "firstOffset">;
 
@@ -261,7 +261,7 @@ function startRead(services: Services, targets: readonly FetchTarget[], options:
   return { reads, bytes: 0, isUrgent: false };
 }
 
-export function newTargetRead(target: FetchTarget): TargetRead {
+function newTargetRead(target: FetchTarget): TargetRead {
   return {
     target,
     errorCode: ErrorCodes.NONE,
@@ -514,13 +514,10 @@ function makeRoomFor(first: TargetRead, read: FetchRead, maxBytes: number): void
   for (const one of read.reads.toReversed()) {
     if (read.bytes <= maxBytes || one === first) return;
     read.bytes -= one.slice?.sizeBytes ?? 0;
-    dropRecords(one);
+    one.slice?.release();
+    one.slice = undefined;
+    one.aborted = NONE_ABORTED;
   }
-}
-
-export function dropRecords(one: TargetRead): TargetRead {
-  one.slice?.release();
-  return Object.assign(one, { slice: undefined, aborted: [] });
 }
 
 async function readColdOne(

@@ -109,7 +109,7 @@ function listLogs({ reads }: FetchRead): Awaitable[] {
  * Returns the partitions of the request's fetch session. Returns undefined if it has no session, or if a later request has used the session
  * since.
  */
-export function findSession(wanted: readonly FetchTarget[] | SessionRead): SessionPartitions | undefined {
+function findSession(wanted: readonly FetchTarget[] | SessionRead): SessionPartitions | undefined {
   return "session" in wanted && wanted.session.epoch === wanted.epoch ? wanted.session.partitions : undefined;
 }
 

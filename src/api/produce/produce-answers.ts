@@ -126,8 +126,6 @@ export interface Produce extends WorkAccount {
   fromMemory: PartitionProduceResponse[] | undefined;
   /** Resolves when `copies` has decided the responses for its batches, such as those that it has forwarded. */
   deciding: Promise<unknown> | undefined;
-  /** An error that closes the connection instead of a response being sent. */
-  failure?: Trouble;
 }
 
 /** A template for the partition responses of Produce. They all share its nested objects, so those must be replaced and never mutated. */
@@ -223,7 +221,6 @@ export function noteFromMemory(produce: Produce, answer: PartitionProduceRespons
 export function finishProduce(services: Services, produce: Produce): Promise<ProduceResponse | undefined> {
   if (produce.deciding !== undefined) return finishWhenDecided(services, produce);
   services.stats?.rejectedWrites?.note(produce.response);
-  if (produce.failure !== undefined) return Promise.reject(produce.failure);
   if (produce.acks === 0) return finishUnacknowledged(produce);
   addEndpoints(services, produce);
   const { fencing } = services;

@@ -128,51 +128,22 @@ export class AbortedTransactions {
   /** Lists the transactions that may have records in [fromOffset, endOffset), in order of their markers. */
   list(fromOffset: number, endOffset: number): AbortedTransaction[] {
     const found: AbortedTransaction[] = [];
-    this.#search(fromOffset, endOffset, (row) => {
-      found.push(toTransaction(row));
-      return endOffset;
-    });
-    return found;
-  }
-
-  /**
-   * Returns the highest offset up to `endOffset` such that at most `count` transactions begin between `fromOffset` and it. One that begins
-   * at `fromOffset` is not counted. The time does not depend on how many more begin below `endOffset`.
-   */
-  findEndOf(count: number, fromOffset: number, endOffset: number): number {
-    const firstOffsets: number[] = [];
-    let end = endOffset;
-    this.#search(fromOffset, endOffset, (row) => {
-      const firstOffset = unpacked[row + FIRST_OFFSET]!;
-      if (firstOffset <= fromOffset) return end;
-      firstOffsets.splice(firstOffsets.findLastIndex((other) => other < firstOffset) + 1, 0, firstOffset);
-      if (firstOffsets.length > count) end = firstOffsets.pop()!;
-      return end;
-    });
-    return end;
-  }
-
-  /**
-   * Calls `visit` for each transaction that may have records in [fromOffset, endOffset), with its row in `unpacked`. `visit` returns the
-   * end offset for the rest of the search.
-   */
-  #search(fromOffset: number, endOffset: number, visit: (row: number) => number): void {
     const pages = this.#pages ?? NO_PAGES;
-    let end = endOffset;
     for (let at = this.#findPage(fromOffset); at <= pages.length; at++) {
       const page = pages[at];
       // One long transaction keeps the last stable offset low in all entries up to its marker. The search must pass these quickly.
-      if (page !== undefined && page.firstOffset >= end) {
-        if (page.lastStableOffset >= end) return;
+      if (page !== undefined && page.firstOffset >= endOffset) {
+        if (page.lastStableOffset >= endOffset) break;
         continue;
       }
-      if (page === undefined && this.#tailOffset < fromOffset) return;
+      if (page === undefined && this.#tailOffset < fromOffset) break;
       for (let row = 0, length = unpack(page?.bytes ?? this.#tail); row < length; row += ROW_FIELDS) {
         if (unpacked[row + LAST_OFFSET]! < fromOffset) continue;
-        if (unpacked[row + FIRST_OFFSET]! < end) end = visit(row);
-        if (unpacked[row + LAST_STABLE_OFFSET]! >= end) return;
+        if (unpacked[row + FIRST_OFFSET]! < endOffset) found.push(toTransaction(row));
+        if (unpacked[row + LAST_STABLE_OFFSET]! >= endOffset) return found;
       }
     }
+    return found;
   }
 
   /** Returns the index of the first page with a marker at or above `offset`, or the number of pages. */
