@@ -65,15 +65,6 @@ function orderBy<Read>(cold: Read[], from: number, findTime: (read: Read) => num
   for (const [rank, { read }] of timed.toSorted((left, right) => left.time - right.time).entries()) cold[timed[rank]!.at] = read;
 }
 
-/**
- * Returns whether a read has stopped at `nextOffset` with further records in a later window of the WAL. The response must then not wait for
- * `minBytes`. A window may have 15 kB of the partition, so a consumer that wants 64 kB would wait in every Fetch, however far it is behind.
- */
-export function endsWithWalWindow({ log, fromOffset, seenEnd }: ColdRead, nextOffset: number): boolean {
-  const window = nextOffset < seenEnd ? log?.findWalWindow(fromOffset) : undefined;
-  return window !== undefined && window !== log?.findWalWindow(nextOffset);
-}
-
 const rotationsByConnection = new WeakMap<ConnectionView, ColdRotation>();
 
 /**

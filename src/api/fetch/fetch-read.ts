@@ -25,7 +25,7 @@ import type { RequestContext } from "../handler.ts";
 import { isAllowed, mayUseRecords, PERMISSIONS } from "../permissions.ts";
 import { codeForEpoch, codeOfUnavailable, findServedLog } from "../served-log.ts";
 import type { ApiServices } from "../services.ts";
-import { beginInRotation, endsWithWalWindow, findColdRotation, orderByAge } from "./cold-rotation.ts";
+import { beginInRotation, findColdRotation, orderByAge } from "./cold-rotation.ts";
 
 type Services = Pick<ApiServices, "authorizer" | "clock" | "config" | "logger" | "metadata" | "partitions">;
 
@@ -116,6 +116,11 @@ export function releaseRead(read: FetchRead): void {
  */
 export function isInLastGap({ errorCode, slice, target, fromOffset, seenEnd }: TargetRead): boolean {
   return errorCode === ErrorCodes.NONE && slice === undefined && fromOffset > target.fetchOffset && fromOffset >= seenEnd;
+}
+
+/** Returns whether the log has records behind those that were read. */
+export function isBehind({ log, errorCode, slice, fromOffset, seenEnd }: TargetRead): boolean {
+  return log !== undefined && errorCode === ErrorCodes.NONE && (slice?.nextOffset ?? fromOffset) < seenEnd;
 }
 
 /**
@@ -435,6 +440,7 @@ function tryReadOne(read: FetchRead, one: TargetRead & { log: PartitionLog }, op
     slice.release();
     slice = one.log.tryRead(one.fromOffset, bounds);
   }
+  one.isCold = slice === undefined;
   if (slice === undefined) return false;
   take(read, one, one.log, slice, options.isReadCommitted);
   return true;
@@ -530,7 +536,6 @@ async function readColdOne(
 ): Promise<void> {
   if (!isReadable(one)) return;
   const { log } = one;
-  one.isCold = true;
   const { context, isReadCommitted, streamsInRotation } = options;
   const signal = context.connection.closed;
   const maxBytes = Math.max(0, Math.min(one.target.maxBytes, share));
@@ -548,7 +553,6 @@ async function readColdOne(
       const isPurged = log.purgedEndOffset !== purgedEndOffset && fromOffset < log.purgedEndOffset;
       const isStale = !checkLogStart(one, log) || one.fromOffset > fromOffset || (isReadCommitted && (isPurged || !log.isServing));
       const isGap = slice.sizeBytes === 0 && slice.nextOffset > fromOffset;
-      if (!isStale && !isGap && endsWithWalWindow(one, slice.nextOffset)) one.isUrgent = true;
       if (!isStale && !isGap) return take(read, one, log, slice, isReadCommitted);
       if (!isStale) one.fromOffset = slice.nextOffset;
       slice.release();

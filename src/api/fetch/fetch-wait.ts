@@ -1,6 +1,6 @@
 /**
- * The long poll of a Fetch. It reads this broker's partitions (`fetch-read.ts`), and waits and reads again until it has `minBytes` or the
- * maximum wait has passed.
+ * The long poll of a Fetch. It reads this broker's partitions (`fetch-read.ts`), and waits and reads again until the logs have `minBytes`
+ * or the maximum wait has passed.
  *
  * A broker that a failover has fenced must not mislead consumers. OFFSET_OUT_OF_RANGE and a diverging epoch make a consumer move its
  * position, so the broker proves that it is not fenced before it sends either. For a response without records, a valid lease is enough. The
@@ -16,6 +16,7 @@ import {
   type FetchReadOptions,
   type FetchTarget,
   hasFailedToOpen,
+  isBehind,
   isInLastGap,
   isOutdated,
   mayRead,
@@ -74,7 +75,8 @@ export async function readWhenEnough(
     const hasWoken = session?.hasWoken === true;
     if (findSession(wanted)?.settle(read.reads) !== true) session = undefined;
     const hasOnlyGaps = read.bytes === 0 && read.reads.some(isInLastGap);
-    const isEnough = hasOnlyGaps ? context.apiVersion >= PASSES_GAPS_FROM_VERSION : read.bytes >= minBytes;
+    const availableBytes = read.bytes === 0 || read.bytes >= minBytes ? read.bytes : measureAvailable(read);
+    const isEnough = hasOnlyGaps ? context.apiVersion >= PASSES_GAPS_FROM_VERSION : availableBytes >= minBytes;
     const leftMs = deadlineMs + (hasOnlyGaps && maxWaitMs > 0 ? GAP_DELAY_MS : 0) - clock.monotonicMs();
     const isCutShort = stopWaiting.aborted || waiters.isDraining;
     const hasLogs = hasWoken || session?.hasSleepers === true || read.reads.some(isOwned);
@@ -88,13 +90,28 @@ export async function readWhenEnough(
         coverGaps(read, options.maxBytes, services.crc32c);
       return read;
     }
-    const missingBytes = Math.max(minBytes - read.bytes, 1);
+    const missingBytes = Math.max(minBytes - availableBytes, 1);
     const hasMoved = hasWoken || (reading instanceof Promise && isOutdated(read, isReadCommitted));
     const logs: Awaitable[] = session === undefined ? listLogs(read) : [session];
     releaseRead(read);
     if (!("session" in wanted)) former = read;
     if (!hasMoved) await waiters.wait(logs, missingBytes, leftMs, stopWaiting, isReadCommitted);
   }
+}
+
+/**
+ * Returns the bytes that count towards `minBytes`. As in Kafka, the backlog counts, and not what fits into the response. A partition that
+ * was not read to its end counts with its own limit. If its records are not in memory, the fetch does not wait at all, like one in an older
+ * segment of Kafka's log. Such a read may end after a few kilobytes, however far the consumer is behind.
+ */
+function measureAvailable({ reads }: FetchRead): number {
+  let bytes = 0;
+  for (const one of reads) {
+    const sizeBytes = one.slice?.sizeBytes ?? 0;
+    if (!isBehind(one)) bytes += sizeBytes;
+    else bytes += one.isCold ? Number.POSITIVE_INFINITY : Math.max(sizeBytes, one.target.maxBytes);
+  }
+  return bytes;
 }
 
 const isOwned = (one: TargetRead): boolean => one.log !== undefined || hasFailedToOpen(one);

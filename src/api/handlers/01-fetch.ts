@@ -38,7 +38,7 @@ import { CLOSING_EPOCH, OPENING_EPOCH } from "../../protocol/session-epoch.ts";
 import type { Counter } from "../../telemetry/telemetry.ts";
 import { listNodeEndpoints } from "../answers.ts";
 import { describePartition, groupByTopic } from "../fetch/fetch-answer.ts";
-import { type FetchRead, type FetchTarget, releaseRead, type TargetRead, UNKNOWN_ENDS } from "../fetch/fetch-read.ts";
+import { type FetchRead, type FetchTarget, isBehind, releaseRead, type TargetRead, UNKNOWN_ENDS } from "../fetch/fetch-read.ts";
 import { FetchSessions, NO_SESSION, type OpenFetch } from "../fetch/fetch-sessions.ts";
 import { countTargets, listForgotten, listTargets } from "../fetch/fetch-targets.ts";
 import { type FetchWaitServices, readWhenEnough } from "../fetch/fetch-wait.ts";
@@ -206,10 +206,10 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
 /** Lists the logs in which the consumer still lags, because the response does not reach their end. Returns undefined if there are none. */
 function listBehind({ reads }: FetchRead): PartitionLog[] | undefined {
   let logs: PartitionLog[] | undefined;
-  for (const { log, slice, errorCode, fromOffset, seenEnd } of reads) {
-    if (log === undefined || errorCode !== ErrorCodes.NONE || (slice?.nextOffset ?? fromOffset) >= seenEnd) continue;
+  for (const one of reads) {
+    if (!isBehind(one)) continue;
     logs ??= [];
-    logs.push(log);
+    logs.push(one.log!);
   }
   return logs;
 }

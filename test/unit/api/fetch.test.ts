@@ -260,6 +260,21 @@ describe("Fetch", () => {
     });
   });
 
+  test.each<[string, string, Ask, Fields, number]>([
+    ["fills its partition's limit with whole batches", "returns", { maxBytes: 1_500 }, { minBytes: 1_500 }, 0],
+    ["fills the response's limit with whole batches", "returns", {}, { minBytes: 1_500, maxBytes: 1_500 }, 0],
+    ["is in older records, which are read in small parts", "returns", { maxBytes: 1_500 }, { minBytes: 100_000 }, 3],
+    ["can never get its minimum within its partition's limit", "waits", { maxBytes: 1_500 }, { minBytes: 1_501 }, 0],
+    ["has read older records to their end", "waits", {}, { minBytes: 100_000 }, 3],
+  ])("a lagging fetch that %s %s", async (_, outcome, limits, fields, coldBelow) => {
+    const api = await harness();
+    for (let count = 0; count < 3; count++) await produce(api, 0, 1, 1_000);
+    api.storage.stream(api.metadata.topics.get("t")!.topicId, 0).coldBelow = coldBelow;
+    const fetching = fetch(api, ask([limits], { maxWaitMs: 500, ...fields }));
+    for (let count = 0; count < 4; count++) await settle();
+    expect([Bun.peek.status(fetching), api.waiters.size]).toEqual(outcome === "waits" ? ["pending", 1] : ["fulfilled", 0]);
+  });
+
   test("a fetch holds nothing while it waits", async () => {
     const api = await harness();
     await produce(api, 0);
