@@ -1,7 +1,7 @@
-// Watches: test/conformance/support/relayed src/api/relay/client-routes.ts
+// Watches: test/conformance/support/relayed src/zones/routes/relay-addresses.ts
 /**
  * The tests of real clients and admin tools pass through relays too. `conformance/kafka/relayed.test.ts` runs a short part at each commit,
- * so this file watches only the routes of clients.
+ * so this file watches only the addresses that clients get.
  */
 import { expect } from "bun:test";
 import { hasKafkaTools, noKafkaTools } from "../../conformance/support/clients.ts";

@@ -4,8 +4,7 @@ import { Kafka, logLevel, Partitioners } from "kafkajs";
 const [bootstrap = "", topic = "", count, clientId = "", rackId = ""] = process.argv.slice(2);
 const kafka = new Kafka({ brokers: [bootstrap], clientId, logLevel: logLevel.NOTHING });
 
-// Without a short `metadataMaxAge` it stays with a relay that is gone, as docs/scaling.md says.
-const consumer = kafka.consumer({ groupId: topic, rackId, metadataMaxAge: 5000, maxWaitTimeInMs: 500 });
+const consumer = kafka.consumer({ groupId: topic, rackId, maxWaitTimeInMs: 500 });
 consumer.on(consumer.events.CRASH, ({ payload }) => {
   if (!payload.restart) console.log(`failed ${payload.error}`);
 });

@@ -2,6 +2,7 @@
 import { KafkaConnection } from "../../../support/kafka-connection.ts";
 import { WeirProcess } from "../../../support/weir-process.ts";
 import { type Shape, startRelayed } from "./relayed-cluster.ts";
+import { openRouted } from "./routed-connection.ts";
 
 const shape = JSON.parse(process.env.TEST_RELAYED_SHAPE!) as Shape;
 const startAlone = WeirProcess.start;
@@ -12,7 +13,4 @@ WeirProcess.start = (options) => {
   return brokers !== undefined || store === "memory:" ? startAlone(options) : startRelayed(options, shape);
 };
 
-const open = KafkaConnection.open;
-
-// Raw requests follow no preferred read replica. So they are in the zone of broker 1, which relays them for the other leaders.
-KafkaConnection.open = async (...address) => Object.assign(await open(...address), { clientId: "zone=a,weir-test" });
+KafkaConnection.open = openRouted;

@@ -1,23 +1,26 @@
 /**
  * Turns the single broker of a test into a cluster whose clients use relays. The test keeps its `WeirProcess`, which is broker 1.
  *
- * | Broker | Zone | Role                                                                                         |
- * |--------|------|----------------------------------------------------------------------------------------------|
- * | 1      | a    | It leads partitions, and is every coordinator. It relays raw requests for all other leaders. |
- * | 2      | c    | It leads partitions.                                                                         |
- * | 3      | b    | It is a relay, and leads nothing. All clients are in zone b by their address.                |
- * | 4      | b    | Only with two brokers in the zone. It is the relay of one leader, and leads partitions too.  |
+ * | Broker | Zone | Role                                                                             |
+ * |--------|------|----------------------------------------------------------------------------------|
+ * | 1      | a    | It leads partitions, and is every coordinator.                                   |
+ * | 2      | c    | It leads partitions.                                                             |
+ * | 3      | b    | It is a relay, and leads nothing. All clients are in zone b by their address.    |
+ * | 4      | b    | Only with two brokers in the zone. It leads partitions, and is a relay too.      |
  *
  * When the test stops or kills its broker, the others end with it. They return at their ports when it starts again in the same folder.
  */
 import { join } from "node:path";
+import { COSTS_CALL } from "../../../../src/protocol/cost-report.ts";
+import { describeClusterApi, newDescribeClusterRequest } from "../../../../src/protocol/messages/describe-cluster.ts";
 import { findCoordinatorApi, newFindCoordinatorRequest } from "../../../../src/protocol/messages/find-coordinator.ts";
 import { waitUntil } from "../../../chaos/cluster/stage.ts";
-import { KafkaConnection } from "../../../support/kafka-connection.ts";
 import { getFreePortRun } from "../../../support/ports.ts";
 import { readMetadata } from "../../../support/raw-client.ts";
 import { mustRunTool } from "../../../support/tools.ts";
-import { sumMetric, type WeirOptions, WeirProcess, weirExecutable } from "../../../support/weir-process.ts";
+import { type WeirOptions, WeirProcess, weirExecutable } from "../../../support/weir-process.ts";
+import { getRelayPorts, waitForRoutes } from "../zoned-brokers.ts";
+import { openPlain } from "./routed-connection.ts";
 
 export interface Shape {
   readonly brokersInZone: 1 | 2;
@@ -27,10 +30,14 @@ export interface Shape {
   readonly hasOneLeader: boolean;
 }
 
-/** It begins a line of the output that has the bytes of records which the relays of zone b have carried. */
+/** They begin lines of the output that have bytes of records. Those have passed a relay, or have crossed zones without one. */
 export const RELAYED_BYTES = "relayed bytes: ";
+export const DIRECT_BYTES = "direct bytes: ";
 
 const ZONES = ["a", "c", "b", "b"];
+const CLIENT_ZONE = "b";
+/** Enough for two owners with four listeners. */
+const RELAY_PORTS = 8;
 const EMPTY_RELAY = 3;
 /** The keys of a group, a transaction and a share partition, by Kafka's type of key. */
 const COORDINATOR_KEYS = ["group", "transaction", "group:AAAAAAAAAAAAAAAAAAAAAQ:0"];
@@ -42,6 +49,7 @@ const startBroker = WeirProcess.start;
 /** A broker's ports, by those that the test has given to broker 1. */
 type Ports = Map<number | string, number>;
 const portsByFolder = new Map<string, Ports[]>();
+const relayPortsByBroker = new WeakMap<Ports, string>();
 
 function makeOptions(options: WeirOptions, { relay }: Shape, nodeId: number, ports: Ports): WeirOptions {
   const { folder, settings = {}, kafkaPort = 0 } = options;
@@ -59,10 +67,11 @@ function makeOptions(options: WeirOptions, { relay }: Shape, nodeId: number, por
     kafkaPort: getPort(kafkaPort),
     httpPort: getPort((nodeId === 1 && options.httpPort) || "http"),
     settings: {
-      // The harness reads /metrics without a login.
-      ...(`${listeners},${settings["listener.security.protocol.map"]}`.includes("SASL") && { "console.access": "open" }),
       ...settings,
-      ...{ "zone.relay": relay, "zone.parcels": "false", "zone.subnets": "b=127.0.0.0/8" },
+      ...{ "zone.relay": relay, "zone.subnets": `${CLIENT_ZONE}=127.0.0.0/8` },
+      ...(ZONES[nodeId - 1] === CLIENT_ZONE && {
+        "zone.relay.ports": relayPortsByBroker.getOrInsertComputed(ports, () => getRelayPorts(RELAY_PORTS)),
+      }),
       ...{ "node.id": `${nodeId}`, "broker.rack": ZONES[nodeId - 1]!, "cluster.brokers": "many", "auto.leader.rebalance.enable": "false" },
       listeners: `${listeners},${LISTENER}://127.0.0.1:${getPort(LISTENER)}`,
       "listener.security.protocol.map": `${protocols},${LISTENER}:PLAINTEXT`,
@@ -74,7 +83,7 @@ function makeOptions(options: WeirOptions, { relay }: Shape, nodeId: number, por
 
 /** Internal topics stay where they were created, so raw requests find their coordinator at broker 1. */
 async function createCoordinators(port: number): Promise<void> {
-  using connection = await KafkaConnection.open(port);
+  using connection = await openPlain(port);
   for (const [keyType, key] of COORDINATOR_KEYS.entries()) {
     await waitUntil(`broker 1 coordinates ${key}`, async () => {
       const request = newFindCoordinatorRequest({ keyType, coordinatorKeys: [key] });
@@ -84,19 +93,25 @@ async function createCoordinators(port: number): Promise<void> {
 }
 
 async function waitForLeaders(port: number, brokerCount: number): Promise<void> {
-  using connection = await KafkaConnection.open(port);
+  using connection = await openPlain(port);
   await waitUntil("all brokers serve their partitions", async () => {
     const { brokers, topics } = await readMetadata(connection, null);
     return brokers.length === brokerCount && topics.every(({ partitions }) => partitions.every(({ leaderId }) => leaderId >= 0));
   });
 }
 
+/** After a restart, clients may rightly reach a leader before its relay is back. So only a new cluster reports direct bytes. */
+async function reportBytes(port: number, isNew: boolean): Promise<void> {
+  using connection = await openPlain(port);
+  const request = newDescribeClusterRequest({ unknownTaggedFields: COSTS_CALL.request.write(undefined) });
+  const { relay, topics } = COSTS_CALL.answer.read(await connection.request(describeClusterApi, 2, request))!.zones!;
+  console.error(`${RELAYED_BYTES}${relay!.laneBytes + relay!.bucketBytes}`);
+  for (const { produced, fetched, onLanes = { produced: 0, fetched: 0 } } of isNew ? topics : [])
+    console.error(`${DIRECT_BYTES}${produced.crossed - onLanes.produced + fetched.crossed - onLanes.fetched}`);
+}
+
 /** Lets the other brokers end with `first`. In a stop they go before it, so that it keeps the coordinators. */
-function endTogether(first: WeirProcess, others: readonly WeirProcess[]): void {
-  const report = async (): Promise<void> => {
-    for (const relay of others.slice(1).filter(({ hasExited }) => !hasExited))
-      console.error(`${RELAYED_BYTES}${sumMetric(await relay.metrics(), "weir_relay_bytes_total") ?? 0}`);
-  };
+function endTogether(first: WeirProcess, others: readonly WeirProcess[], report: () => Promise<void>): void {
   const [stop, kill] = [first.stop.bind(first), first.kill.bind(first)];
   first.stop = async (timeoutMs) => {
     await report();
@@ -130,7 +145,13 @@ export async function startRelayed(given: WeirOptions, shape: Shape): Promise<We
   const bootstrap = `127.0.0.1:${harnessPorts[0]}`;
   for (const nodeId of shape.hasOneLeader ? others.map((_, index) => index + 2) : [EMPTY_RELAY])
     await mustRunTool([weirExecutable, "cluster", "drain", `${nodeId}`, "--keep-empty", "--bootstrap-server", bootstrap]);
-  endTogether(first!, others);
+  for (const port of shape.relay === "all" ? harnessPorts : []) {
+    using connection = await openPlain(port);
+    await waitForRoutes(connection, CLIENT_ZONE, harnessPorts);
+  }
+  endTogether(first!, others, async () => {
+    for (const [index, { hasExited }] of [first!, ...others].entries()) if (!hasExited) await reportBytes(harnessPorts[index]!, isNew);
+  });
   unlessStarted.move();
   return first!;
 }

@@ -11,7 +11,7 @@ import { parseArgs } from "node:util";
 import { listTestCases, type TestCase } from "../../../../scripts/lib/junit.ts";
 import { repositoryRoot, runTool } from "../../../support/tools.ts";
 import { RELAYED_FILES, type RelayedFile } from "./files.ts";
-import { RELAYED_BYTES, type Shape } from "./relayed-cluster.ts";
+import { DIRECT_BYTES, RELAYED_BYTES, type Shape } from "./relayed-cluster.ts";
 
 const LOG_FOLDER = join(repositoryRoot, "build", "test", "relayed");
 const TEST_MS = 300_000;
@@ -42,6 +42,10 @@ function isSameFailure(relayed: TestCase, direct: TestCase | undefined): boolean
   return differences.length > 0 && Bun.deepEquals(differences, listDifferences(direct?.message ?? ""));
 }
 
+function sumBytes(output: string, start: string): number {
+  return output.split("\n").reduce((sum, line) => sum + (line.startsWith(start) ? Number(line.slice(start.length)) : 0), 0);
+}
+
 /** Prints the file's counts, and returns its problems. */
 export async function runRelayed(chosen: RelayedFile, brokersInZone: Shape["brokersInZone"]): Promise<string[]> {
   const { file, expectsOneBroker = false, readsLog = false } = chosen;
@@ -61,9 +65,9 @@ export async function runRelayed(chosen: RelayedFile, brokersInZone: Shape["brok
   }
   if (tests.length === 0 || exitCode !== Number(tests.some(({ outcome }) => outcome === "failed")))
     problems.push(`it ended with exit code ${exitCode} after ${tests.length} tests:\n${output.slice(-SHOWN_CHARACTERS)}`);
-  const lines = output.split("\n").filter((line) => line.startsWith(RELAYED_BYTES));
-  const bytes = lines.reduce((sum, line) => sum + Number(line.slice(RELAYED_BYTES.length)), 0);
+  const [bytes, directBytes] = [sumBytes(output, RELAYED_BYTES), sumBytes(output, DIRECT_BYTES)];
   if (!(bytes > 0)) problems.push("no record went through a relay");
+  if (directBytes !== 0) problems.push(`${directBytes} bytes of records crossed zones without a relay`);
   const result = `${counts.passed} passed, ${counts.same} as without relays, ${problems.length} problems, ${bytes} bytes relayed`;
   console.log(`${file}, ${brokersInZone} in the zone: ${result} in ${Math.round((performance.now() - beganMs) / 1000)} s`);
   return problems.map((problem) => `${file}: ${problem}`);
