@@ -27,7 +27,7 @@ import { ParcelWriter, type ParcelWriterOptions } from "./parcels/parcel-writer.
 import { TailShipper } from "./parcels/tail-shipper.ts";
 import { ZoneStores, type ZoneStoresOptions } from "./parcels/zone-stores.ts";
 import { RelayBuffers } from "./relay-buffers.ts";
-import { ANNOUNCE_AFTER_MS, RelayAddresses } from "./routes/relay-addresses.ts";
+import { RelayAddresses } from "./routes/relay-addresses.ts";
 import { RelayClaims, type RelayClaimsOptions } from "./routes/relay-claims.ts";
 import { RelayPorts, type RelayPortsOptions } from "./routes/relay-ports.ts";
 import { WayChoice } from "./way-choice.ts";
@@ -51,8 +51,10 @@ export interface RelayOptions
 
 const CHECK_EVERY_MS = 1_000;
 const DRAIN_CHECK_MS = 50;
-/** The steps of a relay's stop take at most this long. Clients need the second one to read their new addresses. */
-const DRAIN_MS = { routes: 4_000, clients: ANNOUNCE_AFTER_MS + 1_000, connections: 2_000, refresh: 500 };
+/** The steps of a relay's stop take at most this long. franz-go may need 5 s before it reads the new addresses. */
+const DRAIN_MS = { routes: 4_000, clients: 7_000, connections: 2_000, refresh: 500 };
+/** The clients have left a stopping relay when none has sent a byte for this long. */
+const QUIET_MS = 1_200;
 const COUNTED_WAYS = ["Produce parcel", "Produce lane", "Produce peer", "Fetch parcel", "Fetch segment", "Fetch lane", "Fetch peer"];
 const MEBIBYTE = 1024 * 1024;
 const ROOM_BYTES = { least: 8 * MEBIBYTE, most: 64 * MEBIBYTE };
@@ -172,7 +174,7 @@ export class Relay {
     this.#checkSoon();
     if (isFinished()) return;
     await this.#waitFor(() => this.#claims.listOwn().length === 0, DRAIN_MS.routes, untilMs);
-    await this.#waitFor(() => false, DRAIN_MS.clients, untilMs);
+    await this.#awaitQuiet(untilMs - DRAIN_MS.refresh);
     for (const port of this.#ports.list()) this.#ports.close(port);
     for (const end of this.#outbound.listEnds()) end.leave();
     await this.#waitFor(isFinished, DRAIN_MS.connections, untilMs);
@@ -226,6 +228,18 @@ export class Relay {
       },
       onDamaged: (reason) => logger.warn("peer.stream-damaged", `a lane was closed, because it has delivered ${reason}`, { kind: "relay" }),
     };
+  }
+
+  async #awaitQuiet(untilMs: number): Promise<void> {
+    const { clock, config } = this.#options;
+    const [beganMs, lingerMs] = [clock.monotonicMs(), config.getNumber("drain.linger.ms")];
+    let heard = { count: this.#outbound.heardCount, atMs: beganMs };
+    const isQuiet = (): boolean => {
+      const nowMs = clock.monotonicMs();
+      if (heard.count !== this.#outbound.heardCount) heard = { count: this.#outbound.heardCount, atMs: nowMs };
+      return nowMs - heard.atMs >= QUIET_MS && nowMs - beganMs >= lingerMs;
+    };
+    await this.#waitFor(isQuiet, Math.max(DRAIN_MS.clients, lingerMs), untilMs);
   }
 
   async #waitFor(isDone: () => boolean, withinMs: number, untilMs = Number.POSITIVE_INFINITY): Promise<void> {

@@ -29,6 +29,8 @@ const UNUSED_MS = 10_000;
 const STUCK_MS = 5_000;
 
 export class OutboundLanes {
+  /** Rises whenever a client's bytes arrive. */
+  heardCount = 0;
   readonly #options: OutboundLanesOptions;
   readonly #lanes = new Map<number, Outbound>();
   readonly #facts: LastingFacts;
@@ -62,7 +64,8 @@ export class OutboundLanes {
     else if (!client.isTls) open();
     return {
       secured: open,
-      data(chunk) {
+      data: (chunk) => {
+        this.heardCount += 1;
         meter?.noteReceived(chunk.length);
         end?.data(chunk);
       },

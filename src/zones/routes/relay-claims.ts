@@ -38,8 +38,8 @@ const CLAIM_WITHIN_MS = 2_000;
 const STEADY_MS = 5_000;
 /** Clients read the addresses at least every 5 minutes. An address is reserved for twice as long, and so is the route of a stopped owner. */
 const REMEMBERED_MS = 600_000;
-/** Responses still name a former port for a moment. */
-const PORT_KEPT_MS = 500;
+/** franz-go takes a coordinator's address only from Metadata, and lets 5 s pass between two such requests. It needs the former port until then. */
+const PORT_KEPT_MS = 10_000;
 const WRITE_DEADLINE_MS = 5_000;
 
 export class RelayClaims {
@@ -110,7 +110,8 @@ export class RelayClaims {
     const used = new Set<string>();
     for (const { name, owner, addresses: ofListeners } of addresses.routes) {
       const broker = image.getBroker(owner);
-      if (broker !== undefined && isRunning(broker)) used.add(name);
+      if (broker === undefined || !isRunning(broker)) continue;
+      used.add(name);
       for (const [listenerName, address] of ofListeners) used.add(toPortEntry({ ...address, owner, listenerName })[0]);
     }
     const { routes, ports } = addresses.readEntries(image);

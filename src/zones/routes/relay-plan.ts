@@ -1,8 +1,8 @@
 /** Divides the brokers of other zones among the relays of one zone. Each relay computes the same plan, and claims its part. */
 
 /**
- * A route stays with its relay, unless that has this many more than another one. With 3, a new broker of a balanced zone moves no address.
- * But after a rolling restart, one broker does not keep all routes.
+ * A route stays with its relay, unless that has this many more than another one. So few addresses move when a broker is added,
+ * and after a rolling restart one event loop does not keep all routes.
  */
 const MOVED_FROM_LEAD = 3;
 
