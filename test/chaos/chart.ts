@@ -233,7 +233,8 @@ async function run(hosts: Hosts, devices: ReadonlyMap<string, string>): Promise<
 
   await release.apply(values, [], getReleasedChart(LAST_VERSION));
   await kubelet.waitForPods(ZONES.length);
-  const brokers = await hosts.weir(["cluster", "brokers", "--bootstrap-server", hosts.bootstrap]);
+  const listBrokers = () => hosts.weir(["cluster", "brokers", "--bootstrap-server", hosts.bootstrap]);
+  const brokers = await listBrokers();
   say(`installed\n${brokers.trimEnd()}`);
   check(
     ZONES.every((zone) => brokers.includes(` ${zone} `)),
@@ -244,7 +245,8 @@ async function run(hosts: Hosts, devices: ReadonlyMap<string, string>): Promise<
     return status.expectedPods === ZONES.length && status.disruptionsAllowed === 1;
   });
   if (isStateful) {
-    await waitUntil("each mirror has a holder", () => hosts.hasHolders());
+    // The external listener has a login, so /metrics needs one too.
+    await waitUntil("each mirror has a holder", async () => (await listBrokers()).match(/#\d+ on broker /g)?.length === ZONES.length);
     await useExternalListener(cluster, login);
   }
   const findings = await runUnderLoad(cluster);
