@@ -256,7 +256,7 @@ groups:
           runbook: docs/alerts.md#page-unreadable
 
       - alert: WeirRequestErrors
-        expr: sum by (job, instance, reason) (rate(weir_connections_closed_by_broker_total{reason!~"idle|retry-order"}[5m])) > 0.1
+        expr: sum by (job, instance, reason) (rate(weir_connections_closed_by_broker_total{reason!~"idle|former-address"}[5m])) > 0.1
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -392,7 +392,7 @@ groups:
 
       - alert: WeirRelayedBytesCross
         expr: >-
-          sum by (job, instance) (rate(weir_relay_bytes_total{way="peer",api!="ShareFetch"}[10m]))
+          sum by (job, instance) (rate(weir_relay_bytes_total{way="peer"}[10m]))
           / sum by (job, instance) (rate(weir_relay_bytes_total[10m])) > 0.05
         for: 15m
         labels: { severity: warning }

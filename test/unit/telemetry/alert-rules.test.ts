@@ -26,6 +26,7 @@ type Broker = Readonly<Record<string, number | string | undefined>>;
 const mark = (name: string): string => `weir_broker_mark{mark="${name}"}`;
 const moves = (reason: string): string => `weir_balance_moves_total{reason="${reason}"}`;
 const relayed = (way: string): string => `weir_relay_bytes_total{way="${way}"}`;
+const closed = (reason: string): string => `weir_connections_closed_by_broker_total{reason="${reason}"}`;
 const letters = (result: string): string => `weir_share_dead_letters_total{result="${result}"}`;
 const errors = (cause: string): string => `weir_request_errors_total{api="Produce",error="ANY",cause="${cause}"}`;
 const link = (metric: string): string => `weir_link_${metric}{link="east"}`;
@@ -152,6 +153,8 @@ const cases: Readonly<Record<string, readonly [readonly Broker[], ...string[]]>>
   "a fresh certificate for seven days": [first(certificate(7, 5.25))],
   "a certificate for seven days on its last day": [first(certificate(1, -0.75)), "WeirCertificateExpires a"],
   "a certificate with seven days left and no metric of its renewal": [first(certificate(7)), "WeirCertificateExpires a"],
+  "connections that end with a bad frame": [first({ [closed("frame-size")]: `0+60x${MINUTES}` }), "WeirRequestErrors a"],
+  "connections that follow a change of relays": [first({ [closed("former-address")]: `0+60x${MINUTES}` })],
   "nothing is relayed": [all({ [relayed("parcel")]: 0 })],
 };
 
