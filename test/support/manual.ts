@@ -20,7 +20,7 @@ export function readSection(name: string, heading: string): string {
 
 /** The settings of relays that have a fixed value in the recommended set-up. */
 export function readRecommendedRelays(): Record<string, string> {
-  const rows = [...readSection("production.md", "## The recommended set-up").matchAll(/^\| `(zone\.\w+)=(\w+)` /gm)];
+  const rows = [...readSection("production.md", "## The recommended set-up").matchAll(/^\| `(zone\.[\w.]+)=([\w-]+)` /gm)];
   if (rows.length === 0) throw new Error("docs/production.md recommends no setting of relays");
   return Object.fromEntries(rows.map(([, key, value]) => [key, value]));
 }

@@ -171,12 +171,13 @@ async function expectSeveralBrokers(reader: Reader, { all, clients }: Hosts): Pr
   for (const row of rows) await reader.type(clients, "weir cluster brokers --command-config admin.properties", [row]);
 }
 
-/** The brokers know the zone of the admin machine from its address, and the topic has relays without a setting of its own. */
+/** The brokers know the zone of the admin machine from its address, and its records cross zones through a relay. */
 async function expectRelayedClient(reader: Reader, { clients }: Hosts): Promise<void> {
   const output = await reader.type(clients, "weir cluster cost --output json --command-config admin.properties");
   const { zones }: { zones: ZoneCosts } = JSON.parse(output);
-  const { relay, produced, fetched } = zones.topics.find(({ name }) => name === "orders")!;
-  expect([relay, produced.unknown, fetched.unknown]).toEqual(["all", 0, 0]);
+  const { laneBytes, produced, fetched } = zones.topics.find(({ name }) => name === "orders")!;
+  expect([produced.unknown, fetched.unknown]).toEqual([0, 0]);
+  expect(laneBytes).toBeGreaterThan(0);
   for (const { local, crossed, relayed } of [produced, fetched]) expect(local + crossed + relayed).toBeGreaterThan(0);
 }
 

@@ -1,9 +1,16 @@
 /** production.md defines the recommended set-up once. The tests of the chart and of the template check that those follow it too. */
 import { expect, test } from "bun:test";
 import { readRecommendedRelays, readSection } from "../../support/manual.ts";
+import { load } from "../config/config-rig.ts";
 
 test("the recommended set-up has relays without parcels", () => {
-  expect(readRecommendedRelays()).toEqual({ "zone.relay": "all", "zone.parcels": "false" });
+  const { config } = load({ lines: Object.entries(readRecommendedRelays()).map((entry) => entry.join("=")) });
+  expect([config.get("zone.relay"), config.get("zone.parcels")]).toEqual(["all", "false"]);
+});
+
+test("the page opens the ports of relays to all that may use Kafka's port", () => {
+  const row = `| ${readRecommendedRelays()["zone.relay.ports"]?.replace("-", " to ")} | the same as 9092 |`;
+  expect(readSection("production.md", "## 1. Machines and buckets")).toContain(row);
 });
 
 test.each([
