@@ -115,18 +115,18 @@ Parameters:
     MinValue: 0.1
     MaxValue: 0.9
     Description: The value of weir_cluster_use that the groups aim at.
-  # The defaults of these three must stay, so that an update redirects no client. Known zones alone change what groups assign to their
-  # members, and start relays for topics that have weir.zone.relay.
+  # The defaults of ZoneRelay and ZoneSubnets must stay, so that an update redirects no client. Known zones alone change what groups assign
+  # to their members.
   ZoneRelay:
     Type: String
     Default: none
     AllowedValues: [none, reads, all]
-    Description: The setting zone.relay. all is recommended, with ZoneParcels=false and ZoneSubnets. With reads, consumers use a broker in their own zone. With all, producers do too.
+    Description: all is recommended, with ZoneSubnets. Clients then use brokers in their own zone, on the ports 19100 to 19199, which the stack opens. reads is the same as all.
   ZoneParcels:
     Type: String
-    Default: "true"
+    Default: "false"
     AllowedValues: ["true", "false"]
-    Description: The setting zone.parcels. false is recommended. With true, relayed records go through a bucket while that is cheaper, and take longer.
+    Description: The setting zone.parcels. With true, relayed records go through a bucket while that is cheaper, and take longer.
   ZoneSubnets:
     Type: String
     Default: ""
@@ -176,6 +176,7 @@ Conditions:
   NeedsEndpoint: { Fn::Not: [{ Fn::Equals: [{ Ref: RouteTableIds }, ""] }] }
   HasZoneBuckets: { Fn::And: [{ Fn::Not: [{ Fn::Equals: [{ Ref: ZoneIdA }, ""] }] }, { Fn::Not: [{ Fn::Equals: [{ Ref: ZoneIdB }, ""] }] }] }
   IsAuto: { Fn::Equals: [{ Ref: Wal }, auto] }
+  HasRelays: { Fn::Not: [{ Fn::Equals: [{ Ref: ZoneRelay }, none] }] }
   HasVolumes: { Fn::Or: [{ Condition: IsAuto }, { Condition: HasZoneBuckets }] }
   HasSeveralBrokers: { Fn::Not: [{ Fn::Equals: [{ Ref: BrokersPerInstance }, "1"] }] }
   HasTwoVolumes: { Fn::And: [{ Condition: HasVolumes }, { Condition: HasSeveralBrokers }] }
@@ -401,6 +402,27 @@ Resources:
       FromPort: 9193
       ToPort: { Fn::FindInMap: [Instance, { Ref: BrokersPerInstance }, LastPeerPort] }
 
+  # The range of zone.relay.ports. The console and commands on a broker's machine are clients too.
+  RelayPorts:
+    Type: AWS::EC2::SecurityGroupIngress
+    Condition: HasRelays
+    Properties:
+      GroupId: { Ref: BrokerSecurityGroup }
+      CidrIp: { Ref: ClientCidr }
+      IpProtocol: tcp
+      FromPort: 19100
+      ToPort: 19199
+
+  RelayPortsBetweenBrokers:
+    Type: AWS::EC2::SecurityGroupIngress
+    Condition: HasRelays
+    Properties:
+      GroupId: { Ref: BrokerSecurityGroup }
+      SourceSecurityGroupId: { Ref: BrokerSecurityGroup }
+      IpProtocol: tcp
+      FromPort: 19100
+      ToPort: 19199
+
   # Only for the bootstrap, so the first broker of each instance is enough. Afterwards clients connect to each broker.
   Bootstrap:
     Type: AWS::ElasticLoadBalancingV2::LoadBalancer
@@ -443,6 +465,7 @@ Resources:
       WaitsFor: { Fn::If: [NeedsEndpoint, { Ref: GatewayEndpoint }, nothing] }
       AlsoWaitsFor: { Fn::If: [NeedsExpressEndpoint, { Ref: ExpressEndpoint }, nothing] }
       WaitsForPorts: { Fn::If: [HasSeveralBrokers, [{ Ref: FurtherKafkaPorts }, { Ref: FurtherHttpPorts }, { Ref: FurtherPeerPorts }], nothing] }
+      WaitsForRelayPorts: { Fn::If: [HasRelays, [{ Ref: RelayPorts }, { Ref: RelayPortsBetweenBrokers }], nothing] }
     Properties:
       LaunchTemplateData:
         ImageId: { Ref: ImageId }
@@ -619,6 +642,7 @@ Resources:
                 zone.subnets=$subnets
                 cloud=aws
                 END
+                if [ ${ZoneRelay} != none ]; then echo zone.relay.ports=19100-19199 >> settings; fi
                 if [ -n '${ZoneBuckets}' ]; then echo 'zone.buckets=${ZoneBuckets}${ThirdBucket}' >> settings; fi
                 # The lower of broker.capacity and machine.capacity applies. So the template sets neither if the operator has set one.
                 grep -Eq '^\s*(broker|machine)\.capacity\b' own-settings || print_capacity >> settings

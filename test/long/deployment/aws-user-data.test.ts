@@ -71,7 +71,7 @@ async function launch(hosts: Hosts, { references = {}, volumes = [], settings = 
   for (const [index, { path }] of volumes.entries()) await runOn(host, `mknod -m 0600 ${VOLUMES[index]} b $(stat -c '0x%t 0x%T' ${path})`);
   const userData = renderUserData({
     ...{ "AWS::Region": "eu-central-1", "AWS::StackName": "streams", Bucket: "data", PackageBucket: "packages", SettingsKey: "settings" },
-    ...{ PackageKey: `${PACKAGE}.tar.gz`, PackageSha256: checksum, ZoneRelay: "reads", ZoneSubnets: "auto" },
+    ...{ PackageKey: `${PACKAGE}.tar.gz`, PackageSha256: checksum, ZoneRelay: "all", ZoneSubnets: "auto" },
     ...{ SubnetA: "subnet-a", SubnetB: "subnet-b", SubnetC: "subnet-c", ...references },
   });
   writeFileSync(join(host.diskPath, "user-data"), userData.replace("/dev/sd", "/run/sd"), { mode: 0o755 });
@@ -105,7 +105,7 @@ machineTest(
     expect(written).toContain("\nzone.buckets=zone-a=s3://one/weir?region=eu-central-1,zone-b=s3://two/weir?region=eu-central-1\n");
     expect((await runOn(host, "cat /etc/weir/weir.properties")).stdout).toStartWith("object.store=s3://data/weir?region=eu-central-1\n");
     expect((await runOn(host, "grep ^wal= /etc/weir/weir.properties")).stdout).toBe("wal=s3:\n");
-    expect((await runOn(host, "weir config describe broker 1")).stdout).toMatch(/^zone\.relay +reads /m);
+    expect((await runOn(host, "weir config describe broker 1")).stdout).toMatch(/^zone\.relay\.ports +19100-19199 /m);
     expect((await runOn(host, "curl --silent 127.0.0.1:8080/metrics")).stdout).toMatch(/^weir_broker_capacity_bytes_per_second 65000000$/m);
 
     const { Namespace, MetricName, Dimensions } =

@@ -159,6 +159,7 @@ describe("the zones of clients", () => {
     ...{ "AWS::Region": "us-east-1", "AWS::StackName": "s", Bucket: "data", PackageBucket: "p", PackageKey: "k", PackageSha256: "0" },
     ...SUBNETS,
   };
+  const PORTS = readRecommendedRelays()["zone.relay.ports"];
   const OF_BROKERS = "us-east-1a=10.0.1.0/24,us-east-1b=10.0.2.0/24,us-east-1c=10.0.3.0/24";
   /** The stand-in for the AWS CLI. It prints nothing for a subnet that does not exist. */
   const EC2 = `[ "$1 $2 $3" = "ec2 describe-subnets --filters" ] && case \${4#Name=subnet-id,Values=} in
@@ -178,20 +179,21 @@ describe("the zones of clients", () => {
       "sleep() { SECONDS=$((SECONDS + 200)); }",
       ...(userData.match(/^\w+\(\) \{$.*?^\}$/gms) ?? []),
       ...(userData.match(/^subnets=.*/m) ?? []),
-      ...["cat <<END", ...(userData.match(/^zone\.(?:relay|subnets)=.*/gm) ?? []), "END"],
+      ...["cat <<END", ...(userData.match(/^zone\.subnets=.*/m) ?? []), "END"],
+      /^if .*zone\.relay\.ports=.*/m.exec(userData)![0].replace(" >> settings", ""),
     ];
     const { exitCode, stdout, stderr } = await runTool(["bash", "--norc", "-c", script.join("\n")]);
-    const [, relay, subnets] = /^zone\.relay=(.*)\nzone\.subnets=(.*)\n$/.exec(stdout) ?? [];
+    const [, subnets, ports] = /^zone\.subnets=(.*)\n(?:zone\.relay\.ports=(.*)\n)?$/.exec(stdout) ?? [];
     expect(parseZoneSubnets(subnets ?? "")).toHaveProperty("subnets");
-    return { exitCode, relay, subnets, stderr };
+    return { exitCode, ports, subnets, stderr };
   }
 
   test.each<Record<string, string>>([
     {},
     { ZoneRelay: "reads" },
     { ZoneRelay: "all", ZoneSubnets: "us-east-1a=10.9.0.0/16,subnet-a=fd00:2::/64" },
-  ])("an update of a stack with %j changes neither setting, and does not need EC2 for them", async (previous) => {
-    const kept = { relay: previous.ZoneRelay ?? "none", subnets: previous.ZoneSubnets ?? "" };
+  ])("an update of a stack with %j keeps its relays and subnets, and does not need EC2 for them", async (previous) => {
+    const kept = { ports: previous.ZoneRelay && PORTS, subnets: previous.ZoneSubnets ?? "" };
     expect(await start(previous, "false")).toEqual({ exitCode: 0, ...kept, stderr: "" });
   });
 
@@ -199,17 +201,30 @@ describe("the zones of clients", () => {
     const readme = readFileSync(join(repositoryRoot, "packaging", "aws", "README.md"), "utf8");
     const words = /Create a stack with `(.*?)`/.exec(readme)?.[1]?.split(" ") ?? [];
     const parameters = Object.fromEntries(words.map((word) => word.split("=")));
-    expect(await start(parameters)).toEqual({ exitCode: 0, relay: "all", subnets: OF_BROKERS, stderr: "" });
+    expect(await start(parameters)).toEqual({ exitCode: 0, ports: PORTS, subnets: OF_BROKERS, stderr: "" });
     expect(Resources.Role.Properties.Policies[0].PolicyDocument.Statement).toContainEqual(
       expect.objectContaining({ Effect: "Allow", Action: "ec2:DescribeSubnets" }),
     );
   });
 
-  test.each(["clouds.md", "../packaging/aws/README.md"])("the stack of %s has the recommended set-up", (page) => {
+  test.each(["clouds.md", "../packaging/aws/README.md"])("the stack of %s has the recommended set-up", async (page) => {
     const parameters = Object.fromEntries(Array.from(readPage(page).matchAll(/\b(Zone\w+)=(\w+)/g), ([, name, value]) => [name, value]));
-    const userData = renderUserData({ ...STACK, ...parameters });
-    for (const [key, value] of Object.entries(readRecommendedRelays())) expect(userData).toContain(`\n${key}=${value}\n`);
-    expect(parameters.ZoneSubnets).toBe("auto");
+    expect(await start(parameters)).toMatchObject({ ports: PORTS, subnets: OF_BROKERS });
+    expect(renderUserData({ ...STACK, ...parameters })).toContain("\nzone.relay=all\nzone.parcels=false\n");
+  });
+
+  test("only a stack with relays opens their ports, to clients and brokers, and before an instance starts", () => {
+    const listRules = (ZoneRelay: string) => {
+      const references = { ZoneRelay, ClientCidr: "clients", BrokerSecurityGroup: "brokers" };
+      const of = (expression: Manifest) => evaluate(expression, references) as Manifest;
+      const awaited: Manifest[] = Resources.LaunchTemplate.Metadata.WaitsForRelayPorts["Fn::If"][1];
+      return awaited
+        .map(({ Ref }) => Resources[Ref])
+        .flatMap(({ Condition, Properties }) => (of({ Condition }) ? [of(Properties)] : []))
+        .map((rule) => `${rule.FromPort}-${rule.ToPort} from ${rule.CidrIp ?? rule.SourceSecurityGroupId}`);
+    };
+    const open = [`${PORTS} from clients`, `${PORTS} from brokers`];
+    expect(["none", "reads", "all"].map(listRules)).toEqual([[], open, open]);
   });
 
   test("further subnets are named by their id, or by their zone and network", async () => {
