@@ -1,7 +1,7 @@
 /**
  * The Helm chart on a real control plane, with its pods as processes of the image. `deployment/kubelet.ts` stands in for the nodes.
  * The chart of the last release is installed. Under the load of `hosts.ts`, upgrades with wrong settings fail, a container is killed, an upgrade
- * replaces every pod, a pod is evicted, and two of three pods are removed at once.
+ * replaces every pod and adds relays, a pod is evicted, and two of three pods are removed at once.
  * Needs root, Go, buildah and build/kubernetes.
  *
  *   bun test/chaos/chart.ts deployments|statefulsets [--rate 500] (records a second) [--ready-seconds 20] (minReadySeconds)
@@ -73,8 +73,8 @@ const OTHER_VALUES: readonly Values[] = [
   { zones: ZONES, autoscaling: { kind: "hpa" }, ...STATEFUL_VALUES, external: { enabled: true, type: "NodePort", host: "{nodeIP}" } },
 ];
 
-const upgrade = ({ release, values }: Cluster, settings: Values): Promise<string> =>
-  release.apply({ ...values, settings: { ...(values.settings as Values), ...settings } }, ["--wait", "--timeout=9m"]);
+const upgrade = ({ release, values }: Cluster, settings: Values, others: Values = {}): Promise<string> =>
+  release.apply({ ...values, ...others, settings: { ...(values.settings as Values), ...settings } }, ["--wait", "--timeout=9m"]);
 
 const evict = ({ plane }: Cluster, { manifest: { metadata } }: RunningPod) =>
   plane.ask("POST", `/api/v1/namespaces/${NAMESPACE}/pods/${metadata.name}/eviction`, {
@@ -108,19 +108,22 @@ async function upgradeInVain(cluster: Cluster): Promise<void> {
 const findReadyPod = ({ kubelet }: Cluster): RunningPod => kubelet.pods.find((pod) => pod.isReady)!;
 const killContainer = (cluster: Cluster): Promise<void> => cluster.kubelet.killContainer(findReadyPod(cluster));
 
-async function updatePods(cluster: Cluster): Promise<void> {
+async function updatePods(cluster: Cluster, clients: LoadClients): Promise<void> {
   const { kubelet } = cluster;
   const before = kubelet.pods;
   let fewestServing: number = ZONES.length;
   const watch = setInterval(() => {
     fewestServing = Math.min(fewestServing, kubelet.pods.filter((pod) => pod.isServing).length);
   }, 100);
-  await upgrade(cluster, { "log.retention.hours": 24 }).finally(() => clearInterval(watch));
+  await upgrade(cluster, { "log.retention.hours": 24 }, { zoneRelayPorts: "19100-19199" }).finally(() => clearInterval(watch));
   check(fewestServing >= ZONES.length - 1, `only ${fewestServing} pods served at one time`);
   check(!kubelet.pods.some((pod) => pod.isReady && before.includes(pod)) || !isStateful, "Helm has ended before the rollout");
   kubelet.expectedExitCodes.clear();
   await kubelet.waitForPods(ZONES.length);
   check(!kubelet.pods.some((pod) => before.includes(pod)), "a pod was not replaced");
+  const countRelayed = async () =>
+    Object.values((await clients.describe()).addresses).filter((address) => /:191\d\d$/.test(address)).length;
+  await waitUntil("the clients reach the other zones through a relay", async () => (await countRelayed()) === ZONES.length - 1);
 }
 
 /** As the drain of a node does it. */
@@ -224,7 +227,11 @@ async function run(hosts: Hosts, devices: ReadonlyMap<string, string>): Promise<
     objectStore: { url: hosts.bucket.urlOf(CLUSTER_PREFIX), credentialsSecret: "bucket" },
     zones: ZONES,
     minReadySeconds: Number(flags["ready-seconds"]),
-    settings: { "group.initial.rebalance.delay.ms": 0, "advertised.dns.ttl.ms": DNS_CACHE_MS },
+    settings: {
+      "group.initial.rebalance.delay.ms": 0,
+      "advertised.dns.ttl.ms": DNS_CACHE_MS,
+      "zone.subnets": `${ZONES[0]}=${hosts.clients.address}/32`,
+    },
   };
   const cluster = { hosts, plane, kubelet, release, values };
   const login = await release.addLogin(hosts.clients.diskPath);

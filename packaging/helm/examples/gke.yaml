@@ -5,8 +5,7 @@ objectStore:
   url: gs://my-bucket/weir
 replicas: 3
 # A client uses a relay only if its zone is known. See docs/kubernetes.md#a-pods-zone.
-zoneRelay: all
-zoneParcels: false
+zoneRelayPorts: 19100-19199
 # On spot nodes, take the kind bucket or peer instead, and list the zones in `zones`.
 wal:
   kind: regional

@@ -26,12 +26,12 @@ zoneLabel: topology.kubernetes.io/zone
 # A zone bucket for each of the zones, such as us-east-1a: s3://NAME--use1-az4--x-s3/weir?region=us-east-1.
 # wal.kind=express needs at least two. wal.kind=auto uses them while they are cheaper. So do relays.
 zoneBuckets: {}
-# With several zones, zoneRelay: all and zoneParcels: false are recommended. The defaults differ, so that an upgrade redirects no client.
-# The setting zone.relay: none, reads or all. With reads, consumers use a broker in their own zone. With all, producers do too.
+# The setting zone.relay.ports. With several zones, 19100-19199 is recommended. Clients in Kubernetes then reach the brokers of other zones
+# through a broker of their own zone, on these ports of its pod. Network policies must allow them. The external listener gets no relays.
 # A client's zone must be known for that, for example from zone.subnets in settings. See docs/kubernetes.md#a-pods-zone.
-zoneRelay: none
+zoneRelayPorts: ""
 # The setting zone.parcels. With true, relayed records go through the bucket while that is cheaper, and take about 200 ms longer.
-zoneParcels: true
+zoneParcels: false
 # Brokers in each zone. Not used with autoscaling. A node should get one for every two vCPUs.
 replicas: 1
 

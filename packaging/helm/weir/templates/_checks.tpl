@@ -57,8 +57,18 @@
 {{- end -}}
 {{- $_ := set $zonesByPlace $place $zone -}}
 {{- end -}}
-{{- if and (has $values.zoneRelay (list "reads" "all")) (lt (len $values.zones) 2) (ne $values.wal.kind "regional") -}}
-{{- fail "zoneRelay needs at least two zones. List them in zones." -}}
+{{- /* Helm may reuse the value none, which was the default of 0.7.0. */ -}}
+{{- if has $values.zoneRelay (list "reads" "all") -}}
+{{- fail "zoneRelayPorts has replaced zoneRelay. Turn off the relays of 0.7.0 before you upgrade, as packaging/helm/README.md#upgrade-a-cluster-with-relays says." -}}
+{{- end -}}
+{{- if and $values.zoneRelayPorts (lt (len $values.zones) 2) (ne $values.wal.kind "regional") -}}
+{{- fail "zoneRelayPorts needs at least two zones. List them in zones." -}}
+{{- end -}}
+{{- with $values.zoneRelayPorts -}}
+{{- $range := split "-" . -}}
+{{- if or (gt (int $range._0) (int $range._1)) (gt (int $range._1) 65535) -}}
+{{- fail (printf "zoneRelayPorts=%s is no range of ports. Write the lower port first, as in 19100-19199." .) -}}
+{{- end -}}
 {{- end -}}
 
 {{- if and (include "weir.hasTls" .) (not $values.tls.secretName) -}}
@@ -113,7 +123,9 @@
   "wal" "Use wal.kind."
   "broker.rack" "Use zones."
   "zone.buckets" "Use zoneBuckets."
-  "zone.relay" "Use zoneRelay."
+  "zone.relay" "Use zoneRelayPorts."
+  "zone.relay.ports" "Use zoneRelayPorts."
+  "zone.relay.listeners" "Only clients in Kubernetes can reach the ports of relays."
   "zone.parcels" "Use zoneParcels."
   "drain.timeout.ms" "Use terminationGracePeriodSeconds."
   "listeners" $listeners

@@ -118,12 +118,15 @@ mirror:block:/dev/weir-wal,{{ $remote }}
 {{- $_ = set $all "ssl.keystore.location" "/etc/weir/tls/tls.crt" -}}
 {{- $_ = set $all "ssl.keystore.key.location" "/etc/weir/tls/tls.key" -}}
 {{- end -}}
-{{- if has .Values.zoneRelay (list "reads" "all") -}}
-{{- $_ = set $all "zone.relay" .Values.zoneRelay -}}
+{{- if .Values.zoneRelayPorts -}}
+{{- $_ = set $all "zone.relay.ports" .Values.zoneRelayPorts -}}
+{{- /* This is the default. If it is explicit, a broker refuses to start beside brokers of 0.7.0 that may still have their relays. */ -}}
+{{- $_ = set $all "zone.relay" "all" -}}
+{{- /* The Services of the external listener forward one port, so its clients could not reach a relay. */ -}}
+{{- $_ = set $all "zone.relay.listeners" "INTERNAL" -}}
 {{- end -}}
-{{- /* `helm upgrade --reuse-values` can leave the value out. */ -}}
-{{- if eq (toString .Values.zoneParcels) "false" -}}
-{{- $_ = set $all "zone.parcels" false -}}
+{{- if .Values.zoneParcels -}}
+{{- $_ = set $all "zone.parcels" true -}}
 {{- end -}}
 {{- with .Values.zoneBuckets -}}
 {{- $entries := list -}}

@@ -4,6 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { readEnvironment } from "../../../../src/config/sources/environment.ts";
 import { parseProperties } from "../../../../src/config/sources/properties.ts";
+import { findRelayPorts, listRelayedListeners } from "../../../../src/config/zones/relay-settings.ts";
 import {
   CHART,
   getProperties,
@@ -20,11 +21,13 @@ import { readRecommendedRelays, readSection } from "../../../support/manual.ts";
 import { TemporaryFolder } from "../../../support/temporary.ts";
 import { repositoryRoot, runTool, testIf } from "../../../support/tools.ts";
 import { hasWeir, weirExecutable, weirMissing } from "../../../support/weir-process.ts";
+import { load } from "../../../unit/config/config-rig.ts";
 
 const helmTest = testIf(hasKubernetes, noKubernetes);
 const zones = ["a", "b"];
 const zoneBuckets = { a: "s3://fast--use1-az4--x-s3/weir?region=us-east-1", b: "s3://fast--use1-az6--x-s3/weir?region=us-east-1" };
 const express = { zones, zoneBuckets, wal: { kind: "express" } };
+const zoneRelayPorts = "19100-19199";
 const tls = { secretName: "certificate" };
 const external = { enabled: true, host: "{pod}.example.com" };
 const page = readFileSync(join(repositoryRoot, "docs", "kubernetes.md"), "utf8");
@@ -88,10 +91,22 @@ describe("workloads", () => {
     expect(containers[0].volumeMounts.at(-1)).toMatchObject({ name: volumes.at(-1).name, mountPath: "/etc/weir/kerberos" });
   });
 
-  helmTest("zoneRelay is the default of topics on the brokers of every zone", async () => {
-    const manifests = await renderChart({ zones, zoneRelay: "reads" });
-    for (const [index, zone] of zones.entries())
-      expect(await readSettings(manifests, index)).toMatchObject({ "zone.relay": "reads", "broker.rack": zone });
+  helmTest("the brokers of every zone are relays for the internal listener, and never for the external one", async () => {
+    const outside = { ...external, protocol: "SASL_PLAINTEXT" };
+    for (const values of [{}, { external: outside }, { protocol: "SASL_PLAINTEXT", external: { ...outside, type: "NodePort" } }]) {
+      const manifests = await renderChart({ zones, zoneRelayPorts, ...values });
+      for (const [index, zone] of zones.entries()) {
+        const { config } = load({
+          lines: Object.entries(await readSettings(manifests, index)).map((entry) => entry.join("=")),
+          inMemory: false,
+        });
+        expect([config.rack, findRelayPorts(config), listRelayedListeners(config)]).toEqual([
+          zone,
+          { from: 19100, to: 19199 },
+          ["INTERNAL"],
+        ]);
+      }
+    }
   });
 
   helmTest("the values of the page's installation and of the examples have the recommended relays", async () => {
@@ -101,12 +116,17 @@ describe("workloads", () => {
       expect(await readSettings(await renderChart(Bun.YAML.parse(text) as Values))).toMatchObject(readRecommendedRelays());
   });
 
-  helmTest("the values of the last release give the same settings as with its chart, also if Helm reuses them", async () => {
-    for (const values of [{ zones }, { zones, zoneRelay: "all" }]) {
-      const released = await readSettings(await renderChart(values, "weir", getReleasedChart(LAST_VERSION)));
-      for (const added of [{}, { zoneParcels: null }])
-        expect(await readSettings(await renderChart({ ...values, ...added }))).toEqual(released);
-    }
+  helmTest("the values of the last release give the same settings as with its chart", async () => {
+    const released = await readSettings(await renderChart({ zones }, "weir", getReleasedChart(LAST_VERSION)));
+    expect(await readSettings(await renderChart({ zones }))).toEqual(released);
+  });
+
+  helmTest("the defaults of 0.7.0, which Helm may reuse, keep their meaning and do not stop new relays", async () => {
+    const reused = { zones, zoneRelay: "none", zoneParcels: true, zoneRelayPorts: null };
+    const plain = await readSettings(await renderChart({ zones }));
+    expect(await readSettings(await renderChart(reused))).toEqual({ ...plain, "zone.parcels": "true" });
+    const relayed = await readSettings(await renderChart({ ...reused, zoneRelayPorts }));
+    expect([relayed["zone.relay.ports"], relayed["zone.relay"]]).toEqual([zoneRelayPorts, "all"]);
   });
 
   helmTest("with express, every zone has a volume and the same buckets, also a zone without a bucket", async () => {
@@ -414,7 +434,11 @@ describe("refusals", () => {
     ["tls.secretName is required", { external }],
     ["no listener would use it", { tls }],
     ["Use zoneParcels", { settings: { "zone.parcels": false } }],
-    ["zoneRelay needs at least two zones", { zoneRelay: "all" }],
+    ["Use zoneRelayPorts", { settings: { "zone.relay.ports": zoneRelayPorts } }],
+    ["Only clients in Kubernetes", { settings: { "zone.relay.listeners": "EXTERNAL" } }],
+    ["Turn off the relays of 0.7.0", { zones, zoneRelay: "all" }],
+    ["zoneRelayPorts needs at least two zones", { zoneRelayPorts }],
+    ["is no range of ports", { zones, zoneRelayPorts: "19199-19100" }],
     ["need each other", { users: { names: ["alice"] } }],
     ["external.host is required", { tls, external: { enabled: true } }],
     ["must contain {pod}", { tls, external: { enabled: true, host: "kafka.example.com" } }],
