@@ -22,6 +22,7 @@
  * | 13   | both  | close   | way                             | The sender has closed the connection, behind its last bytes.        |
  * | 14   | owner | drop    |                                 | The connection is over. Its socket is closed at once.               |
  * | 15   | relay | leave   |                                 | The relay stops, so the owner must close the connection.            |
+ * | 16   | both  | full    |                                 | The sender's window is full, so the next credit must not wait.      |
  *
  * A new type or field needs a new cluster format.
  */
@@ -71,10 +72,10 @@ export type LaneMessage =
   | { readonly type: "login"; readonly tenant: string; readonly allowsParcels: boolean }
   | { readonly type: "client"; readonly state: PeerState }
   | { readonly type: "close"; readonly way: CloseWay }
-  | { readonly type: "ask" | "drop" | "leave" };
+  | { readonly type: "ask" | "drop" | "leave" | "full" };
 
 // biome-ignore format: the order is that of the table.
-const TYPES = ["open", "data", "records", "repeat", "parcel", "stored", "want", "wanted", "credit", "login", "ask", "client", "close", "drop", "leave"] as const;
+const TYPES = ["open", "data", "records", "repeat", "parcel", "stored", "want", "wanted", "credit", "login", "ask", "client", "close", "drop", "leave", "full"] as const;
 
 export function writeLaneMessage(w: ByteWriter, connection: number, message: LaneMessage): void {
   w.u8(TYPES.indexOf(message.type) + 1);

@@ -4,8 +4,8 @@
  * Invariants:
  * - Bytes leave and arrive in their order, also if some of them take a slower way through the bucket. None is delivered twice.
  * - The sender keeps bytes that take the bucket until they are credited, so it can send them if the bucket fails.
- * - A sender may always have LEAST_WINDOW_BYTES without credit, so connections that stand still cannot stop another one. It may also have a
- *   quarter of the lane's free room.
+ * - A sender may have LEAST_WINDOW_BYTES without credit, or a quarter of the lane's free room. So connections that stand still do not stop
+ *   another one, unless their chunks have made the lane overfull (`lane.ts`).
  */
 import { allocateUnfilled } from "../../base/buffer-pool.ts";
 import { copyBytes } from "../../base/copy-bytes.ts";
@@ -68,6 +68,8 @@ export class LanePipe {
   #receivedBytes = 0;
   #takenBytes = 0;
   #toldBytes = 0;
+  /** True if the other end waits for a credit. */
+  #isAwaited = false;
   #isSending = true;
   #isReceiving = true;
 
@@ -116,6 +118,7 @@ export class LanePipe {
   receive(message: LaneMessage): void {
     if (message.type === "credit") this.#takeCredit(message.position);
     else if (message.type === "want") this.#sendWanted(message.position);
+    else if (message.type === "full") this.#isAwaited = true;
     else if (!this.#isReceiving) return;
     else if (message.type === "wanted") this.#fill(message.position, message.bytes);
     else if (message.type === "parcel" || message.type === "stored") this.#read(message);
@@ -163,6 +166,7 @@ export class LanePipe {
     this.#creditedBytes += creditedBytes;
     const change = Math.max(LEAST_WINDOW_BYTES, this.sentBytes - this.#creditedBytes) - before;
     if (change !== 0) this.#lane.addUse(change);
+    if (sentBytes > 0 && this.roomBytes <= 0) this.tell({ type: "full" });
   }
 
   #takeCredit(position: number): void {
@@ -228,7 +232,8 @@ export class LanePipe {
     const owedBytes = this.#takenBytes - this.#toldBytes;
     if (owedBytes >= LEAST_WINDOW_BYTES / 2) {
       this.#toldBytes = this.#takenBytes;
-      this.#lane.credit(this.#number, this.#takenBytes, owedBytes >= URGENT_CREDIT_BYTES);
+      this.#lane.credit(this.#number, this.#takenBytes, this.#isAwaited || owedBytes >= URGENT_CREDIT_BYTES);
+      this.#isAwaited = false;
     }
     return takenBytes === sizeBytes;
   }
