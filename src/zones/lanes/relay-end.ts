@@ -62,6 +62,12 @@ export class RelayEnd implements LaneConnection {
   /** Takes bytes from the client's socket. */
   data(chunk: Uint8Array): void {
     if (this.isFinished) return;
+    // Clients without a login must not make the lane overfull, because that would stop all others.
+    if (this.#pipe.tenant === undefined && chunk.length > Math.max(this.#pipe.roomBytes, this.#lane.freeBytes)) {
+      this.isFinished = true;
+      this.#client.socket.terminate();
+      return;
+    }
     this.#runs.split(chunk, this.#send);
     this.regulate();
   }
