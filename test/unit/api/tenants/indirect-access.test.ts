@@ -70,7 +70,7 @@ test("names collide only with those of the same owner", async () => {
 describe("only an operator places a tenant's partitions", () => {
   test.each([
     ["weir.zone", "a"],
-    ["weir.zone.relay", "all"],
+    ["weir.zone.parcels", "true"],
     ["weir.balance", "false"],
   ])("with %s", async (name, value) => {
     const { api, as } = await startTenants();
