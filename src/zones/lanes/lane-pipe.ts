@@ -211,7 +211,7 @@ export class LanePipe {
     this.#views.push(incoming);
   }
 
-  /** Joins the leading bytes in new memory, and hands them on. Returns false if some were not taken. */
+  /** Joins the leading bytes, and hands them on. Returns false if some were not taken. */
   #deliverBytes(): boolean {
     let [count, sizeBytes] = [0, 0];
     for (const { content } of this.#inbox) {
@@ -219,13 +219,7 @@ export class LanePipe {
       count += 1;
       sizeBytes += content.length;
     }
-    const joined = allocateUnfilled(sizeBytes);
-    let at = 0;
-    for (const part of this.#inbox.splice(0, count)) {
-      joined.set(part.content as Uint8Array, at);
-      at += (part.content as Uint8Array).length;
-      part.content = undefined;
-    }
+    const joined = this.#join(this.#inbox.splice(0, count), sizeBytes);
     const takenBytes = this.#events.take(joined);
     if (takenBytes < sizeBytes && this.#isReceiving) this.#inbox.unshift({ content: joined.subarray(takenBytes) });
     this.#takenBytes += takenBytes;
@@ -236,5 +230,18 @@ export class LanePipe {
       this.#isAwaited = false;
     }
     return takenBytes === sizeBytes;
+  }
+
+  /** A single part with memory of its own is not copied. A slow client would otherwise cause a copy of a large batch for each write. */
+  #join(parts: readonly Incoming[], sizeBytes: number): Uint8Array {
+    if (parts.length === 1 && !this.#views.includes(parts[0]!)) return parts[0]!.content as Uint8Array;
+    const joined = allocateUnfilled(sizeBytes);
+    let at = 0;
+    for (const part of parts) {
+      joined.set(part.content as Uint8Array, at);
+      at += (part.content as Uint8Array).length;
+      part.content = undefined;
+    }
+    return joined;
   }
 }
