@@ -10,6 +10,7 @@ import type { CloseWay, LaneClient, LaneMessage } from "./lane-messages.ts";
 import { LanePipe } from "./lane-pipe.ts";
 import { RecordWays, type RecordWaysOptions } from "./record-ways.ts";
 import type { RelayEndOptions } from "./relay-end.ts";
+import { RequestRuns, type RunKind } from "./request-runs.ts";
 
 export interface OwnerEndOptions extends RecordWaysOptions, Pick<RelayEndOptions, "reader" | "onBug"> {
   readonly clock: Clock;
@@ -27,6 +28,9 @@ export class OwnerEnd implements RelayedSocket, LaneConnection {
   readonly #number: number;
   readonly #pipe: LanePipe;
   readonly #ways: RecordWays;
+  readonly #runs = new RequestRuns();
+  /** True once the client has asked for a delegation token. Apart from records, its responses are then not compressed. */
+  #hasSecrets = false;
   #events: RelayedEvents | undefined;
   #state: "open" | "closing" | "over" = "open";
   #isPaused = false;
@@ -50,6 +54,7 @@ export class OwnerEnd implements RelayedSocket, LaneConnection {
     this.#pipe = new LanePipe(lane, number, {
       take: (bytes) => {
         const takenBytes = bytes.length;
+        this.#runs.split(bytes, this.#noteRun);
         this.#events!.data(bytes);
         return takenBytes;
       },
@@ -91,7 +96,8 @@ export class OwnerEnd implements RelayedSocket, LaneConnection {
   write(bytes: Uint8Array): number {
     if (this.isGone || this.#state !== "open") return bytes.length;
     const takenBytes = Math.max(0, Math.min(bytes.length, this.#pipe.roomBytes));
-    if (takenBytes > 0) this.#pipe.send({ type: "data", bytes: takenBytes === bytes.length ? bytes : bytes.subarray(0, takenBytes) });
+    const taken = takenBytes === bytes.length ? bytes : bytes.subarray(0, takenBytes);
+    if (takenBytes > 0) this.#pipe.send({ type: "data", bytes: taken }, this.#hasSecrets);
     this.#isBlocked ||= takenBytes < bytes.length;
     return takenBytes;
   }
@@ -174,6 +180,10 @@ export class OwnerEnd implements RelayedSocket, LaneConnection {
     if (!this.isGone) this.#events?.terminate?.();
     this.terminate();
   }
+
+  readonly #noteRun = (kind: RunKind): void => {
+    this.#hasSecrets ||= kind === "token";
+  };
 
   #noteClient(state: PeerState): void {
     if (state === "open") this.#confirmedBytes = this.#askedBytes ?? this.#confirmedBytes;

@@ -2,11 +2,30 @@
  * Divides a client's bytes into runs by the API of their requests. A relay reads only a frame's size and API key. The kind of a run decides
  * its way, and never its content, so a wrong kind is harmless.
  */
+import { alterConfigsApi } from "../../protocol/messages/alter-configs.ts";
+import { alterUserScramCredentialsApi } from "../../protocol/messages/alter-user-scram-credentials.ts";
+import { createDelegationTokenApi } from "../../protocol/messages/create-delegation-token.ts";
+import { describeDelegationTokenApi } from "../../protocol/messages/describe-delegation-token.ts";
+import { expireDelegationTokenApi } from "../../protocol/messages/expire-delegation-token.ts";
+import { incrementalAlterConfigsApi } from "../../protocol/messages/incremental-alter-configs.ts";
 import { produceApi } from "../../protocol/messages/produce.ts";
+import { renewDelegationTokenApi } from "../../protocol/messages/renew-delegation-token.ts";
 import { saslAuthenticateApi } from "../../protocol/messages/sasl-authenticate.ts";
 
-/** Only `produce` may wait for a parcel. `secret` is never compressed. */
-export type RunKind = "produce" | "secret" | "other";
+/** Only `produce` may wait for a parcel. `secret` is never compressed, and neither is the response to `token`. */
+export type RunKind = "produce" | "secret" | "token" | "other";
+
+const KINDS = new Map<number, RunKind>([
+  [produceApi.key, "produce"],
+  [saslAuthenticateApi.key, "secret"],
+  [alterUserScramCredentialsApi.key, "secret"],
+  [alterConfigsApi.key, "secret"],
+  [incrementalAlterConfigsApi.key, "secret"],
+  [renewDelegationTokenApi.key, "secret"],
+  [expireDelegationTokenApi.key, "secret"],
+  [createDelegationTokenApi.key, "token"],
+  [describeDelegationTokenApi.key, "token"],
+]);
 
 const SIZE_BYTES = 4;
 const KEY_BYTES = 2;
@@ -43,8 +62,7 @@ export class RequestRuns {
     }
     this.#kind = "other";
     if (!isWhole()) return at;
-    if (this.#key === produceApi.key) this.#kind = "produce";
-    if (this.#key === saslAuthenticateApi.key) this.#kind = "secret";
+    this.#kind = KINDS.get(this.#key) ?? "other";
     this.#leftBytes = Math.max(0, this.#size - KEY_BYTES);
     [this.#headBytes, this.#size, this.#key] = [0, 0, 0];
     return at;

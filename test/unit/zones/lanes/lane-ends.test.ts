@@ -145,6 +145,20 @@ describe("a login", () => {
     expect(listTenants(rig.atOwner)).toEqual(["shop", "bank", "raw"]);
   });
 
+  test.each([
+    ["AlterUserScramCredentials", 51, ["raw", ""]],
+    ["RenewDelegationToken", 39, ["raw", ""]],
+    ["DescribeDelegationToken", 41, ["", "raw"]],
+  ])("does not put the secret of %s into the compression of other users", async (_, apiKey, tenants) => {
+    const rig = new LaneRig();
+    const client = await rig.connect();
+    client.send(makeRequest(apiKey, 100));
+    await rig.run();
+    client.served.respond(NOISE.subarray(0, 100));
+    await rig.run();
+    expect([rig.atRelay, rig.atOwner].map(({ tenant }) => tenant ?? "raw")).toEqual(tenants);
+  });
+
   test("keeps a tenant from learning which batches another one has fetched", async () => {
     const rig = new LaneRig();
     for (const tenant of ["shop", "bank"]) (await rig.connect(tenant)).served.respondWithRecords(0, 5);
