@@ -27,6 +27,7 @@ import { CLUSTER_RULES } from "./unit/cluster.ts";
 import { DRAFT_RULES } from "./unit/drafts.ts";
 import { JOB_RULES } from "./unit/jobs.ts";
 import { JSON_SCHEMA_RULES } from "./unit/json-schema.ts";
+import { LANE_RULES } from "./unit/lanes.ts";
 import { LEAK_RULES } from "./unit/leaks.ts";
 import { PAGE_RULES } from "./unit/pages.ts";
 import { PAGING_RULES } from "./unit/paging.ts";
@@ -47,6 +48,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...COPY_RULES,
   ...PROTOBUF_RULES,
   ...RELAY_RULES,
+  ...LANE_RULES,
   ...PAGING_RULES,
   ...RARE_RULES,
   ...AVRO_RULES,

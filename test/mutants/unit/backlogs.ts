@@ -161,4 +161,12 @@ export const BACKLOG_RULES: readonly Mutant[] = [
     replace: ";",
     tests: SCRIPTED_TESTS,
   },
+  {
+    name: "backlog-waits-for-min-bytes",
+    harm: "a lagging consumer waits for its whole fetch.max.wait.ms",
+    file: "src/api/fetch/fetch-wait.ts",
+    find: "availableBytes >= minBytes;",
+    replace: "read.bytes >= minBytes;",
+    tests: ["test/unit/api/fetch.test.ts"],
+  },
 ];
