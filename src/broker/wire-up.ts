@@ -63,6 +63,7 @@ import { FirstTopicCreation } from "./start/create-first-topics.ts";
 import { DeviceLock } from "./start/device-lock.ts";
 import { migrateCluster } from "./start/migration.ts";
 import { checkMovedDisk } from "./start/moved-disk.ts";
+import { refuseOldRelays } from "./start/old-relays.ts";
 import { StartRetry } from "./start/start-retry.ts";
 import { openCluster, probeStore, readOrFormatHeader, reportOtherWals, tryReadHeader } from "./start/start-steps.ts";
 import { type MachineWals, refuseOccupiedMigration, retireSurplusWals } from "./start/surplus-wals.ts";
@@ -290,6 +291,7 @@ async function prepareRegistration({ config, world }: FirstParts, lock: DeviceLo
   const step = { config, world, cluster, header: foundHeader };
   await checkMovedDisk(step, foundDevice);
   await refuseOccupiedMigration(step);
+  await refuseOldRelays(step, retry);
   await migrateCluster(step, retry);
   const wasDeviceNeeded = isDeviceNeeded(cluster.image, foundHeader);
   await saveFoundReplicas(step, foundDevice, retry);

@@ -7,6 +7,7 @@ import { FORMAT_FEATURE, SERVED_FORMAT } from "../../src/metadata/cluster-format
 import { MetadataLog } from "../../src/metadata/log/metadata-log.ts";
 import type { MetadataRecord } from "../../src/metadata/records.ts";
 import { ScopedStore } from "../../src/objectstore/scoped-store.ts";
+import { ConfigResourceType } from "../../src/protocol/config-resource.ts";
 import { abandonWal } from "../../src/recovery/abandonment.ts";
 import { evacuate } from "../../src/recovery/evacuation.ts";
 import { restoreCluster } from "../../src/recovery/restoration.ts";
@@ -167,6 +168,39 @@ test("a living controller that reads the new format keeps serving while another 
   cluster.age(SERVED_FORMAT);
   cluster.expectServed();
   expect(cluster.count("cluster.migrated")).toBe(1);
+});
+
+const setRelay = (value: string) =>
+  ({ type: "config", resourceType: ConfigResourceType.BROKER, resourceName: "", name: "zone.relay", value }) as const;
+
+test("a living broker of 0.7.0 refuses the start while the file, the cluster or a topic asks for relaying", () => {
+  const cluster = new OldCluster();
+  const topicId = cluster.image.getTopic("t")!.topicId;
+  const setTopic = (value: string) => ({ type: "topic-config", topicId, name: "weir.zone.relay", value }) as const;
+  const expectRefused = (settings: readonly string[], cause: string): void => {
+    expect(cluster.tryStart(settings)).toMatchObject({
+      code: "upgrade-old-relay",
+      exitCode: 2,
+      message: expect.stringMatching(`still run: 2, 3\\. .* because ${cause}$`),
+      remedy: expect.stringContaining("zone.relay=none"),
+    });
+  };
+  cluster.kill(1);
+  cluster.age(SERVED_FORMAT);
+  for (const line of ["zone.relay=all", "zone.relay.ports=19100-19199"]) expectRefused([line], "zone.relay is all");
+  cluster.age(SERVED_FORMAT, setRelay("reads"));
+  expectRefused(["zone.relay=none"], "zone.relay is reads");
+  cluster.age(SERVED_FORMAT, setRelay("none"), setTopic("all"));
+  expectRefused([], "these topics have weir.zone.relay: t");
+  expect(cluster.count("cluster.migrated")).toBe(0);
+  cluster.age(SERVED_FORMAT, setTopic(" none "));
+  expect(cluster.tryStart(["zone.relay=all"])).toBeUndefined();
+});
+
+test("killed brokers of 0.7.0 refuse no start, although relaying is on", () => {
+  const cluster = new OldCluster().killAll();
+  cluster.age(SERVED_FORMAT, setRelay("all"));
+  cluster.expectServed();
 });
 
 test("a crash at any moment before the registration leaves a cluster that the next start serves", () => {

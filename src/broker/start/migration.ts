@@ -70,9 +70,9 @@ export function acceptsEffects(config: Config): boolean {
   return config.getNumber("upgrade.accept.effects") === SERVED_FORMAT;
 }
 
-/** Lists the brokers that have not recorded a stop, and whose release cannot read the migrated cluster. */
-export function listOldBrokers(image: ClusterImage): readonly BrokerState[] {
-  return image.brokers().filter((broker) => isRunning(broker) && (findMember(image, broker)?.formatLevel ?? 0) < SERVED_FORMAT);
+/** Lists the brokers that have not recorded a stop, and whose release cannot read the format `level`. */
+export function listOldBrokers(image: ClusterImage, level = SERVED_FORMAT): readonly BrokerState[] {
+  return image.brokers().filter((broker) => isRunning(broker) && (findMember(image, broker)?.formatLevel ?? 0) < level);
 }
 
 /** At format 1, the details of a broker's process are in a note. Release 0.1.0 neither writes that note nor removes an outdated one. */
@@ -81,8 +81,8 @@ function findMember(image: ClusterImage, { nodeId, brokerEpoch }: BrokerState): 
   return note?.brokerEpoch === brokerEpoch ? note.member : image.getMember(nodeId);
 }
 
-async function refuseOldBrokers({ world, cluster }: MigrationStep, retry: StartRetry): Promise<void> {
-  const { image } = cluster;
+/** Returns those of `brokers` that prove to be alive. */
+export async function listLiving(brokers: readonly BrokerState[], image: ClusterImage, world: World): Promise<readonly BrokerState[]> {
   const checkPresence = checkFromOutside(world);
   const isAlive = async (broker: BrokerState): Promise<boolean> => {
     const [isPresent, addresses] = await Promise.all([
@@ -91,13 +91,26 @@ async function refuseOldBrokers({ world, cluster }: MigrationStep, retry: StartR
     ]);
     return isPresent || addresses.some(({ state }) => state === "same-node");
   };
-  const old = listOldBrokers(image);
-  const answers = await Promise.all(old.map(isAlive));
-  if (!answers.includes(true)) return;
+  const answers = await Promise.all(brokers.map(isAlive));
+  return brokers.filter((_, at) => answers[at]);
+}
+
+/** Like `listLiving`, for a starting process. It reads the metadata log again if a broker responds. */
+export async function confirmLiving(
+  brokers: readonly BrokerState[],
+  { world, cluster }: MigrationStep,
+  retry: StartRetry,
+): Promise<readonly BrokerState[]> {
+  const responding = await listLiving(brokers, cluster.image, world);
+  if (responding.length === 0) return [];
   // The response may be from a new process at the old one's address, which has migrated the cluster or registered meanwhile.
   await retry.run("reading the metadata log", () => cluster.log.readToEnd());
-  const living = old.filter(({ nodeId, brokerEpoch }, at) => answers[at] && cluster.image.getBroker(nodeId)?.brokerEpoch === brokerEpoch);
-  if (living.length === 0 || !needsMigration(cluster.image)) return;
+  return responding.filter(({ nodeId, brokerEpoch }) => cluster.image.getBroker(nodeId)?.brokerEpoch === brokerEpoch);
+}
+
+async function refuseOldBrokers(step: MigrationStep, retry: StartRetry): Promise<void> {
+  const living = await confirmLiving(listOldBrokers(step.cluster.image), step, retry);
+  if (living.length === 0 || !needsMigration(step.cluster.image)) return;
   throw mistake(
     "upgrade-old-broker",
     `the cluster must be migrated to format ${SERVED_FORMAT}, and brokers of a release before 0.7.0 still run: ${living.map(({ nodeId }) => nodeId).join(", ")}. Nothing was changed`,
