@@ -454,7 +454,8 @@ export const EVENTS = {
     "Load is uneven, but a rule prevents the balancer from moving partitions. The line names the rule. It is repeated at most every 10 minutes.",
   "balance.zone-empty":
     "The `weir.zone` of a topic names a zone in which no broker can lead partitions, so they are in other zones. Correct the name, or start a broker there. It is repeated after 10 minutes.",
-  "zone.relay-off": "`zone.relay` is set, and has no effect on this broker. The line names the cause.",
+  "zone.relay-off":
+    "`zone.relay` is `all`, but this broker or one of its listeners is no relay. The `cause` is `alone`, `rack`, `ports`, `format` or `login`.",
   "balance.slow-broker":
     "The balancer has marked a broker as slow, because its WAL is much slower than the others. That broker sheds load.",
   "work.stalled":

@@ -104,7 +104,8 @@ const AFTER_DESERTED = { firstPauseMs: 1_800_000, maxPauseMs: 86_400_000 };
 const RETURNED =
   "no client has connected to this broker; it has moved busy partitions back to other brokers, and accepts none for now. Their clients may have stopped";
 const WHY = "clients do not connect to their leader";
-const REMEDY = "From a client's machine, try these addresses and their certificates. Check advertised.listeners, firewalls and DNS.";
+const REMEDY =
+  "From a client's machine, try these addresses and their certificates. Check advertised.listeners, zone.relay.ports, firewalls and DNS.";
 
 export class Reachability {
   readonly #options: ReachabilityOptions;
@@ -208,8 +209,8 @@ export class Reachability {
       awaited.samples += Number(!isHindered());
       const { listeners, arrivedMs, partitions } = awaited;
       awaited.listeners = listeners.filter((name) => !this.#isReached([name], arrivedMs));
-      // Reads or writes on a partition that has moved here also prove that clients reach this broker. Watching the listeners is not enough.
-      // A client may go through a broker in its own zone (a relay), and then uses none of this broker's client listeners.
+      // Reads or writes on a partition that has moved here also prove that clients reach this broker. They may use another listener than
+      // at the former leader.
       if (!this.#isReached(listeners, arrivedMs) && !partitions.some(isUsed)) return true;
       this.#endTrial(awaited, "proven");
       this.#counts = { returns: 0, verdicts: 0, desertions: 0 };

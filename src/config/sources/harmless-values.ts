@@ -16,7 +16,8 @@ const NAMES = toSet(
   `advertised.host authorizer.class.name authorizer.groups.claims broker.rack brokers cluster.id config.providers console.hosts
   controller.listener.names cost.zone.buckets errors.deadletterqueue.topic.name.prefix group.consumer.assignors group.streams.assignors
   listener.security.protocol.map max.connections.per.ip.overrides sasl.enabled.mechanisms sasl.kerberos.service.name ssl.cipher.suites
-  ssl.enabled.protocols ssl.keystore.type ssl.protocol ssl.truststore.type super.users table.namespace zone.subnets`,
+  ssl.enabled.protocols ssl.keystore.type ssl.protocol ssl.truststore.type super.users table.namespace
+  zone.relay.listeners zone.relay.ports zone.subnets`,
 );
 const PLACES = toSet(
   "advertised.listeners http.listener listeners object.store peer.listener schema.registry.listener table.store wal zone.buckets",

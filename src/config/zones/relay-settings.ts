@@ -15,9 +15,11 @@ export function tryParsePortRange(text: string): PortRange | undefined {
   return from >= 1 && from <= to && to <= 65_535 ? { from, to } : undefined;
 }
 
+export const formatPortRange = ({ from, to }: PortRange): string => `${from}-${to}`;
+
 /** Returns undefined unless this broker may be a relay. */
 export function findRelayPorts(config: Pick<Config, "get">): PortRange | undefined {
-  return config.get("zone.relay") === "none" ? undefined : tryParsePortRange(config.get("zone.relay.ports"));
+  return config.get("zone.relay").trim() === "none" ? undefined : tryParsePortRange(config.get("zone.relay.ports"));
 }
 
 const hasLogin = ({ security }: ListenerConfig): boolean => security?.sasl !== undefined || security?.tls?.clientAuth === "required";
@@ -27,15 +29,20 @@ export const listNamedListeners = (config: Pick<Config, "get">): readonly string
   splitList(config.get("zone.relay.listeners").toUpperCase());
 
 /**
- * Returns the names of the listeners that get relay ports. Unless the operator names them, a listener without a login gets none if another
- * one has a login. A firewall may be all that protects it, and that firewall lets the other listener's clients reach the whole range.
+ * Returns the names of the listeners that get no relay ports, because they have no login and another listener has one. A firewall may be
+ * all that protects them, and that firewall lets the other listener's clients reach the whole range. `zone.relay.listeners` overrides that.
  */
+export function listOpenListeners(config: Pick<Config, "listeners" | "get">): readonly string[] {
+  if (listNamedListeners(config).length > 0 || !config.listeners.some(hasLogin)) return [];
+  return config.listeners.filter((listener) => !hasLogin(listener) && !isLoopbackHost(listener.host)).map(({ name }) => name);
+}
+
+/** Returns the names of the listeners that get relay ports. One that is for the clients of another zone gets none. */
 export function listRelayedListeners(config: Pick<Config, "listeners" | "rack" | "get" | "getStatic">): readonly string[] {
   const { listeners, rack } = config;
-  const named = listNamedListeners(config);
-  const isSafe = (listener: ListenerConfig): boolean => hasLogin(listener) || isLoopbackHost(listener.host) || !listeners.some(hasLogin);
+  const [named, open] = [listNamedListeners(config), listOpenListeners(config)];
   return listeners
-    .filter((listener) => (named.length > 0 ? named.includes(listener.name) : isSafe(listener)))
     .map(({ name }) => name)
+    .filter((name) => (named.length > 0 ? named.includes(name) : !open.includes(name)))
     .filter((name) => (config.getStatic(listenerZoneKey(name)) || rack) === rack);
 }
