@@ -155,7 +155,8 @@ export function peerTrouble(who: string, cause: Trouble): Trouble {
   return new Trouble({
     code: cause.code,
     message: `${who} does not respond: ${cause.message}`,
-    remedy: "`weir cluster brokers` shows which brokers are running; check that this one advertises an address that this machine can reach",
+    remedy:
+      "`weir cluster brokers` shows which brokers are running; check that this one advertises an address that this machine can reach, and that zone.relay.ports are open",
     retryable: true,
     cause,
   });

@@ -66,6 +66,18 @@ export interface BuildReport {
   readonly commit: string | null;
 }
 
+/** The relay at which the clients of one zone reach a broker. */
+export interface RelayReport {
+  readonly zone: string;
+  /** The relay's node id. */
+  readonly broker: number;
+  /** The names of the listeners that have a port there. */
+  readonly listeners: readonly string[];
+  /** The address for the listener that has received the request. Both are null if that listener has no port there. */
+  readonly host: string | null;
+  readonly port: number | null;
+}
+
 /** The report about one broker. `weir cluster brokers` also makes one for each broker of Apache Kafka, which has no `WalReport`. */
 export interface BrokerReportFields extends Partial<WalReport>, BuildReport {
   readonly id: number;
@@ -85,6 +97,8 @@ export interface BrokerReportFields extends Partial<WalReport>, BuildReport {
   readonly machine: string | null;
   /** An id that is the same for all brokers of one machine, and changes at a reboot. Null if it is unknown. */
   readonly machineId: string | null;
+  /** The relays for this broker, by the name of their zone. It is absent in the reports of 0.7.0. */
+  readonly relays?: readonly RelayReport[];
 }
 
 /** The fields of a broker about which nothing is known, such as one that is no longer registered. */

@@ -129,6 +129,9 @@ export const OWNER_MOVE = ownField<{ readonly isDrain: boolean }>(10_102, {
 /** A tagged field of the Metadata request that also asks for the leaders of topics that are being restored. */
 export const OWNER_LISTING = ownField(10_105, EMPTY);
 
+/** A tagged field of the DescribeCluster request that asks for the brokers' own addresses, also if the client's zone has relays. */
+export const OWN_ADDRESSES = ownField(10_107, EMPTY);
+
 /**
  * A tagged field of ListGroups. It asks for the number of `__consumer_offsets` partitions that have no leader. No broker lists the consumer
  * groups of those partitions, so a number above 0 means that the list may be incomplete.

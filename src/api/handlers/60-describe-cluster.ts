@@ -11,7 +11,8 @@ import {
   describeClusterApi,
   newDescribeClusterResponse,
 } from "../../protocol/messages/describe-cluster.ts";
-import { type ApiError, findClientEndpoint } from "../answers.ts";
+import { OWN_ADDRESSES } from "../../protocol/own-tags.ts";
+import { type ApiError, findClientEndpoint, findEndpoint } from "../answers.ts";
 import { listClusterOperations } from "../authorized-operations.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { type OwnHandler, startReport } from "../own/own-service.ts";
@@ -63,10 +64,13 @@ export class DescribeClusterHandler extends BaseHandler<Services, DescribeCluste
     const { image } = this.services.metadata;
     const { controllerNodeId: controllerId } = this.services.admin;
     const response = newDescribeClusterResponse({ clusterId: image.clusterId, controllerId });
+    const wantsOwn = OWN_ADDRESSES.read(request) !== undefined;
     for (const broker of image.brokers()) {
       const isFenced = broker.isFenced || this.services.admin.isDown(broker.nodeId);
       if (isFenced && (context.apiVersion < 2 || !request.includeFencedBrokers || image.isGone(broker.nodeId))) continue;
-      const endpoint = findClientEndpoint(this.services, broker, context);
+      const endpoint = wantsOwn
+        ? findEndpoint(broker, context.connection.listenerName)
+        : findClientEndpoint(this.services, broker, context);
       if (endpoint === undefined) continue;
       response.brokers.push({
         brokerId: broker.nodeId,

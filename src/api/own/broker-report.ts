@@ -1,10 +1,12 @@
-/** Reports every broker's state, its WAL, and whether it is cordoned, for `weir cluster brokers`. */
+/** Reports every broker's state, its WAL, its relays, and whether it is cordoned, for `weir cluster brokers`. */
 
 import type { TimeSlices } from "../../base/time-slices.ts";
 import { listMarks } from "../../metadata/balance/marks.ts";
 import { isRunning } from "../../metadata/broker-status.ts";
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
-import { BROKERS_CALL, type BrokerReportFields } from "../../protocol/broker-report.ts";
+import { listRelayPorts, type RelayPort } from "../../metadata/maps/relay-ports.ts";
+import { BROKERS_CALL, type BrokerReportFields, type RelayReport } from "../../protocol/broker-report.ts";
+import type { RequestContext } from "../handler.ts";
 import { PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 import type { OwnService } from "./own-service.ts";
@@ -26,7 +28,11 @@ export const BROKERS_SERVICE: OwnService<Services, null, readonly BrokerReportFi
   answer: reportBrokers,
 };
 
-async function reportBrokers({ metadata, admin, clock }: Services): Promise<readonly BrokerReportFields[]> {
+async function reportBrokers(
+  { metadata, admin, clock }: Services,
+  _request: null,
+  context: RequestContext,
+): Promise<readonly BrokerReportFields[]> {
   const racks = new Map(metadata.image.brokers().map(({ nodeId, rack }) => [nodeId, rack] as const));
   const marks = new Map(
     metadata.image
@@ -37,6 +43,10 @@ async function reportBrokers({ metadata, admin, clock }: Services): Promise<read
   const reports = await admin.describeBrokers(REPORT_WITHIN_MS);
   const wals = await admin.describeWals(reports);
   const counts = await countsOfImage.getOrInsertComputed(metadata.image, (image) => countPartitions(image, startReport({ clock })));
+  const relayPorts = Map.groupBy(
+    listRelayPorts(metadata.image).filter(({ relay }) => !admin.isDown(relay)),
+    ({ owner }) => owner,
+  );
   return reports.map(({ nodeId, condition, walPlace, walId, startedAtMs, build, busyShare, machine }) => ({
     id: nodeId,
     rack: racks.get(nodeId) ?? null,
@@ -52,7 +62,18 @@ async function reportBrokers({ metadata, admin, clock }: Services): Promise<read
     busyShare: busyShare ?? null,
     machine: machine?.name ?? null,
     machineId: machine?.id ?? null,
+    relays: reportRelays(relayPorts.get(nodeId) ?? [], context.connection.listenerName),
   }));
+}
+
+function reportRelays(ports: readonly RelayPort[], ownListener: string): readonly RelayReport[] {
+  return Array.from(
+    Map.groupBy(ports, ({ zone }) => zone),
+    ([zone, ofZone]) => {
+      const { host = null, port = null } = ofZone.find(({ listenerName }) => listenerName === ownListener) ?? {};
+      return { zone, broker: ofZone[0]!.relay, listeners: ofZone.map(({ listenerName }) => listenerName), host, port };
+    },
+  );
 }
 
 /** Counts the partitions by the node id of their leader. */

@@ -305,7 +305,7 @@ export function addClusterSubcommands(program: Command, run: Run): void {
     cluster.command("describe", { isDefault: true }).description("show brokers, features, health and what needs attention (the default)"),
   ).action((flags: BrokerFlags) => run(flags, async (session) => (await import("./cluster-command.ts")).describeCluster(session)));
   addRemote(cluster, "brokers", "show state, partitions and WAL of each broker, and which failures the WAL survives")
-    .option("--wide", "add the column BUSY, the busy share of each event loop; later releases may add more columns", false)
+    .option("--wide", "add the columns BUSY (of each event loop) and RELAYS; later releases may add more columns", false)
     .option("--by-machine", "list the brokers of each machine together, after a first column MACHINE", false)
     .action((flags: BrokerFlags & BrokersOptions) =>
       run(flags, async (session) => (await import("./cluster-command.ts")).listBrokers(session, flags)),

@@ -1,16 +1,19 @@
 /** `weir cluster` and `weir cluster brokers`: what the brokers say about themselves. */
-import { Trouble } from "../../base/trouble.ts";
+import { ignoreTrouble, Trouble } from "../../base/trouble.ts";
 import { askBrokersById } from "../../client/admin/ask-brokers.ts";
-import { type Judgement, judgeFailures } from "../../client/admin/attention.ts";
+import { type Attention, type Judgement, judgeFailures } from "../../client/admin/attention.ts";
 import { unsupported } from "../../client/admin/brokers.ts";
 import { addFailures, hasFailed, readClusterEvents } from "../../client/admin/cluster-events.ts";
 import { groupByMachine } from "../../client/admin/machines.ts";
 import { readAttention } from "../../client/admin/read-attention.ts";
-import { formatPlace } from "../../client/client-connection.ts";
+import { type ClientConnection, formatPlace } from "../../client/client-connection.ts";
 import { expectSuccess } from "../../client/client-troubles.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
-import { BROKERS_CALL, type BrokerReportFields, UNKNOWN_BROKER } from "../../protocol/broker-report.ts";
+import { askBroker } from "../../client/own-calls.ts";
+import { findFormatObstacle } from "../../cluster/relay-obstacles.ts";
+import { BROKERS_CALL, type BrokerReportFields, FORMAT_CALL, type RelayReport, UNKNOWN_BROKER } from "../../protocol/broker-report.ts";
 import { type DescribeClusterResponse, describeClusterApi, newDescribeClusterRequest } from "../../protocol/messages/describe-cluster.ts";
+import { OWN_ADDRESSES } from "../../protocol/own-tags.ts";
 import { renderFields, renderJson, renderTable } from "../output.ts";
 import { writeLine } from "../terminal.ts";
 import type { BrokerSession } from "./broker-session.ts";
@@ -27,7 +30,10 @@ export async function describeCluster(session: BrokerSession): Promise<void> {
   const { client, output, print } = session;
   const { cluster, connection } = await client.retrying(async () => {
     const connection = await client.any();
-    const answer = await connection.request(describeClusterApi, newDescribeClusterRequest());
+    const answer = await connection.request(
+      describeClusterApi,
+      newDescribeClusterRequest({ unknownTaggedFields: OWN_ADDRESSES.write(null) }),
+    );
     expectSuccess(answer, "the cluster cannot be described");
     return { cluster: answer, connection };
   });
@@ -40,7 +46,8 @@ export async function describeCluster(session: BrokerSession): Promise<void> {
     rack,
     isController: brokerId === cluster.controllerId,
   }));
-  const [judgement, failing] = await Promise.all([tryJudge(session), output === "json" ? [] : readFailingNote(client)]);
+  const reading = output === "json" ? [] : [readFailingNote(client), readFormatNote(connection)];
+  const [judgement, ...notes] = await Promise.all([tryJudge(session), ...reading]);
   if (output === "json") {
     const { health = null, attention = null } = judgement ?? {};
     const features = levels.map(({ name, level, minVersion, maxVersion }) => ({ name, finalized: level, minVersion, maxVersion }));
@@ -65,7 +72,7 @@ export async function describeCluster(session: BrokerSession): Promise<void> {
   ]);
   const brokerRows = brokers.map((each) => [each.id, each.host, each.port, each.rack, each.isController ? "yes" : "no"]);
   await print(`${about}\n${renderTable(["broker", "host", "port", "rack", "controller"], brokerRows)}\n${renderFeatureLevels(levels)}`);
-  if (judgement !== undefined) await print(`\n${renderJudgement({ ...judgement, attention: [...judgement.attention, ...failing] })}`);
+  if (judgement !== undefined) await print(`\n${renderJudgement({ ...judgement, attention: [...judgement.attention, ...notes.flat()] })}`);
   connection.expectNotCutOff();
 }
 
@@ -81,6 +88,15 @@ async function tryJudge({ client, warn }: BrokerSession): Promise<Judgement | un
     if (error.code !== "no-figures") warn(`the cluster's health cannot be read: ${error.message}`);
     return undefined;
   }
+}
+
+/** Returns a note if the cluster's format is too old for relays. An upgrade does not raise it, so that the operator can still go back. */
+async function readFormatNote(connection: ClientConnection): Promise<readonly Attention[]> {
+  const format = await askBroker(connection, FORMAT_CALL, null).catch(ignoreTrouble);
+  const obstacle = format !== undefined && format.level < format.maxVersion ? findFormatObstacle(format.level) : undefined;
+  if (obstacle === undefined) return [];
+  const [message, remedy] = [obstacle.text, obstacle.remedy].map((text) => `${text[0]!.toUpperCase()}${text.slice(1)}.`);
+  return [{ severity: "info", code: "format-old", message: message!, remedy: remedy!, broker: null }];
 }
 
 function renderJudgement({ health, attention }: Judgement): string {
@@ -101,8 +117,8 @@ export interface BrokersOptions {
 export async function listBrokers({ client, output, print }: BrokerSession, { wide: isWide, byMachine }: BrokersOptions): Promise<void> {
   const { cluster, reported, reports, failures, connection } = await client.retrying(async () => {
     const connection = await client.any();
-    const request = (version: number) =>
-      newDescribeClusterRequest({ includeFencedBrokers: version >= 2, unknownTaggedFields: BROKERS_CALL.request.write(null) });
+    const unknownTaggedFields = [...BROKERS_CALL.request.write(null), ...OWN_ADDRESSES.write(null)];
+    const request = (version: number) => newDescribeClusterRequest({ includeFencedBrokers: version >= 2, unknownTaggedFields });
     const answer = await connection.request(describeClusterApi, request);
     expectSuccess(answer, "the cluster cannot be described");
     const reported = BROKERS_CALL.answer.read(answer);
@@ -141,16 +157,24 @@ export async function listBrokers({ client, output, print }: BrokerSession, { wi
         ...renderWalCells({ id, ...row }),
         version,
         commit,
-        ...(isWide ? [busy] : []),
+        ...(isWide ? [busy, renderRelays(row.relays)] : []),
       ];
     });
     const columns = ["broker", "address", "rack", "partitions", "state", "wal", "since", ...WAL_COLUMNS, "version", "commit"];
-    await print(renderTable([...(byMachine ? ["machine"] : []), ...columns, ...(isWide ? ["busy"] : [])], cells));
+    await print(renderTable([...(byMachine ? ["machine"] : []), ...columns, ...(isWide ? ["busy", "relays"] : [])], cells));
     const recent = judgeFailures(failures, reports);
     // The failures go to stderr, because scripts read every line of stdout as a broker.
     if (recent.length > 0) writeLine(2, `\nFailures of the last day:\n${renderAttention(recent)}`);
   }
   connection.expectNotCutOff();
+}
+
+/** Returns the addresses at which other zones reach a broker, such as "b=10.0.2.10:19100,c=10.0.3.10:19100". */
+function renderRelays(relays: readonly RelayReport[] = []): string | null {
+  return (
+    relays.flatMap(({ zone, host, port }) => (host === null || port === null ? [] : `${zone}=${formatPlace({ host, port })}`)).join() ||
+    null
+  );
 }
 
 async function describeKafkaBrokers(client: KafkaClient, { brokers }: DescribeClusterResponse): Promise<readonly BrokerReportFields[]> {

@@ -6,6 +6,7 @@ import { Trouble, unlessTrouble } from "../../base/trouble.ts";
 import { EVENTS_MAX, FORMAT_CALL } from "../../protocol/broker-report.ts";
 import { CLIENTS_CALL } from "../../protocol/clients/clients-report.ts";
 import { describeClusterApi, newDescribeClusterRequest } from "../../protocol/messages/describe-cluster.ts";
+import { OWN_ADDRESSES } from "../../protocol/own-tags.ts";
 import { askBrokersById } from "../admin/ask-brokers.ts";
 import { describeBalance, describeBrokers, unsupported } from "../admin/brokers.ts";
 import { readClusterEvents } from "../admin/cluster-events.ts";
@@ -62,7 +63,8 @@ export async function collectReport({ options }: KafkaClient, timeoutMs: number)
 
 async function describeCluster(client: KafkaClient) {
   const connection = await client.any();
-  const request = (version: number) => newDescribeClusterRequest({ includeFencedBrokers: version >= 2 });
+  const request = (version: number) =>
+    newDescribeClusterRequest({ includeFencedBrokers: version >= 2, unknownTaggedFields: OWN_ADDRESSES.write(null) });
   const answer = await connection.request(describeClusterApi, request);
   expectSuccess(answer, "the cluster cannot be described");
   return {

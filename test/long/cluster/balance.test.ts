@@ -33,7 +33,7 @@ testIf(hasWeir, weirMissing)(
     expect(await describe()).toMatchObject({ planner: 1, mode: "load", brokers: [{ marks: [] }, { marks: [] }, { marks: ["operator"] }] });
     expect(await weir("cluster balance --explain")).toContain("closed: broker 3 receives no partitions: it is marked operator");
     expect(await weir("cluster brokers")).toMatch(/^ *3 .* kept empty +\S+ +\S+$/m);
-    expect(await weir("cluster brokers --wide")).toMatch(/^ *3 .* kept empty +\S+ +\S+ +\d+%$/m);
+    expect(await weir("cluster brokers --wide")).toMatch(/^ *3 .* kept empty +\S+ +\S+ +\d+% +-$/m);
     expect(await first.readMetric("weir_cluster_brokers_wanted")).toBeGreaterThanOrEqual(1);
 
     await weir("cluster move orders:0,1,2,3 --to 2");

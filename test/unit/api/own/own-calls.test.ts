@@ -7,7 +7,15 @@ import { REPORT_CALL } from "../../../../src/protocol/bug-report-call.ts";
 import { COSTS_CALL } from "../../../../src/protocol/cost-report.ts";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
 import { describeClusterApi, newDescribeClusterRequest } from "../../../../src/protocol/messages/describe-cluster.ts";
-import { EMPTY, OFFLINE_GROUPS, OWNER_LISTING, OWNER_MOVE, type OwnField, ownField } from "../../../../src/protocol/own-tags.ts";
+import {
+  EMPTY,
+  OFFLINE_GROUPS,
+  OWN_ADDRESSES,
+  OWNER_LISTING,
+  OWNER_MOVE,
+  type OwnField,
+  ownField,
+} from "../../../../src/protocol/own-tags.ts";
 import { PROFILE_CALL } from "../../../../src/protocol/profile-call.ts";
 import { SCHEMAS_CALL } from "../../../../src/protocol/registry-request.ts";
 import { STATS_CALL } from "../../../../src/protocol/stats-report.ts";
@@ -30,6 +38,7 @@ test("the tags and their bytes stay the same, for a rolling upgrade", () => {
   expectBytes(MARK_ORDER, { nodeId: 258, isKeptEmpty: true }, 10_104, "\x00\x00\x01\x02\x01");
   expectBytes(OWNER_LISTING, null, 10_105, "");
   expectBytes(OFFLINE_GROUPS.answer, 17, 10_106, "17");
+  expectBytes(OWN_ADDRESSES, null, 10_107, "");
   expectBytes(STATS_CALL.request, { isSurveyed: true, hasMoves: false }, 10_110, '{"isSurveyed":true,"hasMoves":false}');
   expectBytes(SCHEMAS_CALL.request, { method: "PUT", target: "/mode", body }, 10_111, "PUT /mode\n{}");
   expectBytes(SCHEMAS_CALL.answer, { status: 200, body }, 10_111, "200{}");
