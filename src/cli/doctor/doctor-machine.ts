@@ -5,6 +5,7 @@ import type { World } from "../../broker/world.ts";
 import type { Config } from "../../config/config.ts";
 import { isLoopbackHost } from "../../config/values.ts";
 import { getWalKind } from "../../config/wal-kinds.ts";
+import { findRelayPorts, formatPortRange } from "../../config/zones/relay-settings.ts";
 import { inTime, refuseFullDisk } from "./doctor-checks.ts";
 import { listPlaces } from "./doctor-ports.ts";
 import { type Check, failedBy, ok } from "./doctor-rows.ts";
@@ -29,6 +30,9 @@ export function namePortsToOpen(configs: readonly Config[]): readonly Check[] {
     if (port === 0) return [`a random port for ${CALLERS[setting]} (give ${setting} a fixed port if there is a firewall)`];
     return [`${configs.length === 1 ? port : `${port}-${lastPlaces[at]!.port}`} for ${CALLERS[setting]}`];
   });
+  const relayPorts = findRelayPorts(first);
+  if (relayPorts !== undefined && hasPeers && first.listeners.some(({ host }) => !isLoopbackHost(host)))
+    ranges.push(`${formatPortRange(relayPorts)} for clients of relays`);
   return ranges.length === 0 ? [] : [ok("ports to open", `TCP ${ranges.join(", ")}`)];
 }
 

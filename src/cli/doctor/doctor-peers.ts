@@ -5,7 +5,7 @@
  */
 import { formatHostAndPort } from "../../base/ip-address.ts";
 import { shakeHands } from "../../broker/start/outside-presence.ts";
-import { type AddressState, askListeners } from "../../broker/start/peer-check.ts";
+import { type AddressState, type Asker, askListeners } from "../../broker/start/peer-check.ts";
 import type { World } from "../../broker/world.ts";
 import type { Config } from "../../config/config.ts";
 import { isLoopbackHost } from "../../config/values.ts";
@@ -13,6 +13,7 @@ import type { Routes } from "../../machine/routes.ts";
 import { findPeerListener, isRunning } from "../../metadata/broker-status.ts";
 import type { BrokerState } from "../../metadata/entities.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
+import { listRelayPorts, type RelayPort } from "../../metadata/maps/relay-ports.ts";
 import { type Check, failed, ok, warning } from "./doctor-rows.ts";
 
 const WITHIN_MS = 2_000;
@@ -108,4 +109,22 @@ async function checkPeer(config: Config, image: ClusterImage, { nodeId, listener
   if (isShaken || !isAlive) return [row, ...rows];
   const remedy = `${row.remedy}; with peer.listener=:9192 the port stays the same at each start`;
   return [(config.walRemote === undefined ? warning : failed)(row.check, row.detail, remedy), ...rows];
+}
+
+/** Connects to the ports of each running relay. A fault is only a warning, because the ports need not be open to this machine. */
+export function checkRunningRelays(image: ClusterImage, asker: Asker): Promise<readonly Check[]> {
+  const findFault = async ({ owner: nodeId, ...listener }: RelayPort): Promise<string[]> => {
+    const [found] = await askListeners({ clusterId: image.clusterId, nodeId, listeners: [listener] }, asker, WITHIN_MS);
+    const problem = PROBLEMS[found!.state];
+    return problem === undefined ? [] : [`${formatHostAndPort(listener.host, listener.port)}, for broker ${nodeId}, ${problem}`];
+  };
+  const checkRelay = async ([relay, ports]: [number, RelayPort[]]): Promise<Check> => {
+    const check = `relay ports of broker ${relay}`;
+    const [first, ...others] = (await Promise.all(ports.map(findFault))).flat();
+    if (first === undefined) return ok(check, `each port responds (${ports.length} tried)`);
+    const remedy = `see \`weir cluster brokers\`; if both brokers run, open zone.relay.ports of broker ${relay} to clients and to this machine`;
+    return warning(check, others.length === 0 ? first : `${first}, and ${others.length} more of ${ports.length} fail`, remedy);
+  };
+  const byRelay = [...Map.groupBy(listRelayPorts(image), ({ relay }) => relay)];
+  return Promise.all(byRelay.sort(([left], [right]) => left - right).map(checkRelay));
 }

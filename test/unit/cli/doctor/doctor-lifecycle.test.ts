@@ -4,6 +4,7 @@ import { checkBucketRules, judgeLifecycle } from "../../../../src/cli/doctor/doc
 import type { WalRemoteConfig } from "../../../../src/config/config.ts";
 import { parseObjectStore } from "../../../../src/config/storage-urls.ts";
 import type { LifecycleRule, RuleReader } from "../../../../src/objectstore/kinds/store-kind.ts";
+import { ConfigResourceType } from "../../../../src/protocol/config-resource.ts";
 import { makeImage } from "../../support/make-image.ts";
 
 describe("lifecycle rules", () => {
@@ -53,10 +54,10 @@ describe("buckets that hold a WAL", () => {
   });
 });
 
-test("versioning matters if the broker or a topic asks for relaying", async () => {
-  const imageWith = (mode: string) =>
-    makeImage({ brokers: [{ nodeId: 1 }], topics: { t: [1] }, topicConfigs: { t: { "weir.zone.relay": mode } } });
-  expect(asksForRelaying({ get: () => "none" }, imageWith("none"))).toBe(false);
+test("versioning matters if the broker or the cluster asks for relaying", async () => {
+  const imageWith = (value: string) =>
+    makeImage({ brokers: [], configs: [{ resourceType: ConfigResourceType.BROKER, resourceName: "", name: "zone.relay", value }] });
+  expect(asksForRelaying({ get: () => "all" }, imageWith("none"))).toBe(false);
   expect(asksForRelaying({ get: () => "none" }, imageWith("reads"))).toBe(true);
   expect(asksForRelaying({ get: () => "all" }, undefined)).toBe(true);
   const reader = { readLifecycleRules: async () => [], readIsVersioned: async () => true };
