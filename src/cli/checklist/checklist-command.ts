@@ -10,6 +10,7 @@ import { checkBackup } from "./backup-checks.ts";
 import { checkBrokers } from "./broker-checks.ts";
 import type { BackupFacts, ClusterFacts } from "./facts.ts";
 import { readBackupFacts, readClusterFacts } from "./read-facts.ts";
+import { checkRelays } from "./relay-checks.ts";
 import { checkSecurity } from "./security-checks.ts";
 
 export interface ChecklistOptions {
@@ -21,7 +22,7 @@ export interface ChecklistOptions {
 }
 
 export function judgeChecklist(cluster: ClusterFacts, backup: BackupFacts | undefined): readonly Check[] {
-  return [...checkBrokers(cluster), ...checkSecurity(cluster), ...checkBackup(cluster, backup)];
+  return [...checkBrokers(cluster), ...checkRelays(cluster), ...checkSecurity(cluster), ...checkBackup(cluster, backup)];
 }
 
 /**

@@ -59,6 +59,9 @@ export interface NewestPoint {
 
 export interface ClusterFacts {
   readonly clusterId: Read<string>;
+  readonly formatLevel: Read<number>;
+  /** What is wrong with each relay port that does not lead to its broker. Only the ports of the command's listener are tried. */
+  readonly relayFaults: Read<readonly string[]>;
   /** The facts about each broker, except those that have left the cluster. The list is never empty. */
   readonly brokers: Read<readonly BrokerFacts[]>;
   readonly health: Read<Judgement & Pick<ClusterState, "findings">>;

@@ -9,7 +9,7 @@ import { keepTrouble, unlessTrouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
 import { findAcls } from "../../client/admin/acl-requests.ts";
 import { askBrokersById } from "../../client/admin/ask-brokers.ts";
-import { describeBrokers } from "../../client/admin/brokers.ts";
+import { describeBrokers, unsupported } from "../../client/admin/brokers.ts";
 import { describeConfigs } from "../../client/admin/configs.ts";
 import { readAttention } from "../../client/admin/read-attention.ts";
 import { askPart } from "../../client/bug-report/broker-parts.ts";
@@ -17,10 +17,13 @@ import { ReportRun } from "../../client/bug-report/report-run.ts";
 import type { ClientConnection, Place } from "../../client/client-connection.ts";
 import { expectSuccess } from "../../client/client-troubles.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
+import { askBroker } from "../../client/own-calls.ts";
 import { HIDDEN } from "../../config/sources/harmless-values.ts";
 import { parseObjectStore } from "../../config/storage-urls.ts";
+import { FORMAT_CALL } from "../../protocol/broker-report.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
 import { describeClusterApi, newDescribeClusterRequest } from "../../protocol/messages/describe-cluster.ts";
+import { OWN_ADDRESSES } from "../../protocol/own-tags.ts";
 import { EVERY_USER, PatternType, Permission } from "../../security/acl.ts";
 import { AclResource, Operation } from "../../security/authorizer.ts";
 import type { BackupPlace, BackupSession } from "../offline/backup-session.ts";
@@ -35,6 +38,7 @@ import {
   type Settings,
   Unread,
 } from "./facts.ts";
+import { findRelayFault } from "./relay-probe.ts";
 
 const HEALTH_ATTEMPTS = 3;
 const ANY_ALLOW = {
@@ -54,13 +58,41 @@ export async function readClusterFacts(client: KafkaClient, timeoutMs: number): 
   const connect = (): KafkaClient => run.makeClient([place]);
   const publicFilters = [ANONYMOUS, EVERY_USER].map((principal) => ({ ...ANY_ALLOW, principal }));
   const cluster = collect(run, "cluster", describeCluster(connect()));
-  const [described, brokers, health, publicAcls] = await Promise.all([
+  const reports = collect(run, "brokers", describeBrokers(connect()));
+  const [described, brokers, formatLevel, relayFaults, health, publicAcls] = await Promise.all([
     cluster,
-    readBrokers(run, connect(), cluster),
+    readBrokers(run, reports, cluster),
+    collect(run, "format", readFormatLevel(connect())),
+    collect(run, "relay ports", tryRelayPorts(client, reports, cluster)),
     collect(run, "health", readHealth(connect())),
     collect(run, "ACLs", findAcls(connect(), publicFilters)),
   ]);
-  return { clusterId: described instanceof Unread ? described : described.clusterId, brokers, health, publicAcls };
+  const clusterId = described instanceof Unread ? described : described.clusterId;
+  return { clusterId, formatLevel, relayFaults, brokers, health, publicAcls };
+}
+
+type Reports = Promise<Read<readonly BrokerFacts["report"][]>>;
+type Description = Promise<Read<Awaited<ReturnType<typeof describeCluster>>>>;
+
+async function readFormatLevel(client: KafkaClient): Promise<number> {
+  const format = await askBroker(await client.any(), FORMAT_CALL, null);
+  if (format === undefined) throw unsupported("report its format");
+  return format.level;
+}
+
+/** Connects to the relays' ports of all zones, with the TLS settings of `client`. */
+async function tryRelayPorts({ options }: KafkaClient, reporting: Reports, describing: Description): Promise<ClusterFacts["relayFaults"]> {
+  const [reports, cluster] = await Promise.all([reporting, describing]);
+  if (reports instanceof Unread) return reports;
+  if (cluster instanceof Unread) return cluster;
+  const tries = reports
+    .filter(({ state }) => state === "serving")
+    .flatMap(({ id: nodeId, relays = [] }) =>
+      relays.flatMap(({ host, port }) =>
+        host === null || port === null ? [] : findRelayFault({ clusterId: cluster.clusterId, nodeId }, { host, port }, options),
+      ),
+    );
+  return (await Promise.all(tries)).filter((fault) => fault !== undefined);
 }
 
 /**
@@ -72,7 +104,8 @@ async function collect<Value>(run: ReportRun, part: string, work: Promise<Value>
 }
 
 async function describeCluster(client: KafkaClient) {
-  const request = (version: number) => newDescribeClusterRequest({ includeFencedBrokers: version >= 2 });
+  const request = (version: number) =>
+    newDescribeClusterRequest({ includeFencedBrokers: version >= 2, unknownTaggedFields: OWN_ADDRESSES.write(null) });
   const answer = await (await client.any()).request(describeClusterApi, request);
   expectSuccess(answer, "the cluster cannot be described");
   return answer;
@@ -93,12 +126,8 @@ async function readHealth(client: KafkaClient) {
  * Reads the facts of every broker. The list comes from Weir's own broker reports, because DescribeCluster omits a broker that lacks the
  * listener of this connection.
  */
-async function readBrokers(
-  run: ReportRun,
-  client: KafkaClient,
-  describing: Promise<Read<Awaited<ReturnType<typeof describeCluster>>>>,
-): Promise<ClusterFacts["brokers"]> {
-  const [reports, cluster] = await Promise.all([collect(run, "brokers", describeBrokers(client)), describing]);
+async function readBrokers(run: ReportRun, reporting: Reports, describing: Description): Promise<ClusterFacts["brokers"]> {
+  const [reports, cluster] = await Promise.all([reporting, describing]);
   if (reports instanceof Unread) return reports;
   if (cluster instanceof Unread) return cluster;
   const members = reports.filter(({ state }) => state !== "left");

@@ -2,6 +2,7 @@ import { describe, expect, test } from "bun:test";
 import { judgeChecklist, summarize } from "../../../../src/cli/checklist/checklist-command.ts";
 import { type BackupFacts, type ClusterFacts, Unread } from "../../../../src/cli/checklist/facts.ts";
 import { judgeCluster } from "../../../../src/client/admin/attention.ts";
+import { NEWEST_FORMAT, SERVED_FORMAT } from "../../../../src/metadata/cluster-format.ts";
 import { type Acl, PatternType, Permission } from "../../../../src/security/acl.ts";
 import { AclResource, Operation } from "../../../../src/security/authorizer.ts";
 import { type BrokerChange, makeBackup, makeBroker, makeCluster, makeMetrics } from "./ready-cluster.ts";
@@ -30,7 +31,8 @@ test("brokers count by their machines", () => {
     ...makeCluster(),
     brokers: reports.map((report, at) => makeBroker(at + 1, report && { report })),
   });
-  const on = (machineId: string | null, rack = machineId) => ({ machineId, rack });
+  const relays = ["a", "b", "c"].map((zone) => ({ zone, broker: 1, listeners: [], host: "relay", port: 19_100 }));
+  const on = (machineId: string | null, rack = machineId) => ({ machineId, rack, relays });
   expect(judge(place(on("a"), on("a"), on("b"), on("c")))).toEqual({});
   expect(judge(place(on("a"), on("a"), on("b"), on("b")))).toEqual(failed("brokers", "zones"));
   expect(judge(place(on("a"), on("b", "a"), on("c", "a")))).toEqual(failed("zones"));
@@ -45,6 +47,7 @@ describe("one broker of three decides a row", () => {
     [{ report: { state: "silent" } }, failed("brokers", "zones")],
     [{ report: { rack: null } }, failed("zones")],
     [{ report: { rack: "zone-1" } }, failed("zones")],
+    [{ report: { relays: [] } }, failed("relays")],
     [{ report: { version: "0.3.0", commit: "6f9a63ef" } }, failed("release")],
     [{ report: { version: null, commit: null } }, unknown("release")],
     [{ report: { survives: "all-machines" } }, {}],
@@ -107,7 +110,7 @@ test("a broker whose settings cannot be read makes each row about settings unkno
 });
 
 test("no row is ok if nothing can be read, and each has the reason", () => {
-  const cluster = { clusterId: DENIED, brokers: DENIED, health: DENIED, publicAcls: DENIED };
+  const cluster = { clusterId: DENIED, formatLevel: DENIED, relayFaults: DENIED, brokers: DENIED, health: DENIED, publicAcls: DENIED };
   const rows = judgeChecklist(cluster, { ...makeBackup(), newest: DENIED });
   expect(new Set(rows.map(({ verdict, detail }) => `${verdict}: ${detail}`))).toEqual(new Set([`unknown: ${DENIED.reason}`]));
   expect(summarize(rows)).toEqual({ line: `Of ${rows.length} checks, 0 failed and ${rows.length} could not be made.`, exitCode: 1 });
@@ -120,6 +123,37 @@ test("a fault is reported beside a broker that was not read, and a warning does 
   expect(judgeChecklist(cluster, undefined).find(({ check }) => check === "http login")?.detail).toBe(
     `brokers 1, 2: console.access=open; broker 3: ${DENIED.reason}`,
   );
+});
+
+describe("relays", () => {
+  const findRow = (check: string, cluster: ClusterFacts) => judgeChecklist(cluster, undefined).find((row) => row.check === check);
+  const withoutRelays = (set: Record<string, string | null>, formatLevel = NEWEST_FORMAT) => {
+    const brokers = [1, 2].map((id) => makeBroker(id, { set, report: { relays: [] } }));
+    return findRow("relays", { ...makeCluster(), brokers, formatLevel });
+  };
+
+  test("a zone without a relay is named, with the cause", () => {
+    const gaps = "zone-1 has no relay for broker 2; zone-2 has no relay for broker 1";
+    expect(withoutRelays({ "zone.relay": "all", "zone.relay.ports": "19100-19199" })).toMatchObject({ verdict: "failed", detail: gaps });
+    expect(withoutRelays({ "zone.relay": "all", "zone.relay.ports": "" })?.detail).toBe(
+      `${gaps}; brokers 1, 2: zone.relay.ports is not set`,
+    );
+  });
+
+  test("relays that are turned off are a warning, and a format that is too old is named", () => {
+    const remedy = expect.stringContaining("weir features upgrade weir.format=20");
+    expect(withoutRelays({ "zone.relay": "none" })?.verdict).toBe("warning");
+    expect(withoutRelays({ "zone.relay": null })?.verdict).toBe("unknown");
+    expect(withoutRelays({ "zone.relay": "none" }, SERVED_FORMAT)).toMatchObject({ verdict: "warning", remedy });
+    expect(withoutRelays({ "zone.relay": "all" }, SERVED_FORMAT)).toMatchObject({ verdict: "failed", remedy });
+  });
+
+  test("ports pass only if they were tried", () => {
+    expect(judge({ ...makeCluster(), relayFaults: ["relay:19100 cannot be reached"] })).toEqual(failed("relay ports"));
+    expect(judge({ ...makeCluster(), relayFaults: DENIED })).toEqual(unknown("relay ports"));
+    const relays = [{ zone: "zone-2", broker: 2, listeners: ["OTHER"], host: null, port: null }];
+    expect(findRow("relay ports", { ...makeCluster(), brokers: [makeBroker(1, { report: { relays } })] })?.verdict).toBe("warning");
+  });
 });
 
 test("a warning alone leaves the exit code at 0", () => {

@@ -2,6 +2,7 @@
 import type { BackupFacts, BrokerFacts, ClusterFacts, NewestPoint } from "../../../../src/cli/checklist/facts.ts";
 import { SETTINGS } from "../../../../src/config/settings.ts";
 import { parseObjectStore } from "../../../../src/config/storage-urls.ts";
+import { NEWEST_FORMAT } from "../../../../src/metadata/cluster-format.ts";
 import type { BrokerReportFields } from "../../../../src/protocol/broker-report.ts";
 import { readPage } from "../../../support/manual.ts";
 
@@ -14,6 +15,8 @@ const defaults = [...SETTINGS.values()].map(({ name, default: value }) => [name,
 
 import { RENEWAL_DAYS } from "../../../../src/security/certificate-dates.ts";
 import { SERVING_BROKER } from "../../support/reports.ts";
+
+const RELAY_PORT = { listeners: ["SASL_SSL"], host: "relay", port: 19_100 };
 
 export interface BrokerChange extends Partial<Omit<BrokerFacts, "report">> {
   readonly set?: Readonly<Record<string, string | null>>;
@@ -47,6 +50,7 @@ export function makeBroker(id: number, { set = {}, report, ...others }: BrokerCh
       version: "0.4.0",
       commit: "0123abcd",
       ...wal,
+      relays: [1, 2, 3].flatMap((broker) => (broker === id ? [] : { zone: `zone-${broker}`, broker, ...RELAY_PORT })),
       ...report,
     },
     // As in DescribeConfigs, the keys of one listener are missing.
@@ -61,6 +65,8 @@ export function makeBroker(id: number, { set = {}, report, ...others }: BrokerCh
 export function makeCluster(third: BrokerChange = {}): ClusterFacts {
   return {
     clusterId: "ours",
+    formatLevel: NEWEST_FORMAT,
+    relayFaults: [],
     brokers: [makeBroker(1), makeBroker(2), makeBroker(3, third)],
     health: { health: { status: "healthy", headline: "The cluster is healthy", reasons: [] }, attention: [], findings: [] },
     publicAcls: [],
