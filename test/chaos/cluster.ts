@@ -10,7 +10,7 @@
  *
  * SCENARIO is a name in cluster/scenarios.ts, or "all". The scenario "upgrade" (cluster/upgrade.ts) also needs the executable of the previous release:
  *
- *   bun test/chaos/cluster.ts upgrade --earlier FILE --rounds 2 --transactions
+ *   bun test/chaos/cluster.ts upgrade --earlier FILE --rounds 3 --transactions
  */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -155,7 +155,7 @@ async function main(): Promise<number> {
   if (names.includes("upgrade") !== (values.earlier !== undefined))
     throw new Error("the scenario upgrade and --earlier FILE need each other");
   if (values.earlier !== undefined && values.server !== "weir") throw new Error("only Weir can be upgraded");
-  const upgrade = values.earlier === undefined ? undefined : new Upgrade(values.earlier);
+  const upgrade = values.earlier === undefined ? undefined : new Upgrade(values.earlier, Number(values.rounds));
   const run = (scenario: string): Promise<ClusterRunResult> => {
     const options: ClusterRunOptions = {
       scenario,

@@ -10,16 +10,19 @@ import { RELEASES } from "../../support/releases.ts";
 import { testIf } from "../../support/tools.ts";
 import { hasWeir, weirMissing } from "../../support/weir-process.ts";
 
+/** Up, back, and up again. The last round raises the format. */
+const ROUNDS = 3;
+
 const whyNot = hasWeir ? (hasLoadClients ? (canOwnMachines ? undefined : "needs root and unshare") : noLoadClients) : weirMissing;
 
 testIf(whyNot === undefined, whyNot ?? "")(
-  "a rolling upgrade from the previous release, and back, loses and doubles no record of producers, groups and transactions",
+  "a rolling upgrade from the previous release, back, and on to relays loses and doubles no record of producers, groups and transactions",
   async () => {
-    const upgrade = new Upgrade(await findReleaseExecutable(RELEASES.at(-1)!));
+    const upgrade = new Upgrade(await findReleaseExecutable(RELEASES.at(-1)!), ROUNDS);
     // The two releases also store each other's WAL replicas.
     const cluster = { server: "weir", store: "file", wal: "mirror:file:wal?size=256MiB,peer:", brokers: 3 } as const;
     const load = { seconds: 1, seed: 1, transactions: true, partitions: 12, rate: 0.2 };
-    const result = await runCluster({ ...cluster, ...load, scenario: "upgrade", rounds: 2, log: console.log }, upgrade);
+    const result = await runCluster({ ...cluster, ...load, scenario: "upgrade", rounds: ROUNDS, log: console.log }, upgrade);
     console.log(`${result.acknowledged} records acknowledged, ${result.copied} copied in transactions`);
     expect(result.findings).toEqual([]);
     expect(Math.min(result.acknowledged, result.copied)).toBeGreaterThan(0);
