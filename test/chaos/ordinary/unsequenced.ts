@@ -7,7 +7,7 @@ import { ZONES } from "../hosts/hosts.ts";
 import { findNodeId, type OrdinaryCluster, OWN_LOGIN } from "./cluster.ts";
 import { type Harm, LIBRARIES, type TickedClient, TickedClients } from "./ticked-clients.ts";
 
-const TICK_MS = 40;
+const TICK_MS = 50;
 const FREEZE_MS = 8_000;
 /** It is longer than the request timeout of most libraries. */
 const FULL_MS = 35_000;

@@ -20,17 +20,19 @@ async function consume(): Promise<void> {
   await consumer.run({ eachMessage: async ({ partition, message }) => console.log(`done ${partition} ${message.value}`) });
 }
 
-/** Only calls that follow each other have an order. */
+/** Only calls that follow each other have an order. Each is for one partition, as docs/differences.md advises. */
 async function produce(): Promise<void> {
   const producer = kafka.producer();
   await producer.connect();
   for (;;) {
     if (ticks.length === 0) await new Promise<void>((resolve) => (wake = resolve));
-    const messages = ticks
-      .splice(0)
-      .flatMap((value) => Array.from({ length: Number(partitions) }, (_, partition) => ({ key: name, value, partition })));
-    const error = await producer.send({ topic, messages }).then(() => undefined, String);
-    console.log(messages.map(({ partition, value }) => `${error ? "failed" : "done"} ${partition} ${value} ${error ?? ""}`).join("\n"));
+    const values = ticks.splice(0);
+    const send = async (partition: number): Promise<void> => {
+      const messages = values.map((value) => ({ key: name, value, partition }));
+      const error = await producer.send({ topic, messages }).then(() => undefined, String);
+      for (const value of values) console.log(error === undefined ? `done ${partition} ${value}` : `failed ${partition} ${value} ${error}`);
+    };
+    await Promise.all(Array.from({ length: Number(partitions) }, (_, partition) => send(partition)));
   }
 }
 
