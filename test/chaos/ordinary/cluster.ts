@@ -175,11 +175,15 @@ export class OrdinaryCluster {
     });
   }
 
-  /** Waits until each zone has a relay for every broker of the other zones, unless the brokers have `zone.relay=none`. */
+  /** Waits until the clients of the first zone get a relay's port for every broker of the other zones, unless `zone.relay` is `none`. */
   async waitRoutes(): Promise<void> {
     if (this.options.settings?.["zone.relay"] === "none") return;
-    const count = (ZONES.length - 1) * this.hosts.present.length;
-    await this.waitUntil("every broker has its relays", async () => (await this.readMetric("weir_relay_routes")) === count);
+    const list = ["kcat", "-L", "-b", `${this.hostIn(ZONES[0]).address}:${KAFKA_PORT}`, ...OWN_LOGIN.flatMap((each) => ["-X", each])];
+    await this.waitUntil("every broker has its relay", async () => {
+      const { stdout } = await this.hosts.clientsIn(ZONES[0]).run(list);
+      const relayed = [...stdout.matchAll(/ broker \d+ at \S+:(\d+)/g)].filter(([, port]) => Number(port) !== KAFKA_PORT);
+      return relayed.length === this.hosts.present.filter(({ zone }) => zone !== ZONES[0]).length;
+    });
   }
 
   /** The zone's oldest host. */
