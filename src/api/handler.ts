@@ -79,8 +79,8 @@ export interface ConnectionView extends Who, Reader {
   endAfter(delayMs: number): void;
   /** Set if a relay copies the client's bytes. */
   readonly relayed?: Pick<RelayedSocket, "noteProduced" | "planFetched"> | undefined;
-  /** True if the client must leave for this broker's new address. It may close the connection at any time, and repeat its open batches. */
-  readonly isTurnedAway?: boolean;
+  /** Set if the client must leave for this broker's new address. It names the step of `TURN_AWAY_MS`. */
+  readonly turnAway?: "pause" | "reject" | undefined;
 }
 
 export function hasClosed(connection: ConnectionView): boolean {

@@ -33,7 +33,7 @@ import { metadataApi } from "../protocol/messages/metadata.ts";
 import type { Output } from "../protocol/writer.ts";
 import { resolveUser } from "../security/authorizer.ts";
 import type { PrincipalMapping } from "../security/principal-mapping.ts";
-import type { RelayedSocket } from "../zones/relayed-clients.ts";
+import { type RelayedSocket, TURN_AWAY_MS } from "../zones/relayed-clients.ts";
 import { POOLED_CHUNK_BYTES } from "./chunk-pool.ts";
 import { ClientWatch } from "./client-watch.ts";
 import { makeLogin } from "./connection-login.ts";
@@ -64,9 +64,6 @@ const OUTPUT_HIGH_WATER_BYTES = 1024 * 1024;
  */
 const CLOSED = new Error("the connection was closed");
 
-/** How long a client has to leave a former address by itself. Java and the Python clients stay until the connection is closed. */
-const TURNED_AWAY_MS = 500;
-
 export class Connection implements ConnectionEvents, ConnectionView {
   readonly id: number;
   readonly listenerName: string;
@@ -74,7 +71,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
   readonly host: string;
   readonly openedMs: number;
   readonly relayed: RelayedSocket | undefined;
-  isTurnedAway = false;
+  private turnedAwayMs: number | undefined;
   principal = "User:ANONYMOUS";
   tenantName = "";
   groups: readonly string[] | undefined;
@@ -321,12 +318,17 @@ export class Connection implements ConnectionEvents, ConnectionView {
     if (!this.isClosed) this.endTimer ??= this.shared.clock.schedule(delayMs, () => this.drain());
   }
 
-  /** Turns the client away if this broker has another address for it now. Its batches are then rejected, as after a move. */
+  /** Turns the client away if this broker has another address for it now. */
   private checkAddress(apiKey: number): void {
     const kind = apiKey === metadataApi.key ? "metadata" : BOUND_API_KEYS.has(apiKey) ? "bound" : undefined;
-    if (kind === undefined || this.isTurnedAway || this.shared.addresses?.isOutdated(this, kind) !== true) return;
-    this.isTurnedAway = true;
-    this.endTimer ??= this.shared.clock.schedule(TURNED_AWAY_MS, () => this.interrupt());
+    if (kind === undefined || this.turnedAwayMs !== undefined || this.shared.addresses?.isOutdated(this, kind) !== true) return;
+    this.turnedAwayMs = this.shared.clock.monotonicMs();
+    this.endTimer ??= this.shared.clock.schedule(TURN_AWAY_MS.close, () => this.interrupt());
+  }
+
+  get turnAway(): ConnectionView["turnAway"] {
+    if (this.turnedAwayMs === undefined) return undefined;
+    return this.shared.clock.monotonicMs() < this.turnedAwayMs + TURN_AWAY_MS.reject ? "pause" : "reject";
   }
 
   /** Drops the requests that have not begun, and closes the connection so that the client gets the responses to all others. */

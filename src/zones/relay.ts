@@ -101,6 +101,7 @@ export class Relay {
         const broker = metadata.image.getBroker(owner);
         return broker !== undefined && isRunning(broker) && !isDown(owner) && this.#claims.reaches(owner);
       },
+      hasPort: (owner) => this.#ports.has(owner),
       meter: (socket, listenerName) =>
         traffic.meterClient(socket, { listenerName, host: hostOf(socket.remoteAddress), clientId: `zone=${config.rack}`, rack: undefined }),
     });

@@ -44,6 +44,13 @@ export interface RelayedEvents extends ConnectionEvents {
   terminate?(): void;
 }
 
+/**
+ * The steps that turn a connection away, from its first request at a former address. Its Produce responses ask for a `pause`, and its
+ * batches are still appended. Java and kafka-python reverse their retries, so they must have no request open at the `close`. The batches of
+ * a client that does not pause are rejected from `reject` on.
+ */
+export const TURN_AWAY_MS = { reject: 200, close: 700, pause: 800 } as const;
+
 export interface AddressedConnection {
   readonly listenerName: string;
   readonly host: string;
@@ -56,6 +63,8 @@ export interface AddressedConnection {
 export interface ClientAddresses {
   /** Returns the relay's address at which this client reaches the broker `nodeId`, or undefined if it uses that broker's own address. */
   find(nodeId: number, client: ZoneClient): { readonly host: string; readonly port: number } | undefined;
+  /** Is called when FindCoordinator has found `nodeId`. Returns true if the client must get an error, so that it forgets a former address. */
+  mayBeStuck(nodeId: number, key: string, client: ZoneClient): boolean;
   /** Is called before a request begins. Returns true if the client must leave this connection for this broker's present address. */
   isOutdated(connection: AddressedConnection, request: "metadata" | "bound"): boolean;
 }

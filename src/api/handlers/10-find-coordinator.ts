@@ -71,7 +71,8 @@ export class FindCoordinatorHandler extends BaseHandler<Services, FindCoordinato
     if (typeof found === "string") return refuse(key, groupErrorCode(found));
     const broker = this.services.admin.isDown(found) ? undefined : findBroker(this.services.metadata.image, found);
     const endpoint = broker === undefined ? undefined : findClientEndpoint(this.services, broker, context);
-    if (endpoint === undefined) return refuse(key, ErrorCodes.COORDINATOR_NOT_AVAILABLE);
+    if (endpoint === undefined || this.services.addresses?.mayBeStuck(found, key, context) === true)
+      return refuse(key, ErrorCodes.COORDINATOR_NOT_AVAILABLE);
     return newCoordinator({ key, nodeId: found, host: endpoint.host, port: endpoint.port });
   }
 }

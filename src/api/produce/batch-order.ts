@@ -23,7 +23,12 @@ import { tryReadIdempotentProducer } from "../../partition/batch/batch-validatio
 import type { PartitionLog } from "../../partition/partition-log.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { Records } from "../../protocol/field-types.ts";
-import { newPartitionProduceResponse, type PartitionProduceResponse, type TopicProduceData } from "../../protocol/messages/produce.ts";
+import {
+  newPartitionProduceResponse,
+  type PartitionProduceResponse,
+  type ProduceRequest,
+  type TopicProduceData,
+} from "../../protocol/messages/produce.ts";
 import { batchRecordCount } from "../../protocol/record-batch.ts";
 import type { ApiServices } from "../services.ts";
 import { isTemporaryRejection, type PendingAppend } from "./produce-answers.ts";
@@ -100,8 +105,17 @@ export class BatchOrder {
   }
 
   /** Remembers a batch that was rejected because its topic or partition is unknown. `records` has not been validated. */
-  noteEarly({ name, topicId }: TopicProduceData, { index, errorCode }: PartitionProduceResponse, records: Records | null): void {
-    if (errorCode !== ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION && errorCode !== ErrorCodes.UNKNOWN_TOPIC_ID) return;
+  noteEarly(topic: TopicProduceData, { index, errorCode }: PartitionProduceResponse, records: Records | null): void {
+    const isUnknown = errorCode === ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION || errorCode === ErrorCodes.UNKNOWN_TOPIC_ID;
+    if (isUnknown) this.#noteUnread(topic, index, records);
+  }
+
+  /** Remembers the batches of a request that was rejected at a former address. Later ones may reach the new address before their retry. */
+  noteTurnedAway({ topicData }: ProduceRequest): void {
+    for (const topic of topicData) for (const { index, records } of topic.partitionData) this.#noteUnread(topic, index, records);
+  }
+
+  #noteUnread({ name, topicId }: TopicProduceData, index: number, records: Records | null): void {
     if (name !== "" && findTopicNameError(name) !== undefined) return;
     const producer = tryReadIdempotentProducer(records);
     if (producer !== undefined) this.#await(toKey(name || topicId, index, producer.producerId), producer);

@@ -6,8 +6,8 @@
  * it aborts its transaction, or raises its epoch and sends all open batches again as new ones. So 11 gets NOT_LEADER_OR_FOLLOWER too, and
  * the client retries both.
  *
- * This class wraps all other Produce handlers. So it sees the rejections of this broker and of a link's source cluster. It also rejects all
- * batches of a connection that is turned away, so that none is stored whose response the client will not read (decision 0092).
+ * This class wraps all other Produce handlers. So it sees the rejections of this broker and of a link's source cluster. It also asks a connection
+ * that is turned away to pause, and then rejects its batches, so that none is stored whose response the client will not read (decision 0092).
  */
 
 import { findTopicNameError } from "../../config/topics/topic-names.ts";
@@ -19,6 +19,7 @@ import {
   type ProduceRequest,
   type ProduceResponse,
 } from "../../protocol/messages/produce.ts";
+import { TURN_AWAY_MS } from "../../zones/relayed-clients.ts";
 import type { ConnectionView, RequestContext } from "../handler.ts";
 import type { BatchOrder } from "./batch-order.ts";
 import { type Begun, type ProduceServer, ProduceWrapper } from "./produce-wrapper.ts";
@@ -38,9 +39,11 @@ export class RejectedPipelines extends ProduceWrapper {
   begin(request: ProduceRequest, context: RequestContext): Begun {
     if (request.acks === 0) return this.inner.begin(request, context);
     const { connection } = context;
-    const begun = connection.isTurnedAway === true ? rejectAll(request) : this.inner.begin(request, context);
+    const begun = connection.turnAway === "reject" ? rejectAll(request, this.#order) : this.inner.begin(request, context);
     const open = this.#open.getOrInsertComputed(connection, newSet);
     const answer: Answer = begun.answer.then((response) => {
+      if (response !== undefined && connection.turnAway !== undefined)
+        response.throttleTimeMs = Math.max(response.throttleTimeMs, TURN_AWAY_MS.pause);
       if (response !== undefined && hasError(response)) return this.#review(request, response, connection, open, answer);
       open.delete(answer);
       return response;
@@ -70,9 +73,10 @@ export class RejectedPipelines extends ProduceWrapper {
   }
 }
 
-function rejectAll({ topicData }: ProduceRequest): Begun {
+function rejectAll(request: ProduceRequest, order: BatchOrder): Begun {
+  order.noteTurnedAway(request);
   const errorCode = ErrorCodes.NOT_LEADER_OR_FOLLOWER;
-  const responses = topicData.map(({ name, topicId, partitionData }) => {
+  const responses = request.topicData.map(({ name, topicId, partitionData }) => {
     const partitionResponses = partitionData.map(({ index }) => newPartitionProduceResponse({ index, baseOffset: -1n, errorCode }));
     return newTopicProduceResponse({ name, topicId, partitionResponses });
   });

@@ -12,6 +12,8 @@ export interface OutboundLanesOptions extends LaneOptions, RelayEndOptions {
   readonly streams: Pick<PeerNetwork, "openStream" | "getState">;
   /** Returns false if the owner is known to be lost. Its clients are then refused at once, so that they try another broker. */
   readonly mayOpen: (owner: number) => boolean;
+  /** Returns false once this broker has closed its ports for that owner. */
+  readonly hasPort: (owner: number) => boolean;
   readonly meter: (socket: TransportConnection, listenerName: string) => ConnectionMeter | undefined;
 }
 
@@ -82,6 +84,8 @@ export class OutboundLanes {
   check(): void {
     this.#facts.beginRound();
     for (const [owner, { lane, askedCount }] of this.#lanes) {
+      // A client that stayed would find the port closed much later, when no broker remembers the change (`RelayAddresses.mayBeStuck`).
+      if (!this.#options.hasPort(owner)) for (const end of lane.connections.values()) (end as RelayEnd).leave();
       const isUnused = lane.connections.size === 0 && this.#facts.lasts(`unused ${owner} ${lane.heardCount}`, UNUSED_MS);
       const isSilent = lane.heardCount === askedCount && isAnswering(this.#options.streams.getState(owner));
       if (isUnused || (isSilent && this.#facts.lasts(`stuck ${owner} ${askedCount}`, STUCK_MS))) lane.close();

@@ -2,14 +2,15 @@
  * The addresses at which clients reach the brokers of other zones, and the detection of connections to a former one.
  *
  * When librdkafka learns a new address, it closes the old connection at once, and sends all unanswered batches again. So a change has two
- * steps. The owner first stops appending the batches of such connections. Only ANNOUNCE_AFTER_MS later do responses name the new address.
+ * steps. The owner first turns such connections away (`TURN_AWAY_MS`). Only when it appends none of their batches any more do responses name
+ * the new address.
  */
 import type { Clock } from "../../base/clock.ts";
 import { isRunning } from "../../metadata/broker-status.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import { RELAY_ROUTES, readRelayEntries, type StoredRoute } from "../../metadata/maps/relay-routes.ts";
 import type { ClientZones, ZoneClient } from "../client-zones.ts";
-import type { AddressedConnection, ClientAddresses } from "../relayed-clients.ts";
+import { type AddressedConnection, type ClientAddresses, TURN_AWAY_MS } from "../relayed-clients.ts";
 
 export interface RelayAddressesOptions {
   readonly nodeId: number;
@@ -27,10 +28,12 @@ export interface Route extends StoredRoute {
 /** By zone, and then by the owner's node id. */
 type Routes = ReadonlyMap<string, ReadonlyMap<number, Route>>;
 
-/** It covers the durable write of the last batches. Sarama gives up after 300 ms, so it must be well below that. */
-export const ANNOUNCE_AFTER_MS = 150;
+/** The rest covers the durable write of the last batches. */
+export const ANNOUNCE_AFTER_MS = TURN_AWAY_MS.reject + 200;
 /** A client that reconnects within this time after a change may not have read the new address yet. */
 const LEARNING_MS = 5_000;
+/** A client notices within this time that a relay's port is gone. */
+const NOTICING_MS = 600_000;
 
 export class RelayAddresses implements ClientAddresses {
   readonly readEntries = RELAY_ROUTES.derive(readRelayEntries);
@@ -43,6 +46,10 @@ export class RelayAddresses implements ClientAddresses {
   readonly #changedMs = new Map<string, number>();
   /** The connections on which this broker has named another address for itself. */
   readonly #told = new WeakSet<AddressedConnection>();
+  /** When a relay's address has last ceased to be that of a broker, by "OWNER ZONE". */
+  readonly #givenUpMs = new Map<string, number>();
+  /** How often a connection has asked for its latest coordinator key since such a change. */
+  readonly #asked = new WeakMap<ZoneClient["connection"], { readonly key: string; readonly sinceMs: number; readonly count: number }>();
 
   constructor(options: RelayAddressesOptions) {
     this.#options = options;
@@ -60,7 +67,22 @@ export class RelayAddresses implements ClientAddresses {
       const [former, present] = [before, current].map((each) => each.get(zone)?.get(nodeId)?.relay);
       if (former !== present) this.#changedMs.set(zone, clock.monotonicMs());
     }
-    clock.schedule(ANNOUNCE_AFTER_MS, () => (this.#announced = current));
+    clock.schedule(ANNOUNCE_AFTER_MS, () => this.#announce(current));
+  }
+
+  /**
+   * librdkafka keeps a coordinator's address for as long as FindCoordinator names the same broker. If that address is dead, it repeats the
+   * request for ever, and only an error makes it start again. Some clients ask before each of their requests, so only the 2nd, 4th, 8th and
+   * so on get the error.
+   */
+  mayBeStuck(nodeId: number, key: string, client: ZoneClient): boolean {
+    const { clock, clientZones } = this.#options;
+    const sinceMs = this.#givenUpMs.get(`${nodeId} ${clientZones.find(client)}`);
+    if (sinceMs === undefined || clock.monotonicMs() > sinceMs + NOTICING_MS) return false;
+    const last = this.#asked.get(client.connection);
+    const count = last?.key === key && last.sinceMs === sinceMs ? last.count + 1 : 1;
+    this.#asked.set(client.connection, { key, sinceMs, count });
+    return count > 1 && Number.isInteger(Math.log2(count));
   }
 
   find(nodeId: number, client: ZoneClient) {
@@ -81,6 +103,18 @@ export class RelayAddresses implements ClientAddresses {
     if (request === "metadata") this.#told.add(connection);
     const isOfFormerRoute = connection.openedMs < (this.#changedMs.get(zone) ?? Number.NEGATIVE_INFINITY) + LEARNING_MS;
     return request === "bound" && (isOfFormerRoute || this.#told.has(connection));
+  }
+
+  #announce(routes: Routes): void {
+    const nowMs = this.#options.clock.monotonicMs();
+    for (const [name, atMs] of this.#givenUpMs) if (nowMs > atMs + NOTICING_MS) this.#givenUpMs.delete(name);
+    for (const [zone, ofZone] of this.#announced) {
+      for (const [owner, former] of ofZone) {
+        const present = routes.get(zone)?.get(owner);
+        if (present === undefined || describe(present) !== describe(former)) this.#givenUpMs.set(`${owner} ${zone}`, nowMs);
+      }
+    }
+    this.#announced = routes;
   }
 
   #listRoutes(): Route[] {

@@ -30,6 +30,10 @@ export class RelayPorts {
     return [...this.#open.keys()];
   }
 
+  has(owner: number): boolean {
+    return this.#open.values().some((use) => use.owner === owner);
+  }
+
   /**
    * Opens a port of the range, and returns it. `known` are the addresses of this machine that clients may know. One that has had this use
    * comes first, and one that has had another use is never taken.

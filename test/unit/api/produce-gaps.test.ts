@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import { Trouble } from "../../../src/base/trouble.ts";
 import { ErrorCodes, errorInfo } from "../../../src/protocol/error-codes.ts";
 import { newPartitionProduceData, newProduceRequest, newTopicProduceData, produceApi } from "../../../src/protocol/messages/produce.ts";
+import { TURN_AWAY_MS } from "../../../src/zones/relayed-clients.ts";
 import { ApiHarness } from "../support/api-harness.ts";
 import { settle } from "../support/manual-clock.ts";
 import { makeBatch } from "../support/record-batches.ts";
@@ -44,6 +45,35 @@ test("the batches behind one that found no room are rejected too, and stored in 
   expect([await send(4), await send(6)]).toEqual([RETRY, RETRY]);
   expect([await send(2), await send(4), await send(6)]).toEqual([STORED, STORED, STORED]);
   expect(api.storage.stream(topicId, 0).nextOffset).toBe(8);
+});
+
+test.each([
+  [undefined, STORED, 0],
+  ["pause", STORED, TURN_AWAY_MS.pause],
+  ["reject", RETRY, TURN_AWAY_MS.pause],
+])("in the step %p of turning a client away, its batch gets %s and a pause of %d ms", async (turnAway, error, throttleTimeMs) => {
+  const api = new ApiHarness();
+  api.metadata.addTopic("t", 1);
+  Object.assign(api.connection, { turnAway });
+  const topicData = [newTopicProduceData({ name: "t", partitionData: [newPartitionProduceData({ index: 0, records: makeBatch() })] })];
+  const response = await api.callOverWire(produceApi, 9, newProduceRequest({ acks: -1, timeoutMs: 1000, topicData }));
+  expect([errorInfo(response.responses[0]!.partitionResponses[0]!.errorCode)?.name, response.throttleTimeMs]).toEqual([
+    error,
+    throttleTimeMs,
+  ]);
+});
+
+test("a new producer's second batch does not overtake the first one, which was turned away", async () => {
+  const api = new ApiHarness();
+  api.metadata.addTopic("t", 1);
+  const send = async (baseSequence: number, isTurnedAway: boolean) => {
+    Object.assign(api.connection, { turnAway: isTurnedAway ? "reject" : undefined });
+    const records = makeBatch({ producerId: 7n, producerEpoch: 0, baseSequence, records: [{ value: "a" }] });
+    const topicData = [newTopicProduceData({ name: "t", partitionData: [newPartitionProduceData({ index: 0, records })] })];
+    const response = await api.callOverWire(produceApi, 9, newProduceRequest({ acks: -1, timeoutMs: 1000, topicData }));
+    return errorInfo(response.responses[0]!.partitionResponses[0]!.errorCode)?.name;
+  };
+  expect([await send(0, true), await send(1, false), await send(0, false), await send(1, false)]).toEqual([RETRY, RETRY, STORED, STORED]);
 });
 
 test("each failed retry covers the batches behind it again", async () => {

@@ -1,5 +1,6 @@
 /** A client at a former address is turned away. It must get a response to exactly those requests that have begun. */
 import { expect, test } from "bun:test";
+import { TURN_AWAY_MS } from "../../../src/zones/relayed-clients.ts";
 import {
   answersIn,
   frameOf,
@@ -32,7 +33,7 @@ async function prepare(memoryBytes?: number) {
   socket.writes.length = 0;
   return {
     ...{ server, socket, connection, begun },
-    interrupt: () => server.clock.advance(500),
+    interrupt: () => server.clock.advance(TURN_AWAY_MS.close),
     answer: async () => {
       response.resolve(NO_RECORDS);
       await server.clock.settle();
@@ -40,6 +41,14 @@ async function prepare(memoryBytes?: number) {
     listAnswered: () => answersIn(socket.sent).map(({ correlationId }) => correlationId),
   };
 }
+
+test("a client has time to pause before its batches are rejected", async () => {
+  const { server, connection } = await prepare();
+  await server.clock.advance(TURN_AWAY_MS.reject - 1);
+  expect(connection.turnAway).toBe("pause");
+  await server.clock.advance(1);
+  expect(connection.turnAway).toBe("reject");
+});
 
 test("the begun requests are answered, the others are dropped, and the client's further bytes are read", async () => {
   const { server, socket, connection, begun, interrupt, answer, listAnswered } = await prepare();
@@ -106,8 +115,8 @@ test.each([
   server.shared.addresses = { isOutdated: (_, request) => asked.push(request) > 0 && request === "bound" };
   const { socket, connection } = server.connect();
   connection.data(frameOf(key, 1, 9, Buffer.alloc(0)));
-  await server.clock.advance(500);
-  expect([asked, connection.isTurnedAway, socket.state]).toEqual([checks, state !== "open", state]);
+  await server.clock.advance(TURN_AWAY_MS.close);
+  expect([asked, connection.turnAway !== undefined, socket.state]).toEqual([checks, state !== "open", state]);
 });
 
 test("a Fetch that waits for records gets its response when the connection is interrupted", async () => {
@@ -119,7 +128,7 @@ test("a Fetch that waits for records gets its response when the connection is in
   server.shared.addresses = { isOutdated: () => true };
   const { socket, connection } = server.connect();
   connection.data(frameOf(FETCH_KEY, 1, 9, Buffer.alloc(0)));
-  await server.clock.advance(500);
+  await server.clock.advance(TURN_AWAY_MS.close);
   await server.clock.settle();
   expect([answersIn(socket.sent).length, socket.state]).toEqual([1, "half-closed"]);
 });

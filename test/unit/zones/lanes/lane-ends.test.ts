@@ -65,6 +65,17 @@ describe("a connection", () => {
     await rig.run();
     expect(served.calls).toEqual(["drain"]);
   });
+
+  test("is drained at the owner when its port has closed", async () => {
+    const rig = new LaneRig();
+    const { served } = await rig.connect();
+    for (const hasPort of [true, false]) {
+      rig.world.hasPort = hasPort;
+      rig.outbound.check();
+      await rig.run();
+      expect(served.calls).toEqual(hasPort ? [] : ["drain"]);
+    }
+  });
 });
 
 describe("a lane", () => {

@@ -192,7 +192,15 @@ export class LaneRig {
   /** The bytes by API and way, such as "Fetch lane", and those that were "repeated". */
   readonly counts: Record<string, number> = {};
   /** Records below `uploadedEnd` are in the bucket. Each of its requests takes up to `bucketMs`, and `failingPercent` of them fail. */
-  readonly world = { usesParcels: false, allowsParcels: true, uploadedEnd: 0, bucketMs: 0, failingPercent: 0, mayOpen: true };
+  readonly world = {
+    usesParcels: false,
+    allowsParcels: true,
+    uploadedEnd: 0,
+    bucketMs: 0,
+    failingPercent: 0,
+    mayOpen: true,
+    hasPort: true,
+  };
 
   constructor(roomBytes = 1024 * KIB, seed = 1) {
     this.random = new SeededRandom(seed);
@@ -219,6 +227,7 @@ export class LaneRig {
       fetchedEnds: { advance: () => ({ written: 0, read: 0, onLane: 0 }) },
       topicTraffic: { moveToLane() {} },
       mayOpen: () => world.mayOpen,
+      hasPort: () => world.hasPort,
       meter: () => undefined,
       streams: { getState: () => ({ isConnected: true, silentMs: 0 }) as never, openStream: async (_, lane) => this.#open(lane as Lane) },
       serve: (socket) => {

@@ -70,3 +70,19 @@ test("a client that comes late to a wrong address is served, until it has asked 
   const late = connect(undefined);
   expect((["bound", "metadata", "bound"] as const).map((request) => addresses.isOutdated(late, request))).toEqual([false, false, true]);
 });
+
+test("a client that keeps asking for a coordinator whose relay has changed gets an error now and then, for ten minutes", async () => {
+  const { clock, addresses, connect, move } = await setUp();
+  const listRefused = (clientId = "a", nodeId = 1) => {
+    const client = { clientId, connection: connect(undefined, clientId) };
+    return [1, 2, 3, 4, 5, 6, 7, 8, 9].filter(() => addresses.mayBeStuck(nodeId, "billing", client));
+  };
+  expect(listRefused()).toEqual([]);
+  await move(undefined);
+  await clock.advance(ANNOUNCE_AFTER_MS);
+  expect([listRefused(), listRefused("b"), listRefused("a", 4)]).toEqual([[2, 4, 8], [], []]);
+  await clock.advance(600_001);
+  await move(3);
+  await clock.advance(ANNOUNCE_AFTER_MS);
+  expect(listRefused()).toEqual([]);
+});
