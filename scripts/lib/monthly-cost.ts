@@ -13,6 +13,7 @@ import {
   getLaneTraffic,
   getParcelUsage,
   getRelayShares,
+  getReplicaShare,
   getReplicaTraffic,
   getSentShare,
   isStreamCompressed,
@@ -30,6 +31,7 @@ export const INPUTS = {
   "stream-ratio": { value: 5.3, about: "how many times batches shrink as one stream" },
   "stored-ratio": { value: 4.3, about: "how many times batches shrink in the blocks that Weir uploads" },
   "producers-compress": { value: 0, about: "1 if producers compress their batches, which then shrink no further" },
+  tenants: { value: 0, about: "1 if the cluster has tenants, so that its WAL replicas are not compressed" },
   "machine-price": { value: 0.192, about: "of an ordinary machine, for an hour" },
   "machine-cores": { value: 4, about: "of a machine of either type" },
   "brokers-per-machine": { value: 2, about: "Weir's brokers on each machine, whose WAL files share a volume" },
@@ -145,6 +147,7 @@ function getLoad(mbPerSecond: number, inputs: Inputs): Load {
     batchesPerSecond: (mbPerSecond * 1000) / inputs["batch-kb"],
     groups: inputs["fan-out"],
     streamRatio: isCompressed ? 1 : inputs["stream-ratio"],
+    hasTenants: inputs.tenants > 0,
   };
 }
 
@@ -170,9 +173,9 @@ function countWeirMachines({ wal, clients, sendsParcels }: SetUp, mbPerSecond: n
   const load = getLoad(mbPerSecond, inputs);
   const { groups } = load;
   const { served, entering, inParcels } = getRelayShares(load, clients);
-  const [inLanes, toPeers] = [sendsParcels ? 0 : entering, wal.remoteSide === "peer" ? 1 : 0];
+  const [inLanes, compressedToPeers] = [sendsParcels ? 0 : entering, wal.remoteSide === "peer" && !load.hasTenants ? 1 : 0];
   const deviceSecondsPerGb = WAL_KINDS["device alone"].cpuSecondsPerGb;
-  const zstdSecondsPerGb = isStreamCompressed(load) ? (inLanes + toPeers) * ZSTD_SECONDS_PER_GB : 0;
+  const zstdSecondsPerGb = isStreamCompressed(load) ? (inLanes + compressedToPeers) * ZSTD_SECONDS_PER_GB : 0;
   const betweenZones = wal.cpuSecondsPerGb - deviceSecondsPerGb + zstdSecondsPerGb + served * LOOP_SECONDS_PER_GB.fetched;
   const countBusy = (producedPerGb: number, fetchedPerGb: number, batchMicroseconds: number): number => {
     // A broker decompresses a producer's batch to validate it, so that time follows the uncompressed bytes.
@@ -180,7 +183,7 @@ function countWeirMachines({ wal, clients, sendsParcels }: SetUp, mbPerSecond: n
     const ofBatches = (load.batchesPerSecond * (batchMicroseconds + groups * BATCH_MICROSECONDS.fetched)) / 1e6;
     return ofBytes + ofBatches * (1 + served / (1 + groups));
   };
-  const toRemoteSide = { none: 0, peer: getSentShare(load), bucket: 1, express: 1 }[wal.remoteSide];
+  const toRemoteSide = { none: 0, peer: getReplicaShare(load), bucket: 1, express: 1 }[wal.remoteSide];
   const toRelays = sendsParcels ? inParcels : inLanes * getSentShare(load);
   const sentPerByte = groups + toRelays + toRemoteSide + QUIET_BROKER.sentPerUploadedByte / getStoredRatio(inputs);
   return countMachines(
@@ -407,6 +410,6 @@ function getZoneBucketPrices(inputs: Inputs): ZoneBucketPriceFields {
 
 /** The MB/s that a broker receives from which `express:` costs less than `peer:`. Infinity: from none. */
 export function getExpressBreakEven(inputs: Inputs): number {
-  const peerPrice = inputs["traffic-price"] * getSentShare(getLoad(1, inputs));
+  const peerPrice = inputs["traffic-price"] * getReplicaShare(getLoad(1, inputs));
   return findExpressBreakEven(getZoneBucketPrices(inputs), peerPrice, inputs["express-wal-ms"]) / 1e6;
 }

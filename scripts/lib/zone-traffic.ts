@@ -13,7 +13,7 @@ const WAL_WRITES_PER_SECOND = 800;
 export const OVERHEAD_BYTES = { producedBatch: 65, fetchedBatch: 140, replicaWrite: 110, relayedBatch: 40 };
 
 /**
- * `anywhere`: they talk to the owners in all zones. `relayed`: `zone.relay=all`, and each names its zone. `rack-aware`: producers without
+ * `anywhere`: they talk to the owners in all zones. `relayed`: brokers have relays, and know each client's zone. `rack-aware`: producers without
  * keys, and groups that the server assigns, use the partitions of their own zone.
  */
 export type Clients = "anywhere" | "relayed" | "rack-aware";
@@ -27,12 +27,16 @@ export interface Load {
   readonly groups: number;
   /** How many times these bytes shrink as one zstd stream. */
   readonly streamRatio: number;
+  /** With tenants, WAL replicas are not compressed. Lanes still are. */
+  readonly hasTenants: boolean;
 }
 
 export const isStreamCompressed = (load: Load): boolean => load.streamRatio >= LEAST_STREAM_RATIO;
 
 /** The share of its records' bytes that a stream between zones sends. */
 export const getSentShare = (load: Load): number => (isStreamCompressed(load) ? 1 / load.streamRatio : 1);
+
+export const getReplicaShare = (load: Load): number => (load.hasTenants ? 1 : getSentShare(load));
 
 /** In MB/s, between clients and brokers of different zones. */
 export function getClientTraffic(load: Load, clients: Clients): { readonly producers: number; readonly consumers: number } {
@@ -46,7 +50,7 @@ export function getClientTraffic(load: Load, clients: Clients): { readonly produ
 /** In MB/s, of the WAL replicas on peers. */
 export function getReplicaTraffic(load: Load, brokers: number): number {
   const writes = Math.min(load.batchesPerSecond, brokers * WAL_WRITES_PER_SECOND);
-  return load.mbPerSecond * getSentShare(load) + (writes * OVERHEAD_BYTES.replicaWrite) / 1e6;
+  return load.mbPerSecond * getReplicaShare(load) + (writes * OVERHEAD_BYTES.replicaWrite) / 1e6;
 }
 
 /** How often each produced byte takes a step. */

@@ -145,6 +145,10 @@ describe("small batches of JSON", () => {
     expect(getCrossingPerByte("anywhere", 1, { ...DEFAULT_INPUTS, "stream-ratio": ratio }).brokers).toBeCloseTo(sent);
   });
 
+  test("with tenants, the replica is sent raw, and lanes stay compressed", () => {
+    expect(getCrossingPerByte("relayed", 1, { ...round, tenants: 1 }).brokers).toBeCloseTo(1.11 + (4 / 3) * 0.24);
+  });
+
   test("auto: prices the compressed bytes, and so stays on peers", () => {
     const [raw, compressed] = [1, 4].map((ratio) => getAutoUsage(60, { ...inputs, "fan-out": 0, "stream-ratio": ratio }));
     expect([raw?.zoneBuckets?.putsPerSecond, compressed?.zoneBuckets?.putsPerSecond]).toEqual([600, 0]);
@@ -295,6 +299,8 @@ describe("the program", () => {
       const [changed, usual] = [`${args} ${change}`, args].map((each) => total("Weir, mirror with `auto:`, relayed", each));
       expect(page).toContain(`${changed} instead of ${usual}.`);
     }
+    const [usual, withTenants] = ["100", "100 --tenants 1"].map((args) => total("Weir, the recommended set-up", args));
+    expect(page).toContain(`from ${usual} to ${withTenants} a month`);
     const [free, billed] = [0, 0.01].map((fee) => getExpressBreakEven({ ...plain, "express-traffic-price": fee }).toFixed(1));
     expect(page).toMatch(new RegExp(`from ${free} MB/s on a broker.* is ${billed} MB/s`));
   });
