@@ -15,6 +15,9 @@ export interface TopicCostFields {
   readonly unknownTables: number;
 }
 
+/** The name under which a report shows topics that the client may not describe. No real topic can have this name. */
+export const HIDDEN_TOPICS = "(hidden by ACLs)";
+
 /** The zone name that is used for a client that names no zone, or names a zone without a broker. */
 export const UNKNOWN_ZONE = "unknown";
 
@@ -37,15 +40,6 @@ export interface RecordPathFields {
   readonly unknown: number;
 }
 
-/**
- * An estimate of how many temporary objects (parcels) would be needed to relay the cross-zone records through a bucket. There is one number
- * for `weir.zone.relay=reads`, and one for `weir.zone.relay=all`.
- */
-export interface ParcelCountFields {
-  readonly reads: number;
-  readonly all: number;
-}
-
 export interface ParcelDelayFields {
   /** How long a parcel collects records, unless it is full. */
   readonly intervalMs: number;
@@ -53,27 +47,25 @@ export interface ParcelDelayFields {
   readonly requestsMs: number;
 }
 
-export type LaneByteFields = Readonly<Record<"produced" | "fetched", number>>;
+export interface LaneByteFields {
+  readonly produced: number;
+  readonly fetched: number;
+  /** It is absent if share groups have fetched nothing. */
+  readonly shareFetched?: number;
+}
 
 export interface TopicZoneFields {
   readonly name: string;
-  /** The topic's `weir.zone.relay`. It is null in a row that sums up several topics. */
-  readonly relay: "none" | "reads" | "all" | null;
-  /** It is present only if the topic has `weir.zone.parcels=false`. */
-  readonly allowsParcels?: false;
+  /** The topic's `weir.zone.parcels`. It is absent in the row HIDDEN_TOPICS. */
+  readonly allowsParcels?: boolean;
   readonly produced: RecordPathFields;
   readonly fetched: RecordPathFields;
-  /**
-   * The bytes that share groups have fetched, which `fetched` does not include. Relaying through a broker in the client's zone would not
-   * reduce their cross-zone traffic. The field is absent if there are none.
-   */
+  /** The bytes that share groups have fetched, which `fetched` does not include. They never take the bucket. Absent if there are none. */
   readonly shareFetched?: RecordPathFields;
   /** The part of `produced` that is in batches with a key. */
   readonly keyedBytes: number;
-  /** The parts of `produced.crossed` and `fetched.crossed` that went over the lanes of relays. Absent if there are none. */
+  /** The parts of the three `crossed` counts that went over the lanes of relays. Absent if there are none. */
   readonly onLanes?: LaneByteFields;
-  /** The topic's part of `ZoneCostFields.parcels`, by its bytes. */
-  readonly parcels: ParcelCountFields;
 }
 
 /** The prices of a zone bucket, in dollars for 1,000 requests or for a GB. See `ZoneBucketPrices` in `objectstore/store-usage.ts`. */
@@ -113,6 +105,13 @@ export interface StreamCountFields {
   readonly sentBytes: number;
 }
 
+export interface WalStreamFields extends StreamCountFields {
+  /** It is absent while the replica is compressed only because the cluster has no tenant. */
+  readonly compression?: "on" | "off" | "ended-by-tenants";
+  /** With "ended-by-tenants", the share of its bytes that the replica would send if it were compressed. */
+  readonly compressedShare?: number;
+}
+
 /** What relaying has really taken at one broker. `bytes` and `sentBytes` are those of its lanes. */
 export interface RelayCostFields extends StreamCountFields {
   /** The records of this broker's partitions by their way, also those of deleted topics. */
@@ -123,8 +122,19 @@ export interface RelayCostFields extends StreamCountFields {
   /** Bytes that took a lane because parcels had failed. */
   readonly failedBytes: number;
   readonly parcelDollars: number;
-  /** The share of their bytes that lanes send now, or would send. Release 0.7.0 omits it below cluster format 18. */
-  readonly laneShare?: number;
+  /** The share of their bytes that lanes send now, or would send. */
+  readonly laneShare: number;
+}
+
+export interface RelayingFields extends RelayCostFields {
+  /** Whether the broker has `zone.relay.ports`. */
+  readonly hasPorts: boolean;
+  /** Whether an operator has set `zone.relay=none`. */
+  readonly isTurnedOff: boolean;
+  /** The cluster format that relays need. It is absent if the cluster has it. */
+  readonly neededFormat?: number;
+  /** The bytes of records that crossed zones for clients whose zone is known only by `client.rack`. Such clients get no relay. */
+  readonly rackOnlyBytes: number;
 }
 
 export interface ZoneCostFields {
@@ -135,14 +145,14 @@ export interface ZoneCostFields {
   readonly pairs: readonly ZonePairFields[];
   /** The topics that have traffic. */
   readonly topics: readonly TopicZoneFields[];
-  /** How many relay objects (parcels) are needed if one object may hold records of several topics. */
-  readonly parcels: ParcelCountFields;
+  /** How many temporary objects (parcels) would carry the cross-zone records of all topics through a bucket. */
+  readonly parcels: number;
   readonly parcelDelay: ParcelDelayFields;
   /** The estimated usage of an `express:` WAL. It is absent if the broker's cloud has no zone buckets. */
   readonly expressWal?: ExpressWalFields;
-  /** These two are absent at a broker without peers. */
-  readonly walStream?: StreamCountFields;
-  readonly relay?: RelayCostFields;
+  readonly walStream?: WalStreamFields;
+  /** It is absent at a broker without peers. Without it, the fields about parcels are not used. */
+  readonly relaying?: RelayingFields;
 }
 
 /** The costs of one broker since it started. */
@@ -189,10 +199,5 @@ export function addPaths(left: RecordPathFields, right: RecordPathFields | undef
 }
 
 export const getRemoteBytes = ({ crossed, relayed }: RecordPathFields): number => crossed + relayed;
-
-/** Returns the bytes of clients in other zones that this value of `weir.zone.relay` applies to. */
-export function getRelayableBytes(topic: Pick<TopicZoneFields, "produced" | "fetched">, mode: keyof ParcelCountFields): number {
-  return getRemoteBytes(topic.fetched) + (mode === "all" ? getRemoteBytes(topic.produced) : 0);
-}
 
 export const COSTS_CALL = ownCall(10_101, EMPTY, json<CostReportFields>());

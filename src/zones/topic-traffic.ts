@@ -1,19 +1,13 @@
 /**
  * Counts, for each topic, how many bytes stay in a zone, cross zones, or pass between zones through the bucket. It also counts how many
- * parcels the bytes of other zones would take, from which `weir cluster cost` estimates what relays would save.
+ * parcels the bytes of other zones would take, from which `weir cluster cost` estimates what parcels would save.
  *
- * Records for share groups are counted separately, because they cross zones even through a relay. The file also estimates how many
+ * Records for share groups are counted separately, because they never take the bucket. The file also estimates how many
  * PUTs a WAL in S3 Express One Zone (`wal=express:`) takes, or would take.
  */
 import type { Clock } from "../base/clock.ts";
 import { ZONE_BUCKET_TIMING } from "../config/zones/zone-buckets.ts";
-import {
-  type ExpressWalFields,
-  type ParcelCountFields,
-  type ParcelDelayFields,
-  type RecordPathFields,
-  UNKNOWN_ZONE,
-} from "../protocol/cost-report.ts";
+import { type ExpressWalFields, type ParcelDelayFields, type RecordPathFields, UNKNOWN_ZONE } from "../protocol/cost-report.ts";
 import { WalObjectCount } from "../storage/wal/sides/object-count.ts";
 import type { ClientZones, ZoneClient } from "./client-zones.ts";
 import type { KnownZones } from "./known-zones.ts";
@@ -39,9 +33,9 @@ interface CountedTopic {
 
 /** Estimates the parcels that relays would write for the bytes of other zones. `parcels/shared-parcels.ts` implements it. */
 export interface ParcelEstimate {
-  readonly counts: ParcelCountFields;
+  readonly count: number;
   readonly delay: ParcelDelayFields;
-  add(bytes: number, nowMs: number, isFetch: boolean): void;
+  add(bytes: number, nowMs: number): void;
 }
 
 export interface TopicTrafficParts {
@@ -59,18 +53,20 @@ export interface TopicTrafficParts {
 
 const newPaths = (): RecordPaths => ({ local: 0, crossed: 0, relayed: 0, unknown: 0 });
 
+type CountKind = "produced" | "fetched" | "shareFetched";
+
 export interface TopicCounts {
-  readonly produced: RecordPaths;
-  readonly fetched: RecordPaths;
+  produced: RecordPaths;
+  fetched: RecordPaths;
   /** The part of the crossed bytes that went between a relay and this broker. */
-  readonly onLanes: { produced: number; fetched: number };
+  readonly onLanes: Record<CountKind, number>;
   keyedBytes: number;
   shareFetched?: RecordPaths;
 }
 
 export class TopicTraffic {
-  /** The bytes that relays have carried for this leader, also those of deleted topics. */
-  readonly carried = { bucketBytes: 0, laneBytes: 0 };
+  /** The bytes of all topics, also of deleted ones. `RelayingFields` describes them. */
+  readonly totals = { bucketBytes: 0, laneBytes: 0, rackOnlyBytes: 0 };
   readonly #parts: TopicTrafficParts;
   readonly #topics = new Map<string, TopicCounts>();
   readonly #walObjects: WalObjectCount;
@@ -86,13 +82,12 @@ export class TopicTraffic {
     const { zones, clock } = this.#parts;
     if (zones.own === undefined) return;
     this.#walObjects.add(bytes, clock.monotonicMs());
-    this.#count(request, topic, bytes, way, false, hasKeys);
+    this.#count(request, topic, bytes, way, "produced", hasKeys);
   }
 
   countFetched(request: CountedRequest, topic: CountedTopic, bytes: number, isForShareGroup = false, way: RelayedWay = "lane"): void {
     if (this.#parts.zones.own === undefined) return;
-    if (isForShareGroup) this.#countShared(request, topic, bytes);
-    else this.#count(request, topic, bytes, way, true);
+    this.#count(request, topic, bytes, way, isForShareGroup ? "shareFetched" : "fetched");
   }
 
   /** Corrects the counts of fetched bytes that should have taken the bucket, and have taken a lane. */
@@ -102,13 +97,13 @@ export class TopicTraffic {
     counts.fetched.relayed -= bytes;
     counts.fetched.crossed += bytes;
     counts.onLanes.fetched += bytes;
-    this.carried.bucketBytes -= bytes;
-    this.carried.laneBytes += bytes;
+    this.totals.bucketBytes -= bytes;
+    this.totals.laneBytes += bytes;
   }
 
   /** The number of parcels that the bytes of all topics would take. */
-  get sharedParcels(): ParcelCountFields {
-    return this.#parts.parcels.counts;
+  get sharedParcels(): number {
+    return this.#parts.parcels.count;
   }
 
   get parcelDelay(): ParcelDelayFields {
@@ -134,27 +129,25 @@ export class TopicTraffic {
     { topicId, isInternal }: CountedTopic,
     bytes: number,
     way: RelayedWay,
-    isFetch: boolean,
+    kind: CountKind,
     hasKeys = false,
   ): void {
     if (isInternal || bytes === 0) return;
     const counts = this.#topics.get(topicId) ?? this.#add(topicId);
     const path = this.#findPath(request, way);
-    (isFetch ? counts.fetched : counts.produced)[path] += bytes;
+    counts[kind] ??= newPaths();
+    counts[kind][path] += bytes;
     if (hasKeys) counts.keyedBytes += bytes;
     if (path === "local" || path === "unknown") return;
-    const isRelayed = request.connection.relayed !== undefined;
-    if (isRelayed) this.carried[path === "relayed" ? "bucketBytes" : "laneBytes"] += bytes;
-    if (isRelayed && path === "crossed") counts.onLanes[isFetch ? "fetched" : "produced"] += bytes;
-    const { clock, parcels } = this.#parts;
-    parcels.add(bytes, clock.monotonicMs(), isFetch);
-  }
-
-  #countShared(request: CountedRequest, { topicId, isInternal }: CountedTopic, bytes: number): void {
-    if (isInternal || bytes === 0) return;
-    const counts = this.#topics.get(topicId) ?? this.#add(topicId);
-    counts.shareFetched ??= newPaths();
-    counts.shareFetched[this.#findPath(request, "lane")] += bytes;
+    const { clock, parcels, clientZones } = this.#parts;
+    if (request.connection.relayed === undefined) {
+      if (clientZones.find(request) === undefined) this.totals.rackOnlyBytes += bytes;
+    } else if (path === "relayed") this.totals.bucketBytes += bytes;
+    else {
+      this.totals.laneBytes += bytes;
+      counts.onLanes[kind] += bytes;
+    }
+    if (kind !== "shareFetched") parcels.add(bytes, clock.monotonicMs());
   }
 
   #findPath(request: CountedRequest, way: RelayedWay): keyof RecordPaths {
@@ -170,7 +163,7 @@ export class TopicTraffic {
       for (const id of this.#topics.keys()) if (!this.#parts.exists(id)) this.#topics.delete(id);
       this.#sweepEntries = Math.max(FIRST_SWEEP_ENTRIES, 2 * this.#topics.size);
     }
-    const counts = { produced: newPaths(), fetched: newPaths(), keyedBytes: 0, onLanes: { produced: 0, fetched: 0 } };
+    const counts = { produced: newPaths(), fetched: newPaths(), keyedBytes: 0, onLanes: { produced: 0, fetched: 0, shareFetched: 0 } };
     this.#topics.set(topicId, counts);
     return counts;
   }

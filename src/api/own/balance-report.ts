@@ -7,12 +7,13 @@ import {
   type MarkOrder,
   type NamedPartition,
 } from "../../protocol/balance-report.ts";
+import { HIDDEN_TOPICS } from "../../protocol/cost-report.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { StreamId } from "../../storage/types.ts";
 import { type ApiError, TIMED_OUT } from "../answers.ts";
 import { PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
-import { getVisibility, HIDDEN_TOPICS, type OwnService } from "./own-service.ts";
+import { getVisibility, type OwnService } from "./own-service.ts";
 
 type Services = Pick<ApiServices, "admin" | "authorizer" | "metadata">;
 

@@ -4,21 +4,24 @@ import { collectInSlices, forEachInSlices } from "../../base/collections/in-slic
 import type { TimeSlices } from "../../base/time-slices.ts";
 import { getZoneBucketPrices, getZonePrice } from "../../config/zones/zone-bucket-prices.ts";
 import { findOwnBucket } from "../../config/zones/zone-buckets.ts";
+import { allows, FORMAT_LEVELS } from "../../metadata/cluster-format.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import {
   addPaths,
   COSTS_CALL,
   type CostReportFields,
-  getRelayableBytes,
+  HIDDEN_TOPICS,
   type LaneByteFields,
-  type ParcelCountFields,
+  type RelayingFields,
   type TopicZoneFields,
+  type WalStreamFields,
   type ZoneBucketFields,
   type ZoneCostFields,
 } from "../../protocol/cost-report.ts";
+import { LEAST_STREAM_RATIO } from "../../zones/compression/compressed-connection.ts";
 import { PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
-import { getVisibility, HIDDEN_TOPICS, type OwnService, startReport } from "./own-service.ts";
+import { getVisibility, type OwnService, startReport } from "./own-service.ts";
 import { addUsage, measureTopics, newUsage, readTableSizes, type TableSizes, type TopicUsage } from "./topic-usage.ts";
 
 type Services = Pick<
@@ -32,6 +35,7 @@ type Services = Pick<
   | "reportRelayCosts"
   | "storeUsage"
   | "tables"
+  | "tenants"
   | "topicRules"
   | "zoneTraffic"
 >;
@@ -96,52 +100,72 @@ function reportZoneBuckets({ storeUsage, config }: Pick<ApiServices, "config" | 
 }
 
 async function reportZones(
-  { zoneTraffic, metadata, topicRules, config, reportRelayCosts }: Services,
+  services: Services,
   isVisible: (name: string) => boolean,
   slices: TimeSlices,
 ): Promise<ZoneCostFields | undefined> {
+  const { zoneTraffic, metadata, topicRules, config } = services;
   const zone = zoneTraffic.ownZone;
   if (zone === undefined) return undefined;
-  const topics = new Map<string, Omit<TopicZoneFields, "parcels">>();
+  const topics = new Map<string, TopicZoneFields>();
   for (const topic of metadata.image.topics()) {
     if (slices.isOver) await slices.next();
     const counts = zoneTraffic.topics.find(topic.topicId);
     if (counts === undefined) continue;
     const [name, rules] = isVisible(topic.name) ? [topic.name, topicRules.get(topic)] : [HIDDEN_TOPICS, undefined];
     const before = topics.get(name);
-    const laneBytes = (direction: keyof LaneByteFields): number => counts.onLanes[direction] + (before?.onLanes?.[direction] ?? 0);
-    const onLanes = { produced: laneBytes("produced"), fetched: laneBytes("fetched") };
     const shareFetched = counts.shareFetched === undefined ? before?.shareFetched : addPaths(counts.shareFetched, before?.shareFetched);
+    const laneBytes = (kind: keyof LaneByteFields): number => counts.onLanes[kind] + (before?.onLanes?.[kind] ?? 0);
+    const onLanes = {
+      produced: laneBytes("produced"),
+      fetched: laneBytes("fetched"),
+      ...(shareFetched && { shareFetched: laneBytes("shareFetched") }),
+    };
     topics.set(name, {
       name,
-      relay: rules === undefined ? null : config.get("zone.relay") === "none" ? "none" : "all",
-      ...(rules?.allowsParcels === false && { allowsParcels: false }),
+      ...(rules && { allowsParcels: rules.allowsParcels }),
       produced: addPaths(counts.produced, before?.produced),
       fetched: addPaths(counts.fetched, before?.fetched),
       ...(shareFetched && { shareFetched }),
       keyedBytes: counts.keyedBytes + (before?.keyedBytes ?? 0),
-      ...(onLanes.produced + onLanes.fetched > 0 && { onLanes }),
+      ...(Object.values(onLanes).some((bytes) => bytes > 0) && { onLanes }),
     });
   }
-  const { walStreams } = zoneTraffic;
-  const expressWal = { ...zoneTraffic.topics.expressWal, prices: getZoneBucketPrices(config), sentShare: walStreams?.getSentShare() ?? 1 };
-  const { vendor } = config.objectStore;
-  const ofExpress = vendor.zoneBucketPrices === undefined && config.zoneBuckets.length === 0 ? {} : { expressWal };
-  const price = getZonePrice(config);
-  const { sharedParcels: parcels, parcelDelay } = zoneTraffic.topics;
-  const ofStreams = {
-    ...(walStreams && { walStream: { ...walStreams.counts } }),
-    ...(reportRelayCosts && { relay: { ...reportRelayCosts(), ...zoneTraffic.topics.carried } }),
+  const sentShare = zoneTraffic.walStreams?.getSentShare() ?? 1;
+  const hasExpress = config.objectStore.vendor.zoneBucketPrices !== undefined || config.zoneBuckets.length > 0;
+  const [walStream, relaying] = [reportWalStream(services), reportRelaying(services)];
+  return {
+    zone,
+    price: getZonePrice(config),
+    pairs: zoneTraffic.listPairs(),
+    topics: [...topics.values()],
+    parcels: zoneTraffic.topics.sharedParcels,
+    parcelDelay: zoneTraffic.topics.parcelDelay,
+    ...(hasExpress && { expressWal: { ...zoneTraffic.topics.expressWal, prices: getZoneBucketPrices(config), sentShare } }),
+    ...(walStream && { walStream }),
+    ...(relaying && { relaying }),
   };
-  const rows = divideParcels([...topics.values()], parcels);
-  return { zone, price, pairs: zoneTraffic.listPairs(), topics: rows, parcels, parcelDelay, ...ofExpress, ...ofStreams };
 }
 
-function divideParcels(topics: readonly Omit<TopicZoneFields, "parcels">[], parcels: ParcelCountFields): readonly TopicZoneFields[] {
-  const dividerFor = (mode: keyof ParcelCountFields) => {
-    const allBytes = topics.reduce((sum, topic) => sum + getRelayableBytes(topic, mode), 0);
-    return (topic: (typeof topics)[number]): number => Math.round((parcels[mode] * getRelayableBytes(topic, mode)) / (allBytes || 1));
+function reportWalStream({ zoneTraffic, config, tenants, storeUsage }: Services): WalStreamFields | undefined {
+  const counts = zoneTraffic.walStreams?.counts;
+  if (counts === undefined) return undefined;
+  const compression = config.get("zone.compression");
+  if (compression === "on" || compression === "off") return { ...counts, compression };
+  if (!tenants.hasTenants()) return { ...counts };
+  // The counts show the ratio only if most of them are from before the first tenant. The uploads are compressed all the time.
+  const ofUploads = storeUsage.objectShare * LEAST_STREAM_RATIO > 1 ? 1 : storeUsage.objectShare;
+  const compressedShare = Math.min(ofUploads, counts.bytes === 0 ? 1 : counts.sentBytes / counts.bytes);
+  return { ...counts, compression: "ended-by-tenants", compressedShare };
+}
+
+function reportRelaying({ reportRelayCosts, zoneTraffic, config, metadata }: Services): RelayingFields | undefined {
+  if (reportRelayCosts === undefined) return undefined;
+  return {
+    ...reportRelayCosts(),
+    ...zoneTraffic.topics.totals,
+    hasPorts: config.get("zone.relay.ports") !== "",
+    isTurnedOff: config.isSet("zone.relay") && config.get("zone.relay") === "none",
+    ...(!allows(metadata.image, "relays") && { neededFormat: FORMAT_LEVELS.relays }),
   };
-  const [reads, all] = [dividerFor("reads"), dividerFor("all")];
-  return topics.map((topic) => ({ ...topic, parcels: { reads: reads(topic), all: all(topic) } }));
 }

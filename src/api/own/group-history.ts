@@ -1,4 +1,6 @@
 /** Reports a consumer group's history, and the problems diagnosed from it (findings), to a client that may describe the group. */
+
+import { HIDDEN_TOPICS } from "../../protocol/cost-report.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { GROUP_HISTORY_CALL, type GroupEventFields, type GroupHistoryFields } from "../../protocol/groups/group-history.ts";
 import type { HistoryFindingFields } from "../../protocol/groups/history-findings.ts";
@@ -6,7 +8,7 @@ import { groupErrorCode } from "../group-answers.ts";
 import type { RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
-import { getVisibility, HIDDEN_TOPICS, type OwnService } from "./own-service.ts";
+import { getVisibility, type OwnService } from "./own-service.ts";
 
 type Services = Pick<ApiServices, "authorizer" | "groups">;
 

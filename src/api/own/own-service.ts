@@ -41,9 +41,6 @@ export interface OwnHandler extends Omit<OwnService<never, unknown, object>, "an
 /** Returns a helper that spreads a report over event-loop iterations. Use it for work that grows with the cluster's size. */
 export const startReport = ({ clock }: Pick<ApiServices, "clock">): TimeSlices => new TimeSlices(clock, "a report");
 
-/** The name under which a report shows topics that the client may not describe. No real topic can have this name. */
-export const HIDDEN_TOPICS = "(hidden by ACLs)";
-
 /** Returns a function that says whether ACLs let the client see a topic's name in a report. It logs no denials. */
 export function getVisibility(
   services: Pick<ApiServices, "authorizer">,

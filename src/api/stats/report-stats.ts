@@ -4,6 +4,7 @@ import { collectInSlices, filterInSlices, forEachInSlices, sortInSlices } from "
 import type { TimeSlices } from "../../base/time-slices.ts";
 import { isRunning } from "../../metadata/broker-status.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
+import { HIDDEN_TOPICS } from "../../protocol/cost-report.ts";
 import type { VitalFields } from "../../protocol/stats-report.ts";
 import {
   addTo,
@@ -17,7 +18,7 @@ import {
 } from "../../protocol/stats-report.ts";
 import { type StreamId, streamKey } from "../../storage/types.ts";
 import type { RequestContext } from "../handler.ts";
-import { getVisibility, HIDDEN_TOPICS, startReport } from "../own/own-service.ts";
+import { getVisibility, startReport } from "../own/own-service.ts";
 import { isAllowed, isAllowedOnCluster, PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 import { reportTopicHistory } from "./report-history.ts";

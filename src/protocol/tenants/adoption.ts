@@ -20,7 +20,7 @@ export interface AdoptionPlan {
   readonly adopted: readonly AdoptedName[];
   /** The things that work now and would stop working. The tenant is not created unless the request accepts these conflicts. */
   readonly conflicts: readonly AdoptionFinding[];
-  /** Effects that do not harm running applications, but concern the tenant's members or later changes. */
+  /** Effects that do not harm running applications, but concern the tenant's members, later changes or the cluster's cost. */
   readonly warnings: readonly AdoptionFinding[];
 }
 

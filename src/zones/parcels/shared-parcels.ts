@@ -1,7 +1,7 @@
-/** Counts the parcels that the bytes of all topics would take together, if only reads were relayed, and if writes were too. */
+/** Counts the parcels that the bytes of all topics would take together. */
 import type { Config } from "../../config/config.ts";
 import { findOwnBucket } from "../../config/zones/zone-buckets.ts";
-import type { ParcelCountFields, ParcelDelayFields } from "../../protocol/cost-report.ts";
+import type { ParcelDelayFields } from "../../protocol/cost-report.ts";
 import type { ParcelEstimate } from "../topic-traffic.ts";
 import { ParcelCount } from "./parcel-count.ts";
 import { chooseTimings, type ParcelTiming } from "./parcel-timing.ts";
@@ -12,8 +12,7 @@ const REQUESTS_MS = { cluster: 100, zone: 10 };
 export class SharedParcels implements ParcelEstimate {
   readonly delay: ParcelDelayFields;
   readonly #timing: ParcelTiming;
-  readonly #reads = new ParcelCount();
-  readonly #all = new ParcelCount();
+  readonly #parcels = new ParcelCount();
 
   constructor(config: Pick<Config, "getNumber" | "isSet" | "rack" | "zoneBuckets">) {
     const hasZoneBucket = findOwnBucket(config) !== undefined;
@@ -22,12 +21,11 @@ export class SharedParcels implements ParcelEstimate {
     this.delay = { intervalMs: this.#timing.intervalMs, requestsMs: REQUESTS_MS[bucket] };
   }
 
-  get counts(): ParcelCountFields {
-    return { reads: this.#reads.count, all: this.#all.count };
+  get count(): number {
+    return this.#parcels.count;
   }
 
-  add(bytes: number, nowMs: number, isFetch: boolean): void {
-    if (isFetch) this.#reads.add(bytes, nowMs, this.#timing);
-    this.#all.add(bytes, nowMs, this.#timing);
+  add(bytes: number, nowMs: number): void {
+    this.#parcels.add(bytes, nowMs, this.#timing);
   }
 }

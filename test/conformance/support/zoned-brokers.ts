@@ -12,6 +12,7 @@ import { newSaslHandshakeRequest, saslHandshakeApi } from "../../../src/protocol
 import { waitUntil } from "../../chaos/cluster/stage.ts";
 import { KafkaConnection } from "../../support/kafka-connection.ts";
 import { sumSamples } from "../../support/metric-samples.ts";
+import { wrapInOwnMachine } from "../../support/own-machine.ts";
 import { getFreePortRun, getFreePorts } from "../../support/ports.ts";
 import { listOffset, readMetadata } from "../../support/raw-client.ts";
 import { TemporaryFolder } from "../../support/temporary.ts";
@@ -22,6 +23,8 @@ export interface ZonedOptions {
   readonly environment?: Readonly<Record<string, string>>;
   /** There are ACLs, and these users log in by PLAIN with their name as password. The first one is a super user. */
   readonly users?: readonly string[];
+  /** Each WAL has a replica on a peer. This needs `canOwnMachines`. */
+  readonly hasReplicas?: boolean;
 }
 
 /** With these settings, even one small record is cheaper in a parcel than over a lane. */
@@ -73,7 +76,8 @@ export class ZonedBrokers {
   }
 
   /** One broker for each of `zones`, with the node ids 1, 2, ... Resolves when all of them name the relays. */
-  static async start(zones: readonly string[], { settings = {}, environment = {}, users = [] }: ZonedOptions = {}): Promise<ZonedBrokers> {
+  static async start(zones: readonly string[], options: ZonedOptions = {}): Promise<ZonedBrokers> {
+    const { settings = {}, environment = {}, users = [], hasReplicas = false } = options;
     await using unlessStarted = new AsyncDisposableStack();
     const cluster = unlessStarted.use(new ZonedBrokers(users[0]));
     const folder = cluster.#cleanup.use(new TemporaryFolder("zoned")).path;
@@ -81,12 +85,15 @@ export class ZonedBrokers {
     const hasRelays = new Set(zones).size > 1 && settings["zone.relay"] !== "none";
     for (const [index, zone] of zones.entries()) {
       const [kafkaPort = 0] = getFreePorts(1);
-      const own = { "node.id": `${index + 1}`, "broker.rack": zone, wal: `file:${folder}/wal-${index}?size=64MiB` };
+      const file = `file:${folder}/wal-${index}`;
+      const wal = hasReplicas ? `mirror:${file}?size=256MiB,peer:` : `${file}?size=64MiB`;
+      const own = { "node.id": `${index + 1}`, "broker.rack": zone, wal };
       const ports = hasRelays ? { "zone.relay.ports": getRelayPorts(zones.length) } : {};
       const broker = await WeirProcess.start({
         folder,
         kafkaPort,
         environment,
+        wrapper: hasReplicas ? wrapInOwnMachine(folder) : [],
         settings: { ...shared, ...own, ...ports, ...secure(users, kafkaPort), ...settings },
       });
       cluster.#brokers.push(cluster.#cleanup.use(broker));

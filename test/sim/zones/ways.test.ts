@@ -70,7 +70,7 @@ test("records whose parcels cannot be read count as crossed, in both directions"
   const { produced, fetched } = topics[0]!;
   expect([produced.relayed, fetched.relayed, fetched.crossed]).toEqual([0, 0, produced.crossed]);
   expect(relayed!.failedBytes).toBeGreaterThanOrEqual(2 * produced.crossed);
-  expect(topics[0]!.advice).toBe("all does not pay");
+  expect(relayed!.savedFees).toBeLessThan(relayed!.parcels);
   cluster.finish();
 });
 

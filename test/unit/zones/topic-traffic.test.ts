@@ -22,7 +22,7 @@ test("records are local, crossed, relayed or of an unknown zone", () => {
 
 test("records on a lane have crossed, and so have those that a relay could not read from the bucket", () => {
   const { topics } = makeTraffic().traffic;
-  topics.countProduced(RELAYED, topic("t"), 1, false, "lane");
+  topics.countProduced(RELAYED, topic("t"), 1);
   topics.countFetched(RELAYED, topic("t"), 320, false, "bucket");
   topics.moveToLane(topic("t"), 20);
   expect(topics.find("t")).toMatchObject({
@@ -30,7 +30,23 @@ test("records on a lane have crossed, and so have those that a relay could not r
     fetched: { crossed: 20, relayed: 300 },
     onLanes: { produced: 1, fetched: 20 },
   });
-  expect(topics.carried).toEqual({ bucketBytes: 300, laneBytes: 21 });
+  expect(topics.totals).toEqual({ bucketBytes: 300, laneBytes: 21, rackOnlyBytes: 0 });
+});
+
+test("the records of share groups take lanes, and no parcels", () => {
+  const { topics } = makeTraffic().traffic;
+  topics.countFetched(RELAYED, topic("t"), 1, true);
+  topics.countFetched(from("zone=b"), topic("t"), 20, true);
+  expect(topics.find("t")).toMatchObject({ fetched: { crossed: 0 }, shareFetched: { crossed: 21 }, onLanes: { shareFetched: 1 } });
+  expect({ laneBytes: topics.totals.laneBytes, parcels: topics.sharedParcels }).toEqual({ laneBytes: 1, parcels: 0 });
+});
+
+test("records that cross for a client whose zone is known only by its rack are counted apart", () => {
+  const { topics } = makeTraffic().traffic;
+  topics.countFetched(from("app", "b"), topic("t"), 1);
+  topics.countFetched(from("app", "a"), topic("t"), 20);
+  topics.countFetched(from("zone=b", "b"), topic("t"), 300);
+  expect(topics.totals.rackOnlyBytes).toBe(1);
 });
 
 test("records within zone.parcel.ms share a parcel, across directions and topics, and local ones need none", async () => {
@@ -42,13 +58,13 @@ test("records within zone.parcel.ms share a parcel, across directions and topics
     if (atMs === 500) for (const id of ["busy", "quiet"]) topics.countFetched(from("zone=b"), topic(id), 100);
     await clock.advance(50);
   }
-  expect(topics.sharedParcels).toEqual({ reads: 1, all: 5 });
+  expect(topics.sharedParcels).toBe(5);
 });
 
 test("a parcel is full at 8 MiB", () => {
   const { topics } = makeTraffic().traffic;
   for (let count = 0; count < 17; count++) topics.countProduced(from("zone=b"), topic("t"), 1024 * 1024);
-  expect(topics.sharedParcels.all).toBe(3);
+  expect(topics.sharedParcels).toBe(3);
 });
 
 test.each([
@@ -60,7 +76,7 @@ test.each([
     traffic.topics.countProduced(from("zone=b"), topic("t"), 100);
     await clock.advance(1);
   }
-  expect(traffic.topics.sharedParcels.all).toBe(count);
+  expect(traffic.topics.sharedParcels).toBe(count);
 });
 
 test("internal topics and brokers without a zone count nothing", () => {

@@ -1,9 +1,10 @@
 /** The part of the output of `weir cluster cost` that shows the fees for traffic between availability zones, and how to lower them. */
 
 import { renderBytes } from "../../../base/text/render-bytes.ts";
-import type { Relayed, Relaying } from "../../../client/admin/zones/relay-savings.ts";
+import type { Direct, ParcelAdvice, Relayed } from "../../../client/admin/zones/relay-savings.ts";
+import type { PlainWals, WalStreams } from "../../../client/admin/zones/wal-compression.ts";
 import type { WalChoice } from "../../../client/admin/zones/zone-bucket-costs.ts";
-import type { ParcelAdvice, ZoneCosts } from "../../../client/admin/zones/zone-costs.ts";
+import type { RecordWays, ZoneCosts } from "../../../client/admin/zones/zone-costs.ts";
 import { addPaths } from "../../../protocol/cost-report.ts";
 import { renderDollars, renderFields, renderTable } from "../../output.ts";
 
@@ -14,28 +15,44 @@ import { renderDollars, renderFields, renderTable } from "../../output.ts";
 const LEAST_SAVING = 0.05;
 
 export function renderZoneCosts(costs: ZoneCosts): string {
-  const { dollarsPerMonth, uncountedBrokers, pairs, topics, allTopics, producers, wal, walStreams, relayed } = costs;
+  const {
+    dollarsPerMonth,
+    uncountedBrokers,
+    pairs,
+    topics,
+    allTopics,
+    producers,
+    wal,
+    walStreams,
+    plainWals = [],
+    relayed,
+    direct,
+  } = costs;
+  const withoutFigures = costs.brokersWithoutRelayFigures;
   const fields = renderFields([
     ["fees between zones per month", renderDollars(dollarsPerMonth)],
     ...(uncountedBrokers === 0 ? [] : [["brokers that count nothing", `${uncountedBrokers} (no broker.rack)`] as const]),
-    ...(walStreams === undefined ? [] : [describeWalStreams(walStreams)]),
+    ...(walStreams === undefined ? [] : [describeWalStreams(walStreams, plainWals)]),
+    ...plainWals.map(describePlainWals),
     ...(wal === undefined ? [] : describeWals(wal)),
     ...(relayed === undefined ? [] : describeRelays(relayed)),
+    ...(direct === undefined ? [] : describeDirect(direct)),
+    ...(withoutFigures === undefined
+      ? []
+      : [["brokers without relay figures", `${withoutFigures} (another release, or no peers)`] as const]),
+    ...costs.relayAdvice.map((step) => ["advice", step] as const),
   ]);
   const ofPairs = pairs
     .filter(({ from, to }) => from !== to)
     .map((pair) => [pair.from, pair.to, renderBytes(pair.clientBytes), renderBytes(pair.brokerBytes), renderDollars(pair.dollarsPerMonth)]);
   const text = `${fields}\n${renderTable(["from", "to", "clients", "brokers", "per month"], ofPairs)}`;
   if (topics.length === 0) return text;
-  const cellsOf = ({ produced, fetched, savedDollarsPerMonth: saved }: Relaying): string[] => {
+  const toRow = (name: string, { produced, fetched, laneBytes }: RecordWays): string[] => {
     const { local, crossed, relayed, unknown } = addPaths(produced, fetched);
-    return [...[local, crossed, relayed, unknown].map(renderBytes), renderDollars(saved.reads), renderDollars(saved.all)];
+    return [name, ...[local, crossed - laneBytes, laneBytes, relayed, unknown].map(renderBytes)];
   };
-  const rows = [
-    ...topics.map((topic) => [topic.name, topic.relay ?? "-", ...cellsOf(topic), topic.advice]),
-    ...(topics.length === 1 ? [] : [["(all topics)", "-", ...cellsOf(allTopics), ""]]),
-  ];
-  const header = ["topic", "relay", "local", "crossed", "relayed", "unknown", "reads saves", "all saves", "advice"];
+  const rows = [...topics.map((topic) => toRow(topic.name, topic)), ...(topics.length === 1 ? [] : [toRow("(all topics)", allTopics)])];
+  const header = ["topic", "local", "direct", "lanes", "bucket", "unknown"];
   const ofProducers = producers.map(({ name, keyedShare, dollarsPerMonth: fee, advice }) => [
     name,
     `${Math.round(100 * keyedShare)} %`,
@@ -43,16 +60,16 @@ export function renderZoneCosts(costs: ZoneCosts): string {
     advice,
   ]);
   const last = producers.length === 0 ? "" : `\n${renderTable(["producers of", "keyed", "fee without relay", "advice"], ofProducers)}`;
-  return `${text}\n${renderTable(header, rows)}${last}${renderParcelAdvice(costs.parcelAdvice)}`;
+  return `${text}\n${renderTable(header, rows)}${last}${renderParcelAdvice(costs.parcelAdvice, relayed !== undefined)}`;
 }
 
-function renderParcelAdvice(topics: readonly ParcelAdvice[] | undefined): string {
+function renderParcelAdvice(topics: readonly ParcelAdvice[] | undefined, hasRelays: boolean): string {
   if (topics === undefined) return "";
   const rows = topics.map(({ name, savedDollarsPerMonth, addedLatencyMs }) => [
     name,
     renderDollars(savedDollarsPerMonth),
     `about ${addedLatencyMs} ms`,
-    "set weir.zone.parcels=true if its clients can wait",
+    `${hasRelays ? "" : "with relays, "}set weir.zone.parcels=true if its clients can wait`,
   ]);
   return `\n${renderTable(["parcels for", "would save per month", "would add", "advice"], rows)}`;
 }
@@ -61,8 +78,26 @@ function describeShrinking(bytes: number, sentBytes: number): string {
   return `${renderBytes(bytes)}, sent as ${renderBytes(sentBytes)} (ratio ${(sentBytes === 0 ? 1 : bytes / sentBytes).toFixed(1)})`;
 }
 
-function describeWalStreams({ bytes, sentBytes, savedDollarsPerMonth }: NonNullable<ZoneCosts["walStreams"]>): readonly [string, string] {
-  return ["WAL replicas on peers", `${describeShrinking(bytes, sentBytes)}, which saves ${renderDollars(savedDollarsPerMonth)} a month`];
+function describeWalStreams(streams: WalStreams, plainWals: readonly PlainWals[]): readonly [string, string] {
+  // The saving from before the first tenant does not go on.
+  const hasEnded = plainWals.some(({ reason }) => reason === "tenants");
+  const saving = hasEnded ? "" : `, which saves ${renderDollars(streams.savedDollarsPerMonth)} a month`;
+  return ["WAL replicas on peers", `${describeShrinking(streams.bytes, streams.sentBytes)}${saving}`];
+}
+
+function describePlainWals({ reason, brokers, wouldSaveDollarsPerMonth: saving }: PlainWals): readonly [string, string] {
+  const cause =
+    reason === "off"
+      ? "because of zone.compression=off"
+      : `because the cluster has tenants; zone.compression=on would save about ${renderDollars(saving)} a month, but packet sizes could tell one tenant about another's records`;
+  return ["WAL replicas not compressed", `at ${brokers} ${brokers === 1 ? "broker" : "brokers"}, ${cause}`];
+}
+
+function describeDirect({ bytes, wouldSaveDollarsPerMonth }: Direct): (readonly [string, string])[] {
+  return [
+    ["crossed without a relay", renderBytes(bytes)],
+    ["relays would save per month", renderDollars(wouldSaveDollarsPerMonth)],
+  ];
 }
 
 function describeRelays({ parcels, savedFees, bucketBytes, laneBytes, sentBytes, failedBytes }: Relayed): (readonly [string, string])[] {

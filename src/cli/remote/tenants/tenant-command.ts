@@ -3,11 +3,12 @@
 import { renderBytes } from "../../../base/text/render-bytes.ts";
 import { invalidValue, mistake } from "../../../base/trouble.ts";
 import { parseAmount } from "../../../base/units.ts";
+import { listFirstTenantWarnings } from "../../../client/admin/tenants/first-tenant.ts";
 import { askTenants, planTenant } from "../../../client/admin/tenants/tenants.ts";
 import { findInheritedSettings } from "../../../client/registry/topic-subjects.ts";
 import { tryReadUserName } from "../../../config/topics/tenant-names.ts";
 import { toTenantPrefix } from "../../../metadata/maps/tenants.ts";
-import { CONFLICTS_CODE } from "../../../protocol/tenants/adoption.ts";
+import { CONFLICTS_CODE, joinPlans } from "../../../protocol/tenants/adoption.ts";
 import type { TenantCreation, TenantRequest, TenantSettings } from "../../../protocol/tenants/tenant-call.ts";
 import { toPrincipal } from "../../../security/acl.ts";
 import { renderJson, renderLines, renderTable } from "../../output.ts";
@@ -42,8 +43,12 @@ export async function createTenant(session: BrokerSession, name: string, flags: 
     adopts,
     ...(acceptConflicts && { acceptsConflicts: true }),
   };
-  if (!dryRun) return requestTenants(session, creation);
-  const plan = await planTenant(session.client, creation);
+  if (!dryRun) {
+    await requestTenants(session, creation);
+    for (const warning of await listFirstTenantWarnings(session.client, name)) session.warn(renderFinding(warning));
+    return;
+  }
+  const plan = joinPlans([await planTenant(session.client, creation), { warnings: await listFirstTenantWarnings(session.client, name) }]);
   await session.print(session.output === "json" ? renderJson(plan) : renderAdoption(plan));
   if (plan.conflicts.length > 0 && !acceptConflicts)
     throw mistake(CONFLICTS_CODE, "the creation would be refused", "resolve the conflicts, or add --accept-conflicts");

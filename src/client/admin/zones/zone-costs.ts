@@ -3,25 +3,24 @@ import {
   addPaths,
   type CostReportFields,
   getRemoteBytes,
+  HIDDEN_TOPICS,
   type RecordPathFields,
-  type StreamCountFields,
-  type TopicZoneFields,
   UNKNOWN_ZONE,
 } from "../../../protocol/cost-report.ts";
+import { adviseRelaying } from "./relay-advice.ts";
 import {
-  addRelaying,
-  adviseRelaying,
-  feeOf,
-  getBestSaving,
-  NO_RELAYING,
+  canRelay,
+  type Direct,
+  getLaneBytes,
+  listParcelAdvice,
+  type ParcelAdvice,
   type Relayed,
-  type Relaying,
-  RelaySavings,
-  sumOf,
-  sumStreams,
-  type ZoneReport,
+  sumDirect,
+  sumRelayed,
 } from "./relay-savings.ts";
+import { listPlainWals, type PlainWals, sumWalStreams, type WalStreams } from "./wal-compression.ts";
 import { compareWals, type WalChoice } from "./zone-bucket-costs.ts";
+import { feeOf, hasZone, type ZoneReport } from "./zone-reports.ts";
 
 /**
  * A topic counts as keyed if at least this share of its produced bytes are in records with keys. The key decides a record's partition, so
@@ -33,8 +32,9 @@ const KEYED_SHARE = 0.1;
  * across while partitions move.
  */
 const STRAY_SHARE = 0.05;
-/** A smaller monthly saving is not worth a slower topic, so that topic is not named. */
-const LEAST_PARCEL_DOLLARS = 10;
+/** A smaller monthly saving is no reason to set up relays. */
+const LEAST_RELAY_DOLLARS = 1;
+const NO_PATHS = { local: 0, crossed: 0, relayed: 0, unknown: 0 };
 
 interface PairCost {
   readonly from: string;
@@ -57,31 +57,41 @@ export interface ProducerAdvice {
   readonly advice: string;
 }
 
-/** What `weir.zone.parcels=true` would change for a relayed topic that has `false`. */
-export interface ParcelAdvice {
-  readonly name: string;
-  readonly savedDollarsPerMonth: number;
-  /** About how much longer each relayed write and read would take, at the slowest broker that would use parcels. */
-  readonly addedLatencyMs: number;
+/** Bytes of records by their way. */
+export interface RecordWays {
+  readonly produced: RecordPathFields;
+  readonly fetched: RecordPathFields;
+  /** The part of `fetched` that went to share groups. */
+  readonly shareFetched: RecordPathFields;
+  /** The part of `produced.crossed` and `fetched.crossed` that went over the lanes of relays. */
+  readonly laneBytes: number;
 }
 
 export interface ZoneCosts {
   readonly dollarsPerMonth: number;
   /** The number of brokers whose cross-zone traffic is not counted, because they have no `broker.rack`. */
   readonly uncountedBrokers: number;
+  /** The number of brokers with a zone that are missing from `relayed`, `direct` and their advice. Absent if there are none. */
+  readonly brokersWithoutRelayFigures?: number;
   readonly pairs: readonly PairCost[];
-  /** For each topic, what relays save or would save. */
-  readonly topics: readonly (Relaying & Pick<TopicZoneFields, "name" | "relay"> & { readonly advice: string })[];
-  readonly allTopics: Relaying;
+  /** The topic with the most bytes for other zones is the first. */
+  readonly topics: readonly (RecordWays & { readonly name: string })[];
+  readonly allTopics: RecordWays;
   /** Advice on how each topic's producers can avoid cross-zone traffic. Topics that nothing was produced to are left out. */
   readonly producers: readonly ProducerAdvice[];
-  /** The topics for which parcels would save real money, with the largest saving first. Absent if there are none. */
-  readonly parcelAdvice?: readonly ParcelAdvice[];
   readonly wal?: WalChoice;
+  /** What the brokers have sent to WAL replicas on peers in other zones. Absent if they have compressed nothing. */
+  readonly walStreams?: WalStreams;
+  /** Why brokers do not compress those replicas. Absent if all do. */
+  readonly plainWals?: readonly PlainWals[];
   /** Absent if nothing was relayed. */
   readonly relayed?: Relayed;
-  /** What the brokers have sent to WAL replicas on peers in other zones. Absent if they have compressed nothing. */
-  readonly walStreams?: StreamCountFields & { readonly savedDollarsPerMonth: number };
+  /** Absent if no record has crossed zones without a relay. */
+  readonly direct?: Direct;
+  /** The steps that would bring more clients to relays. */
+  readonly relayAdvice: readonly string[];
+  /** The topics for which parcels would save real money, with the largest saving first. Absent if there are none. */
+  readonly parcelAdvice?: readonly ParcelAdvice[];
 }
 
 /**
@@ -89,65 +99,55 @@ export interface ZoneCosts {
  * two zones are known.
  */
 export function sumZoneCosts(allReports: readonly CostReportFields[]): ZoneCosts | undefined {
-  const reports = allReports.filter((report): report is ZoneReport => report.zones !== undefined);
+  const reports = allReports.filter(hasZone);
   const pairs = sumPairs(reports);
   const zones = new Set([...reports.map((report) => report.zones.zone), ...pairs.flatMap(({ from, to }) => [from, to])]);
   zones.delete(UNKNOWN_ZONE);
   if (zones.size < 2) return undefined;
-  const savings = new RelaySavings(reports, zones.size);
-  const byName = new Map<string, Relaying & Pick<TopicZoneFields, "name" | "relay">>();
-  for (const report of reports) {
-    for (const topic of report.zones.topics) {
-      const { name, relay } = topic;
-      byName.set(name, { name, relay, ...addRelaying(byName.get(name) ?? NO_RELAYING, savings.price(report, topic)) });
-    }
-  }
-  const topics = [...byName.values()].sort(
-    (left, right) => getBestSaving(right) - getBestSaving(left) || left.name.localeCompare(right.name),
-  );
-  const [wal, walStreams, { relayed }] = [compareWals(reports), sumWalStreams(reports), savings];
-  const parcelAdvice = listParcelAdvice(reports, savings);
+  const topics = sumTopics(reports);
+  const [wal, walStreams, plainWals] = [compareWals(reports), sumWalStreams(reports), listPlainWals(reports)];
+  const ofRelays = reports.filter(canRelay);
+  const [relayed, direct] = [sumRelayed(ofRelays), sumDirect(ofRelays, zones.size)];
+  const parcelAdvice = listParcelAdvice(ofRelays, zones.size, relayed);
+  const wouldPay = (direct?.wouldSaveDollarsPerMonth ?? 0) >= LEAST_RELAY_DOLLARS || parcelAdvice.length > 0;
   return {
     dollarsPerMonth: pairs.reduce((total, pair) => total + (pair.dollarsPerMonth ?? 0), 0),
     uncountedBrokers: allReports.length - reports.length,
+    ...(ofRelays.length < reports.length && { brokersWithoutRelayFigures: reports.length - ofRelays.length }),
     pairs,
-    topics: topics.map((topic) => ({ ...topic, advice: adviseRelaying(topic) })),
-    allTopics: topics.reduce(addRelaying, NO_RELAYING),
+    topics,
+    allTopics: topics.reduce(addWays, NO_WAYS),
     producers: listProducers(reports),
-    ...(parcelAdvice.length > 0 && { parcelAdvice }),
     ...(wal && { wal }),
-    ...(relayed && { relayed }),
     ...(walStreams && { walStreams }),
+    ...(plainWals.length > 0 && { plainWals }),
+    ...(relayed && { relayed }),
+    ...(direct && { direct }),
+    relayAdvice: adviseRelaying(ofRelays, wouldPay),
+    ...(parcelAdvice.length > 0 && { parcelAdvice }),
   };
 }
 
-function listParcelAdvice(reports: readonly ZoneReport[], savings: RelaySavings): readonly ParcelAdvice[] {
-  const byName = new Map<string, ParcelAdvice>();
-  for (const report of reports) {
-    const { topics, parcelDelay } = report.zones;
-    for (const topic of topics) {
-      const saved = savings.priceAllowingParcels(report, topic);
-      if (saved === 0) continue;
-      const before = byName.get(topic.name);
-      byName.set(topic.name, {
-        name: topic.name,
-        savedDollarsPerMonth: saved + (before?.savedDollarsPerMonth ?? 0),
-        addedLatencyMs: Math.max(parcelDelay.intervalMs + parcelDelay.requestsMs, before?.addedLatencyMs ?? 0),
-      });
-    }
+const NO_WAYS: RecordWays = { produced: NO_PATHS, fetched: NO_PATHS, shareFetched: NO_PATHS, laneBytes: 0 };
+
+function addWays(left: RecordWays, right: RecordWays): RecordWays {
+  return {
+    produced: addPaths(left.produced, right.produced),
+    fetched: addPaths(left.fetched, right.fetched),
+    shareFetched: addPaths(left.shareFetched, right.shareFetched),
+    laneBytes: left.laneBytes + right.laneBytes,
+  };
+}
+
+function sumTopics(reports: readonly ZoneReport[]): ZoneCosts["topics"] {
+  const byName = new Map<string, ZoneCosts["topics"][number]>();
+  for (const topic of reports.flatMap(({ zones }) => zones.topics)) {
+    const { name, produced, fetched, shareFetched = NO_PATHS } = topic;
+    const ways = { produced, fetched: addPaths(fetched, shareFetched), shareFetched, laneBytes: getLaneBytes(topic) };
+    byName.set(name, { name, ...addWays(byName.get(name) ?? NO_WAYS, ways) });
   }
-  return [...byName.values()]
-    .filter(({ savedDollarsPerMonth }) => savedDollarsPerMonth >= LEAST_PARCEL_DOLLARS)
-    .sort((left, right) => right.savedDollarsPerMonth - left.savedDollarsPerMonth || left.name.localeCompare(right.name));
-}
-
-function sumWalStreams(reports: readonly ZoneReport[]): ZoneCosts["walStreams"] {
-  const counts = sumStreams(reports.map(({ zones }) => zones.walStream));
-  const getSaved = (report: ZoneReport): number => {
-    const { bytes = 0, sentBytes = 0 } = report.zones.walStream ?? {};
-    return feeOf(bytes - sentBytes, report);
-  };
-  return counts.sentBytes < counts.bytes ? { ...counts, savedDollarsPerMonth: sumOf(reports, getSaved) } : undefined;
+  const rank = ({ produced, fetched }: RecordWays): number => getRemoteBytes(produced) + getRemoteBytes(fetched);
+  return [...byName.values()].sort((left, right) => rank(right) - rank(left) || left.name.localeCompare(right.name));
 }
 
 function sumPairs(reports: readonly ZoneReport[]): readonly PairCost[] {
@@ -167,41 +167,34 @@ function sumPairs(reports: readonly ZoneReport[]): readonly PairCost[] {
 }
 
 function listProducers(reports: readonly ZoneReport[]): readonly ProducerAdvice[] {
-  const byName = new Map<string, Pick<TopicZoneFields, "relay" | "produced"> & { keyedBytes: number; dollarsPerMonth: number }>();
+  const byName = new Map<string, { produced: RecordPathFields; keyedBytes: number; laneBytes: number; dollarsPerMonth: number }>();
   for (const report of reports) {
-    for (const { name, relay, produced, keyedBytes } of report.zones.topics) {
-      // A row without `relay` is the sum of the topics that the user may not describe. It gets no advice, because it mixes topics with and
-      // without keys.
-      if (relay === null) continue;
-      const before = byName.get(name);
-      byName.set(name, {
-        relay,
-        produced: addPaths(produced, before?.produced),
-        keyedBytes: keyedBytes + (before?.keyedBytes ?? 0),
-        dollarsPerMonth: feeOf(getRemoteBytes(produced), report) + (before?.dollarsPerMonth ?? 0),
-      });
+    for (const { name, produced, keyedBytes, onLanes } of report.zones.topics) {
+      // This row gets no advice, because it mixes topics with and without keys.
+      if (name === HIDDEN_TOPICS) continue;
+      const sum = byName.getOrInsert(name, { produced: NO_PATHS, keyedBytes: 0, laneBytes: 0, dollarsPerMonth: 0 });
+      sum.produced = addPaths(sum.produced, produced);
+      sum.keyedBytes += keyedBytes;
+      sum.laneBytes += onLanes?.produced ?? 0;
+      sum.dollarsPerMonth += feeOf(getRemoteBytes(produced), report);
     }
   }
-  const rows = [...byName].flatMap(([name, { relay, produced, keyedBytes, dollarsPerMonth }]) => {
+  const rows = [...byName].flatMap(([name, { produced, keyedBytes, laneBytes, dollarsPerMonth }]) => {
     const bytes = produced.local + getRemoteBytes(produced) + produced.unknown;
     if (bytes === 0) return [];
     const keyedShare = keyedBytes / bytes;
     const isFree = getRemoteBytes(produced) > 0 && dollarsPerMonth === 0;
-    const advice = isFree ? "crossing zones costs nothing" : adviseProducers(produced, keyedShare >= KEYED_SHARE, relay === "all");
+    const advice = isFree ? "crossing zones costs nothing" : adviseProducers(produced, keyedShare >= KEYED_SHARE, laneBytes);
     return [{ name, keyedShare, dollarsPerMonth, advice }];
   });
   return rows.sort((left, right) => right.dollarsPerMonth - left.dollarsPerMonth || left.name.localeCompare(right.name));
 }
 
-/**
- * Returns the advice on how a topic's producers can avoid cross-zone traffic. Without keys, it recommends rack-aware producers instead of
- * the relay mode `all`. The two do not work together, because with `all`, Metadata names a broker of the client's zone as the leader of
- * every partition. A rack-aware producer then takes all partitions for local ones.
- */
-function adviseProducers(produced: RecordPathFields, isKeyed: boolean, isRelayed: boolean): string {
+/** Rack-aware producers are recommended also with relays, because their records need not cross zones at all. */
+function adviseProducers(produced: RecordPathFields, isKeyed: boolean, laneBytes: number): string {
   const knownBytes = produced.local + getRemoteBytes(produced);
   if (knownBytes === 0) return "the zone of its producers is unknown";
   if (getRemoteBytes(produced) <= STRAY_SHARE * knownBytes) return "they stay in their zone";
-  if (isKeyed) return isRelayed ? "keyed: all keeps them in their zone" : "keyed: only all keeps them in their zone";
-  return isRelayed ? "no keys: use rack-aware producers instead of all, which defeats them" : "no keys: use rack-aware producers";
+  if (!isKeyed) return "no keys: use rack-aware producers";
+  return produced.crossed - laneBytes <= STRAY_SHARE * knownBytes ? "keyed: they use relays" : "keyed: only relays can lower the fee";
 }

@@ -3,6 +3,7 @@
 import { createRoute } from "@hono/zod-openapi";
 import { Trouble } from "../../../base/trouble.ts";
 import { tryInTime } from "../../../client/admin/ask-brokers.ts";
+import { listFirstTenantWarnings } from "../../../client/admin/tenants/first-tenant.ts";
 import { readTenantCosts } from "../../../client/admin/tenants/tenant-costs.ts";
 import { askTenants, planTenant } from "../../../client/admin/tenants/tenants.ts";
 import type { TenantFields } from "../../../protocol/report-schemas.ts";
@@ -14,7 +15,7 @@ import { matches, takePage } from "../paging.ts";
 import { ApiProblem, findStatus, type Statuses } from "../problems.ts";
 import { mayOnCluster, type Scope } from "../scope.ts";
 import { readTenantStats } from "../stats/read-stats.ts";
-import { AdoptionPlan, DeletionQuery, NewTenant, Tenant, TenantChange, TenantList, TenantPath } from "./tenant-schemas.ts";
+import { AdoptionPlan, CreatedTenant, DeletionQuery, NewTenant, Tenant, TenantChange, TenantList, TenantPath } from "./tenant-schemas.ts";
 
 const CHANGED = { 200: answers(Tenant, "All running brokers have applied the change."), ...PROBLEMS };
 
@@ -65,7 +66,7 @@ function addChanges(api: ApiRouter): void {
       request: { body: body(NewTenant, "The tenant to create. Its name and a dot become the prefix of its topics, groups and users.") },
       responses: {
         200: answers(AdoptionPlan, "The result of a dry run."),
-        201: answers(Tenant, "All running brokers know the tenant."),
+        201: answers(CreatedTenant, "All running brokers know the tenant."),
         ...PROBLEMS,
       },
     }),
@@ -79,9 +80,10 @@ function addChanges(api: ApiRouter): void {
         adopts: adopt,
         ...(acceptConflicts && { acceptsConflicts: true }),
       };
-      if (!dryRun) return context.json(await change(context.var, creation), 201);
+      const listWarnings = () => listFirstTenantWarnings(context.var.kafka, name);
+      if (!dryRun) return context.json({ ...(await change(context.var, creation)), warnings: [...(await listWarnings())] }, 201);
       const { adopted, conflicts, warnings } = await planTenant(context.var.kafka, creation).catch(throwProblem);
-      return context.json({ adopted: [...adopted], conflicts: [...conflicts], warnings: [...warnings] }, 200);
+      return context.json({ adopted: [...adopted], conflicts: [...conflicts], warnings: [...warnings, ...(await listWarnings())] }, 200);
     },
   );
   api.openapi(

@@ -60,11 +60,16 @@ export const NewTenant = z
 
 const Findings = z.array(z.object({ code: z.string(), message: z.string(), remedy: z.string() }));
 
+export const CreatedTenant = Tenant.extend({
+  warnings: Findings.describe("What the creation has changed for the whole cluster, such as the cost of its first tenant."),
+}).openapi("CreatedTenant");
+export type CreatedTenant = z.infer<typeof CreatedTenant>;
+
 export const AdoptionPlan = z
   .object({
     adopted: z.array(z.object({ kind: z.string().openapi({ example: "topic" }), name: z.string() })),
     conflicts: Findings.describe("What would stop working. The creation is refused unless it has `acceptConflicts`."),
-    warnings: Findings.describe("What affects only members or later changes."),
+    warnings: Findings.describe("What affects only members, later changes or the cluster's cost."),
   })
   .openapi("AdoptionPlan");
 export type AdoptionPlan = z.infer<typeof AdoptionPlan>;

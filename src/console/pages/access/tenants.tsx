@@ -1,6 +1,6 @@
 /** The console's tab for tenants, with their usage, limits and cost. */
 import { useState } from "preact/hooks";
-import type { Tenant, TenantList, TenantRow } from "../../api/tenants/tenant-schemas.ts";
+import type { CreatedTenant, Tenant, TenantList, TenantRow } from "../../api/tenants/tenant-schemas.ts";
 import {
   api,
   Badge,
@@ -14,6 +14,7 @@ import {
   formatDollars,
   formatInteger,
   IconButton,
+  Notice,
   TextArea,
   TextField,
   toast,
@@ -95,9 +96,11 @@ export function Tenants() {
   const rows = useRows<TenantRow>("/tenants");
   const { mayChange = false, missing = [], total = 0 } = (rows.loaded.data as TenantList | undefined) ?? {};
   const [task, setTask] = useState<Task>();
+  const [warnings, setWarnings] = useState<CreatedTenant["warnings"]>([]);
   const onClose = () => setTask(undefined);
-  const onDone = (done: string) => {
+  const onDone: DialogProps["onDone"] = (done, newWarnings = []) => {
     toast(done);
+    setWarnings(newWarnings);
     rows.loaded.reload();
   };
   const buttons = (tenant: Tenant) => (
@@ -114,6 +117,11 @@ export function Tenants() {
   return (
     <>
       <MissingStats missing={missing} />
+      {warnings.map(({ code, message, remedy }) => (
+        <Notice key={code} tone="warning">
+          <UserText text={`${message} ${remedy}`} />
+        </Notice>
+      ))}
       <ListCard
         things="tenants"
         rows={rows}
@@ -131,7 +139,7 @@ export function Tenants() {
 }
 
 interface DialogProps {
-  onDone: (done: string) => void;
+  onDone: (done: string, warnings?: CreatedTenant["warnings"]) => void;
   onClose: () => void;
 }
 
@@ -210,9 +218,10 @@ function TenantDialog({ tenant, onDone, onClose }: DialogProps & { tenant: Tenan
     errors.submit([...(tenant ? [] : ["name"]), ...LIMITS.map((limit) => `limits.${limit.name}`)], async () => {
       const [admins, limits] = [typedAdmins.map(toPrincipal), Object.fromEntries(readChangedLimits())];
       const [groups, clients] = [splitLines(groupLines), splitLines(clientLines)];
-      if (tenant === undefined)
-        await api("/tenants", { body: { name: name.trim(), admins, groups, clients, limits, adopt, acceptConflicts } });
-      else {
+      if (tenant === undefined) {
+        const body = { name: name.trim(), admins, groups, clients, limits, adopt, acceptConflicts };
+        onDone(`Created ${name}`, (await api<CreatedTenant>("/tenants", { body })).warnings);
+      } else {
         const body = {
           addAdmins: without(admins, tenant.admins),
           removeAdmins: without(tenant.admins, admins),
@@ -223,8 +232,8 @@ function TenantDialog({ tenant, onDone, onClose }: DialogProps & { tenant: Tenan
           limits,
         };
         await api(`/tenants/${name}`, { method: "PATCH", body });
+        onDone(`Changed ${name}`);
       }
-      onDone(`${tenant ? "Changed" : "Created"} ${name}`);
     });
   const showLimit = (limit: (typeof LIMITS)[number]) => {
     const { text, value } = read(limit);

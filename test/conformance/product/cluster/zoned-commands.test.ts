@@ -3,6 +3,7 @@ import { expect } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Check } from "../../../../src/cli/doctor/doctor-rows.ts";
+import type { ZoneCosts } from "../../../../src/client/admin/zones/zone-costs.ts";
 import type { RelayReport } from "../../../../src/protocol/broker-report.ts";
 import { waitUntil } from "../../../chaos/cluster/stage.ts";
 import { TestAuthority } from "../../../support/certificates.ts";
@@ -81,6 +82,10 @@ testIf(hasWeir, weirMissing)(
     expect(await weir("consume orders --from beginning --until-end --timeout-ms 10000")).toBe("one\n");
     expect(sumSamples(await relay.metrics(), "weir_relay_bytes_total", { api: "Produce" })).toBeGreaterThan(0);
     expect(sumSamples(await owner.metrics(), "weir_relay_bytes_total", { api: "Fetch" })).toBeGreaterThan(0);
+    const { topics, direct, relayed, relayAdvice }: ZoneCosts = JSON.parse(await weir("cluster cost --output json")).zones;
+    const laneBytes = topics[0]!.produced.crossed + topics[0]!.fetched.crossed;
+    expect({ topics, relayed }).toMatchObject({ topics: [{ laneBytes }], relayed: { laneBytes, bucketBytes: 0 } });
+    expect({ direct, relayAdvice }).toEqual({ direct: undefined, relayAdvice: [] });
     expect(JSON.parse(await weir("cluster drain 2 --output json"))).toEqual({ drained: 2, moved: 2, remainingReplicas: [] });
     expect(await listLeaders()).toEqual([1, 1]);
 

@@ -1,13 +1,20 @@
 /** `weir cluster cost` against the executable, with an operator's prices. */
 import { expect } from "bun:test";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import type { ZoneCosts } from "../../../../src/client/admin/zones/zone-costs.ts";
 import { fetchApi } from "../../../../src/protocol/messages/fetch.ts";
+import { waitUntil } from "../../../chaos/cluster/stage.ts";
 import { FakeS3 } from "../../../support/fake-s3.ts";
 import { KafkaConnection } from "../../../support/kafka-connection.ts";
+import { sumSamples } from "../../../support/metric-samples.ts";
+import { canOwnMachines } from "../../../support/own-machine.ts";
 import { createTopicRaw, fetchRequest, fetchVersion, produceValues } from "../../../support/raw-client.ts";
+import { basicLogin } from "../../../support/secured-broker.ts";
 import { TemporaryFolder } from "../../../support/temporary.ts";
-import { mustRunTool, testIf } from "../../../support/tools.ts";
+import { mustRunTool, runTool, testIf } from "../../../support/tools.ts";
 import { hasWeir, WeirProcess, weirExecutable, weirMissing } from "../../../support/weir-process.ts";
+import { ZonedBrokers } from "../../support/zoned-brokers.ts";
 
 testIf(hasWeir, weirMissing)("weir cluster cost has the prices of the configuration, and each topic's share", async () => {
   using folder = new TemporaryFolder("cost");
@@ -55,7 +62,10 @@ testIf(hasWeir, weirMissing)("with two zones it has the bytes of clients and bro
   const zones = await ask();
   const { crossed: bytes } = zones.topics[0].produced;
   expect(bytes).toBeWithin(500_000, 500_100);
-  expect(zones.topics).toMatchObject([{ name: "orders", relay: "none", advice: "all would pay" }]);
+  expect(zones.topics).toMatchObject([{ name: "orders", laneBytes: 0 }]);
+  expect(zones.direct.bytes).toBe(3 * bytes);
+  const steps = ["set zone.relay.ports on the brokers in a, b", "known only by client.rack", "zone is unknown"];
+  expect(zones.relayAdvice).toEqual(steps.map((step) => expect.stringContaining(step)));
   expect(zones.producers).toMatchObject([{ name: "orders", keyedShare: 0, advice: "no keys: use rack-aware producers" }]);
   expect(zones.wal).toMatchObject({ cheaper: "express" });
   expect(zones.topics[0].fetched).toEqual({ local: bytes, crossed: 2 * bytes, relayed: 0, unknown: bytes });
@@ -97,4 +107,67 @@ testIf(hasWeir, weirMissing)("a WAL in a zone bucket has that bucket's prices, a
   expect(zones.producers).toMatchObject([1, 1, 0].map((keyedShare) => ({ keyedShare })));
   expect(await run("cluster cost")).toMatch(/^ZONE BUCKETS +COUNT/m);
   expect([await weir.stop(), await other.stop()]).toEqual([0, 0]);
+});
+
+const testOnMachines = testIf(hasWeir && canOwnMachines, "needs dist/weir, root and unshare");
+
+testOnMachines("the first tenant leaves lanes compressed, and each interface says what its WAL replicas cost", async () => {
+  using folder = new TemporaryFolder("cost");
+  const settings = { "zone.subnets": "a=127.0.0.0/8", "zone.price": "1000" };
+  await using cluster = await ZonedBrokers.start(["a", "b"], { users: ["admin"], settings, hasReplicas: true });
+  const login = join(folder.path, "admin.properties");
+  writeFileSync(login, "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.username=admin\nsasl.password=admin\n");
+  const weir = async (line: string) => {
+    const result = await runTool([
+      weirExecutable,
+      ...line.split(" "),
+      "--bootstrap-server",
+      cluster.get(1).bootstrap,
+      "--command-config",
+      login,
+    ]);
+    expect(result).toMatchObject({ exitCode: 0 });
+    return result;
+  };
+  const authorization = basicLogin("admin", "admin");
+  const post = async (body: object): Promise<unknown> => {
+    const headers = { authorization, "content-type": "application/json" };
+    const url = `http://127.0.0.1:${cluster.get(1).httpPort}/api/v1/tenants`;
+    return (await fetch(url, { method: "POST", headers, body: JSON.stringify(body) })).json();
+  };
+  const readCosts = async (): Promise<ZoneCosts> => JSON.parse((await weir("cluster cost --output json")).stdout).zones;
+  await cluster.createTopic("orders", [2]);
+  const values = Array.from({ length: 1_000 }, (_, order) => JSON.stringify({ order, customer: "a customer of the shop", state: "paid" }));
+  const produce = () => cluster.askLeader("orders", 0, {}, (leader) => produceValues(leader, "orders", 0, values));
+  // A busy broker skips the compression.
+  await waitUntil(
+    "the replica is compressed",
+    async () => (await produce()).errorCode === 0 && (await readCosts()).walStreams !== undefined,
+  );
+  expect(await readCosts()).not.toHaveProperty("plainWals");
+
+  const priced = /costs about \$[\d.]+ more a month/;
+  const warnings = [
+    { code: "wal-compression-ends", message: expect.stringMatching(priced), remedy: expect.stringContaining("zone.compression=on") },
+  ];
+  expect(await post({ name: "risk", dryRun: true })).toMatchObject({ warnings });
+  expect(JSON.parse((await weir("tenant create risk --dry-run --output json")).stdout)).toMatchObject({ warnings });
+  expect(await post({ name: "trial" })).toMatchObject({ name: "trial", warnings });
+  await weir("tenant delete trial");
+  const { stderr } = await weir("tenant create risk");
+  expect(stderr).toMatch(priced);
+  expect(stderr).toContain("zone.compression=on");
+  expect(await post({ name: "second" })).toMatchObject({ name: "second", warnings: [] });
+  expect((await weir("cluster cost")).stdout).toMatch(
+    /^WAL replicas not compressed .*tenants; zone\.compression=on would save about \$[1-9]/m,
+  );
+
+  const readSent = async (): Promise<number> =>
+    sumSamples(await cluster.get(1).metrics({ headers: { authorization } }), "weir_zone_stream_sent_bytes_total", { kind: "relay" });
+  await waitUntil("the lane is still compressed", async () => {
+    const before = await readSent();
+    expect((await produce()).errorCode).toBe(0);
+    const sentBytes = (await readSent()) - before;
+    return sentBytes > 0 && sentBytes < values.join("").length / 2;
+  });
 });

@@ -1,48 +1,88 @@
 import { expect, test } from "bun:test";
 import { reportCosts } from "../../../../src/api/own/cost-report.ts";
-import { HIDDEN_TOPICS } from "../../../../src/api/own/own-service.ts";
 import { parseObjectStore } from "../../../../src/config/storage-urls.ts";
 import { getZoneBucketPrices, parseZoneBucketPrices } from "../../../../src/config/zones/zone-bucket-prices.ts";
 import { parseZoneBuckets } from "../../../../src/config/zones/zone-buckets.ts";
 import { EXPRESS_PRICES } from "../../../../src/objectstore/store-usage.ts";
+import { HIDDEN_TOPICS } from "../../../../src/protocol/cost-report.ts";
 import { SharedParcels } from "../../../../src/zones/parcels/shared-parcels.ts";
+import { addTenant } from "../../support/add-tenant.ts";
 import { ApiHarness } from "../../support/api-harness.ts";
 
 test("a broker without a zone reports nothing about zones", async () => {
   expect(await reportCosts(new ApiHarness().services, () => true)).not.toHaveProperty("zones");
 });
 
-test("hidden topics are one row of the report on zones, and the parcels are divided by bytes", async () => {
-  const harness = new ApiHarness({ "broker.rack": "a", "zone.price": "0.01", "zone.relay": "reads" });
+function makeRelayedRequest(harness: ApiHarness) {
+  const context = harness.context(12);
+  return { clientId: context.clientId, connection: { ...context.connection, relayed: {} } };
+}
+
+test("hidden topics are one row of the report on zones", async () => {
+  const harness = new ApiHarness({ "broker.rack": "a", "zone.price": "0.01" });
   const { metadata, services } = harness;
   for (const name of ["open", "secret-1", "secret-2", "idle"]) metadata.addTopic(name, 1);
   for (const topic of metadata.image.topics()) {
-    if (topic.name !== "idle") services.zoneTraffic.topics.countFetched({ ...harness.context(12), relayed: {} }, topic, 8 << 20);
+    if (topic.name === "idle") continue;
+    services.zoneTraffic.topics.countFetched(makeRelayedRequest(harness), topic, 8 << 20, false, "bucket");
+    if (topic.name !== "open") services.zoneTraffic.topics.countFetched(makeRelayedRequest(harness), topic, 5, true);
   }
   expect((await reportCosts(services, (name) => !name.startsWith("secret"))).zones).toMatchObject({
     zone: "a",
     price: 0.01,
+    parcels: 3,
     topics: [
-      { name: "open", relay: "reads", fetched: { relayed: 8 << 20 }, parcels: { reads: 1, all: 1 } },
-      { name: HIDDEN_TOPICS, relay: null, fetched: { relayed: 16 << 20 }, parcels: { reads: 2, all: 2 } },
+      { name: "open", fetched: { relayed: 8 << 20 } },
+      { name: HIDDEN_TOPICS, fetched: { relayed: 16 << 20 }, shareFetched: { crossed: 10 }, onLanes: { shareFetched: 10 } },
     ],
   });
 });
 
 test.each([
-  [{}, { intervalMs: 100, requestsMs: 100 }],
-  [{ "zone.parcel.ms": "40" }, { intervalMs: 40, requestsMs: 100 }],
-])("with %j, the report has the delay of parcels, and marks the visible topics that allow none", async (settings, parcelDelay) => {
-  const harness = new ApiHarness({ "broker.rack": "a", "zone.relay": "all", "zone.parcels": "false", ...settings });
+  [{}, { intervalMs: 100, requestsMs: 100 }, false],
+  [{ "zone.parcel.ms": "40", "zone.parcels": "true" }, { intervalMs: 40, requestsMs: 100 }, true],
+])("with %j, the report has the delay of parcels, and says which visible topics allow them", async (settings, parcelDelay, allows) => {
+  const harness = new ApiHarness({ "broker.rack": "a", ...settings });
   const { metadata, services } = harness;
   for (const name of ["open", "secret"]) metadata.addTopic(name, 1);
-  for (const topic of metadata.image.topics()) services.zoneTraffic.topics.countFetched({ ...harness.context(12), relayed: {} }, topic, 1);
+  for (const topic of metadata.image.topics()) services.zoneTraffic.topics.countFetched(makeRelayedRequest(harness), topic, 1);
   const { zones } = await reportCosts(services, (name) => name === "open");
   expect({ parcelDelay: zones?.parcelDelay, marks: zones?.topics.map(({ allowsParcels }) => allowsParcels) }).toEqual({
     parcelDelay,
-    marks: [false, undefined],
+    marks: [allows, undefined],
   });
 });
+
+test.each([
+  [{}, 20, { hasPorts: false, isTurnedOff: false, neededFormat: undefined }],
+  [{ "zone.relay.ports": "19100-19199", "zone.relay": "none" }, 19, { hasPorts: true, isTurnedOff: true, neededFormat: 20 }],
+])("with %j at format %d, the report says what relays lack", async (settings, formatLevel, expected) => {
+  const { metadata, services } = new ApiHarness({ "broker.rack": "a", ...settings });
+  metadata.formatLevel = formatLevel;
+  metadata.addTopic("orders", 1);
+  const reportRelayCosts = () => ({ bytes: 0, sentBytes: 0, repeatedBytes: 0, failedBytes: 0, parcelDollars: 0, laneShare: 1 });
+  const { hasPorts, isTurnedOff, neededFormat } = (await reportCosts({ ...services, reportRelayCosts }, () => true)).zones!.relaying!;
+  expect({ hasPorts, isTurnedOff, neededFormat }).toEqual(expected);
+});
+
+test.each([
+  ["auto", 1_000, 250, { compression: "ended-by-tenants", compressedShare: 0.25 }],
+  ["auto", 200, 250, { compression: "ended-by-tenants", compressedShare: 0.2 }],
+  ["auto", 1_000, 900, { compression: "ended-by-tenants", compressedShare: 1 }],
+  ["on", 200, 250, { compression: "on" }],
+] as const)(
+  "with a tenant and zone.compression=%s, 1,000 bytes were sent as %d and uploaded as %d",
+  async (mode, sent, uploaded, state) => {
+    const { metadata, services } = new ApiHarness({ "broker.rack": "a", "zone.compression": mode });
+    const counts = { bytes: 1_000, sentBytes: sent };
+    services.zoneTraffic.walStreams = { counts, getSentShare: () => 1 };
+    services.storeUsage.noteUpload(uploaded, [{ topicId: "t", sizeBytes: 1_000 }]);
+    const read = async () => (await reportCosts(services, () => true)).zones?.walStream;
+    expect((await read())?.compression).toBe(mode === "on" ? mode : undefined);
+    await addTenant(metadata, "shop");
+    expect(await read()).toEqual({ ...counts, ...state });
+  },
+);
 
 test("parcels add less latency at a broker whose zone has a bucket", () => {
   const { config } = new ApiHarness().services;

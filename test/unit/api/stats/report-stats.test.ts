@@ -1,11 +1,11 @@
 import { expect, test } from "bun:test";
-import { HIDDEN_TOPICS } from "../../../../src/api/own/own-service.ts";
 import { LagHistory } from "../../../../src/api/stats/lag-history.ts";
 import { OwnershipLog } from "../../../../src/api/stats/ownership-log.ts";
 import { reportStats } from "../../../../src/api/stats/report-stats.ts";
 import { StatsSampler } from "../../../../src/api/stats/stats-sampler.ts";
 import type { StatsSources } from "../../../../src/api/stats/stats-sources.ts";
 import { Flow, Flows } from "../../../../src/partition/flows.ts";
+import { HIDDEN_TOPICS } from "../../../../src/protocol/cost-report.ts";
 import { HISTORY_STEPS, STATS_CALL, STEP_MS, type StatsRequest } from "../../../../src/protocol/stats-report.ts";
 import { ALLOW_ALL, CLUSTER_NAME } from "../../../../src/security/authorizer.ts";
 import { ApiHarness } from "../../support/api-harness.ts";

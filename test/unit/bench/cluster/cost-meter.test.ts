@@ -58,7 +58,7 @@ test("traffic is billed only between known zones, and the WAL's PUTs to a zone b
       price: 0.02,
       pairs,
       topics: [],
-      parcels: { reads: 0, all: 0 },
+      parcels: 0,
       parcelDelay: { intervalMs: 250, requestsMs: 100 },
     };
     return report(seconds, { zones, zoneBuckets: { ...counts, hasParcels: false, prices } });

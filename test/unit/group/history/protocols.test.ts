@@ -1,9 +1,9 @@
 /** What each protocol tells the history. */
 import { describe, expect, test } from "bun:test";
-import { HIDDEN_TOPICS } from "../../../../src/api/own/own-service.ts";
 import { describeGroupEvent } from "../../../../src/client/admin/groups/group-history.ts";
 import { judgeLag } from "../../../../src/client/admin/lag-attention.ts";
 import type { GroupHistory } from "../../../../src/group/history/group-history.ts";
+import { HIDDEN_TOPICS } from "../../../../src/protocol/cost-report.ts";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
 import { GROUP_HISTORY_CALL } from "../../../../src/protocol/groups/group-history.ts";
 import { LAG_FINDINGS_CALL } from "../../../../src/protocol/lag/lag-report.ts";
