@@ -7,12 +7,11 @@ import { listValues, ScriptedZones } from "./scripted-zones.ts";
 const POLL_MS = 3_600_000;
 
 test.each([
-  ["at the leader", "none", { 1: 0 }],
-  ["at a relay", "all", { 0: 0 }],
-  ["at a relay that also leads a partition", "all", { 0: 0, 1: 0 }],
-])("a FindCoordinator ends the long polls before it, and no later one: %s", (_, mode, offsets) => {
-  const cluster = new ScriptedZones({ mode });
-  const client = cluster.connect(2);
+  ["at the leader", "a"],
+  ["through a relay", "b"],
+])("a FindCoordinator ends the long polls before it, and no later one: %s", (_, zone) => {
+  const cluster = new ScriptedZones();
+  const [client, offsets] = [cluster.connect(1, zone), { 0: 0 }];
   const findCoordinator = () => client.send(findCoordinatorApi, 2, newFindCoordinatorRequest({ key: "group" }));
   const waiting = client.fetch(offsets, POLL_MS);
   const queued = client.fetch(offsets, POLL_MS);
@@ -22,8 +21,7 @@ test.each([
 
   const later = client.fetch(offsets, POLL_MS);
   cluster.run(1_000);
-  const partition = Number(Object.keys(offsets)[0]);
-  expect(cluster.connect(partition + 1).produce(partition, "first")()).toBe(0);
+  expect(cluster.connect(1).produce(0, "first")()).toBe(0);
   expect(listValues(later())).toEqual(["first"]);
   cluster.finish();
 });

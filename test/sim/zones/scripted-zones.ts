@@ -11,18 +11,20 @@ import { listHeld } from "../checkers/rest-check.ts";
 import { ScriptedHosts } from "../machines/scripted-hosts.ts";
 import { NEVER_MS } from "../scripted-world.ts";
 import { SimConnection } from "../workloads/sim-client.ts";
+import type { HostAndPort } from "../workloads/sim-routes.ts";
 import { fetchRequest } from "../workloads/transactions/txn-requests.ts";
 import { skipLoss } from "../workloads/zones/cluster-view.ts";
 import { makeConfigRequest } from "../workloads/zones/sim-zones.ts";
 import { KAFKA_PORT } from "../world/broker-launcher.ts";
+import { WITH_RELAYS } from "../world/relay-ports.ts";
 import type { SimHost, WalKindName } from "../world/sim-hosts.ts";
 import type { Sizes } from "../world/sim-world.ts";
 import { isOfParcel } from "../world/store-rules.ts";
 
 export const TOPIC = "orders";
 export const NOT_LEADER = 6;
-/** After it, no broker expects first batches because of the start. */
-export const FIRST_BATCHES_MS = 125_000;
+/** After it, all brokers name the addresses that the metadata log has. */
+const ANNOUNCED_MS = 300;
 
 const DEAR_NETWORK = ["zone.price=1000", "zone.compression=off"];
 
@@ -30,7 +32,8 @@ export interface ZonesOptions {
   /** Of the brokers 1, 2 and so on. Broker N owns partition N - 1 of the topic. Default: a, b and c. */
   readonly zones?: readonly string[];
   readonly kind?: WalKindName;
-  readonly mode?: string;
+  /** Default: true. */
+  readonly hasRelays?: boolean;
   readonly sizes?: Partial<Sizes>;
   readonly settings?: readonly string[];
   /** The settings that decide between parcels and lanes. By default, even one small record takes a parcel. */
@@ -50,29 +53,64 @@ export class ScriptedZones extends ScriptedHosts {
   constructor({
     zones = ["a", "b", "c"],
     kind = "s3",
-    mode = "all",
+    hasRelays = true,
+    settings = [],
     hostSettings = [],
     prices = DEAR_NETWORK,
     ...rest
   }: ZonesOptions = {}) {
-    super({ hosts: zones.map((zone, at) => ({ kind, zone, settings: [...prices, ...(hostSettings[at] ?? [])] })), ...rest });
-    const options = { partitions: zones.length, configs: { "weir.zone.relay": mode } };
-    expect(this.ask(1, (connection) => createTopicRaw(connection, TOPIC, options)).errorCode).toBe(0);
+    super({
+      hosts: zones.map((zone, at) => ({ kind, zone, nodeId: at + 1, settings: [...prices, ...(hostSettings[at] ?? [])] })),
+      settings: [...(hasRelays ? [WITH_RELAYS] : []), "zone.parcels=true", ...settings],
+      ...rest,
+    });
+    expect(this.ask(1, (connection) => createTopicRaw(connection, TOPIC, { partitions: zones.length })).errorCode).toBe(0);
     this.run(500);
     for (const partition of zones.keys()) this.move(partition, partition + 1);
+    if (hasRelays) this.runUntilRouted();
     this.run(500);
+  }
+
+  runUntilRouted(): void {
+    this.runUntil("all routes exist", () => this.brokers.hasAllRoutes);
+    this.run(ANNOUNCED_MS);
+  }
+
+  /** SIGTERM. Returns when the process has ended. */
+  stop(host: SimHost): void {
+    this.brokers.drain(host);
+    this.runUntil(`${host.name} has stopped`, () => host.current === undefined);
+  }
+
+  /** Returns when its broker serves, and has its routes. */
+  restart(host: SimHost): void {
+    this.brokers.startBroker(host);
+    this.runUntilServing(host);
+    this.runUntilRouted();
   }
 
   getHost(nodeId: number): SimHost {
     return this.brokers.tryFindHost(nodeId)!;
   }
 
-  /** By default the client names the zone of its broker. null: it names none. */
-  connect(nodeId: number, zone: string | null = this.getHost(nodeId).zone ?? null, name = "client"): ScriptedClient {
-    const process = this.brokers.makeProcess(name, "client");
-    const connection = this.start(
-      SimConnection.open(process, this.network, { host: this.getAddress(nodeId), port: KAFKA_PORT }, NEVER_MS),
-    )()!;
+  /** Connects to the address that Metadata gives the zone for this broker. By default that is the broker's zone. null: the client names none. */
+  connect(nodeId: number, zone: string | null = this.getHost(nodeId).zone ?? null): ScriptedClient {
+    const isDirect = zone === null || zone === this.getHost(nodeId).zone;
+    const address = isDirect ? this.#getOwnAddress(nodeId) : this.readAddresses(zone, nodeId).find((each) => each.nodeId === nodeId)!;
+    return this.dial(address, zone);
+  }
+
+  /** A client of zone b at broker 1. It has written "before" to partition 0, so its next batches may take parcels. The ways begin anew. */
+  startProducer(): ScriptedClient {
+    const client = this.connect(1, "b");
+    expect(client.produce(0, "before")()).toBe(0);
+    this.brokers.launcher.relayedBytes.clear();
+    return client;
+  }
+
+  dial(address: HostAndPort, zone: string | null): ScriptedClient {
+    const process = this.brokers.makeProcess("client", "client");
+    const connection = this.start(SimConnection.open(process, this.network, address, NEVER_MS))()!;
     connection.naming = zone === null ? undefined : { zone, by: "client-id" };
     this.#clients.push(new ScriptedClient(this, connection));
     return this.#clients.at(-1)!;
@@ -97,22 +135,40 @@ export class ScriptedZones extends ScriptedHosts {
     this.run(100);
   }
 
-  setMode(mode: string): void {
-    expect(
-      this.connect(1).send(incrementalAlterConfigsApi, 1, makeConfigRequest(TOPIC, "weir.zone.relay", mode))()?.responses[0]?.errorCode,
-    ).toBe(0);
-    this.run(300);
+  /** `topic` undefined: the default of the cluster. */
+  configure(topic: string | undefined, name: string, value: string): void {
+    const answer = this.connect(1).send(incrementalAlterConfigsApi, 1, makeConfigRequest(topic, name, value))();
+    expect(answer?.responses[0]?.errorCode).toBe(0);
+    this.run(ANNOUNCED_MS);
   }
 
-  /** What Metadata tells a client of the zone. */
-  findLeader(zone: string, partition: number, through = 1): number {
-    const { topics } = this.connect(through, zone).send(metadataApi, 12, newMetadataRequest({ topics: null }))()!;
-    return topics.find(({ name }) => name === TOPIC)!.partitions.find(({ partitionIndex }) => partitionIndex === partition)!.leaderId;
+  /** What Metadata tells a client of the zone, in the order of the node ids. */
+  readAddresses(zone: string | null, through = 1): readonly Required<HostAndPort>[] {
+    const client = this.dial(this.#getOwnAddress(through), zone);
+    const { brokers } = client.send(metadataApi, 12, newMetadataRequest({ topics: [] }))()!;
+    client.connection.close();
+    return brokers.map(({ nodeId, host, port }) => ({ nodeId, host, port })).sort((left, right) => left.nodeId - right.nodeId);
+  }
+
+  /** The broker whose host the clients of the zone dial for `owner`. Without a relay, that is the owner. */
+  findRelay(zone: string, owner: number, through = 1): number {
+    const { host } = this.readAddresses(zone, through).find(({ nodeId }) => nodeId === owner)!;
+    return this.getNodeId(this.hosts.find(({ address }) => address === host)!);
+  }
+
+  #getOwnAddress(nodeId: number): HostAndPort {
+    return { host: this.getAddress(nodeId), port: KAFKA_PORT };
   }
 
   /** All its values, from its owner. */
   read(partition: number): readonly string[] {
-    return listValues(this.connect(this.listOwners(TOPIC)[partition]!).fetch({ [partition]: 0 })());
+    const client = this.connect(this.listOwners(TOPIC)[partition]!);
+    const values: string[] = [];
+    for (;;) {
+      const answer = client.fetch({ [partition]: values.length })();
+      values.push(...listValues(answer));
+      if (values.length >= listParts(answer)[0]!.highWatermark) return values;
+    }
   }
 
   /** The next parcel that is written or read waits. Returns the function that lets it go on. */

@@ -1,11 +1,11 @@
-/** With `all`, Metadata sends share consumers to the relay of their zone, which serves one session over all owners. */
+/** Share consumers that reach broker 1 through a relay. */
 import { describe, expect, test } from "bun:test";
 import { findCoordinatorApi, newFindCoordinatorRequest } from "../../../src/protocol/messages/find-coordinator.ts";
 import { newShareAcknowledgeRequest, shareAcknowledgeApi } from "../../../src/protocol/messages/share-acknowledge.ts";
 import { newShareFetchRequest, type ShareFetchRequest, shareFetchApi } from "../../../src/protocol/messages/share-fetch.ts";
 import { newShareGroupHeartbeatRequest, shareGroupHeartbeatApi } from "../../../src/protocol/messages/share-group-heartbeat.ts";
 import { decodeBatches } from "../../support/record-batch.ts";
-import { NOT_LEADER, type ScriptedClient, ScriptedZones, TOPIC } from "./scripted-zones.ts";
+import { type ScriptedClient, ScriptedZones, TOPIC } from "./scripted-zones.ts";
 
 const GROUP = "workers";
 const [ACCEPT, RELEASE] = [1, 2];
@@ -18,8 +18,8 @@ class Member {
   readonly #topicId: string;
   #epoch = 0;
 
-  constructor(cluster: ScriptedZones, nodeId: number, memberId: string) {
-    this.client = cluster.connect(nodeId);
+  constructor(cluster: ScriptedZones, zone: string, memberId: string) {
+    this.client = cluster.connect(1, zone);
     this.#fields = { groupId: GROUP, memberId };
     this.#topicId = cluster.image.getTopic(TOPIC)!.topicId;
   }
@@ -60,31 +60,32 @@ class Member {
   }
 }
 
-/** The group has its state, and each partition one record: p0, p1 and p2. Broker 2 owns partition 1, and relays the others. */
+/** The group has its state, and each partition one record: p0, p1 and p2. Broker 1 owns them all. */
 function setUp() {
   const cluster = new ScriptedZones();
+  for (const partition of [1, 2]) cluster.move(partition, 1);
   const find = newFindCoordinatorRequest({ coordinatorKeys: [GROUP] });
   const { nodeId } = cluster.connect(1).send(findCoordinatorApi, 4, find)()!.coordinators[0]!;
   cluster.run(1_000);
   const join = newShareGroupHeartbeatRequest({ groupId: GROUP, memberId: "one", memberEpoch: 0, subscribedTopicNames: [TOPIC] });
   expect(cluster.connect(nodeId).send(shareGroupHeartbeatApi, 1, join)()?.errorCode).toBe(0);
   cluster.run(5_000);
-  const member = new Member(cluster, 2, "one");
+  const member = new Member(cluster, "b", "one");
   expect(member.fetch()()).toEqual([]);
-  const produce = (partition: number, value: string) => cluster.connect(cluster.listOwners(TOPIC)[partition]!).produce(partition, value)();
+  const produce = (partition: number, value: string) => cluster.connect(1).produce(partition, value)();
   for (const partition of [0, 1, 2]) produce(partition, `p${partition}`);
   return { cluster, member, produce };
 }
 
 describe("a share consumer at a relay", () => {
-  test("gets, accepts and releases records of all owners in one session", () => {
+  test("gets, accepts and releases records", () => {
     const { cluster, member } = setUp();
     expect(member.fetch()()).toEqual(["p0/1", "p1/1", "p2/1"]);
     expect(member.fetch({}, { 0: [0, ACCEPT], 1: [0, RELEASE], 2: [0, RELEASE] })()).toEqual(["p1/2", "p2/2"]);
     expect(member.acknowledge({ 1: [0, ACCEPT] })).toEqual([0]);
     expect(member.fetch({ shareSessionEpoch: 77 }, { 2: [0, ACCEPT] })()).toEqual(["error 123"]);
     expect(member.acknowledge({}, -1)).toEqual([]);
-    expect(new Member(cluster, 3, "two").fetch({ maxWaitMs: 500 })()).toEqual(["p2/3"]);
+    expect(new Member(cluster, "c", "two").fetch({ maxWaitMs: 500 })()).toEqual(["p2/3"]);
     cluster.finish();
   });
 
@@ -100,58 +101,17 @@ describe("a share consumer at a relay", () => {
     cluster.finish();
   });
 
-  test("waits for records, and is answered when any owner has one", () => {
-    const { cluster, member, produce } = setUp();
-    member.fetch()();
-    for (const partition of [0, 1]) {
-      const startedMs = cluster.scheduler.nowMs;
-      const answer = member.fetch({ maxWaitMs: 20_000 });
-      cluster.run(2_000);
-      produce(partition, "late");
-      expect([answer(), cluster.scheduler.nowMs - startedMs < 5_000]).toEqual([["late/1"], true]);
-    }
-    cluster.finish();
-  });
-
-  test("gets no more than its limit, from each owner in turn", () => {
-    const { cluster, member } = setUp();
-    const answers = [0, 1, 2].map(() => member.fetch({ shareAcquireMode: 1, maxRecords: 1 })());
-    expect(answers.sort()).toEqual([["p0/1"], ["p1/1"], ["p2/1"]]);
-    cluster.finish();
-  });
-
-  test("keeps its locks when its own session with the owner ends, and loses them with its connection", () => {
+  test.each([
+    ["its connection", (_: ScriptedZones, { client }: Member) => client.connection.close()],
+    ["its relay's lane", ({ network, hosts }: ScriptedZones) => network.resetBetween(hosts[0]!.address, hosts[1]!.address)],
+  ])("loses its locks with %s", (_, lose) => {
     const { cluster, member } = setUp();
     member.fetch()();
-    const direct = new Member(cluster, 1, "one");
-    expect([direct.fetch({}, {}, [0])(), direct.acknowledge({}, -1)]).toEqual([[], []]);
-    const other = new Member(cluster, 3, "two");
+    const other = new Member(cluster, "c", "two");
     expect(other.fetch()()).toEqual([]);
-    member.client.connection.close();
+    lose(cluster, member);
     cluster.run(1_000);
-    expect(other.fetch()()).toEqual(["p0/2", "p1/2", "p2/2"]);
-    cluster.finish();
-  });
-
-  test("follows partitions that move to the relay and away from it", () => {
-    const { cluster, member, produce } = setUp();
-    member.fetch()();
-    expect(member.acknowledge({ 0: [0, ACCEPT], 1: [0, ACCEPT], 2: [0, ACCEPT] })).toEqual([0, 0, 0]);
-    cluster.move(0, 2);
-    cluster.move(1, 3);
-    for (const partition of [0, 1]) produce(partition, `moved${partition}`);
-    expect(member.fetch()()).toEqual(["moved0/1", "moved1/1"]);
-    cluster.finish();
-  });
-
-  test("is told that an acknowledgement has failed when its owner is lost, and goes on with the others", () => {
-    const { cluster, member } = setUp();
-    member.fetch()();
-    cluster.kill(cluster.getHost(1));
-    cluster.run(50);
-    expect(member.fetch({}, { 0: [0, ACCEPT] })()).toEqual([`0: ack ${NOT_LEADER}`, `0: error ${NOT_LEADER}`]);
-    cluster.run(20_000);
-    expect(member.fetch({ maxWaitMs: 2_000 })()).toEqual(["p0/1"]);
+    expect([member.client.connection.isOpen, other.fetch()()]).toEqual([false, ["p0/2", "p1/2", "p2/2"]]);
     cluster.finish();
   });
 });

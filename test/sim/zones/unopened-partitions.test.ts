@@ -7,13 +7,13 @@ import { listValues, ScriptedZones } from "./scripted-zones.ts";
 const POLL_MS = 1_000;
 const ERROR = `error ${ErrorCodes.KAFKA_STORAGE_ERROR}`;
 
-test("a relay serves the owner's open partition, keeps its long poll, and serves the other one once it is open", () => {
+test("a relayed consumer gets the owner's open partition, keeps its long poll, and gets the other one once it is open", () => {
   const cluster = new ScriptedZones();
   expect(cluster.connect(3).produce(2, "rare")()).toBe(0);
   const heal = cluster.addStoreRule((request) => (isOfSegment(request) && !isPut(request) ? { kind: "hold-request" } : undefined));
   cluster.move(2, 1);
   cluster.run(7_000);
-  const [producer, consumer] = [cluster.connect(1), cluster.connect(2)];
+  const [producer, consumer] = [cluster.connect(1), cluster.connect(1, "b")];
   for (let offset = 0; offset < 3; offset++) {
     expect(producer.produce(0, `busy ${offset}`)()).toBe(offset);
     expect(listValues(consumer.fetch({ 0: offset, 2: 0 }, POLL_MS)())).toEqual([`busy ${offset}`, ERROR]);

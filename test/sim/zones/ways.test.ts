@@ -4,13 +4,11 @@ import { sumZoneCosts } from "../../../src/client/admin/zones/zone-costs.ts";
 import { COSTS_CALL } from "../../../src/protocol/cost-report.ts";
 import { describeClusterApi, newDescribeClusterRequest } from "../../../src/protocol/messages/describe-cluster.ts";
 import { fetchApi } from "../../../src/protocol/messages/fetch.ts";
-import { incrementalAlterConfigsApi } from "../../../src/protocol/messages/incremental-alter-configs.ts";
 import { produceApi } from "../../../src/protocol/messages/produce.ts";
 import { createTopicRaw, produceRequest } from "../../support/raw-client.ts";
 import { encodeBatch } from "../../support/record-batch.ts";
 import { SeededRandom } from "../../unit/support/seeded-random.ts";
 import { fetchRequest } from "../workloads/transactions/txn-requests.ts";
-import { makeConfigRequest } from "../workloads/zones/sim-zones.ts";
 import { isOfParcel } from "../world/store-rules.ts";
 import { describeAppend, listValues, type ScriptedClient, ScriptedZones, TOPIC } from "./scripted-zones.ts";
 
@@ -28,9 +26,9 @@ test("a small load takes lanes and asks no bucket, and a record enters a zone on
   const parcelKeys: string[] = [];
   cluster.addStoreRule((request) => void (isOfParcel(request) && parcelKeys.push(request.key)));
   const value = makeNoise(20_000);
-  const [waiting, alsoWaiting] = [1, 2].map(() => cluster.connect(3).fetch({ 0: 0 }, 5_000));
-  expect(cluster.connect(2).produce(0, value)()).toBe(0);
-  const late = cluster.connect(3).fetch({ 0: 0 });
+  const [waiting, alsoWaiting] = [1, 2].map(() => cluster.connect(1, "c").fetch({ 0: 0 }, 5_000));
+  expect(cluster.connect(1, "b").produce(0, value)()).toBe(0);
+  const late = cluster.connect(1, "c").fetch({ 0: 0 });
   expect([waiting!(), alsoWaiting!(), late()].map(listValues)).toEqual([[value], [value], [value]]);
   expect([cluster.listWays(), parcelKeys]).toEqual([["Fetch lane", "Produce lane"], []]);
   const { relayed, topics } = readCosts(cluster);
@@ -43,7 +41,7 @@ test("a small load takes lanes and asks no bucket, and a record enters a zone on
 test("a load that pays for parcels takes them, and returns to the lane when it has fallen", () => {
   // A parcel to the cluster's bucket pays from about 20 kB.
   const cluster = new ScriptedZones({ prices: ["zone.price=0.4", "zone.compression=off"] });
-  const producer = cluster.connect(2);
+  const producer = cluster.connect(1, "b");
   const values: string[] = [];
   const produce = (length: number): void =>
     expect(producer.produce(0, values[values.push(makeNoise(length)) - 1]!)()).toBe(values.length - 1);
@@ -64,35 +62,32 @@ test("a load that pays for parcels takes them, and returns to the lane when it h
 test("records whose parcels cannot be read count as crossed, in both directions", () => {
   const cluster = new ScriptedZones();
   cluster.addStoreRule((request) => (isOfParcel(request) && request.operation === "get" ? { kind: "refuse" } : undefined));
-  expect(cluster.connect(2).produce(0, "one")()).toBe(0);
-  expect(listValues(cluster.connect(3).fetch({ 0: 0 }, 5_000)())).toEqual(["one"]);
+  expect(cluster.startProducer().produce(0, makeNoise(10_000))()).toBe(1);
+  expect(listValues(cluster.connect(1, "c").fetch({ 0: 0 }, 5_000)())).toHaveLength(2);
   const { relayed, topics } = readCosts(cluster);
   const { produced, fetched } = topics[0]!;
   expect([produced.relayed, fetched.relayed, fetched.crossed]).toEqual([0, 0, produced.crossed]);
-  expect(relayed!.failedBytes).toBeGreaterThanOrEqual(2 * produced.crossed);
+  expect(relayed!.failedBytes).toBeGreaterThan(2 * 10_000);
   expect(relayed!.savedFees).toBeLessThan(relayed!.parcels);
   cluster.finish();
 });
 
-function configure(cluster: ScriptedZones, topic: string | undefined, name: string, value: string): void {
-  const answer = cluster.connect(1).send(incrementalAlterConfigsApi, 1, makeConfigRequest(topic, name, value))();
-  expect(answer?.responses[0]?.errorCode).toBe(0);
-  cluster.run(300);
-}
-
 /** Parcels are cheaper for everything, but only the topic `bulk` allows them. Broker 1 leads its partition. */
 function startWithBulk() {
   const cluster = new ScriptedZones();
-  configure(cluster, undefined, "zone.parcels", "false");
-  const configs = { "weir.zone.relay": "all", "weir.zone.parcels": "true" };
+  cluster.configure(undefined, "zone.parcels", "false");
+  const configs = { "weir.zone.parcels": "true" };
   expect(cluster.ask(1, (connection) => createTopicRaw(connection, "bulk", { partitions: 3, configs })).errorCode).toBe(0);
   cluster.run(500);
   const partition = cluster.listOwners("bulk").indexOf(1);
   const produceBulk = (client: ScriptedClient) =>
     cluster.start(client.connection.request(produceApi, 12, produceRequest("bulk", partition, encodeBatch({ values: ["bulk"] }))));
-  expect(describeAppend(produceBulk(cluster.connect(2))()!)).toBe(0);
-  const positions = new Map([[{ topic: "bulk", partition }, 0]]);
-  const read = cluster.connect(3).send(fetchApi, 12, fetchRequest({ positions, isCommitted: false, maxBytes: 1 << 20, maxWaitMs: 0 }));
+  const producer = cluster.connect(1, "b");
+  expect(describeAppend(produceBulk(producer)()!)).toBe(0);
+  cluster.brokers.launcher.relayedBytes.clear();
+  expect(describeAppend(produceBulk(producer)()!)).toBe(1);
+  const positions = new Map([[{ topic: "bulk", partition }, 1]]);
+  const read = cluster.connect(1, "c").send(fetchApi, 12, fetchRequest({ positions, isCommitted: false, maxBytes: 1 << 20, maxWaitMs: 0 }));
   expect([listValues(read()), cluster.listWays()]).toEqual([["bulk"], ["Fetch parcel", "Produce parcel"]]);
   const countParcels = (): number[] => ["Produce", "Fetch"].map((api) => cluster.brokers.launcher.relayedBytes.get(`${api} parcel`)!);
   return { cluster, produceBulk, countParcels };
@@ -100,19 +95,21 @@ function startWithBulk() {
 
 test("a topic without parcels is written and read over lanes, while its brokers use parcels for another", () => {
   const { cluster, countParcels } = startWithBulk();
-  const [producer, consumer, before] = [cluster.connect(2), cluster.connect(3), countParcels()];
+  const [producer, consumer, before] = [cluster.connect(1, "b"), cluster.connect(1, "c"), countParcels()];
   expect([producer.produce(0, "quiet")(), listValues(consumer.fetch({ 0: 0 })())]).toEqual([0, ["quiet"]]);
   expect([countParcels(), cluster.listWays()]).toEqual([before, ["Fetch lane", "Fetch parcel", "Produce lane", "Produce parcel"]]);
-  configure(cluster, TOPIC, "weir.zone.parcels", "true");
-  expect([producer.produce(0, "later")(), listValues(consumer.fetch({ 0: 1 })())]).toEqual([1, ["later"]]);
+  cluster.configure(TOPIC, "weir.zone.parcels", "true");
+  // The relay learns of the change with the connection's next batch.
+  for (const offset of [1, 2])
+    expect([producer.produce(0, "later")(), listValues(consumer.fetch({ 0: offset })())]).toEqual([offset, ["later"]]);
   expect(countParcels().map((bytes, at) => bytes > before[at]!)).toEqual([true, true]);
   cluster.finish();
 });
 
 test("a producer of a topic without parcels never waits behind its own parcel for another topic", () => {
   const { cluster, produceBulk, countParcels } = startWithBulk();
-  const [producer, before] = [cluster.connect(2), countParcels()];
-  expect([producer.produce(0, "quiet")(), describeAppend(produceBulk(producer)()!)]).toEqual([0, 1]);
+  const [producer, before] = [cluster.connect(1, "b"), countParcels()];
+  expect([producer.produce(0, "quiet")(), ...[1, 2].map(() => describeAppend(produceBulk(producer)()!))]).toEqual([0, 2, 3]);
   expect(countParcels()).toEqual(before);
   cluster.finish();
 });
@@ -121,26 +118,26 @@ test("without parcels, a relay reads only those uploaded records from the bucket
   const cluster = new ScriptedZones({ settings: ["zone.parcels=false"], sizes: { uploadIntervalMs: 1_000 } });
   expect(cluster.connect(1).produce(0, "one")()).toBe(0);
   cluster.run(3_000);
-  expect([cluster.read(0), listValues(cluster.connect(2).fetch({ 0: 0 })()), cluster.listWays()]).toEqual([
+  expect([cluster.read(0), listValues(cluster.connect(1, "b").fetch({ 0: 0 })()), cluster.listWays()]).toEqual([
     ["one"],
     ["one"],
     ["Fetch lane"],
   ]);
   cluster.move(0, 3);
-  expect([listValues(cluster.connect(2).fetch({ 0: 0 })()), cluster.listWays()]).toEqual([["one"], ["Fetch lane", "Fetch segment"]]);
+  expect([listValues(cluster.connect(3, "b").fetch({ 0: 0 })()), cluster.listWays()]).toEqual([["one"], ["Fetch lane", "Fetch segment"]]);
   cluster.finish();
 });
 
 test("the costs name a topic without parcels whose load would pay for them, and its brokers take them once it allows that", () => {
   const cluster = new ScriptedZones({ settings: ["zone.parcels=false"], prices: ["zone.price=0.4", "zone.compression=off"] });
-  const producer = cluster.connect(2);
+  const producer = cluster.connect(1, "b");
   const produce = (): void => {
     for (let count = 0; count < 20; count++) expect(producer.produce(0, makeNoise(50_000))()).toBeGreaterThanOrEqual(0);
   };
   produce();
   expect(cluster.listWays()).toEqual(["Produce lane"]);
   expect(readCosts(cluster).parcelAdvice).toMatchObject([{ name: TOPIC, addedLatencyMs: 200 }]);
-  configure(cluster, TOPIC, "weir.zone.parcels", "true");
+  cluster.configure(TOPIC, "weir.zone.parcels", "true");
   produce();
   expect(cluster.listWays()).toContain("Produce parcel");
   expect(readCosts(cluster)).not.toHaveProperty("parcelAdvice");

@@ -14,8 +14,8 @@ function start(options: ZonesOptions = {}) {
     if (isOfParcel(request) && isPut(request) && request.bytes!.length > 8) written.push(request.bucketZone ?? "cluster");
     return undefined;
   });
-  const [producer, consumer] = [cluster.connect(2), cluster.connect(3)];
-  const values: string[] = [];
+  const [producer, consumer] = [cluster.startProducer(), cluster.connect(1, "c")];
+  const values = ["before"];
   /** A record goes from zone b to its owner in zone a, and on to zone c. Returns the buckets that it went through. */
   const relay = (): readonly string[] => {
     written.length = 0;
