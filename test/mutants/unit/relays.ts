@@ -4,7 +4,8 @@ import type { Mutant } from "../mutant.ts";
 const WRITES = ["test/sim/zones/writes.test.ts"];
 const OUTAGES = ["test/sim/zones/outages.test.ts"];
 const WAYS = ["test/sim/zones/ways.test.ts"];
-const RELAYED_PRODUCE = "src/api/relay/relayed-produce.ts";
+const ADDRESSES = ["test/sim/zones/addresses.test.ts"];
+const CHANGES = ["test/sim/zones/address-changes.test.ts"];
 
 export const RELAY_RULES: readonly Mutant[] = [
   {
@@ -18,9 +19,9 @@ export const RELAY_RULES: readonly Mutant[] = [
   {
     name: "batches-never-repeated",
     harm: "a record crosses into a zone once for each group",
-    file: "src/api/relay/poll-server.ts",
-    find: "batches: answer.batches",
-    replace: "batches: []",
+    file: "src/zones/lanes/repeated-batches.ts",
+    find: "|| !staysInWindow ||",
+    replace: "|| length > 0 || !staysInWindow ||",
     tests: WAYS,
   },
   {
@@ -32,44 +33,36 @@ export const RELAY_RULES: readonly Mutant[] = [
     tests: ["test/unit/zones/compression/zone-streams.test.ts"],
   },
   {
-    name: "unknown-outcome-refused",
-    harm: "a client is told that a batch was not appended, and it may have been",
-    file: RELAYED_PRODUCE,
-    find: "{ errorCode: ErrorCodes.REQUEST_TIMED_OUT, errorMessage",
-    replace: "{ errorCode: ErrorCodes.NOT_LEADER_OR_FOLLOWER, errorMessage",
-    tests: WRITES,
+    name: "address-announced-at-once",
+    harm: "librdkafka leaves a former address before its stored batches are answered, and sends them again",
+    file: "src/zones/routes/relay-addresses.ts",
+    find: "clock.schedule(ANNOUNCE_AFTER_MS, ",
+    replace: "clock.schedule(0, ",
+    tests: CHANGES,
   },
   {
-    name: "relay-refusal-forgotten",
-    harm: "a new producer's second batch overtakes the first, which its relay has refused",
-    file: RELAYED_PRODUCE,
-    find: "const mayOvertake = isAfterRefusal || ",
-    replace: "const mayOvertake = ",
-    tests: WRITES,
+    name: "port-reused-at-once",
+    harm: "a client that still knows a broker's former address reaches another broker there",
+    file: "src/zones/routes/relay-ports.ts",
+    find: " && !others.has(port)",
+    replace: "",
+    tests: ADDRESSES,
   },
   {
-    name: "unsequenced-batch-overtakes-failed",
-    harm: "a producer without idempotence has a batch stored ahead of the retry of an earlier one",
-    file: "src/api/relay/unsequenced-order.ts",
-    find: "const closure = this.#closures.get(key);",
-    replace: 'const closure = this.#closures.get("");',
-    tests: WRITES,
+    name: "routes-before-their-format",
+    harm: "an upgraded cluster stores routes that its former release cannot read",
+    file: "src/zones/routes/relay-claims.ts",
+    find: 'allows(image, "relays") && ',
+    replace: "",
+    tests: ADDRESSES,
   },
   {
-    name: "unsequenced-backlog-counts-as-pause",
-    harm: "a batch that has waited in the socket is stored ahead of the retry of an earlier one",
-    file: "src/api/relay/unsequenced-order.ts",
-    find: "this.#connection.hasBacklog === true",
-    replace: "this.#connection.hasBacklog === undefined",
+    name: "parcel-before-first-batch",
+    harm: "a client that may not write makes its relay pay for parcels",
+    file: "src/zones/lanes/relay-end.ts",
+    find: 'kind === "produce" && this.#allowsParcels',
+    replace: 'kind === "produce"',
     tests: WRITES,
-  },
-  {
-    name: "unsequenced-backlog-overtakes",
-    harm: "a producer that keeps its connection full has its records stored out of order after a failover",
-    file: "src/api/relay/unsequenced-order.ts",
-    find: "this.#disconnectMs = nowMs + EMPTYING_MS;",
-    replace: "this.#closures.delete(key);",
-    tests: ["test/unit/api/relay/unsequenced-order.test.ts"],
   },
   {
     name: "response-left-out",
@@ -88,14 +81,6 @@ export const RELAY_RULES: readonly Mutant[] = [
     tests: ["test/unit/server/interrupting.test.ts"],
   },
   {
-    name: "late-request-appended",
-    harm: "a batch is appended after its client has given up",
-    file: "src/api/relay/lane-server.ts",
-    find: "    if (leftMs < 0) throw tooLate();\n",
-    replace: "",
-    tests: WRITES,
-  },
-  {
     name: "parcel-awaited-for-ever",
     harm: "relayed topics stand still while the bucket does",
     file: "src/zones/parcels/hedged-calls.ts",
@@ -104,20 +89,12 @@ export const RELAY_RULES: readonly Mutant[] = [
     tests: OUTAGES,
   },
   {
-    name: "unreached-pair-mapped",
+    name: "unreached-owner-kept",
     harm: "clients stay with a relay that cannot reach the owner",
-    file: "src/zones/relay-map.ts",
-    find: " && !unreached.includes(owner)",
-    replace: "",
-    tests: OUTAGES,
-  },
-  {
-    name: "parcel-budget-shared",
-    harm: "two brokers that relay for each other wait for each other's memory",
-    file: "src/zones/relay.ts",
-    find: "incoming: this.#makeBudget()",
-    replace: "incoming: this.budgets.outgoing",
-    tests: OUTAGES,
+    file: "src/zones/routes/relay-claims.ts",
+    find: " || !this.reaches(owner) ||",
+    replace: " ||",
+    tests: ADDRESSES,
   },
   {
     name: "parcels-kept",

@@ -3,6 +3,7 @@
  *
  *   lost-write            acknowledged, and a reader of the whole log does not meet it
  *   duplicate             one record at two offsets
+ *   stored-unanswered     a batch without a sequence has failed although nothing breaks, and is stored. Its retry would be a duplicate
  *   inconsistent-offsets  two values for one offset, or an offset with none
  *   nonmonotonic-send     a producer's records lie in another order than sent
  *   nonmonotonic-poll     a reader is taken back, or the log ends before what it has read
@@ -111,6 +112,7 @@ export class LogModel {
   private readonly history: History;
   private readonly records: (SimRecord | undefined)[] = [];
   private readonly producers = new Map<number, ProducerModel>();
+  readonly #forbidden: { readonly producer: number; readonly counter: number }[] = [];
   /** Ends as they were acknowledged, and when; both only rise. */
   private readonly acknowledgedEnds: { readonly end: number; readonly atMs: number }[] = [];
 
@@ -134,6 +136,11 @@ export class LogModel {
     if (baseOffset < 0 || baseOffset + count <= this.acknowledgedEnd) return;
     this.acknowledgedEnd = baseOffset + count;
     this.acknowledgedEnds.push({ end: this.acknowledgedEnd, atMs: this.history.nowMs });
+  }
+
+  /** This record must not be in the log. */
+  forbid(producer: number, counter: number): void {
+    this.#forbidden.push({ producer, counter });
   }
 
   /** When a record at `position` or above was first known to be there; undefined: none is. */
@@ -168,6 +175,10 @@ export class LogModel {
         this.find("lost-write", `record ${counter} of producer ${producer} (offset ${offset}) is not in the log, which ends at ${end}`);
         break;
       }
+    }
+    for (const { producer, counter } of this.#forbidden) {
+      const offset = this.producer(producer).offsets[counter];
+      if (offset !== undefined) this.find("stored-unanswered", `record ${counter} of producer ${producer} has failed, and is at ${offset}`);
     }
     if (this.seenEnd > end) this.find("lost-write", `offset ${this.seenEnd - 1} was seen, and the log ends at ${end}`);
   }

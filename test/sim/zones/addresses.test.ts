@@ -89,7 +89,7 @@ test("adding a broker moves no other broker's address", () => {
   const cluster = new ScriptedZones();
   const readAll = () => ZONES.map((zone) => cluster.readAddresses(zone));
   const producer = cluster.connect(1, "b");
-  for (const [offset, zone] of ["b", "a", "c"].entries()) {
+  for (const [offset, zone] of ["b", "b", "d"].entries()) {
     const before = readAll();
     cluster.runUntilServing(cluster.add({ kind: "s3", zone }));
     cluster.runUntilRouted();

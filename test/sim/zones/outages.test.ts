@@ -51,6 +51,8 @@ test("two brokers that relay for each other go on when both are out of memory", 
 
 test("the writer deletes its parcels after a minute, and when it stops", () => {
   const cluster = new ScriptedZones();
+  // The pieces of one request could take two parcels.
+  cluster.network.splitsWrites = false;
   const client = cluster.startProducer();
   expect(client.produce(0, "first")()).toBe(1);
   cluster.run(50_000);

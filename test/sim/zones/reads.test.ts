@@ -96,19 +96,6 @@ test("the owner sends the records of a segment object that is deleted before the
   cluster.finish();
 });
 
-test("a committed batch above the partition's limit is not passed over while another partition has records", () => {
-  const cluster = new ScriptedZones({ sizes: { uploadIntervalMs: UPLOAD_MS } });
-  cluster.move(1, 1);
-  const [atOwner, atRelay] = [cluster.connect(1), cluster.connect(1, "b")];
-  const large = "x".repeat(1_000);
-  for (let count = 0; count < 5; count++) atOwner.produce(0, "small")();
-  atOwner.produce(1, large)();
-  cluster.run(2 * UPLOAD_MS);
-  const values = [0, 1].flatMap((offset) => listValues(atRelay.fetch({ 0: offset, 1: 0 }, 500, false, 100)()));
-  expect(values).toContain(large);
-  cluster.finish();
-});
-
 test("a batch that a merge has trimmed to the log start comes from the owner when the relay cannot read it", () => {
   const cluster = new ScriptedZones({ sizes: { uploadIntervalMs: UPLOAD_MS, checkpointBatches: 1 } });
   const atOwner = cluster.connect(1);

@@ -104,6 +104,13 @@ export const ZONE_SCENARIOS: readonly Scenario[] = [
     { clients: 2, changeEveryMs: 6_000, soakShare: 0 },
     { ...NO_GROUPS, rates: CALM, pauseMs: 100 },
   ),
+  // Nothing breaks, and the addresses of brokers change every few seconds.
+  inZones(
+    "addresses",
+    { strikes: {}, commandEveryMs: 60_000 },
+    { clients: 3, changeEveryMs: 1_000, soakShare: 0 },
+    { ...ONLY_LOGS, rates: CALM, pauseMs: 50 },
+  ),
   // Partitions move all the time under librdkafka's producers, with and without relays.
   inZones("pipelines", { commandEveryMs: 3_000 }, { ...PIPELINED, soakShare: 3 }, { ...ONLY_LOGS, everyMs: 12_000, pauseMs: 300 }),
   inZones(

@@ -135,16 +135,16 @@ test("a batch that arrives after its transaction's marker is refused", () => {
   cluster.finish();
 });
 
-test.each(["put", "get"] as const)("a batch that its client gives up during the %s of its parcel is not appended", (operation) => {
+test.each(["put", "get"] as const)("a batch is appended although its client leaves during the %s of its parcel", (operation) => {
   const cluster = new ScriptedZones();
   const client = cluster.startProducer();
   const release = cluster.holdParcel(operation);
-  client.produce(0, "late", {}, 500);
-  cluster.run(1_000);
+  client.produce(0, "last");
+  cluster.run(100);
   client.connection.close();
   cluster.run(500);
   release();
   cluster.run(500);
-  expect(cluster.read(0)).toEqual(["before"]);
+  expect(cluster.read(0)).toEqual(["before", "last"]);
   cluster.finish();
 });

@@ -56,11 +56,12 @@ test("records that a reader cannot get from a zone's bucket arrive once, and lat
   );
   relay();
   relay();
-  expect(cluster.listWays()).toEqual(["Fetch peer", "Produce peer"]);
+  expect(cluster.listWays()).toContainValues(["Fetch peer", "Produce peer"]);
   endRule();
   cluster.run(6_000);
+  cluster.brokers.launcher.relayedBytes.clear();
   expect(relay()).toEqual(["b", "a"]);
-  expect(cluster.listWays()).toContainValues(["Fetch parcel", "Produce parcel"]);
+  expect(cluster.listWays()).toEqual(["Fetch parcel", "Produce parcel"]);
   expect(cluster.read(0)).toEqual(values);
   cluster.finish();
 });

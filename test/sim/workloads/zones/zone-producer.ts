@@ -8,6 +8,7 @@
  *   OUT_OF_ORDER_SEQUENCE_NUMBER, the producer raises its epoch, and sends the batches of all partitions again as new ones.
  *
  * Without idempotence nothing is sent again, and order is promised only within one connection. The model has one producer for each.
+ * Half of those producers leave a former address as librdkafka does.
  *
  *   overtaken-batch       OUT_OF_ORDER_SEQUENCE_NUMBER for a batch that was sent when all before it were acknowledged
  *   self-made-gap         that code for any other batch. These producers give up no batch, so only the cluster can have made the gap
@@ -79,7 +80,7 @@ export class ZoneProducer {
     this.#isIdempotent = kind !== "java-without-idempotence";
     this.#isLibrdkafka = kind === "librdkafka";
     this.#version = place.process.random.pick([7, 9, 12, 13]);
-    this.#view = new ClusterView(place, logs, this.#isLibrdkafka);
+    this.#view = new ClusterView(place, logs, this.#isLibrdkafka || (!this.#isIdempotent && place.process.random.chance(50)));
     this.#view.onChange = () => this.#send();
     for (const log of logs) this.#queues.set(log, []);
   }
@@ -223,6 +224,7 @@ export class ZoneProducer {
         this.#retryLater(batch);
         return;
       }
+      if (this.#place.history.isCalm) log.forbid(producer, firstCounter);
     }
     batch.state = "done";
     const queue = this.#queues.get(log)!;
