@@ -29,7 +29,7 @@ export const RELAY_MUTANTS: readonly Mutant[] = [
     name: "former-address-appends",
     harm: "a batch is stored while its client leaves for a new address, and is then sent again",
     file: "src/api/produce/rejected-pipelines.ts",
-    find: "connection.isTurnedAway === true ?",
+    find: 'connection.turnAway === "reject" ?',
     replace: "connection.id < 0 ?",
     scenario: "zones-addresses",
     minutes: 0.5,

@@ -93,8 +93,8 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
     scenario: "crowded",
     harm: "a reader is told of the first aborted transaction only",
     file: "src/partition/producers/aborted-transactions.ts",
-    find: "      found.push(toTransaction(row));",
-    replace: "      if (found.length === 0) found.push(toTransaction(row));",
+    find: "< endOffset) found.push(toTransaction(row));",
+    replace: "< endOffset && found.length === 0) found.push(toTransaction(row));",
   },
   {
     name: "epoch-not-checked-on-produce",

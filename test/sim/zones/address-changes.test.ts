@@ -46,12 +46,13 @@ describe.each(["librdkafka", "Java"] as const)("no batch without a sequence is s
   });
 });
 
-test("a client at a former address gets its open responses before the close, and its later batches are rejected", () => {
+test("a client at a former address gets its open responses before the close, and its batches are rejected once the new one is known", () => {
   const cluster = new ScriptedZones({ prices: [] });
   const [producer, consumer] = [cluster.connect(1, "b"), cluster.connect(1, "b")];
   expect(producer.produce(0, "before")()).toBe(0);
   cluster.configure(undefined, "zone.relay", "none");
-  expect([producer.produce(0, "after")(), listValues(consumer.fetch({ 0: 1 }, 3_600_000)())]).toEqual([`error ${NOT_LEADER}`, []]);
+  const poll = consumer.fetch({ 0: 1 }, 3_600_000);
+  expect([producer.produce(0, "after")(), listValues(poll())]).toEqual([`error ${NOT_LEADER}`, []]);
   cluster.run(1_000);
   expect([producer.connection.wasDropped, consumer.connection.wasDropped, cluster.read(0)]).toEqual([true, true, ["before"]]);
   cluster.finish();

@@ -5,6 +5,7 @@ import { type FetchResponse, fetchApi } from "../../../src/protocol/messages/fet
 import { incrementalAlterConfigsApi } from "../../../src/protocol/messages/incremental-alter-configs.ts";
 import { metadataApi, newMetadataRequest } from "../../../src/protocol/messages/metadata.ts";
 import { type ProduceResponse, produceApi } from "../../../src/protocol/messages/produce.ts";
+import { ANNOUNCE_AFTER_MS } from "../../../src/zones/routes/relay-addresses.ts";
 import { createTopicRaw, produceRequest } from "../../support/raw-client.ts";
 import { type BatchOptions, decodeBatches, encodeBatch } from "../../support/record-batch.ts";
 import { listHeld } from "../checkers/rest-check.ts";
@@ -24,7 +25,7 @@ import { isOfParcel } from "../world/store-rules.ts";
 export const TOPIC = "orders";
 export const NOT_LEADER = 6;
 /** After it, all brokers name the addresses that the metadata log has. */
-const ANNOUNCED_MS = 300;
+const ANNOUNCED_MS = ANNOUNCE_AFTER_MS + 150;
 
 const DEAR_NETWORK = ["zone.price=1000", "zone.compression=off"];
 
