@@ -129,6 +129,9 @@ testOnMachines("the first tenant leaves lanes compressed, and each interface say
     expect(result).toMatchObject({ exitCode: 0 });
     return result;
   };
+  // HTTP takes only stored passwords.
+  writeFileSync(join(folder.path, "password"), "admin", { mode: 0o600 });
+  await weir(`user create admin --password-file ${join(folder.path, "password")}`);
   const authorization = basicLogin("admin", "admin");
   const post = async (body: object): Promise<unknown> => {
     const headers = { authorization, "content-type": "application/json" };
