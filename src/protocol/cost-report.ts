@@ -56,8 +56,8 @@ export interface LaneByteFields {
 
 export interface TopicZoneFields {
   readonly name: string;
-  /** The topic's `weir.zone.parcels`. It is absent in the row HIDDEN_TOPICS. */
-  readonly allowsParcels?: boolean;
+  /** It is present only if the topic has `weir.zone.parcels=true`, and never in the row HIDDEN_TOPICS. */
+  readonly allowsParcels?: true;
   readonly produced: RecordPathFields;
   readonly fetched: RecordPathFields;
   /** The bytes that share groups have fetched, which `fetched` does not include. They never take the bucket. Absent if there are none. */

@@ -123,7 +123,7 @@ async function reportZones(
     };
     topics.set(name, {
       name,
-      ...(rules && { allowsParcels: rules.allowsParcels }),
+      ...(rules?.allowsParcels === true && { allowsParcels: true }),
       produced: addPaths(counts.produced, before?.produced),
       fetched: addPaths(counts.fetched, before?.fetched),
       ...(shareFetched && { shareFetched }),

@@ -46,7 +46,16 @@ check("an operator creates a tenant, and its administrator creates a topic, a us
   await fill("Administrators", "shop.alice\nGroup:shop-admins");
   await fill("Produce (bytes a second)", "20 MB");
   await inspect("create");
+  // One broker has no WAL replica, so the warning of a first tenant is added to its response.
+  const warnings = [{ code: "wal-compression-ends", message: "That costs more.", remedy: "Set zone.compression=on." }];
+  await page.route("**/api/v1/tenants", async (route) => {
+    if (route.request().method() !== "POST") return route.fallback();
+    const response = await route.fetch();
+    await route.fulfill({ response, json: { ...(await response.json()), warnings } });
+  });
   await click("Create");
+  await page.getByText("That costs more. Set zone.compression=on.").waitFor();
+  await page.unroute("**/api/v1/tenants");
   await click("Change shop");
   await fill("Partitions", "500");
   await click("Save");

@@ -7,6 +7,7 @@ import {
   addPaths,
   GIGABYTE,
   getRemoteBytes,
+  HIDDEN_TOPICS,
   LEAST_PARCEL_SAVING,
   perMonth,
   type RelayingFields,
@@ -103,7 +104,7 @@ export function listParcelAdvice(
   for (const report of reports) {
     const { topics, parcelDelay, relaying } = report.zones;
     const pricing = new ParcelPricing(report, zoneCount);
-    for (const topic of topics.filter(({ allowsParcels }) => allowsParcels === false)) {
+    for (const topic of topics.filter(({ name, allowsParcels }) => allowsParcels !== true && name !== HIDDEN_TOPICS)) {
       // If relays run, the clients that bypass them would bypass their parcels too.
       const [bytes, share] =
         relayed === undefined ? [getDirectBytesForParcels(topic), relaying.laneShare] : [getLaneBytesForParcels(topic), sentShare];

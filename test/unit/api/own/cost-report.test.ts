@@ -39,19 +39,22 @@ test("hidden topics are one row of the report on zones", async () => {
 });
 
 test.each([
-  [{}, { intervalMs: 100, requestsMs: 100 }, false],
+  [{}, { intervalMs: 100, requestsMs: 100 }, undefined],
   [{ "zone.parcel.ms": "40", "zone.parcels": "true" }, { intervalMs: 40, requestsMs: 100 }, true],
-])("with %j, the report has the delay of parcels, and says which visible topics allow them", async (settings, parcelDelay, allows) => {
-  const harness = new ApiHarness({ "broker.rack": "a", ...settings });
-  const { metadata, services } = harness;
-  for (const name of ["open", "secret"]) metadata.addTopic(name, 1);
-  for (const topic of metadata.image.topics()) services.zoneTraffic.topics.countFetched(makeRelayedRequest(harness), topic, 1);
-  const { zones } = await reportCosts(services, (name) => name === "open");
-  expect({ parcelDelay: zones?.parcelDelay, marks: zones?.topics.map(({ allowsParcels }) => allowsParcels) }).toEqual({
-    parcelDelay,
-    marks: [allows, undefined],
-  });
-});
+] as const)(
+  "with %j, the report has the delay of parcels, and says which visible topics allow them",
+  async (settings, parcelDelay, allows) => {
+    const harness = new ApiHarness({ "broker.rack": "a", ...settings });
+    const { metadata, services } = harness;
+    for (const name of ["open", "secret"]) metadata.addTopic(name, 1);
+    for (const topic of metadata.image.topics()) services.zoneTraffic.topics.countFetched(makeRelayedRequest(harness), topic, 1);
+    const { zones } = await reportCosts(services, (name) => name === "open");
+    expect({ parcelDelay: zones?.parcelDelay, marks: zones?.topics.map(({ allowsParcels }) => allowsParcels) }).toEqual({
+      parcelDelay,
+      marks: [allows, undefined],
+    });
+  },
+);
 
 test.each([
   [{}, 20, { hasPorts: false, isTurnedOff: false, neededFormat: undefined }],

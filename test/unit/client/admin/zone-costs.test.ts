@@ -50,7 +50,7 @@ const crossing = (dollars: number) => ({ ...NOTHING, crossed: dollars * 50e9 });
 
 /** A topic whose clients use no relay. The numbers are the fees of its produced and its fetched bytes, in dollars. */
 function topic(name: string, produced: number, fetched: number, fields: Partial<TopicZoneFields> = {}): TopicZoneFields {
-  return { name, allowsParcels: false, produced: crossing(produced), fetched: crossing(fetched), keyedBytes: 0, ...fields };
+  return { name, produced: crossing(produced), fetched: crossing(fetched), keyedBytes: 0, ...fields };
 }
 
 function costsOf(reports: readonly CostReportFields[]) {
@@ -111,7 +111,9 @@ test.each([
 ])(
   "fees of $%d each way, lanes that send a share of %d, and weir.zone.parcels=%j: relays would save $%d",
   (fee, laneShare, allowsParcels, saved) => {
-    expect(withRelay({ laneShare }, topic("t", fee, fee, { allowsParcels })).direct?.wouldSaveDollarsPerMonth).toBeCloseTo(saved);
+    expect(
+      withRelay({ laneShare }, topic("t", fee, fee, allowsParcels ? { allowsParcels } : {})).direct?.wouldSaveDollarsPerMonth,
+    ).toBeCloseTo(saved);
   },
 );
 
@@ -197,6 +199,7 @@ test.each([
   ["compresses well", [onLanes("t", 200)], { sentShare: 0.25 }],
   ["pays only together with others", [onLanes("one", 50), onLanes("two", 50), onLanes("three", 50)], {}],
   ["has clients that bypass the relays", [topic("t", 500, 0), onLanes("other", 1)], {}],
+  ["is hidden by ACLs", [onLanes(HIDDEN_TOPICS, 500)], {}],
   ["is read only by share groups", [QUEUE], {}],
   ["allows parcels already", [onLanes("t", 500, { allowsParcels: true })], {}],
 ] as const)("a topic is not named for parcels if it %s", (_, topics, options) => {
