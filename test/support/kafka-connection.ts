@@ -2,7 +2,7 @@
  * A raw connection to a Kafka broker: typed requests through the generated codecs, or any bytes at all. Answers come in request order, as Kafka
  * promises; a connection that the server closes rejects what still waits with "closed".
  */
-import type { Socket } from "bun";
+import type { Socket, TLSOptions } from "bun";
 import type { ApiDefinition } from "../../src/protocol/api-definition.ts";
 import { readResponseHeader, writeRequestHeader } from "../../src/protocol/messages/headers.ts";
 import { Reader } from "../../src/protocol/reader.ts";
@@ -51,13 +51,14 @@ export class KafkaConnection {
   private readonly closing = Promise.withResolvers<void>();
 
   /** `localAddress`: one of this machine's, which the server sees as the client's. */
-  static async open(port: number, host = "127.0.0.1", localAddress?: string): Promise<KafkaConnection> {
+  static async open(port: number, host = "127.0.0.1", localAddress?: string, tls?: TLSOptions): Promise<KafkaConnection> {
     const connection = new KafkaConnection();
     connection.socket = await Bun.connect({
       hostname: host,
       port,
       // Known to the runtime, missing in its type declarations.
       ...(localAddress === undefined ? {} : { localAddress }),
+      ...(tls === undefined ? {} : { tls }),
       socket: {
         data: (_socket, chunk) => connection.take(chunk),
         drain: () => connection.flush(),

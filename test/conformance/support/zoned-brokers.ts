@@ -7,6 +7,7 @@ import {
   newCreatableTopic,
   newCreateTopicsRequest,
 } from "../../../src/protocol/messages/create-topics.ts";
+import { findCoordinatorApi, newFindCoordinatorRequest } from "../../../src/protocol/messages/find-coordinator.ts";
 import { newSaslAuthenticateRequest, saslAuthenticateApi } from "../../../src/protocol/messages/sasl-authenticate.ts";
 import { newSaslHandshakeRequest, saslHandshakeApi } from "../../../src/protocol/messages/sasl-handshake.ts";
 import { waitUntil } from "../../chaos/cluster/stage.ts";
@@ -64,6 +65,19 @@ export async function waitForRoutes(connection: KafkaConnection, zone: string, o
     const { brokers } = await readMetadata(connection, []);
     return brokers.length === ownPorts.length && brokers.every(({ rack, port }) => ownPorts.includes(port) === (rack === zone));
   });
+}
+
+/** The keys of a group, a transaction and a share partition, by Kafka's type of key. */
+const COORDINATOR_KEYS = ["group", "transaction", "group:AAAAAAAAAAAAAAAAAAAAAQ:0"];
+
+/** Internal topics stay where they were created. So a broker that is still alone becomes every coordinator. */
+export async function createCoordinators(connection: KafkaConnection): Promise<void> {
+  for (const [keyType, key] of COORDINATOR_KEYS.entries()) {
+    await waitUntil(`${key} has a coordinator`, async () => {
+      const request = newFindCoordinatorRequest({ keyType, coordinatorKeys: [key] });
+      return (await connection.request(findCoordinatorApi, 6, request)).coordinators[0]?.errorCode === 0;
+    });
+  }
 }
 
 export class ZonedBrokers {

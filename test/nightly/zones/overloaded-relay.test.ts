@@ -1,4 +1,4 @@
-// Watches: src/api/relay/unsequenced-order.ts src/server/socket-ending.ts
+// Watches: src/zones/lanes/lane-pipe.ts src/zones/lanes/relay-end.ts src/server/socket-ending.ts
 /** librdkafka, which is not idempotent by default, sends more requests than its relay can take while the leader of some partitions changes. */
 import { expect } from "bun:test";
 import { waitUntil } from "../../chaos/cluster/stage.ts";
@@ -26,7 +26,7 @@ for (const [name, fault] of Object.entries(FAULTS)) {
     `a producer with a backlog keeps its order when an owner is ${name}, and doubles nothing at other brokers`,
     async () => {
       await using cluster = await ZonedBrokers.start(["a", "b", "c"], { settings: SETTINGS });
-      await cluster.createTopic("orders", OWNERS, "all");
+      await cluster.createTopic("orders", OWNERS);
       const options = { title: librdkafka.name, topic: "orders", intervalMs: INTERVAL_MS, args: ["client.id=zone=a"] };
       using application = Application.run(librdkafka, cluster.get(RELAY).bootstrap, { ...options, machine: { wrapper: [] } });
       await application.waitWorking(Date.now());
@@ -37,7 +37,7 @@ for (const [name, fault] of Object.entries(FAULTS)) {
       const { doubled, overtaken } = application.progress.get("consumer")!;
       expect({ overtaken, doubled: doubled.filter((partition) => OWNERS[partition] !== VICTIM) }).toEqual({ overtaken: [], doubled: [] });
       expect(application.errors.filter((error) => error.startsWith("producer"))).toEqual([]);
-      expect(await cluster.sum([RELAY], "weir_connections_closed_by_broker_total", { reason: "retry-order" })).toBeGreaterThan(0);
+      expect(await cluster.sum([RELAY], "weir_relay_bytes_total", { api: "Produce", way: "parcel" })).toBeGreaterThan(0);
     },
     150_000,
   );

@@ -1,18 +1,22 @@
-// Watches: src/zones src/api/relay
-/** Five client libraries in zone b produce and consume through relays, while those change and the owners stay. */
+// Watches: src/zones
+/** Five client libraries in zone b produce and consume through relays, while those stop one by one. */
 import { expect } from "bun:test";
 import { randomBytes } from "node:crypto";
 import { waitUntil } from "../../chaos/cluster/stage.ts";
 import { EchoClient, echoLibraries } from "../../conformance/support/echo-clients.ts";
 import { ZonedBrokers } from "../../conformance/support/zoned-brokers.ts";
 import { readMetadata } from "../../support/raw-client.ts";
-import { mustRunTool, testIf } from "../../support/tools.ts";
-import { hasWeir, weirExecutable, weirMissing } from "../../support/weir-process.ts";
+import { testIf } from "../../support/tools.ts";
+import { hasWeir, weirMissing } from "../../support/weir-process.ts";
 
 /** Brokers 2 and 3 each relay for one of the owners in other zones. Broker 2 is an owner too. */
 const ZONES = ["a", "b", "b", "c"];
-const RELAYS = [2, 3];
-const OWNERS = [1, 4, 2];
+const [RELAYS, REMOTE_OWNERS] = [
+  [2, 3],
+  [1, 4],
+];
+const OWNERS = [...REMOTE_OWNERS, 2];
+const CLIENT = { clientId: "zone=b,echo" };
 /** Random, because some clients compress. Each value goes to two partitions in other zones. */
 const VALUE_BYTES = 2000;
 
@@ -30,18 +34,18 @@ async function echo({ topic, client }: Application): Promise<void> {
 }
 
 /** A client needs a few requests to find its relay. The metric has no label for the topic, so only one application is active at a time. */
-async function waitForRelayedApis(cluster: ZonedBrokers, applications: readonly Application[], wanted: readonly string[]): Promise<void> {
-  const apis = ["Produce", "Fetch"];
-  const readBytes = () => Promise.all(apis.map((api) => cluster.sum(RELAYS, "weir_relay_bytes_total", { api })));
+async function waitForWay(cluster: ZonedBrokers, applications: readonly Application[], way: "relayed" | "direct"): Promise<void> {
+  const count = (senders: readonly number[], api: string) => cluster.sum(senders, "weir_relay_bytes_total", { api });
+  const readBytes = () => Promise.all([count(RELAYS, "Produce"), count(REMOTE_OWNERS, "Fetch")]);
   await Promise.all(applications.map(echo));
   for (const application of applications) {
     await waitUntil(
-      `${application.topic} has ${wanted.join(" and ") || "nothing"} relayed`,
+      `the records of ${application.topic} are ${way}`,
       async () => {
         const before = await readBytes();
         await echo(application);
         const grown = (await readBytes()).map((bytes, index) => bytes - before[index]!);
-        return apis.every((api, index) => (wanted.includes(api) ? grown[index]! >= 2 * VALUE_BYTES : grown[index] === 0));
+        return grown.every((bytes) => (way === "relayed" ? bytes >= 2 * VALUE_BYTES : bytes === 0));
       },
       { limitMs: 40_000 },
     );
@@ -49,7 +53,7 @@ async function waitForRelayedApis(cluster: ZonedBrokers, applications: readonly 
 }
 
 async function readLeaders(cluster: ZonedBrokers, topic: string) {
-  using connection = await cluster.connect(1, { clientId: "zone=b" });
+  using connection = await cluster.connect(1, CLIENT);
   const partitions = (await readMetadata(connection, [topic])).topics[0]?.partitions ?? [];
   return { ids: partitions.map(({ leaderId }) => leaderId), epochs: partitions.map(({ leaderEpoch }) => leaderEpoch) };
 }
@@ -57,40 +61,27 @@ async function readLeaders(cluster: ZonedBrokers, topic: string) {
 testIf(whyNot === undefined, whyNot ?? "")(
   "every client library finds its relay, follows to another one, and returns to the owners",
   async () => {
-    await using cluster = await ZonedBrokers.start(ZONES, { settings: { "zone.parcel.ms": "10" } });
+    await using cluster = await ZonedBrokers.start(ZONES);
     await using running = new AsyncDisposableStack();
     const { bootstrap } = cluster.get(1);
-    const start = async (mode: "all" | "reads", zone: { readonly clientId: string; readonly rack?: string }): Promise<Application[]> => {
-      const applications: Application[] = [];
-      for (const library of echoLibraries) {
-        const topic = `${library.name}-${mode}`;
-        await cluster.createTopic(topic, OWNERS, mode);
-        const client = new EchoClient(await library.prepare(), { bootstrap, topic, partitions: OWNERS.length, ...zone });
-        applications.push({ topic, client: running.use(client) });
-      }
-      return applications;
-    };
-    const withAll = await start("all", { clientId: "zone=b,echo" });
-    const withReads = await start("reads", { clientId: "echo", rack: "b" });
-    const applications = [...withAll, ...withReads];
-    const waitUntilRelayed = async (): Promise<void> => {
-      await Promise.all(applications.map(echo));
-      await waitForRelayedApis(cluster, withAll, ["Produce", "Fetch"]);
-      await waitForRelayedApis(cluster, withReads, ["Fetch"]);
-    };
-    await waitUntilRelayed();
-    const before = await readLeaders(cluster, "java-all");
-    expect(before.ids.toSorted()).toEqual([2, 2, 3]);
+    const applications: Application[] = [];
+    for (const { name: topic, prepare } of echoLibraries) {
+      await cluster.createTopic(topic, OWNERS);
+      const client = new EchoClient(await prepare(), { bootstrap, topic, partitions: OWNERS.length, ...CLIENT });
+      applications.push({ topic, client: running.use(client) });
+    }
+    await waitForWay(cluster, applications, "relayed");
+    const before = await readLeaders(cluster, "java");
+    expect(before.ids).toEqual(OWNERS);
+    expect(await Promise.all(RELAYS.map((relay) => cluster.sum([relay], "weir_relay_routes")))).toEqual([1, 1]);
 
     expect(await cluster.get(3).stop()).toBe(0);
-    await waitUntilRelayed();
-    expect(await readLeaders(cluster, "java-all")).toEqual({ ids: [2, 2, 2], epochs: before.epochs });
+    await waitForWay(cluster, applications, "relayed");
+    expect(await readLeaders(cluster, "java")).toEqual(before);
 
-    for (const { topic } of applications) {
-      await mustRunTool([weirExecutable, "config", "set", "topic", topic, "weir.zone.relay=none", "--bootstrap-server", bootstrap]);
-    }
-    await waitForRelayedApis(cluster, applications, []);
-    expect(await readLeaders(cluster, "java-all")).toEqual({ ids: OWNERS, epochs: before.epochs });
+    expect(await cluster.get(2).stop()).toBe(0);
+    await waitForWay(cluster, applications, "direct");
+    expect((await readLeaders(cluster, "java")).ids.slice(0, 2)).toEqual(REMOTE_OWNERS);
 
     const toNumbers = (values: readonly string[]): number[] => values.map((value) => Number.parseInt(value, 10));
     for (const { topic, client } of applications) {

@@ -13,13 +13,12 @@
 import { join } from "node:path";
 import { COSTS_CALL } from "../../../../src/protocol/cost-report.ts";
 import { describeClusterApi, newDescribeClusterRequest } from "../../../../src/protocol/messages/describe-cluster.ts";
-import { findCoordinatorApi, newFindCoordinatorRequest } from "../../../../src/protocol/messages/find-coordinator.ts";
 import { waitUntil } from "../../../chaos/cluster/stage.ts";
 import { getFreePortRun } from "../../../support/ports.ts";
 import { readMetadata } from "../../../support/raw-client.ts";
 import { mustRunTool } from "../../../support/tools.ts";
 import { type WeirOptions, WeirProcess, weirExecutable } from "../../../support/weir-process.ts";
-import { getRelayPorts, waitForRoutes } from "../zoned-brokers.ts";
+import { createCoordinators, getRelayPorts, waitForRoutes } from "../zoned-brokers.ts";
 import { openPlain } from "./routed-connection.ts";
 
 export interface Shape {
@@ -39,8 +38,6 @@ const CLIENT_ZONE = "b";
 /** Enough for two owners with four listeners. */
 const RELAY_PORTS = 8;
 const EMPTY_RELAY = 3;
-/** The keys of a group, a transaction and a share partition, by Kafka's type of key. */
-const COORDINATOR_KEYS = ["group", "transaction", "group:AAAAAAAAAAAAAAAAAAAAAQ:0"];
 /** The harness has a listener of its own, because those of a test may need a login. */
 const LISTENER = "HARNESS";
 
@@ -79,17 +76,6 @@ function makeOptions(options: WeirOptions, { relay }: Shape, nodeId: number, por
       ...(nodeId > 1 && { wal: `file:${join(folder, `wal-${nodeId}`)}?size=${walSize}` }),
     },
   };
-}
-
-/** Internal topics stay where they were created, so raw requests find their coordinator at broker 1. */
-async function createCoordinators(port: number): Promise<void> {
-  using connection = await openPlain(port);
-  for (const [keyType, key] of COORDINATOR_KEYS.entries()) {
-    await waitUntil(`broker 1 coordinates ${key}`, async () => {
-      const request = newFindCoordinatorRequest({ keyType, coordinatorKeys: [key] });
-      return (await connection.request(findCoordinatorApi, 6, request)).coordinators[0]?.errorCode === 0;
-    });
-  }
 }
 
 async function waitForLeaders(port: number, brokerCount: number): Promise<void> {
@@ -137,7 +123,10 @@ export async function startRelayed(given: WeirOptions, shape: Shape): Promise<We
     starting.push(start(each));
     // New brokers join in order, so that each run has the same controller. After a kill they return together.
     if (isNew) await starting.at(-1);
-    if (isNew && starting.length === 1) await createCoordinators(harnessPorts[0]!);
+    if (isNew && starting.length === 1) {
+      using connection = await openPlain(harnessPorts[0]!);
+      await createCoordinators(connection);
+    }
   }
   await Promise.allSettled(starting);
   const [first, ...others] = await Promise.all(starting);
