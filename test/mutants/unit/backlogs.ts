@@ -116,9 +116,9 @@ export const BACKLOG_RULES: readonly Mutant[] = [
   {
     name: "cut-read-waits-for-min-bytes",
     harm: "a consumer with fetch.min.bytes waits in each Fetch, and never catches up",
-    file: "src/api/fetch/cold-rotation.ts",
-    find: "  return window !== undefined && window !==",
-    replace: "  return window === -1 && window !==",
+    file: "src/api/fetch/fetch-wait.ts",
+    find: "if (!isBehind(one)) bytes",
+    replace: "if (!isBehind(one) || one.isCold) bytes",
     tests: SCRIPTED_TESTS,
   },
   {
