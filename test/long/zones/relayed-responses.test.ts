@@ -175,16 +175,19 @@ check("a Fetch after an acknowledgement never reports an end before that record"
   }
 });
 
-check("two consumers that share a connection, as those of one Sarama client do, each get their records", async () => {
-  await cluster.createTopic("shared", [OWNER]);
+check("consumers that share a connection, as those of one Sarama client do, each get their records", async () => {
+  await cluster.createTopic("shared", [OWNER, OWNER]);
   using writer = await cluster.connect("direct");
   using shared = await cluster.connect("relayed");
   await produceValues(writer, "shared", 0, ["0"]);
-  // One consumer waits at the end, and the other is one record behind it. Neither request may need its time limit.
+  // No request may need its time limit.
+  const read = async (partition: number, offset: number) =>
+    Number((await fetchRecords(shared, "shared", partition, offset, { maxWaitMs: 2 * TIMEOUT_MS })).records[0]?.value.toString());
   for (let end = 1; end < 10; end++) {
-    const fetches = [end, end - 1].map((offset) => fetchRecords(shared, "shared", 0, offset, { maxWaitMs: 2 * TIMEOUT_MS }));
-    await produceValues(writer, "shared", 0, [`${end}`]);
-    expect((await Promise.all(fetches)).map(({ records }) => `${records[0]?.value}`)).toEqual([`${end}`, `${end - 1}`]);
+    const reads = [read(0, end), read(1, end - 1), read(0, end - 1)];
+    for (const partition of [0, 1]) await produceValues(writer, "shared", partition, [`${end}`]);
+    const [atEnd, ofOtherPartition, behind] = await Promise.all(reads);
+    expect({ atEnd, ofOtherPartition, behind }).toEqual({ atEnd: end, ofOtherPartition: end, behind: end - 1 });
   }
 });
 

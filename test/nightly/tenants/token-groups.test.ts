@@ -107,7 +107,7 @@ check("KafkaJS writes through a relay by the role of a group, and a DENY of a gr
   expect(await sendWith({}, "orders")).toMatch(REFUSED);
   expect(await sendWith({}, "news")).toBe("sent");
   expect(await sendWith(GUEST, "news")).toMatch(REFUSED);
-  await cluster.get(1).waitForLog("Group:/company/guests;Group:readers;Group:offline_access");
+  await cluster.get(2).waitForLog("Group:/company/guests;Group:readers;Group:offline_access");
   expect(await weir("acl roles --user Group:readers")).toMatch(/Group:readers +consumer +orders +app/);
 });
 

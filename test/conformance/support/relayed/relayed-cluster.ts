@@ -90,10 +90,11 @@ async function waitForLeaders(port: number, brokerCount: number): Promise<void> 
 async function reportBytes(port: number, isNew: boolean): Promise<void> {
   using connection = await openPlain(port);
   const request = newDescribeClusterRequest({ unknownTaggedFields: COSTS_CALL.request.write(undefined) });
-  const { relay, topics } = COSTS_CALL.answer.read(await connection.request(describeClusterApi, 2, request))!.zones!;
-  console.error(`${RELAYED_BYTES}${relay!.laneBytes + relay!.bucketBytes}`);
-  for (const { produced, fetched, onLanes = { produced: 0, fetched: 0 } } of isNew ? topics : [])
-    console.error(`${DIRECT_BYTES}${produced.crossed - onLanes.produced + fetched.crossed - onLanes.fetched}`);
+  const { relaying, topics } = COSTS_CALL.answer.read(await connection.request(describeClusterApi, 2, request))!.zones!;
+  console.error(`${RELAYED_BYTES}${relaying!.laneBytes + relaying!.bucketBytes}`);
+  for (const topic of isNew ? topics : [])
+    for (const kind of ["produced", "fetched", "shareFetched"] as const)
+      console.error(`${DIRECT_BYTES}${(topic[kind]?.crossed ?? 0) - (topic.onLanes?.[kind] ?? 0)}`);
 }
 
 /** Lets the other brokers end with `first`. In a stop they go before it, so that it keeps the coordinators. */
