@@ -29,11 +29,12 @@ import { findSliceBytes } from "../base/time-slices.ts";
 import type { ConnectionEvents, ConnectionMeter, TransportConnection } from "../base/transport.ts";
 import { messageOf } from "../base/trouble.ts";
 import { TooLargeError } from "../protocol/codec-error.ts";
-import { metadataApi } from "../protocol/messages/metadata.ts";
 import type { Output } from "../protocol/writer.ts";
 import { resolveUser } from "../security/authorizer.ts";
 import type { PrincipalMapping } from "../security/principal-mapping.ts";
 import { type RelayedSocket, TURN_AWAY_MS } from "../zones/relayed-clients.ts";
+import { AddressCheck } from "./address-check.ts";
+import { ChunkMemory } from "./chunk-memory.ts";
 import { POOLED_CHUNK_BYTES } from "./chunk-pool.ts";
 import { ClientWatch } from "./client-watch.ts";
 import { makeLogin } from "./connection-login.ts";
@@ -45,7 +46,6 @@ import { isGivenUp } from "./lasting-effects.ts";
 import { type ListenerIdentity, LOGIN_MS, type Login } from "./login.ts";
 import { type MemoryGate, MemoryLease } from "./memory-gate.ts";
 import { OutputQueue } from "./output-queue.ts";
-import { BOUND_API_KEYS } from "./reached-listeners.ts";
 import { PAUSE, ReadPauses } from "./read-pauses.ts";
 import { RequestQueue } from "./request-queue.ts";
 import type { CloseCause, ServerShared } from "./server-shared.ts";
@@ -71,7 +71,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
   readonly host: string;
   readonly openedMs: number;
   readonly relayed: RelayedSocket | undefined;
-  private turnedAwayMs: number | undefined;
+  private readonly address: AddressCheck;
   principal = "User:ANONYMOUS";
   tenantName = "";
   groups: readonly string[] | undefined;
@@ -115,13 +115,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
    */
   private readonly chunks: Uint8Array[] = [];
   private chunkLease: MemoryLease | undefined;
-  /**
-   * True if a request in the current socket chunk (`chunks[0]`) may still be referenced after its response, so the chunk's memory must not
-   * be reused.
-   */
-  private isChunkKept = false;
-  /** The pooled buffer that holds the current socket chunk (`chunks[0]`), if that chunk was copied into the pool. */
-  private chunkMemory: Uint8Array | undefined;
+  private readonly chunkMemory: ChunkMemory;
   /**
    * True if the last request's memory can be reused after its response, as for Produce and Fetch. The next request is probably of the same
    * kind, so the next chunk is copied into pooled memory.
@@ -168,6 +162,8 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.transport = transport;
     this.relayed = "relayId" in transport ? (transport as RelayedSocket) : undefined;
     this.shared = shared;
+    this.chunkMemory = new ChunkMemory(transport, shared.chunkPool);
+    this.address = new AddressCheck(shared);
     this.activity = new ClientActivity(shared.applications, this);
     this.throttle = new Throttle(shared, () => this.readOn());
     this.watch = new ClientWatch(transport, shared.clock, () => this.queue.goOn());
@@ -258,16 +254,9 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.meter?.noteReceived(chunk.length);
     if (this.isEnding || this.isClosed || chunk.length === 0) return;
     const isPooled = this.isRecycling && this.chunks.length === 0 && chunk.length <= POOLED_CHUNK_BYTES;
-    this.chunks.push(isPooled ? this.copyToPool(chunk) : chunk);
+    this.chunks.push(isPooled ? this.chunkMemory.copyToPool(chunk) : chunk);
     if (this.chunks.length === 1) this.cutter.position = 0;
     this.cut();
-  }
-
-  private copyToPool(chunk: Uint8Array): Uint8Array {
-    this.chunkMemory = this.shared.chunkPool.copy(chunk);
-    const copy = this.chunkMemory.subarray(0, chunk.length);
-    this.recycleChunk(chunk);
-    return copy;
   }
 
   drained(): void {
@@ -318,17 +307,8 @@ export class Connection implements ConnectionEvents, ConnectionView {
     if (!this.isClosed) this.endTimer ??= this.shared.clock.schedule(delayMs, () => this.drain());
   }
 
-  /** Turns the client away if this broker has another address for it now. */
-  private checkAddress(apiKey: number): void {
-    const kind = apiKey === metadataApi.key ? "metadata" : BOUND_API_KEYS.has(apiKey) ? "bound" : undefined;
-    if (kind === undefined || this.turnedAwayMs !== undefined || this.shared.addresses?.isOutdated(this, kind) !== true) return;
-    this.turnedAwayMs = this.shared.clock.monotonicMs();
-    this.endTimer ??= this.shared.clock.schedule(TURN_AWAY_MS.close, () => this.interrupt());
-  }
-
   get turnAway(): ConnectionView["turnAway"] {
-    if (this.turnedAwayMs === undefined) return undefined;
-    return this.shared.clock.monotonicMs() < this.turnedAwayMs + TURN_AWAY_MS.reject ? "pause" : "reject";
+    return this.address.step;
   }
 
   /** Drops the requests that have not begun, and closes the connection so that the client gets the responses to all others. */
@@ -498,7 +478,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
     if (this.chunkLease === undefined && budget.tryClaim(chunk.length)) this.chunkLease = new MemoryLease(budget, chunk.length);
     if (this.chunkLease === undefined) return this.takeWhenClaimed(chunk, frame);
     const request = this.route(frame);
-    if (!leavesNothing(request)) this.isChunkKept = true;
+    if (!leavesNothing(request)) this.chunkMemory.isKept = true;
     this.take(request, this.chunkLease.retain());
     return true;
   }
@@ -586,20 +566,13 @@ export class Connection implements ConnectionEvents, ConnectionView {
   private dropChunk(): void {
     const chunk = this.chunks.shift();
     this.cutter.position = 0;
-    if (chunk !== undefined && !this.isChunkKept) {
-      const recycle = this.chunkMemory === undefined ? this.recycleChunk : this.shared.chunkPool.give;
-      if (this.chunkLease === undefined) recycle(this.chunkMemory ?? chunk);
-      else this.chunkLease.recycleAfterwards(this.chunkMemory ?? chunk, recycle);
-    }
-    this.chunkMemory = undefined;
-    this.isChunkKept = false;
+    this.chunkMemory.release(chunk, this.chunkLease);
     this.chunkLease?.release();
     this.chunkLease = undefined;
   }
 
   readonly readMovement = () => this.transport.readMovement?.();
 
-  private readonly recycleChunk = (chunk: Uint8Array): void => this.transport.recycle?.(chunk);
   private readonly recycleFrame = (buffer: Uint8Array): void => this.shared.frameBuffers.give(buffer);
 
   /**
@@ -709,7 +682,8 @@ export class Connection implements ConnectionEvents, ConnectionView {
     const refusal = this.login?.findRefusal(handler.api.key);
     if (refusal !== undefined)
       return { kind: "rejected", reason: "login", message: refusal.reason, fault: refusal.fault, clientId, api: handler.api.name };
-    if (this.shared.addresses !== undefined) this.checkAddress(handler.api.key);
+    if (this.address.turnsAway(this, handler.api.key))
+      this.endTimer ??= this.shared.clock.schedule(TURN_AWAY_MS.close, () => this.interrupt());
     if (this.isCharged || this.login?.isDone === false) return undefined;
     const message = this.shared.charge?.(this, clientId);
     this.isCharged = message === undefined;

@@ -97,7 +97,7 @@ export interface ServerShared<Connection> {
   readonly logins: LoginRules;
   readonly traffic?: Pick<ZoneTraffic, "meterClient" | "clientZones"> | undefined;
   /** It is undefined at a broker without a zone or without peers. */
-  addresses?: Pick<ClientAddresses, "isOutdated"> | undefined;
+  addresses?: Pick<ClientAddresses, "isOutdated" | "getChangedMs"> | undefined;
   /** The rate limiters of the tenants. It is undefined until the broker has read the metadata log. */
   tenants?: Pick<TenantQuotasPort, "findLimiter"> | undefined;
   /**

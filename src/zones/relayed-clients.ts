@@ -45,9 +45,9 @@ export interface RelayedEvents extends ConnectionEvents {
 }
 
 /**
- * The steps that turn a connection away, from its first request at a former address. Its Produce responses ask for a `pause`, and its
- * batches are still appended. Java and kafka-python reverse their retries, so they must have no request open at the `close`. The batches of
- * a client that does not pause are rejected from `reject` on.
+ * The steps that turn a connection away. Its Produce responses ask for a `pause`, because Java and kafka-python reverse their retries. Its
+ * batches are appended until `reject` after the change of the address. A later one could be stored while its client leaves for the new
+ * address. The `close` counts from the connection's first request after the change.
  */
 export const TURN_AWAY_MS = { reject: 200, close: 700, pause: 800 } as const;
 
@@ -67,4 +67,6 @@ export interface ClientAddresses {
   mayBeStuck(nodeId: number, key: string, client: ZoneClient): boolean;
   /** Is called before a request begins. Returns true if the client must leave this connection for this broker's present address. */
   isOutdated(connection: AddressedConnection, request: "metadata" | "bound"): boolean;
+  /** Returns when this broker's address has last changed for the client, by the monotonic clock. */
+  getChangedMs(connection: AddressedConnection): number;
 }

@@ -101,8 +101,13 @@ export class RelayAddresses implements ClientAddresses {
     const route = this.#current.get(zone)?.get(nodeId);
     if ((route?.addresses.has(connection.listenerName) ? route.relay : undefined) === connection.relayed?.relayId) return false;
     if (request === "metadata") this.#told.add(connection);
-    const isOfFormerRoute = connection.openedMs < (this.#changedMs.get(zone) ?? Number.NEGATIVE_INFINITY) + LEARNING_MS;
+    const isOfFormerRoute = connection.openedMs < this.getChangedMs(connection) + LEARNING_MS;
     return request === "bound" && (isOfFormerRoute || this.#told.has(connection));
+  }
+
+  getChangedMs(connection: AddressedConnection): number {
+    const zone = this.#options.clientZones.find({ clientId: connection.clientId, connection }) ?? "";
+    return this.#changedMs.get(zone) ?? Number.NEGATIVE_INFINITY;
   }
 
   #announce(routes: Routes): void {

@@ -26,7 +26,7 @@ async function prepare(memoryBytes?: number) {
     return { admitted: payload[0] === 1 ? response.promise.then(() => {}) : undefined, answer: response.promise };
   });
   const server = makeServer([handler, serialHandler(() => NO_RECORDS, FETCH_KEY)], {}, memoryBytes);
-  server.shared.addresses = { isOutdated: () => true };
+  server.shared.addresses = { isOutdated: () => true, getChangedMs: () => server.clock.monotonicMs() };
   const { socket, connection } = server.connect();
   connection.data(frameOf(FETCH_KEY, 1, 9, Buffer.alloc(0)));
   await server.clock.settle();
@@ -112,7 +112,7 @@ test.each([
 ])("a request with the API key %d is checked as %j, and leaves the connection %s", async (key, checks, state) => {
   const server = makeServer([serialHandler(() => NO_RECORDS, key)]);
   const asked: string[] = [];
-  server.shared.addresses = { isOutdated: (_, request) => asked.push(request) > 0 && request === "bound" };
+  server.shared.addresses = { isOutdated: (_, request) => asked.push(request) > 0 && request === "bound", getChangedMs: () => 0 };
   const { socket, connection } = server.connect();
   connection.data(frameOf(key, 1, 9, Buffer.alloc(0)));
   await server.clock.advance(TURN_AWAY_MS.close);
@@ -125,7 +125,7 @@ test("a Fetch that waits for records gets its response when the connection is in
     FETCH_KEY,
   );
   const server = makeServer([handler]);
-  server.shared.addresses = { isOutdated: () => true };
+  server.shared.addresses = { isOutdated: () => true, getChangedMs: () => server.clock.monotonicMs() };
   const { socket, connection } = server.connect();
   connection.data(frameOf(FETCH_KEY, 1, 9, Buffer.alloc(0)));
   await server.clock.advance(TURN_AWAY_MS.close);

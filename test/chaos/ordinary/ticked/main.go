@@ -56,6 +56,8 @@ func report(partition int32, tick any, err error) {
 
 func startFranz(secure *tls.Config) func(int32, string) {
 	options := []kgo.Opt{kgo.SeedBrokers(bootstrap...), kgo.DialTLSConfig(secure), kgo.SASL(login), kgo.RecordPartitioner(kgo.ManualPartitioner())}
+	// The consumers with Python and KafkaJS have no codec for Snappy.
+	options = append(options, kgo.ProducerBatchCompression(kgo.NoCompression()))
 	switch mode {
 	case "unsequenced":
 		options = append(options, kgo.DisableIdempotentWrite())
