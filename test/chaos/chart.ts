@@ -1,7 +1,7 @@
 /**
  * The Helm chart on a real control plane, with its pods as processes of the image. `deployment/kubelet.ts` stands in for the nodes.
  * The chart of the last release is installed. Under the load of `hosts.ts`, upgrades with wrong settings fail, a container is killed, an upgrade
- * replaces every pod and adds relays, a pod is evicted, and two of three pods are removed at once.
+ * replaces every pod and the relays, a pod is evicted, and two of three pods are removed at once.
  * Needs root, Go, buildah and build/kubernetes.
  *
  *   bun test/chaos/chart.ts deployments|statefulsets [--rate 500] (records a second) [--ready-seconds 20] (minReadySeconds)
@@ -108,8 +108,11 @@ async function upgradeInVain(cluster: Cluster): Promise<void> {
 const findReadyPod = ({ kubelet }: Cluster): RunningPod => kubelet.pods.find((pod) => pod.isReady)!;
 const killContainer = (cluster: Cluster): Promise<void> => cluster.kubelet.killContainer(findReadyPod(cluster));
 
+/** The steps are those of the chart's README for a cluster with relays. */
 async function updatePods(cluster: Cluster, clients: LoadClients): Promise<void> {
-  const { kubelet } = cluster;
+  const { kubelet, hosts } = cluster;
+  const weir = (command: string) => hosts.weir([...command.split(" "), "--bootstrap-server", hosts.bootstrap]);
+  await weir("config set broker all zone.relay=none");
   const before = kubelet.pods;
   let fewestServing: number = ZONES.length;
   const watch = setInterval(() => {
@@ -121,6 +124,8 @@ async function updatePods(cluster: Cluster, clients: LoadClients): Promise<void>
   kubelet.expectedExitCodes.clear();
   await kubelet.waitForPods(ZONES.length);
   check(!kubelet.pods.some((pod) => before.includes(pod)), "a pod was not replaced");
+  await weir("features upgrade weir.format=20");
+  await weir("config unset broker all zone.relay");
   const countRelayed = async () =>
     Object.values((await clients.describe()).addresses).filter((address) => /:191\d\d$/.test(address)).length;
   await waitUntil("the clients reach the other zones through a relay", async () => (await countRelayed()) === ZONES.length - 1);
@@ -238,7 +243,7 @@ async function run(hosts: Hosts, devices: ReadonlyMap<string, string>): Promise<
   await release.addVolumes(devices, `${DEVICE_MIB}Mi`);
   for (const others of OTHER_VALUES) await release.validate({ ...REQUIRED_VALUES, ...others });
 
-  await release.apply(values, [], getReleasedChart(LAST_VERSION));
+  await release.apply({ ...values, zoneRelay: "all", zoneParcels: false }, [], getReleasedChart(LAST_VERSION));
   await kubelet.waitForPods(ZONES.length);
   const listBrokers = () => hosts.weir(["cluster", "brokers", "--bootstrap-server", hosts.bootstrap]);
   const brokers = await listBrokers();

@@ -120,8 +120,6 @@ mirror:block:/dev/weir-wal,{{ $remote }}
 {{- end -}}
 {{- if .Values.zoneRelayPorts -}}
 {{- $_ = set $all "zone.relay.ports" .Values.zoneRelayPorts -}}
-{{- /* This is the default. If it is explicit, a broker refuses to start beside brokers of 0.7.0 that may still have their relays. */ -}}
-{{- $_ = set $all "zone.relay" "all" -}}
 {{- /* The Services of the external listener forward one port, so its clients could not reach a relay. */ -}}
 {{- $_ = set $all "zone.relay.listeners" "INTERNAL" -}}
 {{- end -}}

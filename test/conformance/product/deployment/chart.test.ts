@@ -126,7 +126,7 @@ describe("workloads", () => {
     const plain = await readSettings(await renderChart({ zones }));
     expect(await readSettings(await renderChart(reused))).toEqual({ ...plain, "zone.parcels": "true" });
     const relayed = await readSettings(await renderChart({ ...reused, zoneRelayPorts }));
-    expect([relayed["zone.relay.ports"], relayed["zone.relay"]]).toEqual([zoneRelayPorts, "all"]);
+    expect([relayed["zone.relay.ports"], relayed["zone.relay"]]).toEqual([zoneRelayPorts, undefined]);
   });
 
   helmTest("with express, every zone has a volume and the same buckets, also a zone without a bucket", async () => {
