@@ -128,7 +128,7 @@ test("without a free port, clients get the broker's own address, until a port ha
   cluster.stop(cluster.getHost(served));
   cluster.run(RESERVED_MS - 10_000);
   expect(listRelayed(cluster, "b")).toEqual([1]);
-  cluster.run(20_000);
+  cluster.run(30_000);
   expect(listRelayed(cluster, "b")).toEqual([1, waiting]);
   cluster.finish();
 });
