@@ -2,11 +2,6 @@
 import type { Mutant } from "../mutant.ts";
 
 const LANE_PIPE = "src/zones/lanes/lane-pipe.ts";
-const EARLY_BATCH_CALLED_GAP = {
-  file: "src/api/produce/batch-order.ts",
-  find: "if (this.#early.has(key)) return false;",
-  replace: 'if (key !== "") return false;',
-};
 
 export const RELAY_MUTANTS: readonly Mutant[] = [
   {
@@ -53,19 +48,11 @@ export const RELAY_MUTANTS: readonly Mutant[] = [
     minutes: 0.5,
   },
   {
-    name: "own-gap-reported",
-    harm: "librdkafka hears of a gap behind a rejected batch, raises its epoch, and stores open batches twice",
-    file: "src/api/produce/batch-order.ts",
-    find: "if (isBehindRejected && answer.errorCode",
-    replace: "if (isBehindRejected && baseSequence < 0 && answer.errorCode",
-    // After a move, the leader rejects the first arrival of such a batch by itself.
-    also: [EARLY_BATCH_CALLED_GAP],
-    scenario: "zones-pipelines-calm",
-  },
-  {
     name: "early-batch-called-gap",
     harm: "a batch that reaches the new leader before its predecessor is called out of order",
-    ...EARLY_BATCH_CALLED_GAP,
+    file: "src/api/produce/batch-order.ts",
+    find: "if (this.#early.has(key)) return false;",
+    replace: 'if (key !== "") return false;',
     scenario: "zones-calm",
   },
   {

@@ -113,6 +113,14 @@ export const RELAY_RULES: readonly Mutant[] = [
     tests: ["test/unit/api/produce-gaps.test.ts"],
   },
   {
+    name: "own-gap-reported",
+    harm: "librdkafka hears of a gap behind a rejected batch, raises its epoch, and stores open batches twice",
+    file: "src/api/produce/batch-order.ts",
+    find: "if (isBehindRejected && answer.errorCode",
+    replace: "if (isBehindRejected && baseSequence < 0 && answer.errorCode",
+    tests: ["test/unit/api/produce-gaps.test.ts"],
+  },
+  {
     name: "real-gap-hidden",
     harm: "a producer that has given a batch up retries the next one for ever",
     file: "src/api/produce/batch-order.ts",
