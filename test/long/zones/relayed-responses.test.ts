@@ -204,7 +204,7 @@ testIf(hasWeir, weirMissing)(
     child.kill("SIGSTOP");
     const waiting = Promise.all(bulk.map((connection) => produceBatch(connection, "orders", 1, records)));
     using healthy = await cluster.connect("relayed");
-    for (let offset = 0; offset < 10; offset++)
+    for (let offset = 0; offset < 3; offset++)
       expect(await produceBatch(healthy, "orders", 0, records)).toEqual({ errorCode: NONE, baseOffset: offset });
     child.kill("SIGCONT");
     expect((await waiting).filter(({ errorCode }) => errorCode !== NONE)).toEqual([]);

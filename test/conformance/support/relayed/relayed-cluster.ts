@@ -89,7 +89,7 @@ async function waitForLeaders(port: number, brokerCount: number): Promise<void> 
 /** After a restart, clients may rightly reach a leader before its relay is back. So only a new cluster reports direct bytes. */
 async function reportBytes(port: number, isNew: boolean): Promise<void> {
   using connection = await openPlain(port);
-  const request = newDescribeClusterRequest({ unknownTaggedFields: COSTS_CALL.request.write(undefined) });
+  const request = newDescribeClusterRequest({ unknownTaggedFields: COSTS_CALL.request.write(null) });
   const { relaying, topics } = COSTS_CALL.answer.read(await connection.request(describeClusterApi, 2, request))!.zones!;
   console.error(`${RELAYED_BYTES}${relaying!.laneBytes + relaying!.bucketBytes}`);
   for (const topic of isNew ? topics : [])
