@@ -116,7 +116,7 @@ test.each([
   const { socket, connection } = server.connect();
   connection.data(frameOf(key, 1, 9, Buffer.alloc(0)));
   await server.clock.advance(TURN_AWAY_MS.close);
-  expect([asked, connection.turnAway !== undefined, socket.state]).toEqual([checks, state !== "open", state]);
+  expect<unknown>([asked, connection.turnAway !== undefined, socket.state]).toEqual([checks, state !== "open", state]);
 });
 
 test("a Fetch that waits for records gets its response when the connection is interrupted", async () => {
