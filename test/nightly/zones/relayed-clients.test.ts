@@ -1,13 +1,13 @@
 // Watches: src/zones
-/** Five client libraries in zone b produce and consume through relays, while those stop one by one. */
+/** Five client libraries in zone b produce and consume through relays, while those change and the owners stay. */
 import { expect } from "bun:test";
 import { randomBytes } from "node:crypto";
 import { waitUntil } from "../../chaos/cluster/stage.ts";
 import { EchoClient, echoLibraries } from "../../conformance/support/echo-clients.ts";
 import { ZonedBrokers } from "../../conformance/support/zoned-brokers.ts";
 import { readMetadata } from "../../support/raw-client.ts";
-import { testIf } from "../../support/tools.ts";
-import { hasWeir, weirMissing } from "../../support/weir-process.ts";
+import { mustRunTool, testIf } from "../../support/tools.ts";
+import { hasWeir, weirExecutable, weirMissing } from "../../support/weir-process.ts";
 
 /** Brokers 2 and 3 each relay for one of the owners in other zones. Broker 2 is an owner too. */
 const ZONES = ["a", "b", "b", "c"];
@@ -79,9 +79,9 @@ testIf(whyNot === undefined, whyNot ?? "")(
     await waitForWay(cluster, applications, "relayed");
     expect(await readLeaders(cluster, "java")).toEqual(before);
 
-    expect(await cluster.get(2).stop()).toBe(0);
+    await mustRunTool([weirExecutable, "config", "set", "broker", "all", "zone.relay=none", "--bootstrap-server", bootstrap]);
     await waitForWay(cluster, applications, "direct");
-    expect((await readLeaders(cluster, "java")).ids.slice(0, 2)).toEqual(REMOTE_OWNERS);
+    expect(await readLeaders(cluster, "java")).toEqual(before);
 
     const toNumbers = (values: readonly string[]): number[] => values.map((value) => Number.parseInt(value, 10));
     for (const { topic, client } of applications) {
