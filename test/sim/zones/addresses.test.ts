@@ -87,7 +87,7 @@ test("a client that was never told of a relay is served at any address of the br
 
 test("adding a broker moves no other broker's address", () => {
   const cluster = new ScriptedZones();
-  const readAll = () => ZONES.map((zone) => cluster.readAddresses(zone));
+  const readAll = () => ZONES.map((zone) => [...cluster.readAddresses(zone)]);
   const producer = cluster.connect(1, "b");
   for (const [offset, zone] of ["b", "b", "d"].entries()) {
     const before = readAll();

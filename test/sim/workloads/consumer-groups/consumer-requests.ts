@@ -6,7 +6,6 @@ import {
   type DescribedGroup,
   newConsumerGroupDescribeRequest,
 } from "../../../../src/protocol/messages/consumer-group-describe.ts";
-import { fetchApi } from "../../../../src/protocol/messages/fetch.ts";
 import {
   newOffsetCommitRequest,
   newOffsetCommitRequestPartition,
@@ -58,7 +57,7 @@ export class CoordinatorLink {
     codesOf: (answer: Answer) => readonly number[],
   ): Promise<Answered<Answer>> {
     try {
-      const connection = await this.lines.connect(target, api.key === fetchApi.key);
+      const connection = await this.lines.connect(target);
       const wasCurrent = this.place.isCurrent(connection.host, target);
       const sentMs = this.place.process.scheduler.nowMs;
       const answer = await connection.request(api, version, request);
