@@ -24,7 +24,9 @@ export class AddressCheck {
     if (addresses === undefined || this.#rejectsFromMs !== undefined) return false;
     const kind = apiKey === metadataApi.key ? "metadata" : BOUND_API_KEYS.has(apiKey) ? "bound" : undefined;
     if (kind === undefined || !addresses.isOutdated(connection, kind)) return false;
-    this.#rejectsFromMs = addresses.getChangedMs(connection) + TURN_AWAY_MS.reject;
+    // Java and kafka-python often reconnect before they have read the new address, and send several waiting batches at once.
+    const changedMs = addresses.getChangedMs(connection);
+    this.#rejectsFromMs = (connection.openedMs > changedMs ? this.#shared.clock.monotonicMs() : changedMs) + TURN_AWAY_MS.reject;
     return true;
   }
 }

@@ -47,7 +47,8 @@ export interface RelayedEvents extends ConnectionEvents {
 /**
  * The steps that turn a connection away. Its Produce responses ask for a `pause`, because Java and kafka-python reverse their retries. Its
  * batches are appended until `reject` after the change of the address. A later one could be stored while its client leaves for the new
- * address. The `close` counts from the connection's first request after the change.
+ * address. The `close` counts from the connection's first request after the change. For a connection that was opened after the change,
+ * `reject` does too.
  */
 export const TURN_AWAY_MS = { reject: 200, close: 700, pause: 800 } as const;
 

@@ -50,6 +50,19 @@ test("a client has time to pause before its batches are rejected", async () => {
   expect(connection.turnAway).toBe("reject");
 });
 
+test.each([
+  ["before", 1, "reject"],
+  ["after", -1, "pause"],
+])("a connection that was opened %s the change, and is first used much later, begins with the right step", async (_, laterMs, step) => {
+  const server = makeServer([serialHandler(() => NO_RECORDS, FETCH_KEY)]);
+  const { connection } = server.connect();
+  server.shared.addresses = { isOutdated: () => true, getChangedMs: () => connection.openedMs + laterMs };
+  await server.clock.advance(1_000);
+  connection.data(frameOf(FETCH_KEY, 1, 9, Buffer.alloc(0)));
+  await server.clock.settle();
+  expect(connection.turnAway).toBe(step as typeof connection.turnAway);
+});
+
 test("the begun requests are answered, the others are dropped, and the client's further bytes are read", async () => {
   const { server, socket, connection, begun, interrupt, answer, listAnswered } = await prepare();
   connection.data(frames([0, 1, 2, 3]));
