@@ -56,8 +56,8 @@ async function main(): Promise<number> {
   if (whyNot !== undefined) throw new Error(whyNot);
   const names = new Set((positionals.length === 0 ? [""] : positionals).flatMap(expand));
   const wals = values.wal.split(",").map(parseWalKind);
-  const { relay } = values;
-  if (relay !== undefined && relay !== "none" && relay !== "all") throw new Error(`--relay takes none or all, not "${relay}"`);
+  const relay = (["none", "all"] as const).find((mode) => mode === values.relay);
+  if (relay !== values.relay) throw new Error(`--relay takes none or all, not "${values.relay}"`);
   const options = {
     relay,
     ...{

@@ -34,7 +34,7 @@ export function configure(caller: Caller, resourceType: number, resourceName: st
 }
 
 export const write = (caller: Caller, topic: string, value = "an order") =>
-  caller.api("produceRecords", { topic }, { body: value, headers: { "content-type": "text/plain" } });
+  caller.api("produceRecords", { topic }, { body: value, query: "schema=false", headers: { "content-type": "text/plain" } });
 
 /** Returns when the share group can fetch from the topic. */
 async function openQueue(caller: Caller, groupId: string, topic: string): Promise<void> {
