@@ -45,7 +45,9 @@ export class RouteWatch {
       if (relay.rack !== zone || relayId === owner) history.find("needless-relay", `broker ${relayId} relays for ${owner} in ${zone}`);
       const own = Array.from(ports.values(), (port) => `${relay.listeners[0]!.host}:${port}`);
       addresses.set(`${zone} ${owner}`, own.join());
-      for (const address of own) {
+      const broker = image.getBroker(owner);
+      // No response names a broker that has stopped.
+      for (const address of broker !== undefined && isRunning(broker) ? own : []) {
         if (owners.has(address)) history.find("shared-address", `${address} stands for the brokers ${owners.get(address)} and ${owner}`);
         owners.set(address, owner);
       }

@@ -156,6 +156,11 @@ export class SimNetwork {
     for (const end of [...this.ends]) if (isMeant(end.dialledPort ?? 0)) end.reset();
   }
 
+  /** The open connections of clients to relay ports. */
+  countRelayedClients(): number {
+    return [...this.ends].filter((end) => isClient(end.process) && isRelayPort(end.dialledPort ?? 0)).length;
+  }
+
   /** `connection` is a client's, to a relay's port. No real client can know this. */
   tryFindServingBroker(connection: TransportConnection): ServingBroker | undefined {
     const { remoteAddress } = (connection as End).peer;

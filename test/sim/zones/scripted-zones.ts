@@ -197,7 +197,7 @@ export class ScriptedZones extends ScriptedHosts {
   finish(): void {
     for (const client of this.#clients) client.connection.close();
     this.run(10_000);
-    expect([...this.history.findings, ...listHeld(this.brokers)]).toEqual([]);
+    expect([...this.history.findings, ...listHeld(this.brokers, this.network)]).toEqual([]);
   }
 }
 
