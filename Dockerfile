@@ -5,10 +5,10 @@
 #
 # packaging/docker/Dockerfile makes the same image from a dist/weir that is already built.
 
-FROM --platform=${BUILDPLATFORM:-linux} node:20.20.2-bookworm-slim AS node
+FROM --platform=${BUILDPLATFORM:-linux} node:26.15.1-bookworm-slim AS node
 
 # The compilers run on the builder's own architecture, and cross-compile. The classic builder sets no BUILDPLATFORM and no TARGETARCH.
-FROM --platform=${BUILDPLATFORM:-linux} rust:1.95.0-slim-bookworm AS build
+FROM --platform=${BUILDPLATFORM:-linux} rust:1.100.1-slim-bookworm AS build
 RUN apt-get update && apt-get install -y --no-install-recommends git python3-pip
 COPY --from=node /usr/local/bin/node /usr/local/bin/node
 COPY --from=node /usr/local/lib/node_modules/npm /usr/local/lib/node_modules/npm

@@ -27,7 +27,7 @@ const PROGRAM_INPUTS = [
   "tsconfig.json",
 ];
 
-export const minimumRust = "1.89";
+export const minimumRust = "1.100";
 const rustMissing = `cargo was not found; install Rust >= ${minimumRust} (https://rustup.rs) and run this again`;
 
 /** Throws ScriptFailure with one clear line when there is no cargo, or one that is too old for the addon's crates. */
