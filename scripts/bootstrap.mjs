@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 /**
- * From a fresh checkout to a running task with nothing but Node >= 20 and npm: gets Bun, then the dependencies, then hands over to
+ * From a fresh checkout to a running task with nothing but Node >= 26 and npm: gets Bun, then the dependencies, then hands over to
  * `scripts/task.ts`, which does the rest under Bun. Plain JavaScript without dependencies, because nothing is installed yet.
  *
  *   node scripts/bootstrap.mjs TASK [ARGUMENT...]
@@ -93,7 +93,7 @@ function readArguments() {
 }
 
 const [major] = process.versions.node.split(".").map(Number);
-if (major < 20) fail(`Node ${process.versions.node} is too old; install Node >= 20`);
+if (major < 26) fail(`Node ${process.versions.node} is too old; install Node >= 26`);
 
 const { devDependencies } = JSON.parse(readFileSync("package.json", "utf8"));
 const bun = installDependencies(devDependencies.bun);

@@ -44,7 +44,7 @@ const noAutoload = { autoloadDotenv: false, autoloadBunfig: false };
  *
  * Removing "bundler", "test" or unused APIs too would disable `--eval` and `BUN_OPTIONS=--preload`. Tests of the executable use both.
  */
-const trim = { allow: ["cli"], remove: ["aot", "check", "create", "fmt", "install", "lint", "repl", "upgrade"] };
+const trim: Bun.TrimOptions = { allow: ["cli"], remove: ["aot", "check", "create", "fmt", "install", "lint", "repl", "upgrade"] };
 
 /** The first one is the program. The second one is its job thread. */
 const entryPoints = ["src/main.ts", "src/broker/jobs/thread-main.ts"];

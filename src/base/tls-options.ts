@@ -4,17 +4,11 @@
  */
 import { constants } from "node:crypto";
 import type { TLSOptions } from "bun";
-import type { ClientTls, TlsSettings, TlsVersion } from "./transport.ts";
+import type { ClientTls, TlsSettings } from "./transport.ts";
 import { messageOf } from "./trouble.ts";
 
-/**
- * The wire numbers of the TLS versions. The runtime's `minVersion` and `maxVersion` options take these numbers, and reject names such as
- * "TLSv1.2".
- */
-const VERSION_NUMBERS: Readonly<Record<TlsVersion, number>> = { "TLSv1.2": 0x0303, "TLSv1.3": 0x0304 };
-
-/** Adds the TLS options that the runtime supports, but that are missing from its TypeScript declarations. */
-type RuntimeTls = TLSOptions & { readonly minVersion?: number; readonly maxVersion?: number; readonly allowPartialTrustChain?: boolean };
+/** Adds a TLS option that the runtime supports, but that is missing from its TypeScript declarations. */
+type RuntimeTls = TLSOptions & { readonly allowPartialTrustChain?: boolean };
 
 /**
  * Trusts each certificate of the trust store, even an intermediate one, as Java does. Without `allowPartialTrustChain` the runtime accepts
@@ -30,8 +24,8 @@ export function toServerOptions({ cert, key, ca, clientAuth, minVersion, maxVers
     key,
     ...toAnchors(ca),
     ...(ciphers === undefined ? {} : { ciphers }),
-    minVersion: VERSION_NUMBERS[minVersion],
-    maxVersion: VERSION_NUMBERS[maxVersion],
+    minVersion,
+    maxVersion,
     requestCert: clientAuth !== "none",
     rejectUnauthorized: clientAuth === "required",
     // With client certificates, session tickets are disabled. A resumed session would not check the certificate, which may have expired.
@@ -40,7 +34,7 @@ export function toServerOptions({ cert, key, ca, clientAuth, minVersion, maxVers
 }
 
 export function toClientOptions(host: string, { ca, identity, verify, version, ciphers, serverName = host }: ClientTls): RuntimeTls {
-  const versions = version === undefined ? {} : { minVersion: VERSION_NUMBERS[version], maxVersion: VERSION_NUMBERS[version] };
+  const versions = version === undefined ? {} : { minVersion: version, maxVersion: version };
   const suites = ciphers === undefined ? {} : { ciphers };
   return { ...toAnchors(ca), ...identity, ...versions, ...suites, serverName, rejectUnauthorized: verify === "host" };
 }
