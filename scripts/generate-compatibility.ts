@@ -49,13 +49,13 @@ const evidence = `## What the tests run against
 
 | Thing | How it is tested |
 |---|---|
-| Java client and perf tools ${KAFKA_VERSION}, kcat (librdkafka 2.0), confluent-kafka 2.16, KafkaJS 2.2, franz-go 1.22, Sarama 1.61 | against the executable: every codec that the client has, records made from real text, SHA-256 and offsets compared (\`test/conformance/\`) |
+| Java client and perf tools ${KAFKA_VERSION}, kcat (librdkafka 2.0), confluent-kafka 2.16, KafkaJS 2.2, franz-go 1.22, Sarama 1.63 | against the executable: every codec that the client has, records made from real text, SHA-256 and offsets compared (\`test/conformance/\`) |
 | Consumer groups: Java client ${KAFKA_VERSION}, librdkafka 2.16 (confluent-kafka) and franz-go 1.22 by both protocols; KafkaJS, Sarama and kafka-python 3.0 by the classic one | joins, leaves, killed members, a broker killed with -9, rolling and static restarts, upgrade and downgrade: no record skipped, none processed again below a commit (\`test/nightly/clients/groups-clients.test.ts\`, \`test/long/clients/groups-matrix.test.ts\`); 200 members and 1,000 groups, client by client: [differences.md](differences.md#clients) |
 | Kafka's command-line tools ${KAFKA_VERSION} | about 240 invocations with and without authentication; output compared with that of Apache Kafka 4.4 (\`test/nightly/clients/kafka-tools.test.ts\`); see [differences.md](differences.md#kafkas-tools) |
-| MirrorMaker 2 4.3.2 | in both directions: records, settings, ACLs, heartbeats, checkpoints and committed offsets, also after a restart, without an error in its log (\`test/nightly/applications/mirror-maker.test.ts\`) |
+| MirrorMaker 2 ${KAFKA_VERSION} | in both directions: records, settings, ACLs, heartbeats, checkpoints and committed offsets, also after a restart, without an error in its log (\`test/nightly/applications/mirror-maker.test.ts\`) |
 | Kafka Streams ${KAFKA_VERSION}, classic protocol | counts each input once while the broker and the application are killed (\`test/long/applications/streams.test.ts\`); restores a table in RocksDB from a compacted changelog, at-least-once and exactly-once (\`test/nightly/applications/streams-restore.test.ts\`) |
 | Kafka Streams ${KAFKA_VERSION}, streams protocol | counts each input once on three brokers while the coordinator and an instance are killed, and standbys take over (\`test/long/applications/streams.test.ts\`) |
-| Kafka Connect 4.3.2 | a distributed worker starts from its three compacted topics and continues where it was (\`test/nightly/applications/connect.test.ts\`) |
+| Kafka Connect ${KAFKA_VERSION} | a distributed worker starts from its three compacted topics and continues where it was (\`test/nightly/applications/connect.test.ts\`) |
 | kafka-features | describes, upgrades, also to a release, and downgrades; responses compared with recorded ones of Apache Kafka 4.4 (\`test/long/kafka/features.test.ts\`) |
 | kafka-reassign-partitions, kafka-leader-election, kafka-metadata-quorum and kafka-cluster | plan, move, check, move back; describe; unregister; responses compared with recorded ones of Apache Kafka 4.4 (\`test/long/kafka/admin.test.ts\`) |
 | kafka-acls | adds, lists, removes (\`test/long/security/acls.test.ts\`); what each API and version rejects, compared with recorded responses of Apache Kafka 4.4 (\`test/unit/api/permissions.test.ts\`) |

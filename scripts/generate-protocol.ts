@@ -78,8 +78,8 @@ function fetchJars(): string {
   const folder = mkdtempSync(join(tmpdir(), "kafka-jars-"));
   for (const artifact of [...JARS.map((name) => `org.apache.kafka:${name}:${KAFKA_VERSION}`), SLF4J]) {
     const options = [`-Dartifact=${artifact}`, "-Dtransitive=false"];
-    run(["mvn", "-q", "-B", "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:get", ...options]);
-    run(["mvn", "-q", "-B", "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy", ...options, `-DoutputDirectory=${folder}`]);
+    run(["mvn", "-q", "-B", "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:get", ...options]);
+    run(["mvn", "-q", "-B", "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy", ...options, `-DoutputDirectory=${folder}`]);
   }
   return folder;
 }

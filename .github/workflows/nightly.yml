@@ -12,7 +12,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 160
     container:
-      image: rust:1.95.0-bookworm
+      image: rust:1.100.1-bookworm
       # Each broker has a mount namespace.
       options: --privileged --init
     steps:

@@ -11,7 +11,7 @@ jobs:
     # .ci/run takes up to 70 minutes. The installation and the nightly tests that a change selects come on top.
     timeout-minutes: 150
     container:
-      image: rust:1.95.0-bookworm
+      image: rust:1.100.1-bookworm
       # The tests make network namespaces, mounts and loop devices.
       options: --privileged --init --volume /dev:/dev
     steps:

@@ -37,7 +37,7 @@ x-settings: &settings
 
 services:
   s3:
-    image: versity/versitygw:v1.8.0
+    image: versity/versitygw:v1.12.0
     command: ["--port", ":7070", "posix", "/data"]
     environment:
       ROOT_ACCESS_KEY: weir

@@ -7,7 +7,7 @@
 # Clients on this machine use 127.0.0.1:9092, other containers weir:9094. No encryption, no authentication: published on 127.0.0.1 alone.
 services:
   s3:
-    image: versity/versitygw:v1.8.0
+    image: versity/versitygw:v1.12.0
     command: ["--port", ":7070", "posix", "/data"]
     environment:
       ROOT_ACCESS_KEY: weir

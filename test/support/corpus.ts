@@ -109,7 +109,7 @@ class PartitionWriter {
     const bytes = Buffer.from(`${this.pending.join("\n")}\n`);
     this.hash.update(bytes);
     this.bytes += bytes.length;
-    for (let written = 0; written < bytes.length; ) written += writeSync(this.descriptor, bytes, written);
+    for (let written = 0; written < bytes.length;) written += writeSync(this.descriptor, bytes, written);
     this.pending = [];
     this.pendingLength = 0;
   }

@@ -109,7 +109,7 @@ export function decodeBatches(bytes: Uint8Array): DecodedRecord[] {
 export function decodeKeyedBatches(bytes: Uint8Array): KeyedRecord[] {
   const all = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   const records: KeyedRecord[] = [];
-  for (let at = 0; at + 61 <= all.length; ) {
+  for (let at = 0; at + 61 <= all.length;) {
     const end = at + 12 + all.readInt32BE(at + 8);
     if (end > all.length) break;
     if (crc32c(all.subarray(at + 21, end)) !== all.readUInt32BE(at + 17)) throw new Error(`the batch at byte ${at} has a wrong checksum`);

@@ -85,7 +85,7 @@ export async function readRecords(owner: WeirProcess, topic: string): Promise<De
 export async function readSchemasBytes(owner: WeirProcess, topic = SCHEMAS): Promise<Buffer> {
   using connection = await KafkaConnection.open(owner.kafkaPort);
   const batches: Buffer[] = [];
-  for (let next = 0; ; ) {
+  for (let next = 0; ;) {
     const answer = await connection.request(fetchApi, fetchVersion, fetchRequest(topic, 0, next, { maxBytes: 8 << 20, maxWaitMs: 100 }));
     const part = answer.responses[0]?.partitions[0];
     if (part?.errorCode !== 0) throw new Error(`Fetch of ${topic} at ${next} answered error ${part?.errorCode}`);

@@ -149,7 +149,7 @@ export function describeStore(getStore: () => ObjectStore, timeoutMs = 30_000): 
     expect(unordered.map((page) => page.length)).toEqual([1_000, 150]);
     expect(unordered.flatMap((page) => page.map(({ key }) => key)).sort()).toEqual(keys);
     // A store that deletes singly may reach its deadline on a busy machine. It then names the keys that are left.
-    for (let left = [...keys, `${folder}/never-there`]; left.length > 0; ) {
+    for (let left = [...keys, `${folder}/never-there`]; left.length > 0;) {
       const kept = await store.delete(left);
       expect(kept.filter(({ trouble }) => trouble.code !== "store-timeout")).toEqual([]);
       left = kept.map(({ key }) => key);

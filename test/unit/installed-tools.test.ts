@@ -17,14 +17,13 @@ async function markReady(home: string, pom: string): Promise<void> {
 }
 
 test("the tests install the release of Kafka that Weir follows", () => {
-  const versions = ["kafka.version", "kafka.tools.version"].map((name) => new RegExp(`<${name}>([^<]+)`).exec(POM)?.[1]);
-  expect(versions).toEqual([KAFKA_VERSION, KAFKA_VERSION]);
+  expect(/<kafka.version>([^<]+)/.exec(POM)?.[1]).toBe(KAFKA_VERSION);
 });
 
 test("Kafka's tools count only if they were installed from this pom.xml", async () => {
   using home = new TemporaryFolder("kafka-peer");
   expect(whyNoKafkaPeer(home.path)).toContain("not installed");
-  await markReady(home.path, POM.replace(/<kafka.tools.version>[^<]+/, "<kafka.tools.version>4.3.1"));
+  await markReady(home.path, POM.replace(/<kafka.version>[^<]+/, "<kafka.version>4.3.1"));
   expect(whyNoKafkaPeer(home.path)).toContain(OUTDATED);
   await markReady(home.path, POM);
   expect(whyNoKafkaPeer(home.path)).toBeUndefined();

@@ -8,15 +8,25 @@ runs:
       shell: bash
     - uses: actions/setup-node@v5
       with:
-        node-version: 20
+        node-version: 26
         package-manager-cache: false
     - uses: actions/setup-go@v6
       with:
-        go-version: "1.26"
+        go-version: "1.27"
         cache: false
+    - uses: actions/setup-python@v6
+      with:
+        python-version-file: .python-version
     - uses: mamba-org/setup-micromamba@v2
       with:
         init-shell: none
+    - uses: actions/setup-java@v5
+      with:
+        distribution: temurin
+        java-version: 25
+    - uses: stCarolas/setup-maven@v5
+      with:
+        maven-version: 3.10.3
     - uses: actions/cache@v4
       with:
         path: ~/.cache

@@ -55,7 +55,7 @@ async function startBareInC(parts: AsyncDisposableStack): Promise<Running> {
   const folder = mkdtempSync("/dev/shm/weir-floor-");
   parts.defer(() => rmSync(folder, { recursive: true }));
   const program = join(folder, "floor");
-  await mustRunTool(["cc", "-O2", "-o", program, join(FLOORS, "floor.c")]);
+  await mustRunTool(["cc", "-std=gnu23", "-O2", "-o", program, join(FLOORS, "floor.c")]);
   return startBare(parts, [program, `${getFreePorts(1)[0]}`, join(folder, "log"), `${WRITES_PER_SECOND}`]);
 }
 

@@ -3,7 +3,7 @@
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
 home=$root/build/azurite
-wanted=azurite@3.37.0
+wanted=azurite@3.38.0
 if [ "$(cat "$home/installed" 2> /dev/null)" = "$wanted" ]; then exit 0; fi
 mkdir -p "$home"
 cd "$home"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Rebuilds the Kafka peer on a fresh machine from Maven artifacts only. Needs: java >= 17, mvn >= 3.8.
+# Rebuilds the Kafka peer on a fresh machine from Maven artifacts only. Needs: java >= 25, mvn >= 3.10.
 # Usage: setup.sh [--tests]      --tests also fetches Kafka's published test jars into test-lib/
 set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/env.sh"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs Keycloak into build/keycloak. Needs: java >= 17 and mvn >= 3.8.
+# Installs Keycloak into build/keycloak. Needs: java >= 25 and mvn >= 3.10.
 set -euo pipefail
 version=26.7.3
 home=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)/build/keycloak
@@ -9,7 +9,7 @@ mkdir -p "$home"
 cd "$home"
 rm -rf installed server ./*.tar.gz
 download() {
-  mvn -B -q -U org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy "-Dartifact=org.keycloak:keycloak-quarkus-dist:$version:tar.gz" -DoutputDirectory=.
+  mvn -B -q -U org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy "-Dartifact=org.keycloak:keycloak-quarkus-dist:$version:tar.gz" -DoutputDirectory=.
 }
 # Maven does not repeat a download that breaks off.
 download || download

@@ -1,13 +1,14 @@
 #!/usr/bin/env bash
-# Installs the programs that judge Weir's Iceberg tables into build/lake. Needs: python3, java >= 17, mvn >= 3.8.
+# Installs the programs that judge Weir's Iceberg tables into build/lake. Needs: python3, java >= 25, mvn >= 3.10.
 #
 #   test/support/lake/setup.sh [python] [engines] [spark] [catalog]      # default: all
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 home=$here/../../../build/lake
-packages=("pyiceberg[pyarrow]==0.12.0" adlfs==2026.8.0 pytz==2025.2 duckdb==1.5.5 duckdb-extension-{iceberg,avro,httpfs}==1.5.5)
+# DuckDB loads only extensions of its own version.
+packages=("pyiceberg[pyarrow]==0.12.0" adlfs==2026.8.0 pytz==2026.6 duckdb==2.0.0 duckdb-extension-{iceberg,avro,httpfs}==2.0.0)
 # ClickHouse and Polars have an environment of their own, because they bring other versions of libraries.
-engines=("pyiceberg[pyarrow]==0.12.0" chdb==4.6.0 polars==1.44.2)
+engines=("pyiceberg[pyarrow]==0.12.0" chdb==4.6.0 polars==2.2.0)
 [ $# -gt 0 ] || set -- python engines spark catalog
 
 # The file `installed` is written last. It says what is there.
@@ -24,7 +25,7 @@ for part in "$@"; do
     python3 -m venv "$home/$part"
     "$home/$part/bin/pip" install --quiet --disable-pip-version-check --no-compile "${pinned[@]}"
   else
-    mvn -B -q -f "$here/$part/pom.xml" org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies -DincludeScope=runtime \
+    mvn -B -q -f "$here/$part/pom.xml" org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies -DincludeScope=runtime \
       "-DoutputDirectory=$home/$part/lib"
   fi
   echo "$wanted" > "$home/$part/installed"
