@@ -26,7 +26,7 @@ const toBytes = (data: string | Uint8Array): Uint8Array => (typeof data === "str
 export function printNow(data: string | Uint8Array): boolean {
   const bytes = toBytes(data);
   if (bytes.length > 0 && process.stdout.isTTY) eraseStatusLine();
-  for (let from = 0; from < bytes.length && failure === undefined; ) {
+  for (let from = 0; from < bytes.length && failure === undefined;) {
     try {
       from += writeSync(STDOUT, bytes, from);
     } catch (error) {

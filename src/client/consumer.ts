@@ -138,7 +138,7 @@ export function listBatches({ records, abortedTransactions }: Pick<PartitionData
   const ahead = (abortedTransactions ?? []).toSorted((left, right) => Number(right.firstOffset - left.firstOffset));
   const aborting = new Set<bigint>();
   const batches: FetchedBatch[] = [];
-  for (let at = 0; records.length - at > BATCH_LOG_OVERHEAD && at + batchSizeBytes(records, at) <= records.length; ) {
+  for (let at = 0; records.length - at > BATCH_LOG_OVERHEAD && at + batchSizeBytes(records, at) <= records.length;) {
     const bytes = records.subarray(at, at + batchSizeBytes(records, at));
     const baseOffset = batchBaseOffset(bytes, 0);
     const nextOffset = baseOffset + BigInt(batchLastOffsetDelta(bytes, 0)) + 1n;

@@ -74,10 +74,7 @@ export interface ZoneBucket extends SideBucket {
  * for the cluster's bucket.
  */
 export type WalRemoteConfig =
-  | { readonly kind: "peer" }
-  | { readonly kind: "express" }
-  | { readonly kind: "auto" }
-  | ({ readonly kind: "bucket" } & SideBucket);
+  { readonly kind: "peer" } | { readonly kind: "express" } | { readonly kind: "auto" } | ({ readonly kind: "bucket" } & SideBucket);
 
 /** How the WAL's device is written: with Linux AIO, or by threads. `auto` chooses the one that works. */
 export type WalWriteMethod = "auto" | "aio" | "threads";

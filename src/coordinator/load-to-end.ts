@@ -123,7 +123,7 @@ interface Piece {
 
 function* listPieces(bytes: Uint8Array): Generator<Piece> {
   const view = viewOf(bytes);
-  for (let start = 0, at = 0; at < bytes.length; ) {
+  for (let start = 0, at = 0; at < bytes.length;) {
     const { end, lastOffset } = readStoredBatch(view, at);
     at = end;
     if (end - start < PIECE_BYTES && end < bytes.length) continue;

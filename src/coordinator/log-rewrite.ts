@@ -316,7 +316,7 @@ export class LogRewrite<Item extends StateRecord> {
 
 function takeSlice<Item extends StateRecord>(source: Iterator<Item, void>, sizeBytes: number): Item[] {
   const slice: Item[] = [];
-  for (let bytes = 0; bytes < sizeBytes; ) {
+  for (let bytes = 0; bytes < sizeBytes;) {
     const next = source.next();
     if (next.done === true) return slice;
     slice.push(next.value);

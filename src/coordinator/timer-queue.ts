@@ -143,7 +143,7 @@ export class TimerQueue {
   }
 
   #siftUp(from: number): void {
-    for (let at = from; at > 0; ) {
+    for (let at = from; at > 0;) {
       const parent = (at - 1) >> 1;
       if (!this.#isEarlier(at, parent)) return;
       this.#swap(at, parent);
@@ -152,7 +152,7 @@ export class TimerQueue {
   }
 
   #siftDown(from: number): void {
-    for (let at = from; ; ) {
+    for (let at = from; ;) {
       let least = at;
       for (let child = 2 * at + 1; child <= 2 * at + 2; child++)
         if (child < this.#heap.length && this.#isEarlier(child, least)) least = child;

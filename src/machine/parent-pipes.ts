@@ -9,7 +9,7 @@ export function readFrame(): Buffer {
 
 function readExactly(length: number): Buffer {
   const bytes = Buffer.allocUnsafe(length);
-  for (let at = 0; at < length; ) {
+  for (let at = 0; at < length;) {
     const count = readSync(0, bytes, at, length - at, null);
     if (count === 0) process.exit(0);
     at += count;
@@ -18,5 +18,5 @@ function readExactly(length: number): Buffer {
 }
 
 export function writeToParent(bytes: Uint8Array): void {
-  for (let at = 0; at < bytes.length; ) at += writeSync(1, bytes, at);
+  for (let at = 0; at < bytes.length;) at += writeSync(1, bytes, at);
 }

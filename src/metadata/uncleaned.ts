@@ -38,7 +38,7 @@ export function undoSteps(partition: PartitionState): PartitionState {
   }
   const { committedEndOffset } = partition;
   let ranges = RangeRun.EMPTY;
-  for (let offset = partition.ranges.find(0)?.baseOffset ?? committedEndOffset; offset < committedEndOffset; ) {
+  for (let offset = partition.ranges.find(0)?.baseOffset ?? committedEndOffset; offset < committedEndOffset;) {
     // A partition's offset ranges normally follow each other without a gap. A gap can remain if a bucket object that indexed some of the
     // ranges (a metadata page) was lost and only partly rebuilt. The loop then continues with the first range above the gap.
     const range = byBase.get(offset) ?? byBase.get(Math.min(...byBase.keys().filter((base) => base > offset)));

@@ -43,7 +43,7 @@ export function loadLibrary(name: keyof typeof DESCRIPTOR_FOLDERS, findPath: () 
   try {
     const bytes = readFileSync(path);
     descriptor = createMemoryFile("weir-addon");
-    for (let written = 0; written < bytes.length; ) written += writeSync(descriptor, bytes, written);
+    for (let written = 0; written < bytes.length;) written += writeSync(descriptor, bytes, written);
     loadedNames.set(name, `${DESCRIPTOR_FOLDERS[name]}/${descriptor}`);
     return joinLibrary(getLibraryName(name));
   } catch (cause) {

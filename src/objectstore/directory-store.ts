@@ -275,7 +275,7 @@ async function makeFolder(folder: string): Promise<void> {
 /** Fills `bytes` from the file, beginning at the position `start`. Throws if the file is too short. */
 async function readFully(file: FileHandle, start: number, bytes: Uint8Array): Promise<Uint8Array> {
   const { length } = bytes;
-  for (let done = 0; done < length; ) {
+  for (let done = 0; done < length;) {
     const { bytesRead } = await file.read(bytes, done, length - done, start + done);
     if (bytesRead === 0) throw new Error(`file ended at ${start + done} of ${start + length}`);
     done += bytesRead;

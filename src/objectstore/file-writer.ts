@@ -85,7 +85,7 @@ export function chooseWriteBytes(totalBytes: number): number {
 
 async function writeFully(file: FileHandle, bytes: Uint8Array, start: number, end: number, position: number, clock: Clock): Promise<void> {
   let writeBytes = chooseWriteBytes(end - start);
-  for (let done = start; done < end; ) {
+  for (let done = start; done < end;) {
     const startedMs = clock.monotonicMs();
     const { bytesWritten } = await file.write(bytes, done, Math.min(end - done, writeBytes), position + done - start);
     done += bytesWritten;

@@ -169,7 +169,7 @@ const decodedRows = new Float64Array(PAGE_ENTRIES * ROW_FIELDS);
 /** Adds the transactions in `stored`, which has whole entries in their stored form, to `aborted`. */
 export function* decodeAborted(stored: Uint8Array, aborted: AbortedTransactions): Steps<void> {
   const view = viewOf(stored);
-  for (let at = 0; at < stored.length; ) {
+  for (let at = 0; at < stored.length;) {
     if (at > 0 && at % PIECE_BYTES === 0) yield;
     const count = Math.min(decodedRows.length, (stored.length - at) / FIELD_BYTES);
     for (let field = 0; field < count; field++, at += FIELD_BYTES) decodedRows[field] = readInt64(view, at);

@@ -115,7 +115,7 @@ const overlapsAny = ([start, end]: Gap, others: readonly Gap[]): boolean => othe
  */
 function listEpochGaps(log: EpochLog, sparseRanges: readonly Gap[]): Gap[] {
   const gaps: Gap[] = [];
-  for (let start = log.logStartOffset; log.highWatermark - start >= SKIPPED_OFFSETS; ) {
+  for (let start = log.logStartOffset; log.highWatermark - start >= SKIPPED_OFFSETS;) {
     const epoch = log.epochOf(start) ?? log.leaderEpoch;
     const end = Math.min(log.endOfEpoch(epoch)?.endOffset ?? start, log.highWatermark);
     if (epoch >= log.leaderEpoch || end <= start) break;

@@ -100,7 +100,7 @@ export async function findByTimestamp(
   endOffset: number,
   tools: SearchTools,
 ): Promise<FoundRecord | undefined> {
-  for (let from = log.logStartOffset; ; ) {
+  for (let from = log.logStartOffset; ;) {
     const baseOffset = await log.stream.findBatchByTimestamp(timestampMs, from, endOffset);
     if (baseOffset === undefined) return undefined;
     const searched = await searchBatchAt(log, Math.max(baseOffset, from), tools, (bytes, batch, fromOffset, decompress) =>

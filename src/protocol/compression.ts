@@ -164,7 +164,7 @@ function snappyXerialDecompress(bytes: Uint8Array, maxBytes: number, blocks: Blo
   const parts: Uint8Array[] = [];
   let sizeBytes = 0;
   try {
-    for (let at = XERIAL_HEADER_BYTES; at < bytes.length; ) {
+    for (let at = XERIAL_HEADER_BYTES; at < bytes.length;) {
       if (bytes.length - at < 4) throw new DecodeError(`snappy block length at ${at} is truncated`);
       const length = getInt32(bytes, at);
       if (length < 0 || length > bytes.length - at - 4) throw new DecodeError(`snappy block of ${length} bytes at ${at} is truncated`);

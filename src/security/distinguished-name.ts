@@ -65,7 +65,7 @@ function formatAttribute(oid: string, value: DerValue): string {
 
 function readValues(bytes: Uint8Array | undefined): DerValue[] {
   const values: DerValue[] = [];
-  for (let at = 0; bytes !== undefined && at < bytes.length; ) {
+  for (let at = 0; bytes !== undefined && at < bytes.length;) {
     const tag = bytes[at] ?? 0;
     const short = bytes[at + 1] ?? 0;
     const lengthBytes = short < 0x80 ? 0 : short & 0x7f;

@@ -39,7 +39,7 @@ export function acquire(source: Source, room: Room, lock: Lock, wallMs: number):
    * From then on, only `left` more records are added, and they must have the same delivery count.
    */
   let suspects: { left: number; readonly deliveryCount: number } | undefined;
-  for (let from = 0; ; ) {
+  for (let from = 0; ;) {
     const next = window.findDeliverable(from, wallMs);
     if (next === undefined || next.firstOffset >= endOffset) break;
     const { firstOffset, deliveryCount } = next;

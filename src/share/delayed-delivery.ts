@@ -67,7 +67,7 @@ export class DelayedDelivery {
   #readAhead(wallMs: number): void {
     const { window, batches, deferred, parts } = this.#options;
     const { endOffset } = batches;
-    for (let records = 0, bytes = 0; window.nextUnread < endOffset && window.hasRoom; ) {
+    for (let records = 0, bytes = 0; window.nextUnread < endOffset && window.hasRoom;) {
       if (records >= STRETCH.records || bytes >= STRETCH.bytes) {
         this.#isPaused = true;
         parts.clock.defer(() => {

@@ -32,7 +32,7 @@ export class Delivery implements ByteSource {
       this.#index = 0;
       this.#indexStart = 0;
     }
-    for (let at = from, end = from + length; at < end; ) {
+    for (let at = from, end = from + length; at < end;) {
       const batch = this.#batches[this.#index]!;
       const batchEnd = this.#indexStart + batch.sizeBytes;
       if (at >= batchEnd) {

@@ -36,7 +36,7 @@ export class HeldRequests {
   /** Repeats `attempt` while it gives "concurrent-transactions", for at most HOLD_MS. */
   async run<Answer>(transactionalId: string, attempt: () => Promise<Answer>): Promise<Answer> {
     const endMs = this.#clock.monotonicMs() + HOLD_MS;
-    for (let idleCount = 0; ; ) {
+    for (let idleCount = 0; ;) {
       const answer = await attempt();
       const leftMs = endMs - this.#clock.monotonicMs();
       if (answer !== "concurrent-transactions" || leftMs <= 0) return answer;

@@ -187,7 +187,7 @@ async function countEarlier({ log, open, ranges, wasCompacted }: JudgeStep): Pro
  */
 async function isTooLong(ranges: CommittedRangesPort, log: PartitionLog, startOffset: number, lastOffset: number): Promise<boolean> {
   let sizeBytes = 0;
-  for (let at = startOffset; at <= lastOffset && sizeBytes <= MAX_COUNTED_BYTES; ) {
+  for (let at = startOffset; at <= lastOffset && sizeBytes <= MAX_COUNTED_BYTES;) {
     const range = await resolveRange(ranges, log, at);
     if (range === undefined || range.baseOffset > lastOffset) break;
     sizeBytes += range.sizeBytes;
@@ -199,7 +199,7 @@ async function isTooLong(ranges: CommittedRangesPort, log: PartitionLog, startOf
 /** Reads whole batches until `endOffset` is reached or passed. */
 async function* readFrom(log: PartitionLog, startOffset: number, endOffset: number): AsyncGenerator<Uint8Array> {
   const { logStartOffset } = log;
-  for (let at = startOffset; at < endOffset; ) {
+  for (let at = startOffset; at < endOffset;) {
     const slice = await log.read(at, { endOffset: log.highWatermark, maxBytes: READ_BYTES, atLeastOneBatch: true });
     try {
       if (slice.sizeBytes === 0 || log.logStartOffset !== logStartOffset) {

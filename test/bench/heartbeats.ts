@@ -159,7 +159,7 @@ async function joinConsumers(groups: readonly (readonly KafkaConnection[])[]): P
   await eachOf(members, async (member) => {
     await member.beat();
   });
-  for (let changed = -1; changed !== 0; ) {
+  for (let changed = -1; changed !== 0;) {
     await Bun.sleep(1_100);
     changed = 0;
     await eachOf(members, async (member) => {

@@ -37,7 +37,7 @@ function readKind(batch: Buffer): BatchHeader["kind"] {
 
 /** A fetch may cut its last batch, which is then left out. */
 function* splitBatches(records: Uint8Array): Generator<StoredBatch> {
-  for (let rest = Buffer.from(records); rest.length >= HEADER_BYTES && rest.length >= 12 + rest.readInt32BE(8); ) {
+  for (let rest = Buffer.from(records); rest.length >= HEADER_BYTES && rest.length >= 12 + rest.readInt32BE(8);) {
     const bytes = rest.subarray(0, 12 + rest.readInt32BE(8));
     const offset = Number(bytes.readBigInt64BE(0));
     const producer = { producerId: Number(bytes.readBigInt64BE(43)), epoch: bytes.readInt16BE(51) };

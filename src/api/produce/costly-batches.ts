@@ -67,7 +67,7 @@ export class CostlyBatches {
     const { clock } = this.#services;
     const isGivenUp = (): boolean => hasClosed(produce.context.connection);
     produce.contentBytesLeft = Number.POSITIVE_INFINITY;
-    for (let at = 0; at < postponed.length && !isGivenUp(); ) {
+    for (let at = 0; at < postponed.length && !isGivenUp();) {
       await produce.memoryWait;
       const step = (): boolean => !isGivenUp() && tryValidate(postponed[at]!);
       if (await runLongStep(clock, produce.context.apiName, step)) at++;

@@ -98,7 +98,7 @@ export async function verifyAppends(
   const concerned = appends.filter((append) => append.log !== undefined && isTransactional(append));
   const retryMs = Math.min(config.getNumber("add.partitions.to.txn.retry.backoff.max.ms"), config.getNumber("request.timeout.ms"));
   const deadlineMs = clock.monotonicMs() + retryMs;
-  for (let voidedCount = 0; ; ) {
+  for (let voidedCount = 0; ;) {
     const codes = await askOnce(services, transaction, concerned, adds);
     // The marker of the producer's previous transaction may be written to the partition while the coordinator is being asked. That
     // invalidates the verification guard, the token that the append must present. The verification is then repeated.

@@ -77,7 +77,7 @@ export class UploadWait {
     const { clock, onProgress } = this.#world;
     const partitions = this.#listPartitions();
     let open = partitions;
-    for (let readMs = this.#startMs; ; ) {
+    for (let readMs = this.#startMs; ;) {
       this.#noteUploads();
       open = open.filter((partition) => !this.#isUploaded(partition));
       const mayUpload = ({ walId }: OwnedPartition): boolean =>

@@ -118,7 +118,7 @@ export function* splitInSteps(json: Buffer, isObject: boolean): Generator<Buffer
   const end = json.length - 1;
   let start = 1;
   const scanner = new NestingScanner();
-  for (let at = 1; at < end; ) {
+  for (let at = 1; at < end;) {
     const part = json.subarray(0, Math.min(at + STEP_BYTES, end));
     for (at = scanner.findDelimiter(part, at); at < part.length; at = scanner.findDelimiter(part, at + 1)) {
       if (part[at] !== COMMA && !(isObject && part[at] === COLON)) continue;

@@ -144,7 +144,7 @@ export function* sortInSteps<Item>(
   const left = yield* sortInSteps(items.slice(0, items.length >> 1), compare);
   const right = yield* sortInSteps(items.slice(items.length >> 1), compare);
   const merged: Item[] = [];
-  for (let leftAt = 0, rightAt = 0; merged.length < items.length; ) {
+  for (let leftAt = 0, rightAt = 0; merged.length < items.length;) {
     const isLeft = rightAt === right.length || (leftAt < left.length && compare(left[leftAt]!, right[rightAt]!) <= 0);
     if (merged.push(isLeft ? left[leftAt++]! : right[rightAt++]!) % SORTED_IN_STEP === 0) yield;
   }

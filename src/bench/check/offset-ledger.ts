@@ -80,7 +80,7 @@ export class OffsetLedger {
     }
     const end = baseOffset + count;
     own.end = Math.max(own.end, end);
-    for (let first = baseOffset; first < end; ) {
+    for (let first = baseOffset; first < end;) {
       const key = Math.floor(first / own.width);
       const next = Math.min(end, (key + 1) * own.width);
       let hash = 0;

@@ -226,7 +226,7 @@ export class LoadProducer {
   async #transact(session: Session, transactions: Transactions): Promise<boolean> {
     const { measurements, writes } = this.#options;
     const { writer, sender, uncommitted } = session;
-    for (let count = 0; !this.#isOver(); ) {
+    for (let count = 0; !this.#isOver();) {
       const startMs = measurements.nowMs;
       sender.hold();
       this.#writeDue(session, Number.POSITIVE_INFINITY);
@@ -313,7 +313,7 @@ export class LoadProducer {
     const [{ plan }, { nowMs }] = [this, measurements];
     const isSticky = load.batchBytes !== undefined || load.lingerMs !== undefined;
     let [bytes, isBatchOpen] = [0, false];
-    for (let plannedMs = plan.getNextMs(nowMs); plannedMs <= nowMs && bytes < maxBytes && this.#hasRoom(session); ) {
+    for (let plannedMs = plan.getNextMs(nowMs); plannedMs <= nowMs && bytes < maxBytes && this.#hasRoom(session);) {
       const key = plan.take();
       const partition = key?.partition ?? plan.partition;
       const sequence = writer.written[partition]!++;

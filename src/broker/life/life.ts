@@ -57,7 +57,7 @@ async function hold(watch: NoticeWatch, config: Config, world: World): Promise<v
     `the broker delays its start after a termination notice from the cloud: ${watch.due?.reason ?? "it starts when the notice has been gone for 60 s"}`;
   const http = startHttpAlone(config, world, () => [describe()]);
   logger.info("broker.held", describe());
-  for (let noticedMs = clock.monotonicMs(), wasDue = false; wasDue || clock.monotonicMs() - noticedMs < QUIET_MS; ) {
+  for (let noticedMs = clock.monotonicMs(), wasDue = false; wasDue || clock.monotonicMs() - noticedMs < QUIET_MS;) {
     await clock.sleep(1_000);
     const isDue = watch.due !== undefined;
     if (isDue || wasDue) noticedMs = clock.monotonicMs();

@@ -157,7 +157,7 @@ async function readUnusedHeaders(
     if (place !== undefined && header !== undefined) headers.set(place, header);
     return header !== undefined && !(header instanceof Trouble);
   };
-  for (let index = used.length; await tryRead(tryWalKindAt(ownPlace)?.deriveForBroker(index)?.describe()); ) index++;
+  for (let index = used.length; await tryRead(tryWalKindAt(ownPlace)?.deriveForBroker(index)?.describe());) index++;
   // Also read the WAL locations that this machine's former brokers registered. A device may have been removed from the configuration, and
   // the numbered WAL files may have a gap.
   const registered = neighbours

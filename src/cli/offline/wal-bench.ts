@@ -275,7 +275,7 @@ async function measure(
   const end = begun + seconds * 1000;
   let next = 0;
   const lane = async (): Promise<void> => {
-    for (let now = clock.monotonicMs(); now < end; ) {
+    for (let now = clock.monotonicMs(); now < end;) {
       await operate(KEPT_BYTES + (next++ % slots) * sizeBytes);
       const after = clock.monotonicMs();
       latenciesMs.push(after - now);

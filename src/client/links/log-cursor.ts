@@ -77,7 +77,7 @@ export class LogCursor {
    * a Trouble.
    */
   async next(): Promise<LogBatch | undefined> {
-    for (let emptyAnswers = 0; this.#batches.length === 0 && this.#position < this.#range.end; ) {
+    for (let emptyAnswers = 0; this.#batches.length === 0 && this.#position < this.#range.end;) {
       const position = this.#position;
       await this.#fetch();
       emptyAnswers = this.#position > position ? 0 : emptyAnswers + 1;

@@ -33,8 +33,7 @@ const NAMED_KEYS = 300;
 const MAX_UNSEEN_PARTITIONS = 256;
 
 export type KeyPlace =
-  | { readonly partitioner: PartitionerName; readonly partitions: number[] }
-  | { readonly whyAll: "few-keys" | "other-placement" };
+  { readonly partitioner: PartitionerName; readonly partitions: number[] } | { readonly whyAll: "few-keys" | "other-placement" };
 
 const listFitting = (sample: readonly SampledKey[], count: number): PartitionerName[] =>
   PARTITIONER_NAMES.filter((name) => sample.every(({ key, partition }) => choosePartition(name, key, count) === partition));

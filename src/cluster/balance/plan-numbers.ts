@@ -101,7 +101,7 @@ export function planCoordinators(
 function fill(taker: Coordinator, all: readonly Coordinator[], share: number, usedShare: number): readonly Batch[] {
   const before = taker.count;
   const taken = new Map<number, Held[]>();
-  for (let loaded = 0; taker.count < share && loaded < MAX_LOADED; ) {
+  for (let loaded = 0; taker.count < share && loaded < MAX_LOADED;) {
     const giver = all.filter(({ used, empty }) => used.length + empty.length > 0).sort((left, right) => right.count - left.count)[0];
     if (giver === undefined || giver.count - taker.count <= taker.evenWithin) break;
     const wantsUsed = giver.used.length > 0 && taker.usedCount < usedShare && giver.usedCount - taker.usedCount > 1;

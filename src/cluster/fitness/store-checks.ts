@@ -85,7 +85,7 @@ export class StoreChecks {
    * failures.
    */
   async isAble(nodeId: number, check: Check, count: number, maxFailures = 0): Promise<boolean> {
-    for (let successes = 0, failures = 0; successes < count; ) {
+    for (let successes = 0, failures = 0; successes < count;) {
       if (await this.#ask(nodeId, check, getProbeLimitMs(check.bytes))) successes++;
       else if (++failures > maxFailures) return false;
     }

@@ -214,7 +214,7 @@ export class MoveQueue {
     this.#isRunning = true;
     // Moves that are requested in the same event-loop iteration share a batch, and so pause only once.
     await Promise.resolve();
-    for (let failures = 0; this.#waiting.size > 0 && !this.#isClosed; ) {
+    for (let failures = 0; this.#waiting.size > 0 && !this.#isClosed;) {
       const [next] = this.#waiting.values();
       const earlyMs = isPlanned(next) && next.origin.hasCoordinators ? this.#coordinatorsFromMs - this.#options.clock.monotonicMs() : 0;
       if (earlyMs > 0) await this.#options.clock.sleep(Math.ceil(earlyMs));

@@ -42,17 +42,7 @@ import type { KnownWait } from "./wal-waits.ts";
 export const TAKEOVER = peerCall<{ readonly nodeId: number }, void>("takeover");
 
 type MetadataPort =
-  | "image"
-  | "brokerEpoch"
-  | "onPolled"
-  | "newestSlot"
-  | "onChange"
-  | "reach"
-  | "accept"
-  | "suspect"
-  | "answerSuspicion"
-  | "adopt"
-  | "relay";
+  "image" | "brokerEpoch" | "onPolled" | "newestSlot" | "onChange" | "reach" | "accept" | "suspect" | "answerSuspicion" | "adopt" | "relay";
 
 export interface TakeoverOptions extends Omit<SuspicionsOptions, "observer"> {
   readonly metadata: Pick<BrokerMetadata, MetadataPort>;

@@ -109,7 +109,7 @@ class PipeEnd implements TransportConnection {
 
   #deliver(): void {
     this.#isScheduled = false;
-    for (let roomBytes = ITERATION_BYTES; !this.#isPaused && this.#arrived.length > 0; ) {
+    for (let roomBytes = ITERATION_BYTES; !this.#isPaused && this.#arrived.length > 0;) {
       if (roomBytes <= 0) {
         this.#schedule();
         break;

@@ -19,7 +19,7 @@ export function gateResponses(
 
   /** Passes `chunk` on, whose bytes before `from` have been examined. Returns false if the connection is paused instead. */
   function pass(chunk: Uint8Array, from: number): boolean {
-    for (let at = from; at < chunk.length; ) {
+    for (let at = from; at < chunk.length;) {
       const skipped = Math.min(leftBytes, chunk.length - at);
       leftBytes -= skipped;
       at += skipped;

@@ -74,7 +74,7 @@ export class DueObjects {
    * S3 objects that list other objects. Rejects if the list in a page cannot be sent to the controller.
    */
   async *requests(): AsyncGenerator<readonly string[]> {
-    for (let canPageIn = true; ; ) {
+    for (let canPageIn = true; ;) {
       while (canPageIn && this.#keys.length < MAX_KEYS_PER_REQUEST) canPageIn = await this.#pageIn();
       if (this.#keys.length === 0) return;
       const keys = this.#keys.splice(-MAX_KEYS_PER_REQUEST).filter((key) => this.#options.findDue(key) !== undefined);

@@ -163,7 +163,7 @@ async function* listOrphans(
   const prefixes = epochs.map((epoch) => (epoch === undefined ? DATA_PREFIX : writerPrefix(epoch)));
   if (mayHaveParcels(getImage())) prefixes.push(...epochs.map((epoch) => (epoch === undefined ? PARCEL_PREFIX : parcelPrefix(epoch))));
   for (const prefix of prefixes) {
-    for (let after: string | undefined; ; ) {
+    for (let after: string | undefined; ;) {
       const page = await store.list(prefix, after);
       const image = getImage();
       const orphans = page.objects.map((object) => object.key).filter((key) => isOrphan(key, image));

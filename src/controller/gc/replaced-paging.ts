@@ -34,7 +34,7 @@ export function* chooseReplaced(kept: Iterable<ObjectState>, { width, retentionM
   );
   for (const states of Map.groupBy(lasting, ({ object }) => depthOf(object)).values()) {
     states.sort((left, right) => left.replacedAtMs! - right.replacedAtMs!);
-    for (let at = 0; at + width <= states.length; ) {
+    for (let at = 0; at + width <= states.length;) {
       const isClose = states[at + width - 1]!.replacedAtMs! - states[at]!.replacedAtMs! <= spanMs;
       if (isClose) yield states.slice(at, at + width);
       at += isClose ? width : 1;

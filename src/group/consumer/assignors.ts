@@ -203,7 +203,7 @@ function placeByLoad(holders: readonly Holder[], taken: ReadonlyMap<string, Read
 function balance(holders: readonly Holder[]): void {
   const subscribers = subscribersOf(holders);
   const budget = { checks: MAX_CHAIN_CHECKS };
-  for (let hasMoved = true; hasMoved; ) {
+  for (let hasMoved = true; hasMoved;) {
     hasMoved = false;
     for (const [topicId, of] of subscribers) {
       while (moveOne(topicId, of)) hasMoved = true;
@@ -344,7 +344,7 @@ class HolderHeap {
   /** Restores the heap order after the top member has got a partition. */
   settleLeast(): void {
     const holders = this.#holders;
-    for (let at = 0; ; ) {
+    for (let at = 0; ;) {
       let least = at;
       for (const child of [2 * at + 1, 2 * at + 2]) {
         if (child < holders.length && (holders[child] as Holder).count < (holders[least] as Holder).count) least = child;

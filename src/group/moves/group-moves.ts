@@ -203,7 +203,7 @@ export class GroupMoves {
 
   async #deliver(partition: number, waiting: Waiting): Promise<void> {
     const { shards, clock, config, logger } = this.#options;
-    for (let giveUpMs = clock.monotonicMs() + GIVE_UP_MS; !waiting.isEmpty && !shards.isClosed; ) {
+    for (let giveUpMs = clock.monotonicMs() + GIVE_UP_MS; !waiting.isEmpty && !shards.isClosed;) {
       const shard = await shards.shardAt(partition);
       const ownerId = this.#findOwner(partition);
       let trouble: Trouble | undefined;

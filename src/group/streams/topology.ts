@@ -70,7 +70,7 @@ export function deriveRepartitionCounts({ subtopologies }: Topology, countSource
   // when one of its inputs has got its partition count.
   const due = new Set(subtopologies);
   let waiting = subtopologies;
-  for (let before = Number.POSITIVE_INFINITY; waiting.length < before; ) {
+  for (let before = Number.POSITIVE_INFINITY; waiting.length < before;) {
     before = waiting.length;
     waiting = waiting.filter((part) => {
       if (!due.delete(part)) return true;

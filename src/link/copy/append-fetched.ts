@@ -32,7 +32,7 @@ const LEAST_BATCH_BYTES = 2_048;
  */
 export function findNextOffset(records: Uint8Array, fetchOffset: number): number {
   let next = fetchOffset;
-  for (let at = 0; at + BATCH_HEADER_BYTES <= records.length; ) {
+  for (let at = 0; at + BATCH_HEADER_BYTES <= records.length;) {
     const sizeBytes = BATCH_LOG_OVERHEAD + getInt32(records, at + LENGTH_AT);
     if (sizeBytes < BATCH_HEADER_BYTES || at + sizeBytes > records.length) break;
     const endOffset = getInt64Number(records, at) + getInt32(records, at + LAST_OFFSET_DELTA_AT) + 1;
@@ -61,7 +61,7 @@ export async function appendFetched(
   let [bytes, offsets, shareBytes] = [0, 0, 0];
   const lostMarkers = new LostMarkers(options, copy, hooks);
   try {
-    for (let at = 0; ; ) {
+    for (let at = 0; ;) {
       const batch = checkCopiedBatch(records, at, context);
       if (batch === "incomplete") return "done";
       if (batch.kind === "refused") return batch;

@@ -106,7 +106,7 @@ export class LostMarkers {
     const { logEndOffset } = log;
     const earlier = log.listOpenTransactions().filter(({ firstOffset }) => firstOffset < this.#answerOffset);
     const unseen = new Map(earlier.map((open) => [open.producerId, open]));
-    for (let position = this.#copy.sourceStartOffset ?? 0; ; ) {
+    for (let position = this.#copy.sourceStartOffset ?? 0; ;) {
       const firstOffset = unseen.values().reduce((lowest, open) => Math.min(lowest, open.firstOffset), logEndOffset);
       position = Math.max(position, firstOffset);
       if (position >= logEndOffset) return [...unseen.values()];
@@ -129,7 +129,7 @@ export class LostMarkers {
     const unseen = new Map(removed.map((open) => [open.producerId, open]));
     const ordered: OpenTransaction[] = [];
     let room = 0;
-    for (let position = this.#copy.log!.logEndOffset; position < (this.#copy.sourceEndOffset ?? 0); ) {
+    for (let position = this.#copy.log!.logEndOffset; position < (this.#copy.sourceEndOffset ?? 0);) {
       for (const batch of await this.#read(position)) {
         room += Math.max(0, getGapEnd(batch) - position);
         position = batch.lastOffset + 1;
@@ -148,7 +148,7 @@ export class LostMarkers {
     const context = { crc32c: this.#options.crc32c, largestBatchBytes: Number.POSITIVE_INFINITY };
     const records = await this.#hooks.fetchAt(offset);
     const batches: CopiedBatch[] = [];
-    for (let at = 0; ; ) {
+    for (let at = 0; ;) {
       const batch = checkCopiedBatch(records, at, context);
       if (batch === "incomplete" || batch.kind === "refused") break;
       if (batch.lastOffset > (batches.at(-1)?.lastOffset ?? offset - 1)) batches.push(batch);

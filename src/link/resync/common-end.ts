@@ -34,7 +34,7 @@ export interface SourcePartition {
  */
 export async function findCommonEnd(log: PartitionLog, source: SourcePartition): Promise<number> {
   const { logStartOffset } = log;
-  for (let end = log.logEndOffset; end > logStartOffset; ) {
+  for (let end = log.logEndOffset; end > logStartOffset;) {
     const epoch = log.epochOf(end - 1);
     if (epoch === undefined) break;
     const theirs = await readEpochEnd(source, epoch);

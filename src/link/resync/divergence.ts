@@ -120,11 +120,11 @@ async function findNextRecord(source: SourceLog, offset: number): Promise<number
 async function hasCommittedFrom(log: PartitionLog, offset: number): Promise<boolean> {
   if (offset >= log.logEndOffset) return false;
   if (offset < log.logStartOffset) return true;
-  for (let [next, leftBytes] = [offset, SCAN_BYTES]; next < log.logEndOffset; ) {
+  for (let [next, leftBytes] = [offset, SCAN_BYTES]; next < log.logEndOffset;) {
     const slice = await log.read(next, { endOffset: log.logEndOffset, maxBytes: SCAN_BYTES / 8, atLeastOneBatch: true });
     const bytes = await copySlice(slice).finally(() => slice.release());
     const view = viewOf(bytes);
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const batch = readStoredBatch(view, at);
       const isControl = (batch.attributes & CONTROL_BIT) !== 0;
       if (isControl ? readMarker(bytes, view, batch)?.isCommit : batch.recordCount > 0 && (batch.attributes & TRANSACTIONAL_BIT) === 0)

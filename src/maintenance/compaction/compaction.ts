@@ -235,7 +235,7 @@ export class Compaction {
    */
   async run(): Promise<void> {
     const finishedMs = new Map<StreamKey, number>();
-    for (let hasMore = true; hasMore; ) hasMore = await this.#runRound(finishedMs);
+    for (let hasMore = true; hasMore;) hasMore = await this.#runRound(finishedMs);
   }
 
   /**

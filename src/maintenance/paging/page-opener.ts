@@ -50,7 +50,7 @@ export class PageOpener {
    * one at a time. Rejects with a Trouble.
    */
   async uncover(stream: StreamId, baseOffset: number, endOffset: number): Promise<void> {
-    for (let offset = baseOffset; offset < endOffset; ) {
+    for (let offset = baseOffset; offset < endOffset;) {
       const range = this.#find(stream, offset);
       if (range === undefined || range.baseOffset >= endOffset) return;
       if (range.object.page === undefined) offset = range.endOffset;

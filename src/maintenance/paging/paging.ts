@@ -129,7 +129,7 @@ export class Paging {
       logger.info("pages.written", message, { ...done, rangesInMemory: metadata.image.countRanges() });
     };
     let hasFailed = false;
-    for (let before = -1; done.pageCount > before && !hasFailed; ) {
+    for (let before = -1; done.pageCount > before && !hasFailed;) {
       before = done.pageCount;
       const runs = this.#listRuns();
       const work = async (): Promise<void> => {

@@ -254,7 +254,7 @@ export class ObjectSurvey {
     );
     while (changed.length > 0) {
       const uses = new Map<SegmentObject, ObjectUse[]>();
-      for (let count = 0; count < USES_AT_ONCE && changed.length > 0; ) {
+      for (let count = 0; count < USES_AT_ONCE && changed.length > 0;) {
         const [object, tally] = changed.pop()!;
         uses.set(object, []);
         count += tally.count;

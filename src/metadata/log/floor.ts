@@ -75,7 +75,7 @@ export class Floor {
    * with a Trouble.
    */
   async read(options?: StoreCallOptions): Promise<number> {
-    for (let failures = 0; ; ) {
+    for (let failures = 0; ;) {
       const step = this.#step + 1;
       const key = floorKey(step);
       const bytes = await this.#store.get(key, undefined, options);

@@ -75,7 +75,7 @@ export class SlotWriter {
     const key = slotKey(slot);
     const options = { signal, deadlineMs: ATTEMPT_DEADLINE_MS };
     const created = await this.#create(key, bytes, signal);
-    for (let failures = 0, isOurs = created; !isOurs; ) {
+    for (let failures = 0, isOurs = created; !isOurs;) {
       const found = await this.#insist(key, signal, () => store.get(key, undefined, options));
       // The conditional PUT found the log entry's key taken, but the object is now gone. Only obsolete entries are deleted, so the log has
       // moved past this entry number. The write is reported as having lost the race for that number.

@@ -42,7 +42,7 @@ export async function readBodyInto(
   }
   const reader = body.getReader();
   try {
-    for (let filled = 0; ; ) {
+    for (let filled = 0; ;) {
       const { done, value } = await reader.read();
       signal.throwIfAborted();
       const receivedBytes = filled + (value?.length ?? 0);

@@ -172,7 +172,7 @@ export abstract class ServerStore<Call extends ServerCall> implements Store.Obje
    * token ends a listing.
    */
   protected async listAfter(call: Call, after: string | undefined, pageLength?: number): Promise<Store.ListPage> {
-    for (let token: string | undefined; ; ) {
+    for (let token: string | undefined; ;) {
       const page = await this.readPage(call, after, token, pageLength);
       const objects = page.objects.slice(after !== undefined && page.objects[0]?.key === after ? 1 : 0);
       // In a versioned bucket, a page of a listing may be empty because it covers only delete markers. The caller would have no last key to

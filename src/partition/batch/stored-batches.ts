@@ -7,7 +7,7 @@ import { readStoredBatch, type StoredBatch } from "./batch-layout.ts";
 
 /** Calls `visit` for each batch of `bytes`, which holds whole batches. */
 export function forEachBatch(bytes: Uint8Array, view: DataView, visit: (batch: StoredBatch) => void): void {
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const batch = readStoredBatch(view, at);
     assert(batch.end > at && batch.end <= bytes.length, "a stored batch is cut off");
     visit(batch);
@@ -28,7 +28,7 @@ const HEADER_COPY_BYTES = 128;
 export async function forEachHeader(slice: RecordsSlice, visit: (batch: StoredBatch, bytes: Uint8Array) => void): Promise<void> {
   const header = new Uint8Array(HEADER_COPY_BYTES);
   const view = viewOf(header);
-  for (let at = 0; at < slice.sizeBytes; ) {
+  for (let at = 0; at < slice.sizeBytes;) {
     const length = Math.min(HEADER_COPY_BYTES, slice.sizeBytes - at);
     if (!slice.tryCopy(at, length, header, 0)) await copyLoaded(slice, at, header.subarray(0, length));
     const batch = readStoredBatch(view, 0);
@@ -55,7 +55,7 @@ export function countHeadBytes(bytes: Uint8Array, start: number, end: number): n
 /** Calls `visit` for each batch of `heads`, which holds whole heads. `batch.end` may lie beyond its head. */
 export function forEachHead(heads: Uint8Array, visit: (batch: StoredBatch) => void): void {
   const view = viewOf(heads);
-  for (let at = 0; at < heads.length; ) {
+  for (let at = 0; at < heads.length;) {
     const batch = readStoredBatch(view, at);
     assert(batch.end - at >= BATCH_HEADER_BYTES, "a stored batch is cut off");
     visit(batch);

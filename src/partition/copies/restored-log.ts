@@ -60,7 +60,7 @@ export async function appendRestored(parts: readonly RestoredPart[], step: Resto
     // Earlier batches of the restore are missing, because a broker has lost its memory or its WAL. This part is skipped, because appending
     // it would turn the missing offsets into a permanent gap.
     if (log.logEndOffset < fromOffset) continue;
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const batch = checkCopiedBatch(bytes, at, context);
       if (batch === "incomplete") throw refuse("A batch is incomplete.");
       if (batch.kind === "refused") throw refuse(batch.code === "batch-too-large" ? `${batch.message} ${batch.remedy}` : batch.message);

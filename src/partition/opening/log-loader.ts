@@ -215,7 +215,7 @@ export class LogLoader {
   async #replay(log: PartitionLog, stream: Stream, fromOffset: number, endOffset: number): Promise<number> {
     const nowMs = this.#options.clock.latestWallMs();
     let batches = 0;
-    for (let at = fromOffset; at < endOffset; ) {
+    for (let at = fromOffset; at < endOffset;) {
       const limits = { endOffset, maxBytes: this.#findReadBytes(stream.id, at, endOffset), atLeastOneBatch: true, isScan: true };
       const slice = stream.tryRead(at, limits) ?? (await this.#read(stream, at, limits));
       try {

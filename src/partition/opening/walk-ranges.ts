@@ -4,7 +4,7 @@ import type { StreamId } from "../../storage/types.ts";
 
 /** Yields the range that contains `fromOffset`, or else the first one above it, and then all later ones in offset order. */
 export function* walkRanges(ranges: CommittedRangesPort, id: StreamId, fromOffset: number): Generator<CommittedRange> {
-  for (let at = fromOffset; ; ) {
+  for (let at = fromOffset; ;) {
     const range = ranges.findRange(id, at);
     if (range === undefined || range.endOffset <= at) return;
     yield range;

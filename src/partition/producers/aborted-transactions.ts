@@ -275,7 +275,7 @@ function packInteger(value: number, start: number): number {
 /** Writes the entries of a page into `unpacked`, and returns how many numbers they take there. */
 function unpack(bytes: Uint8Array): number {
   let length = 0;
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const first = bytes[at++]!;
     let size = (first & 0x7f) >> 1;
     for (let byte = first, scale = 64; byte >= 0x80; scale *= 128) {

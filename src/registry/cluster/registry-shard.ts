@@ -173,7 +173,7 @@ export class RegistryShard implements LogShard {
     const options = { fromOffset, decompress, replay: (record: DecodedRecord) => records.push(record), setAside: this.#setAside };
     const view = viewOf(bytes);
     const slices = new TimeSlices(clock, "the schema registry");
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const batch = readStoredBatch(view, at);
       at = batch.end;
       if ((batch.attributes & CONTROL_BIT) === 0) replayRecords(bytes, batch, options);

@@ -12,8 +12,7 @@ import type { SchemaDemand } from "../../partition/topic-rules.ts";
 import type { SchemaId } from "../../schema/wire-format.ts";
 
 export type Verdict =
-  | { readonly kind: "accepted"; readonly schema?: Buffer }
-  | { readonly kind: "refused" | "unavailable"; readonly message: string };
+  { readonly kind: "accepted"; readonly schema?: Buffer } | { readonly kind: "refused" | "unavailable"; readonly message: string };
 
 const START_INTERVAL_MS = 5;
 const MAX_WAITING_IDS = 256;

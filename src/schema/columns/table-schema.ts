@@ -2,17 +2,7 @@
 
 export type DecimalType = `decimal(${number}, ${number})`;
 export type PrimitiveType =
-  | "boolean"
-  | "int"
-  | "long"
-  | "float"
-  | "double"
-  | "string"
-  | "binary"
-  | "date"
-  | "timestamp"
-  | "timestamptz"
-  | DecimalType;
+  "boolean" | "int" | "long" | "float" | "double" | "string" | "binary" | "date" | "timestamp" | "timestamptz" | DecimalType;
 
 export interface Field {
   readonly id: number;

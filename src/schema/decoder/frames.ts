@@ -98,7 +98,7 @@ export function encodeRequest(task: Task, schemas: readonly Uint8Array[], record
 /** Decodes a request from the broker to the schema decoder process. `bytes` does not include the request's own length prefix. */
 export function decodeRequest(bytes: Buffer): { task: Task; schemas: string[]; records: Buffer[] } {
   const parts: Buffer[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const start = at + LENGTH_BYTES;
     at = start + bytes.readUInt32LE(at);
     parts.push(bytes.subarray(start, at));

@@ -94,7 +94,7 @@ export class Job<Value = unknown> {
     const records: Uint8Array[] = [];
     this.#parsedCount = 0;
     this.#requestStart = this.#results.length;
-    for (let bytes = 0; bytes < MAX_REQUEST_RECORD_BYTES && records.length < MAX_REQUEST_RECORDS; ) {
+    for (let bytes = 0; bytes < MAX_REQUEST_RECORD_BYTES && records.length < MAX_REQUEST_RECORDS;) {
       const index = this.#requestStart + records.length;
       const record = this.#order.records[index];
       if (record === undefined || (records.length > 0 && this.#tryGetKnownProblem(index) !== undefined)) break;

@@ -27,7 +27,7 @@ export function tryClearKeyVersion(token: Uint8Array): Uint8Array | undefined {
 
 /** Searches the DER elements between `start` and `end` for the first one with this tag, and returns the position of its content. */
 function findElement(bytes: Uint8Array, { start, end }: Span, tag: number): Span | undefined {
-  for (let at = start; at + 2 <= end; ) {
+  for (let at = start; at + 2 <= end;) {
     const first = bytes[at + 1]!;
     const from = at + 2 + (first < 0x80 ? 0 : first - 0x80);
     const length = first < 0x80 ? first : bytes.subarray(at + 2, from).reduce((sum, byte) => sum * 256 + byte, 0);

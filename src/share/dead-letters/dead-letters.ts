@@ -148,7 +148,7 @@ export class DeadLetters implements DeadLetterPort {
   async #run(name: string, queue: Queue): Promise<void> {
     const { clock, random, logger } = this.#options;
     this.#queues.set(name, queue);
-    for (let failures = 0; queue.jobs.size > 0; ) {
+    for (let failures = 0; queue.jobs.size > 0;) {
       try {
         await this.#sendNext(queue);
         failures = 0;

@@ -28,10 +28,7 @@ type Call<Ranges> = { readonly key: SharePartitionKey } & (
   | { readonly kind: "summarize" }
 );
 type Reply<Ranges, Summary> =
-  | "done"
-  | ShareStateRefusal
-  | Summary
-  | (StateVersion & { readonly startOffset: number; readonly ranges: Ranges });
+  "done" | ShareStateRefusal | Summary | (StateVersion & { readonly startOffset: number; readonly ranges: Ranges });
 
 export type StateCall = Call<readonly StateRange[]>;
 export type StateReply = Reply<readonly StateRange[], ShareSummary>;

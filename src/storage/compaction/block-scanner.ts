@@ -94,7 +94,7 @@ export class BlockScanner {
     const begun = this.#beginReads(stream, ranges, signal);
     const ahead: BlockRead[] = [];
     let aheadBytes = 0;
-    for (let isEnd = false; ; ) {
+    for (let isEnd = false; ;) {
       // At least two GET requests are started, however large they are. So one is always in flight while the other's response is processed.
       while (!isEnd && (ahead.length < 2 || (aheadBytes < READ_BYTES && ahead.length < READS_AHEAD))) {
         const { value, done } = await begun.next();

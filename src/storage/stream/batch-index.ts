@@ -103,7 +103,7 @@ export class BatchIndex {
     const [pages, mask] = [this.#pages, this.#mask];
     this.#pages = new Array(Math.ceil(capacity / PAGE_ROWS)).fill(undefined);
     this.#mask = capacity - 1;
-    for (let sequence = this.#head; sequence < this.#end; ) {
+    for (let sequence = this.#head; sequence < this.#end;) {
       const page = pages[pageOf(sequence & mask)]!;
       if (sequence % PAGE_ROWS === 0 && sequence + PAGE_ROWS <= this.#end) {
         this.#pages[pageOf(sequence & this.#mask)] = page;

@@ -28,7 +28,7 @@ export class BlocksSlice implements RecordsSlice {
 
   tryCopy(from: number, length: number, target: Uint8Array, targetOffset: number): boolean {
     assert(from >= 0 && from + length <= this.sizeBytes, "a copy stays within the slice");
-    for (let done = 0; done < length; ) {
+    for (let done = 0; done < length;) {
       const part = this.#viewAt(from + done, length - done);
       target.set(part, targetOffset + done);
       done += part.length;

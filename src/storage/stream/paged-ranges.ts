@@ -39,7 +39,7 @@ export function findCachedRange(source: RangeSource, id: StreamId, offset: numbe
  */
 export async function resolveRange(source: RangeSource, id: StreamId, offset: number): Promise<CommittedRange | undefined> {
   // This loop cannot spin. It repeats the search for the offset range only after the metadata has changed, or with a higher offset.
-  for (let at = offset; ; ) {
+  for (let at = offset; ;) {
     const root = source.findRange(id, at);
     if (root === undefined) return undefined;
     let range: CommittedRange | undefined = root;

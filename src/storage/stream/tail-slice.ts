@@ -55,7 +55,7 @@ export class TailSlice implements RecordsSlice {
     assert(targetOffset + length <= target.length, "a copy fits its target");
     const { wal } = this.#source;
     const end = from + length;
-    for (let position = from; position < end; ) {
+    for (let position = from; position < end;) {
       if (!this.#moveCursorTo(position)) return false;
       const location = this.#log.index.location(this.#cursorSequence);
       if (!wal.isInRing(location)) return false;

@@ -120,7 +120,7 @@ async function walkRanges({ id }: StreamLog, { ranges: source }: ObjectReader, {
     }
     return true;
   };
-  for (let isDone = false; !isDone; ) isDone = await walk(source.getRanges(id));
+  for (let isDone = false; !isDone;) isDone = await walk(source.getRanges(id));
 }
 
 function overlaps(range: CommittedRange, fromOffset: number, endOffset: number): boolean {

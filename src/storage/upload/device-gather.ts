@@ -17,7 +17,7 @@ const FEW_BATCHES = 256;
  * fails.
  */
 export async function gatherFromDevice(wal: Wal, object: Uint8Array, blocks: readonly GatheredBlock[], endLsn: number): Promise<void> {
-  for (let stepBlocks = STEP_BLOCKS; ; ) {
+  for (let stepBlocks = STEP_BLOCKS; ;) {
     const fromLsn = blocks.reduce((least, { unreadLsn }) => Math.min(least, unreadLsn), endLsn);
     if (fromLsn === endLsn) return;
     const batches: UnreadBatch[] = [];

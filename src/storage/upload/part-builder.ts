@@ -166,7 +166,7 @@ export class PartBuilder {
     const blocks = listBlocks(part);
     let [hasYielded, isPlaced] = [false, false];
     let seenLsn = wal.headLsn;
-    for (let next = 0; next < blocks.length; ) {
+    for (let next = 0; next < blocks.length;) {
       const effort = isUrgent() ? URGENT : isPlaced ? BEHIND : USUAL;
       // Make each group of blocks twice as large as what producers appended to the WAL during the previous group. That keeps the upload
       // ahead of the producers, although each group takes several event-loop iterations, which are slow on a busy broker.

@@ -107,7 +107,7 @@ export function planParts(
   };
   for (const run of runs) {
     let open = new OpenRun(run, run.baseOffset);
-    for (let sequence = run.firstSequence; sequence < run.endSequence; ) {
+    for (let sequence = run.firstSequence; sequence < run.endSequence;) {
       const block = planBlock(run, sequence, blockBytes);
       const isFull = payloadBytes + block.payloadBytes > limitBytes && restBytes >= minRestBytes;
       const isOver = isFull || indexBytes(partRuns.length + 1, blockCount + 1) > indexLimitBytes;

@@ -111,7 +111,7 @@ async function collectRuns(options: ScanOptions): Promise<Run[]> {
   const scanner = new WalScanner(options);
   const runs: Run[] = [];
   let run: Run | undefined;
-  for (let place = 0; place < options.header.capacityBlocks; ) {
+  for (let place = 0; place < options.header.capacityBlocks;) {
     const commit = await scanner.readCommitAtPlace(place);
     if (commit === undefined || !isInside(options.header, commit)) {
       place += 1;

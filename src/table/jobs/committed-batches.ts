@@ -35,7 +35,7 @@ export interface CommittedBatches {
 
 /** Copies the records of `slice` into `target`, and loads them from storage where necessary. Rejects with a Trouble. */
 export async function copySlice(slice: RecordsSlice, target: Uint8Array, slices: TimeSlices): Promise<void> {
-  for (let at = 0; at < slice.sizeBytes; ) {
+  for (let at = 0; at < slice.sizeBytes;) {
     const length = Math.min(PIECE_BYTES, slice.sizeBytes - at);
     if (slice.tryCopy(at, length, target, at)) at += length;
     else await slice.load();

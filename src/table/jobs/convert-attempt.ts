@@ -137,7 +137,7 @@ export class ConvertAttempt {
   async #convert(worker: WorkerProcess, first: Chunk, chunks: AsyncGenerator<Chunk, undefined>): Promise<Converted> {
     const { onBug } = this.#context;
     await worker.order("convert", this.task, NOTHING);
-    for (let chunk: Chunk | undefined = first; chunk !== undefined; ) {
+    for (let chunk: Chunk | undefined = first; chunk !== undefined;) {
       // Start the next read now, so that it runs while the worker process converts the current one.
       const next = chunks.next();
       next.catch(onBug);

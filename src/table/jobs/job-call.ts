@@ -10,8 +10,7 @@ import type { JobResult, TableJob } from "./table-job.ts";
  * and "wait" are answered within seconds, and the caller repeats "wait" until the job has ended.
  */
 export type JobCall =
-  | { readonly kind: "run"; readonly id: string; readonly job: TableJob }
-  | { readonly kind: "wait" | "cancel"; readonly id: string };
+  { readonly kind: "run"; readonly id: string; readonly job: TableJob } | { readonly kind: "wait" | "cancel"; readonly id: string };
 
 export type JobReply =
   | { readonly kind: "running" }

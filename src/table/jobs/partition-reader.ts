@@ -162,7 +162,7 @@ export class PartitionReader {
    */
   async *readTurn(isAlone: boolean, signal: AbortSignal): AsyncGenerator<Chunk> {
     let turnEnd = Number.POSITIVE_INFINITY;
-    for (let turnBytes = 0; isAlone || turnBytes < TURN_BYTES; ) {
+    for (let turnBytes = 0; isAlone || turnBytes < TURN_BYTES;) {
       const chunk = await this.#read(turnEnd, signal);
       if (chunk === undefined) return;
       const { from, to, memory } = chunk;

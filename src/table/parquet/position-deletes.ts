@@ -29,7 +29,7 @@ export function writeDeletes(addon: ParquetAddon, dead: DeadRows): WrittenFile {
   let room = GROUP_ROWS;
   for (const [path, all] of [...dead].sort(([left], [right]) => Buffer.compare(Buffer.from(left), Buffer.from(right)))) {
     assert(isRising(all), "dead rows do not rise", path);
-    for (let at = 0; at < all.length; ) {
+    for (let at = 0; at < all.length;) {
       const positions = all.subarray(at, at + room);
       runs.push({ path, positions });
       at += positions.length;

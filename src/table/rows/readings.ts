@@ -190,7 +190,7 @@ export class Readings {
    */
   #createReading(subject: string, createRoot: (scope: ShapeScope) => Shape): Found {
     const isChange = this.#role === "change";
-    for (let maxDepth: number | undefined; ; ) {
+    for (let maxDepth: number | undefined; ;) {
       const scope: ShapeScope = new ShapeScope(isChange ? CHANGE_FIELDS : undefined, maxDepth);
       const root = refuseErrors(subject, () => createRoot(scope));
       const reading = typeof root === "string" ? root : Reading.create(root, this.#role, this.#rows);

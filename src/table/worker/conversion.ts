@@ -59,7 +59,7 @@ export class Conversion {
     const endMs = this.#tools.clock.monotonicMs() + withinMs;
     let recordCount = 0;
     let nextOffset = from;
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const batch = readStoredBatch(view, at);
       at = batch.end;
       if (batch.lastOffset < from) continue;

@@ -80,7 +80,7 @@ function unite(left: Uint32Array, right: Uint32Array, rowCount: number): Uint32A
   if (right.length === 0) return left;
   const united = new Uint32Array(left.length + right.length);
   let count = 0;
-  for (let l = 0, r = 0; l < left.length || r < right.length; ) {
+  for (let l = 0, r = 0; l < left.length || r < right.length;) {
     const position = r === right.length || (l < left.length && left[l]! <= right[r]!) ? left[l++]! : right[r++]!;
     if (position < rowCount && (count === 0 || position > united[count - 1]!)) united[count++] = position;
   }

@@ -37,7 +37,7 @@ export function* openFiles(
 
 function readRange(channel: ParentChannel, index: number, start: number, end: number): Uint8Array {
   const bytes = Buffer.allocUnsafeSlow(end - start);
-  for (let at = start; at < end; ) {
+  for (let at = start; at < end;) {
     const parts: FileRange[] = [];
     const groupEnd = Math.min(end, at + MAX_RANGES_BYTES);
     for (let from = at; from < groupEnd; from += PART_BYTES) parts.push([index, from, Math.min(groupEnd, from + PART_BYTES)]);

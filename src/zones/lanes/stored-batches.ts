@@ -71,7 +71,7 @@ export class StoredReader {
     const { storage, crc32c } = this.#options;
     const reader = this.#readers.get(streamKey(stream)) ?? storage.openRanges(stream);
     this.#readers.set(streamKey(stream), reader);
-    for (let [offset, at] = [fromOffset, 0]; at < target.length; ) {
+    for (let [offset, at] = [fromOffset, 0]; at < target.length;) {
       const limits = { endOffset, maxBytes: target.length - at, atLeastOneBatch: false, emptyBatchBytes: BATCH_HEADER_BYTES };
       const slice = await reader.read(ranges, offset, limits);
       const isCopied = slice.nextOffset > offset && slice.tryCopy(0, slice.sizeBytes, target, at);

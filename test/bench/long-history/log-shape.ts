@@ -25,10 +25,10 @@ export function findLogShape(
   const members = new Map<number, readonly RangeEntry[]>();
   const plan = (image: ClusterImage) => planPageOuts(image, stream, { width: PAGE_WIDTH });
   let image = base;
-  for (let done = 0; done < objectCount; ) {
+  for (let done = 0; done < objectCount;) {
     const grown = new ImageDraft(image);
     for (const end = Math.min(objectCount, done + PAGE_WIDTH); done < end; done++) grown.apply(commit(done));
-    for (image = grown.done(); plan(image).length > 0; ) {
+    for (image = grown.done(); plan(image).length > 0;) {
       const draft = new ImageDraft(image);
       for (const run of plan(image)) {
         const { nextObjectNumber } = draft.counters;

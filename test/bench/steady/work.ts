@@ -110,7 +110,7 @@ async function openConsole({ weir }: Server): Promise<undefined> {
 async function search({ weir }: Server, seconds: number): Promise<number | undefined> {
   if (weir === undefined) return undefined;
   let [cursor, bytes] = ["", 0];
-  for (const endMs = performance.now() + 1_000 * seconds; performance.now() < endMs; ) {
+  for (const endMs = performance.now() + 1_000 * seconds; performance.now() < endMs;) {
     const page = await new HttpRecords(weir).read(
       OLD.topic,
       `order=newest&decode=true&scanMs=500&scanBytes=33554432&filter=refunded${cursor}`,

@@ -79,7 +79,7 @@ export class AgingBroker {
 
   async listObjects(): Promise<readonly ObjectInfo[]> {
     const objects: ObjectInfo[] = [];
-    for (let after: string | undefined; ; ) {
+    for (let after: string | undefined; ;) {
       const page = await this.store.list(`${this.running.metadata.image.clusterId}/data/`, after);
       objects.push(...page.objects);
       after = page.next;

@@ -85,7 +85,7 @@ export class Producers {
 
   async run(forMs: number): Promise<void> {
     const endMs = this.#clock.monotonicMs() + forMs;
-    for (let turnMs = this.#clock.monotonicMs(); turnMs < endMs; ) {
+    for (let turnMs = this.#clock.monotonicMs(); turnMs < endMs;) {
       this.#dueBytes += this.#turnBytes;
       while (this.#dueBytes >= this.#batchBytes) await this.#send(this.#takeBatches());
       turnMs += this.#turnMs;

@@ -51,7 +51,7 @@ function disturbBucket(isOfZone: boolean, drawMood: (random: SeededRandom) => Om
 function drawStalls({ random, nodeIds, forMs }: Scene, set: (index: number, isStalled: boolean) => unknown) {
   const [stallMs, gapMs] = [200 + random.nextInt(800), 500 + random.nextInt(3_000)];
   const run = async (): Promise<void> => {
-    for (const endMs = performance.now() + forMs; performance.now() < endMs; ) {
+    for (const endMs = performance.now() + forMs; performance.now() < endMs;) {
       await Promise.all(nodeIds.map((nodeId) => set(nodeId - 1, true)));
       await Bun.sleep(stallMs);
       await Promise.all(nodeIds.map((nodeId) => set(nodeId - 1, false)));

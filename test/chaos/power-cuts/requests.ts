@@ -126,7 +126,7 @@ export async function endTransaction(to: KafkaConnection, by: Transactor, commit
 /** Reads with read_committed from an offset to the end, and returns the values by offset. It waits until no transaction is open. */
 export async function readCommitted(to: KafkaConnection, partition: number, from: number): Promise<Map<number, string>> {
   const values = new Map<number, string>();
-  for (let offset = from; ; ) {
+  for (let offset = from; ;) {
     const request = { ...raw.fetchRequest(TOPIC, partition, offset, { maxWaitMs: 0 }), isolationLevel: 1 };
     const { part } = await retry("Fetch", async () => {
       const part = (await to.request(fetchApi, raw.fetchVersion, request)).responses[0]!.partitions[0]!;

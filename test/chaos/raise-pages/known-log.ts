@@ -121,7 +121,7 @@ export class KnownLog implements Place {
     if (startOffset !== this.startOffset) throw new Error(`${this.name} begins at ${startOffset} instead of ${this.startOffset}`);
     const newest = new Map<string, number | null>();
     let count = 0;
-    for (let offset = startOffset; offset < this.endOffset; ) {
+    for (let offset = startOffset; offset < this.endOffset;) {
       const { records, nextOffset } = await this.checkFetch(client, offset, 4 << 20);
       for (const record of records) newest.set(`${record.key}`, record.value && record.offset);
       count += records.length;

@@ -49,7 +49,7 @@ export async function migrateWithKills(stage: Stage, kills: number): Promise<voi
   const before = await countRanges();
   for (let kill = 0; kill < kills; kill++) {
     const goal = kill < 2 ? Number.POSITIVE_INFINITY : before * (1 - (SHARE_WITH_KILLS * (kill - 1)) / kills);
-    for (const endMs = performance.now() + FIRST_PAGE_MS; (await countRanges()) > goal && performance.now() < endMs; ) await Bun.sleep(100);
+    for (const endMs = performance.now() + FIRST_PAGE_MS; (await countRanges()) > goal && performance.now() < endMs;) await Bun.sleep(100);
     const controller = await stage.findController();
     const candidates = NODE_IDS.filter((nodeId) => (nodeId === controller) === (kill % 2 === 0));
     const paging = await waitForPage(stage, candidates, kill === 0 ? FIRST_PAGE_MS : NEXT_PAGE_MS);

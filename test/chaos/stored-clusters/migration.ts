@@ -116,7 +116,7 @@ export async function killAtEachWrite<Cluster extends FixtureCluster>(
   cluster.settings = { ...consentOf(stored), "takeover.wait.ms": "1000" };
   cluster.moveStoreToBucket();
   const points: string[] = [];
-  for (let isKilled = true; isKilled; ) {
+  for (let isKilled = true; isKilled;) {
     isKilled = false;
     const broker = stored.spawn(cluster, 1);
     cluster.bucket.intercept = (request) => {

@@ -64,7 +64,7 @@ run("the only empty batch that a reader gets is an ordinary one at the end of th
       [1, 150, 1 << 20].flatMap((size) => [[from, size, 10, 0] as const, [from, size, 12, 1] as const]),
     )) {
       const found: number[] = [];
-      for (let offset = from; offset < end; ) {
+      for (let offset = from; offset < end;) {
         const { batches } = await fetch(connection, topic, offset, { maxBytes, version }, isolation);
         if (batches.some(({ recordCount }) => recordCount === 0))
           expect(batches).toMatchObject([{ lastOffset: end - 1, attributes: 0, producerId: -1 }]);

@@ -211,7 +211,7 @@ export async function readBatches(
   isCommittedOnly: boolean,
   visit: (batch: Buffer) => void,
 ): Promise<number> {
-  for (let offset = 0; ; ) {
+  for (let offset = 0; ;) {
     const { next, end } = await fetchBatches(connection, { topic, offset, isCommittedOnly, maxBytes: 1 << 20 }, visit);
     if (next >= end) return end;
     offset = next;
@@ -262,7 +262,7 @@ function takeBatches(
   let next = from;
   const waiting = [...aborted].sort((a, b) => a.firstOffset - b.firstOffset);
   const open = new Set<bigint>();
-  for (let at = 0; at + 61 <= bytes.length; ) {
+  for (let at = 0; at + 61 <= bytes.length;) {
     const end = at + 12 + bytes.readInt32BE(at + 8);
     if (end > bytes.length) break;
     const lastOffset = Number(bytes.readBigInt64BE(at)) + bytes.readInt32BE(at + 23);

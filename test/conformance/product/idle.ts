@@ -52,7 +52,7 @@ while (performance.now() - calmSince < 20_000 || performance.now() - servingSinc
 }
 const before = { requests: await countRequests(), cpuSeconds: weir.cpuSeconds() };
 let maxRss = 0;
-for (const startedMs = performance.now(); performance.now() - startedMs < seconds * 1000; ) {
+for (const startedMs = performance.now(); performance.now() - startedMs < seconds * 1000;) {
   await Bun.sleep(1000);
   maxRss = Math.max(maxRss, weir.residentBytes());
 }

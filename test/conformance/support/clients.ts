@@ -158,7 +158,7 @@ function tallyKcat(partition: number, output: string): PartitionTally {
   let count = 0;
   let first = -1;
   let contiguous = true;
-  for (let start = 0; start < output.length; ) {
+  for (let start = 0; start < output.length;) {
     const end = output.indexOf("\n", start);
     const space = output.indexOf(" ", start);
     const offset = Number(output.slice(start, space));

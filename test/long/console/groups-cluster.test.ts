@@ -46,7 +46,7 @@ testIf(hasWeir, weirMissing)(
     const path = "/groups/workers/dead-letters/return";
     const { until } = (await (await call(second, "POST", path, { dryRun: true })).json()) as LetterStep;
     const drain = async (weir: WeirProcess): Promise<void> => {
-      for (let remaining = ""; remaining !== "0"; ) {
+      for (let remaining = ""; remaining !== "0";) {
         const answer = await call(weir, "POST", path, { dryRun: false, until });
         expect([200, 409, 503]).toContain(answer.status);
         remaining = ((await answer.json()) as LetterStep).remaining;

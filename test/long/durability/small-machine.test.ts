@@ -68,7 +68,7 @@ testIf(hasWeir, weirMissing)(
     }
     await using weir = await WeirProcess.start(options);
     using connection = await KafkaConnection.open(weir.kafkaPort);
-    for (let offset = 0; offset < BATCHES; ) {
+    for (let offset = 0; offset < BATCHES;) {
       const { errorCode, records } = await fetchRecords(connection, "load", 0, offset);
       expect(errorCode).toBe(0);
       for (const { value } of records) expect(String(value) === makeValue(offset++)).toBe(true);

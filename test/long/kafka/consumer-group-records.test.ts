@@ -161,7 +161,7 @@ function topicsCommand(topics: readonly OracleTopic[]) {
 /** The batches of a partition as they lie in the log up to `end`. */
 async function fetchLog(connection: KafkaConnection, partition: number, end: number): Promise<Uint8Array> {
   const parts: Uint8Array[] = [];
-  for (let at = 0; at < end; ) {
+  for (let at = 0; at < end;) {
     const request = fetchRequest(OFFSETS_TOPIC, partition, at, { maxBytes: 1 << 20 });
     const found = (await connection.request(fetchApi, fetchVersion, request)).responses[0]?.partitions[0];
     if (found?.errorCode !== 0 || !(found.records instanceof Uint8Array) || found.records.length === 0) {

@@ -70,7 +70,7 @@ async function readLog(broker: WeirProcess, topic: string, partition = 0) {
   const start = Number((await listOffset(connection, topic, partition, -2n)).offset);
   const end = Number((await listOffset(connection, topic, partition, -1n, 1)).offset);
   const [batches, aborted] = [[] as string[], new Set<string>()];
-  for (let offset = start; offset < end; ) {
+  for (let offset = start; offset < end;) {
     const request = { ...fetchRequest(topic, partition, offset), isolationLevel: 1 };
     const fetched = (await connection.request(fetchApi, 12, request)).responses[0]!.partitions[0]!;
     expect(fetched.errorCode).toBe(0);

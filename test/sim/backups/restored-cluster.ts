@@ -137,7 +137,7 @@ export class RestoredCluster {
     const modelLog = model.logs.find(({ topic, partition }) => topic === target.topic && partition === target.partition);
     const endMs = place.history.nowMs + OPEN_BOUND_MS;
     const read: Buffer[] = [];
-    for (let position = log.topic.partitions[log.partition]!.logStartOffset; ; ) {
+    for (let position = log.topic.partitions[log.partition]!.logStartOffset; ;) {
       const request = fetchRequest({ positions: new Map([[target, position]]), isCommitted: true, maxBytes: 1 << 20, maxWaitMs: 0 });
       const { answer } = await this.#channel.ask(target, "poll", fetchApi, FETCH_VERSION, request, ({ responses }) => [
         responses[0]!.partitions[0]!.errorCode,

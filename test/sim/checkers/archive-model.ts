@@ -74,7 +74,7 @@ export class ArchiveLog {
   findKeptStart(nowMs: number, { retentionMs, retentionBytes } = this.of.limits): number {
     const expiredEnd = retentionMs < 0 ? 0 : this.#findFirstAt(nowMs - retentionMs);
     let surplusEnd = retentionBytes < 0 ? 0 : this.records.length;
-    for (let bytes = 0; surplusEnd > 0 && bytes * BYTES_MARGIN < retentionBytes; ) bytes += this.records[--surplusEnd]!.valueBytes;
+    for (let bytes = 0; surplusEnd > 0 && bytes * BYTES_MARGIN < retentionBytes;) bytes += this.records[--surplusEnd]!.valueBytes;
     return Math.max(this.deletedEnd, expiredEnd, surplusEnd);
   }
 

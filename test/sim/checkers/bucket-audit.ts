@@ -191,7 +191,7 @@ export class BucketAudit {
 
 async function listAll(store: ObjectStore, prefix: string): Promise<string[]> {
   const keys: string[] = [];
-  for (let after: string | undefined; ; ) {
+  for (let after: string | undefined; ;) {
     const page = await store.list(prefix, after);
     for (const { key } of page.objects) keys.push(key);
     after = page.next;

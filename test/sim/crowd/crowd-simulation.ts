@@ -58,7 +58,7 @@ class CrowdCluster extends ScriptedHosts implements Site {
   readCommitted(log: PartitionName): string[] {
     return this.ask(this.listOwners(TOPIC)[log.partition]!, async (connection) => {
       const names: string[] = [];
-      for (let offset = 0; ; ) {
+      for (let offset = 0; ;) {
         const request = fetchRequest({ positions: new Map([[log, offset]]), isCommitted: true, maxBytes: MEBIBYTE, maxWaitMs: 2_000 });
         const part = (await connection.request(fetchApi, FETCH_VERSION, request)).responses[0]?.partitions[0];
         const batches = part?.records instanceof Uint8Array ? decodeTransactionalBatches(part.records) : [];

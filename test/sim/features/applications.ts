@@ -76,7 +76,7 @@ export function drainQueue(stage: Stage, topic: TopicModel): void {
   const drain = async (client: KafkaClient): Promise<void> => {
     const [info = notYet("the topic is unknown")] = await client.topics([getShortName(topic)]);
     const member = new ShareConsumer(client, getQueueName(topic), info, blockCodecs);
-    for (const endMs = history.nowMs + POLL_FOR_MS; listMissing().length > 0 && history.nowMs < endMs; ) {
+    for (const endMs = history.nowMs + POLL_FOR_MS; listMissing().length > 0 && history.nowMs < endMs;) {
       const records = (await member.poll(500, 50)).map(({ partition, offset }) => [topic.partitions[partition]!, Number(offset)] as const);
       for (const [{ accepted, delivered, partition }, offset] of records) {
         if (accepted.has(offset)) history.find("repeated-job", `${offset} of ${topic.name}-${partition} in ${topic.home.name}`);

@@ -161,7 +161,7 @@ export class LinkClient {
 
   async read(place: Place, fromOffset: number): Promise<void> {
     const isCommitted = place === TRANSACTIONS && this.process.random.chance(50);
-    for (let next = fromOffset; await this.pause(2 * MAX_PAUSE_MS); ) {
+    for (let next = fromOffset; await this.pause(2 * MAX_PAUSE_MS);) {
       const log = await this.insist(() => readLog(this.kafka, place, next, isCommitted));
       this.#model.see(this.region.name, place, log);
       if (isCommitted) this.#model.checkVisible(this.region.name, log);

@@ -71,7 +71,7 @@ export async function readLog(client: KafkaClient, place: Place, fromOffset = 0,
   const startOffset = fromOffset > 0 ? fromOffset : await readStart(client, leaderId, place);
   const batches: ReadBatch[] = [];
   let next = startOffset;
-  for (let end = Number.POSITIVE_INFINITY; next < end; ) {
+  for (let end = Number.POSITIVE_INFINITY; next < end;) {
     const ask = { topic, offsets: [[partition, BigInt(next)] as const], maxWaitMs: 0, maxBytes: 65_536, partitionMaxBytes: 65_536 };
     const [found] = (await fetchFrom(client, leaderId, { ...ask, isCommitted })).partitions;
     if (found?.errorCode === OFFSET_OUT_OF_RANGE && fromOffset > 0) {

@@ -76,7 +76,7 @@ class LinkRun {
     for (const place of [TABLE, TRANSACTIONS]) east.createTopic(1, place.topic, 1, this.#compacted.has(place) ? COMPACTION : {});
     west.linkFrom(east, { forwards: true });
     for (const topic of TOPICS) west.awaitState(east, topic, "following");
-    for (let hasSwitched = false; scheduler.nowMs < forMs && history.findings.length === 0; ) {
+    for (let hasSwitched = false; scheduler.nowMs < forMs && history.findings.length === 0;) {
       const ending = pickWeighted(this.#random, ENDINGS)!;
       scheduler.remember(`ROUND: ${this.#copy.name} copies, and then: ${ending}`);
       this.#model = new LinkModel(history, this.#compacted);

@@ -137,7 +137,7 @@ export class GroupMember extends Client {
       const member = await this.#join();
       await this.#checkOffset();
       let [heardMs, errorCode] = [scheduler.nowMs, 0];
-      for (let beatMs = heardMs; errorCode === 0; ) {
+      for (let beatMs = heardMs; errorCode === 0;) {
         while (waiting.length === 0) await bell.wait();
         const works = [...waiting];
         errorCode = await this.#commit(member);

@@ -92,7 +92,7 @@ export class Loads {
   /** It reads the partition from its start, again and again. */
   read(partition: number, onRead: (bytes: number) => void): SimProcess {
     return this.#follow(partition, async (connection) => {
-      for (let offset = 0; ; ) {
+      for (let offset = 0; ;) {
         const { errorCode, records, highWatermark } = await fetchRecords(connection, TOPIC, partition, offset, {
           maxWaitMs: 500,
           maxBytes: 256 * 1024,

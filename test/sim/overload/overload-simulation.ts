@@ -59,7 +59,7 @@ function runBacklogRound(cluster: BacklogCluster, random: SeededRandom): void {
   const endOutage = cluster.fill(12 + random.nextInt(6));
   const [outageMs, readsBefore] = [scheduler.nowMs - beganMs, first.disk!.readCount];
   endOutage();
-  for (const endMs = scheduler.nowMs + outageMs / 2; cluster.usedBytes > usualBytes && scheduler.nowMs < endMs; ) cluster.run(50);
+  for (const endMs = scheduler.nowMs + outageMs / 2; cluster.usedBytes > usualBytes && scheduler.nowMs < endMs;) cluster.run(50);
   if (cluster.usedBytes > usualBytes) history.find("no-recovery", `the WAL has ${cluster.usedBytes} bytes, and usually ${usualBytes}`);
   const [reads, batches] = [first.disk!.readCount - readsBefore, (BATCHES_PER_SECOND * outageMs) / 1000];
   if (reads > batches / 10) history.find("read-batch-by-batch", `${batches} batches took ${reads} reads`);

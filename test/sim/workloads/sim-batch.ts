@@ -153,7 +153,7 @@ function markerOf(all: Buffer, at: number): "commit" | "abort" {
 /** Visits whole batches with the right checksum; `at` is where one begins. */
 export function forEachBatch(bytes: Uint8Array, visit: (all: Buffer, at: number) => void): void {
   const all = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-  for (let at = 0; at + HEADER_BYTES <= all.length; ) {
+  for (let at = 0; at + HEADER_BYTES <= all.length;) {
     const length = all.readInt32BE(at + 8);
     if (length < HEADER_BYTES - 12) throw new Error(`a batch of ${length} bytes`);
     const end = at + 12 + length;

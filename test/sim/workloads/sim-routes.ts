@@ -14,9 +14,7 @@ export interface HostAndPort {
 
 /** What a request is about: a partition has a leader, a group and a transactional id have coordinators. */
 export type Target =
-  | { readonly topic: string; readonly partition: number }
-  | { readonly groupId: string }
-  | { readonly transactionalId: string };
+  { readonly topic: string; readonly partition: number } | { readonly groupId: string } | { readonly transactionalId: string };
 
 export function nameOf(target: Target | undefined): string {
   if (target === undefined) return "";

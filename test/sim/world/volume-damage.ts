@@ -11,7 +11,7 @@ export type CommitBytes = Uint8Array;
 export function listCommits(disk: SimDisk, walId: string, fromLsn: number, sideNumber?: number): readonly CommitBytes[] {
   const region = findRegion(disk, walId, sideNumber);
   const commits: CommitBytes[] = [];
-  for (let lsn = fromLsn; region !== undefined; ) {
+  for (let lsn = fromLsn; region !== undefined;) {
     const at = region.firstBlock * WAL_BLOCK_BYTES + deviceOffsetOf(lsn, region.header);
     const commit = decodeCommitHeader(disk.bytes.subarray(at, at + WAL_BLOCK_BYTES));
     if (commit?.walId !== walId || commit.lsn !== lsn) break;

@@ -259,7 +259,7 @@ class Run {
     if (offset < model.end) expect(bytes.length).toBeGreaterThan(0);
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     let next = offset;
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const expected = model.batchAt(next);
       if (expected === undefined) throw new Error(`nothing was produced at ${next}`);
       const length = 12 + view.getInt32(at + 8);
@@ -290,7 +290,7 @@ class Run {
   async checkAll(model: PartitionModel): Promise<void> {
     expect(await this.list(model, EARLIEST)).toEqual([0, model.logStart]);
     expect(await this.list(model, LATEST)).toEqual([0, model.end]);
-    for (let at = model.logStart; at < model.end; ) at = await this.fetch(model, BigInt(at));
+    for (let at = model.logStart; at < model.end;) at = await this.fetch(model, BigInt(at));
   }
 
   async step(): Promise<void> {

@@ -51,7 +51,7 @@ test("works of one name take one turn in rotation, and a work of another name do
   const clock = new ManualClock();
   let ran: string[] = [];
   const work = async (name: string, id: string) => {
-    for (const slices = new TimeSlices(clock, name); ; ) {
+    for (const slices = new TimeSlices(clock, name); ;) {
       await slices.next();
       ran.push(id);
       while (!slices.isOver) clock.standStill(STEP_MS);

@@ -289,7 +289,7 @@ class Run {
         const view = this.#broker.image.getPartition(topicId, partition);
         expect([view?.logStartOffset, view?.committedEndOffset]).toEqual([model.start, model.end]);
         const id = { topicId, partition };
-        for (let offset = model.start; offset < model.end; ) {
+        for (let offset = model.start; offset < model.end;) {
           const range = this.#broker.committedRanges.findRange(id, offset);
           expect(range?.baseOffset).toBeLessThanOrEqual(offset);
           expect(await this.#clusterStore().head(range?.objectKey ?? "")).toBeDefined();

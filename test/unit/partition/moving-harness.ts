@@ -277,7 +277,7 @@ export interface FoundBatch {
 /** Everything that can be read, each record at its offset. */
 export async function readAll(log: PartitionLog): Promise<readonly FoundBatch[]> {
   const found: FoundBatch[] = [];
-  for (let at = 0; at < log.highWatermark; ) {
+  for (let at = 0; at < log.highWatermark;) {
     const slice = await log.read(at, { endOffset: log.highWatermark, maxBytes: 1 << 20, atLeastOneBatch: true });
     const bytes = await copySlice(slice);
     expect(bytes.length).toBeGreaterThan(0);

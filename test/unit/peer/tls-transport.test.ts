@@ -119,7 +119,7 @@ test("a handshake that does not go on ends, on both sides", async () => {
   const closed = new Promise<void>((resolve) => socket.on("close", () => resolve()));
   const refused = next();
   // Time moves until the listener has seen the connection.
-  for (let isOver = false; !isOver; )
+  for (let isOver = false; !isOver;)
     isOver = await Promise.race([
       refused.then(() => true),
       clock

@@ -116,7 +116,7 @@ export class RegistryWorld {
       isOver = true;
     };
     work.then(end, end);
-    for (await this.pass(0); !isOver; ) await this.pass(50);
+    for (await this.pass(0); !isOver;) await this.pass(50);
     return work;
   }
 

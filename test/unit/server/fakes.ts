@@ -126,7 +126,7 @@ export interface TestAnswer {
 /** Cuts what a connection sent into answers of version 0 to 2. */
 export function answersIn(bytes: Buffer): readonly TestAnswer[] {
   const answers: TestAnswer[] = [];
-  for (let at = 0; at + 4 <= bytes.length; ) {
+  for (let at = 0; at + 4 <= bytes.length;) {
     const size = bytes.readInt32BE(at);
     answers.push({ correlationId: bytes.readInt32BE(at + 4), records: bytes.subarray(at + 12, at + 4 + size) });
     at += 4 + size;

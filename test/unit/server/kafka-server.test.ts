@@ -118,7 +118,7 @@ async function connect(port: number) {
   return {
     socket,
     send: async (bytes: Uint8Array): Promise<void> => {
-      for (let at = 0; at < bytes.length && !isClosed; ) {
+      for (let at = 0; at < bytes.length && !isClosed;) {
         at += socket.write(bytes.subarray(at));
         hasRoom = at === bytes.length;
         await until(() => hasRoom || isClosed);

@@ -47,7 +47,7 @@ class History {
     this.random = random;
     this.rules = { maxLocks: 10 + random.nextInt(30), deliveryLimit: 2 + random.nextInt(5), isDelayed: random.chance(40) };
     this.hasLetters = random.chance(50);
-    for (let baseOffset = 0; baseOffset < END; ) {
+    for (let baseOffset = 0; baseOffset < END;) {
       const lastOffset = Math.min(END - 1, baseOffset + random.nextInt(8));
       const bytes = random.chance(15) ? undefined : BYTES;
       const batch = { baseOffset, lastOffset, maxTimestampMs: 0, bytes };

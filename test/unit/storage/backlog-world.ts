@@ -116,7 +116,7 @@ export class BacklogWorld {
       const model = this.models[id.partition]!;
       if (model.length === 0) continue;
       const reader = storage.openRanges(id);
-      for (let offset = 0; offset < model.length; ) {
+      for (let offset = 0; offset < model.length;) {
         const count = await expectBatches(await drive(clock, reader.read(metadata.getRanges(id), offset, NO_LIMIT)), model, offset);
         expect(count).toBeGreaterThan(0);
         offset += count;

@@ -83,7 +83,7 @@ for (let seed = 1; seed <= 25; seed += 1) {
         // What was appended and never released may be gone, from the end only.
         model.splice(model.findIndex((batch) => batch.baseOffset >= stream.nextOffset) >>> 0);
         expect(stream.nextOffset).toBe((model.at(-1)?.lastOffset ?? 2 ** 33 - 1) + 1);
-        for (let offset = model[0]?.baseOffset ?? stream.nextOffset; offset < stream.nextOffset; ) {
+        for (let offset = model[0]?.baseOffset ?? stream.nextOffset; offset < stream.nextOffset;) {
           const slice = await drive(world.clock, stream.read(offset, NO_LIMIT));
           const next = slice.nextOffset;
           expect(await drive(world.clock, expectBatches(slice, model, offset))).toBeGreaterThan(0);

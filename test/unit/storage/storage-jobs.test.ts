@@ -48,7 +48,7 @@ const openReader = (from: World, options = {}) => openWorld({ from, wal: { getCo
 async function expectInObjects(reader: World, model: readonly ModelBatch[]): Promise<void> {
   const stream = openStream(reader, STREAM_A);
   expect(stream.nextOffset).toBeGreaterThan(0);
-  for (let offset = 0; offset < stream.nextOffset; )
+  for (let offset = 0; offset < stream.nextOffset;)
     offset += await expectBatches(await drive(reader.clock, stream.read(offset, NO_LIMIT)), model, offset);
 }
 
@@ -184,7 +184,7 @@ test("uploads, cold reads, merging and rewriting copy and sum less than 1 % of t
   const reader = await openReader(world, options);
   const cold = openStream(reader, STREAM_A);
   counts.reading = await loop.count(reader, async () => {
-    for (let offset = 0; offset < model.length; ) {
+    for (let offset = 0; offset < model.length;) {
       const slice = await cold.read(offset, NO_LIMIT);
       offset = slice.nextOffset;
       slice.release();

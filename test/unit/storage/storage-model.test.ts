@@ -206,7 +206,7 @@ function endOf(model: ModelStream): number {
 
 /** Reads the whole stream from `from`, slice by slice. */
 async function readThrough(world: World, model: ModelStream, how: (offset: number) => Promise<RecordsSlice>): Promise<void> {
-  for (let offset = model.logStart; offset < endOf(model); ) {
+  for (let offset = model.logStart; offset < endOf(model);) {
     const slice = await drive(world.clock, how(offset));
     offset = slice.nextOffset;
     expect(await drive(world.clock, expectBatches(slice, model.batches, slice.firstOffset))).toBeGreaterThan(0);

@@ -30,7 +30,7 @@ export class FakeTableFiles implements TableFiles {
   }
 
   async *list(prefix: string, after = ""): AsyncIterable<readonly ListedFile[]> {
-    for (let last = after; ; ) {
+    for (let last = after; ;) {
       await this.#begin("list", prefix);
       const paths = [...this.stored.keys()].filter((path) => path.startsWith(prefix) && path > last).sort();
       const page = paths.slice(0, this.pageSize).map((path) => ({ path, sizeBytes: this.stored.get(path)!.length }));

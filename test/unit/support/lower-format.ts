@@ -28,7 +28,7 @@ export function listLoweringRecords(image: ClusterImage): MetadataRecord[] {
 export async function lowerFormat(bucket: ObjectStore, clusterId: string, clock: Clock): Promise<void> {
   const store = new ScopedStore(bucket, clusterId);
   const deps = { store, clock, random: new SeededRandom(1), logger: new RecordingLogger(), crc32c: tableCrc32c };
-  for (let outcome = "lost"; outcome === "lost"; ) {
+  for (let outcome = "lost"; outcome === "lost";) {
     const log = await MetadataLog.open(clusterId, false, deps);
     const [draft, records] = [new ImageDraft(log.image), listLoweringRecords(log.image)];
     for (const record of records) draft.apply(record);

@@ -173,7 +173,7 @@ async function* readAll(client: KafkaClient, topic: TopicInfo): AsyncGenerator<{
   ] as const) {
     const consumer = new Consumer(client, topic, from, loadAddon(), isStable);
     const sumPositions = () => [...consumer.positions.values()].reduce((sum, offset) => sum + offset, 0n);
-    for (let movedMs = clock.monotonicMs(); ; ) {
+    for (let movedMs = clock.monotonicMs(); ;) {
       for (const [partition, offset] of consumer.positions) if (offset >= (to.get(partition) ?? 0n)) consumer.drop(partition);
       if (consumer.positions.size === 0) break;
       const before = sumPositions();

@@ -38,7 +38,7 @@ export async function* readAhead(chunks: AsyncGenerator<Uint8Array>, clock: Pick
   let next = chunks.next();
   let step: IteratorResult<Uint8Array> | undefined = await next;
   const endMs = clock.monotonicMs() + AHEAD.ms;
-  for (let bytes = 0; step?.done === false; ) {
+  for (let bytes = 0; step?.done === false;) {
     head.push(step.value);
     bytes += step.value.length;
     next = chunks.next();
@@ -69,7 +69,7 @@ export async function* joinDocuments(input: AsyncIterable<readonly Uint8Array[]>
     const json = trimLine(line);
     if (open.length === 0 && json.length === 0) return undefined;
     if (open.length === 0 && json[0] !== OPEN_OBJECT) throw usage("the input is indented JSON, and this line begins no object", remedy);
-    for (let at = 0; at < json.length; ) at = scanner.findDelimiter(json, at) + 1;
+    for (let at = 0; at < json.length;) at = scanner.findDelimiter(json, at) + 1;
     open.push(line, LINE_END);
     openBytes += line.length;
     if (scanner.depth > 0 && openBytes <= MAX_LINE_BYTES) return undefined;

@@ -94,7 +94,7 @@ function takeHeaders(line: Buffer, { delimiter, separator, keySeparator }: Heade
   const rest = line.subarray(end + Buffer.byteLength(delimiter));
   const all = line.subarray(0, end);
   const headers: RecordHeader[] = [];
-  for (let from = orNull(all) === null ? end : 0; from < end; ) {
+  for (let from = orNull(all) === null ? end : 0; from < end;) {
     const found = all.indexOf(separator, from);
     const pair = all.subarray(from, found < 0 ? end : found);
     const at = pair.indexOf(keySeparator);

@@ -155,10 +155,7 @@ async function readAges(
   const ages = new Map<number, number>();
   const consumer = new Consumer(client, topic, offsets, blocks);
   try {
-    for (
-      let before = new Map<number, bigint>();
-      [...consumer.positions].some(([partition, offset]) => before.get(partition) !== offset);
-    ) {
+    for (let before = new Map<number, bigint>(); [...consumer.positions].some(([partition, offset]) => before.get(partition) !== offset);) {
       before = new Map(consumer.positions);
       for (const { partition, timestamp } of await consumer.poll(0, AGE_FETCH_BYTES)) {
         if (ages.has(partition)) continue;

@@ -203,7 +203,7 @@ async function readLetters(scope: Scope, groupId: string, topic: TopicInfo, span
     letters.length >= STEP_LETTERS_MAX || bytes >= STEP_BYTES_MAX || (letters.length > 0 && services.clock.monotonicMs() > endMs);
   for (const span of spans) {
     const consumer = new Consumer(kafka, topic, new Map([[span.partition, span.next]]), services.blockCodecs);
-    for (let next = span.next; next < span.end && !isFull(); ) {
+    for (let next = span.next; next < span.end && !isFull();) {
       const records = (await consumer.poll(FETCH_WAIT_MS)).filter(({ offset }) => offset < span.end);
       const position = consumer.positions.get(span.partition) ?? next;
       if (position === next) throw notReadYet(`${topic.name}-${span.partition}`);
@@ -237,7 +237,7 @@ async function send(scope: ReturnScope, letters: readonly Letter[], pass: (lette
     endMs = Number.NEGATIVE_INFINITY;
     scope.onThrottle(throttleMs);
   };
-  for (let at = 0; at < letters.length && (at === 0 || clock.monotonicMs() < endMs); ) {
+  for (let at = 0; at < letters.length && (at === 0 || clock.monotonicMs() < endMs);) {
     const first = letters[at]!.outcome;
     let count = 1;
     if (typeof first === "object") {

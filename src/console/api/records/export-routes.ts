@@ -126,7 +126,7 @@ async function* readSelection(
 ): AsyncGenerator<readonly ConsumedRecord[], undefined> {
   const isWanted = (partition: number, offset: bigint): boolean => offset < (ends.get(partition) ?? 0n);
   let cursor: string | undefined;
-  for (let stuckPages = 0; stuckPages < MAX_STUCK_PAGES; ) {
+  for (let stuckPages = 0; stuckPages < MAX_STUCK_PAGES;) {
     const page = await readRecords(reading, { ...query, cursor }).catch(async (error: unknown) => {
       if (cursor !== undefined && error instanceof MemoryFull) return undefined;
       if (cursor === undefined || !(error instanceof ApiProblem) || error.status !== 429) throw error;
@@ -187,7 +187,7 @@ function streamFile(
    * read, so that only `held` is left to send.
    */
   const readPiece = async (): Promise<Uint8Array | undefined> => {
-    for (const sinceMs = clock.monotonicMs(); clock.monotonicMs() - sinceMs < QUIET_MS; ) {
+    for (const sinceMs = clock.monotonicMs(); clock.monotonicMs() - sinceMs < QUIET_MS;) {
       const next = records ?? (await pages.next()).value;
       records = undefined;
       if (next === undefined) return undefined;

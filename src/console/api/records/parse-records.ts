@@ -99,7 +99,7 @@ export async function parseRecords(body: Buffer, parsing: Parsing): Promise<Name
 }
 
 function* splitLines(body: Buffer): Generator<Buffer> {
-  for (let start = 0; start < body.length; ) {
+  for (let start = 0; start < body.length;) {
     const found = body.indexOf(NEWLINE, start);
     const end = found < 0 ? body.length : found;
     yield trimLine(body.subarray(start, end));

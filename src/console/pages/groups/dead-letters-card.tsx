@@ -99,7 +99,7 @@ function ReturnDialog({ group, onClose, onChanged }: { group: string; onClose: (
   );
   const send = async ({ until }: LetterStep) => {
     setSteps((old) => old ?? []);
-    for (let remaining = ""; remaining !== "0" && !isClosed.current; ) {
+    for (let remaining = ""; remaining !== "0" && !isClosed.current;) {
       const step = await api<LetterStep>(path, { body: { dryRun: false, until } }).catch(retryAfterQuota);
       if (step === undefined) continue;
       setSteps((old = []) => [...old, step]);

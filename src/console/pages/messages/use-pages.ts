@@ -55,7 +55,7 @@ export function usePages(topic: string, query: Query) {
     const isSearch = query.filterType !== undefined;
     const run = async () => {
       let cursor = progress.last?.cursor ?? query.cursor;
-      for (let limit = isSearch ? MAX_LISTED - (progress.records.length % MAX_LISTED) : PAGE_RECORDS; limit > 0 && !signal.aborted; ) {
+      for (let limit = isSearch ? MAX_LISTED - (progress.records.length % MAX_LISTED) : PAGE_RECORDS; limit > 0 && !signal.aborted;) {
         const page = await api<RecordPage>(recordsPath(topic), {
           query: { ...query, ...(isSearch ? SEARCH_BUDGET : LIST_BUDGET), cursor, limit },
           signal,

@@ -34,7 +34,7 @@ async function findKey(topic: string, text: string, decoder: KeyDecoder, signal:
   const filter = { ...SEARCH, filter: text, filterDecoder: hasSchema ? "auto" : decoder, decode: hasSchema };
   const holders = new KeyHolders();
   const scan = async (start: Query, isStable: boolean): Promise<RecordPage> => {
-    for (let place = start; ; ) {
+    for (let place = start; ;) {
       const query = { ...filter, ...place, isolation: isStable ? "read_committed" : "read_uncommitted" };
       const page = await api<RecordPage>(recordsPath(topic), { query, signal }).catch(async (error: unknown) => {
         if (!(error instanceof ApiError) || error.code !== "quota-exceeded") throw error;

@@ -93,7 +93,7 @@ class Walk {
     if (message.typeName !== "google.protobuf.Any") return;
     const parts = new Map<number, Uint8Array>();
     const end = reader.pos;
-    for (reader.pos = start; reader.pos < end; ) {
+    for (reader.pos = start; reader.pos < end;) {
       const [number, wireType] = reader.tag();
       if (wireType === WireType.LengthDelimited) parts.set(number, reader.bytes());
       else if (wireType !== WireType.EndGroup) reader.skip(wireType, number);

@@ -70,7 +70,7 @@ export function decodeObjectHead(bytes: Uint8Array, crc32c: Crc32c): ObjectHead 
  */
 export function listStoredCommits(object: Uint8Array, firstLsn: number): readonly StoredCommit[] {
   const commits: StoredCommit[] = [];
-  for (let at = OBJECT_HEAD_BYTES, lsn = firstLsn; at < object.length; ) {
+  for (let at = OBJECT_HEAD_BYTES, lsn = firstLsn; at < object.length;) {
     const header = decodeCommitHeader(object.subarray(at));
     if (header?.lsn !== lsn || at + header.usedBytes > object.length) break;
     commits.push({ lsn, at, usedBytes: header.usedBytes });

@@ -53,7 +53,7 @@ function* listBatches(object: Uint8Array, objectLsn: number, fromLsn: number, cr
   for (const commit of listStoredCommits(object, objectLsn)) {
     if (commit.lsn < fromLsn) continue;
     const bytes = object.subarray(commit.at, commit.at + commit.usedBytes);
-    for (let at = COMMIT_HEADER_BYTES; ; ) {
+    for (let at = COMMIT_HEADER_BYTES; ;) {
       const entry = decodeEntryHeader(bytes, at, crc32c);
       if (entry === undefined) break;
       const start = at + ENTRY_HEADER_BYTES;

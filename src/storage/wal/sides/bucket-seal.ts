@@ -135,7 +135,7 @@ export class BucketSeal {
   async #followKeys(fromLsn: number): Promise<{ objects: readonly SideObject[]; endLsn: number }> {
     const objects: SideObject[] = [];
     await this.#readListed(fromLsn);
-    for (let lsn = fromLsn; ; ) {
+    for (let lsn = fromLsn; ;) {
       const found = await this.#findOrFence(lsn);
       if (typeof found === "object") {
         // The objects must be in WAL order and must not overlap, because `BucketReader.read` finds them by a binary search on their

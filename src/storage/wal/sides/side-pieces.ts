@@ -22,7 +22,7 @@ export interface SidePiece extends Stretch {
 /** Splits a range of WAL blocks into parts that have at most `maxBlocks`, and do not cross the point where the WAL wraps around. */
 export function cutStretch({ fromLsn, toLsn }: Stretch, { capacityBlocks }: WalHeader, maxBlocks = capacityBlocks): readonly Stretch[] {
   const stretches: Stretch[] = [];
-  for (let lsn = fromLsn; lsn < toLsn; ) {
+  for (let lsn = fromLsn; lsn < toLsn;) {
     const endLsn = Math.min(toLsn, lsn + maxBlocks, lsn + capacityBlocks - (lsn % capacityBlocks));
     stretches.push({ fromLsn: lsn, toLsn: endLsn });
     lsn = endLsn;

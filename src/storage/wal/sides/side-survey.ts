@@ -111,7 +111,7 @@ function findLongest(surveys: readonly SideSurvey[]): SideSurvey {
 function choosePieces(surveys: readonly SideSurvey[], fromLsn: number, header: WalHeader): readonly SidePiece[] {
   const offers = surveys.flatMap(({ side: { device }, whole }) => whole.map((stretch) => ({ ...stretch, device })));
   const pieces: SidePiece[] = [];
-  for (let lsn = fromLsn; Number.isFinite(lsn); ) {
+  for (let lsn = fromLsn; Number.isFinite(lsn);) {
     const offer = offers.find((each) => each.fromLsn <= lsn && lsn < each.toLsn);
     if (offer === undefined) {
       lsn = Math.min(...offers.map((each) => each.fromLsn).filter((start) => start > lsn));

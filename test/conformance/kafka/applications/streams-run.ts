@@ -130,7 +130,7 @@ export abstract class StreamsRun {
   }
 
   protected async untilOutputs(count: number): Promise<void> {
-    for (let before = -1; this.checker.count < count; ) {
+    for (let before = -1; this.checker.count < count;) {
       if (before === this.checker.count) throw this.stuck();
       before = this.checker.count;
       await this.until(() => this.checker.count > before, stuckMs);

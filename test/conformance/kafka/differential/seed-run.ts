@@ -94,7 +94,7 @@ export async function shrink(
   const length = generateSequence(seed, requests, served, "", only).steps.length;
   let kept = Array.from({ length }, (_, index) => index);
   for (let size = Math.ceil(kept.length / 2); size >= 1 && tries < maxTries; size = size === 1 ? 0 : Math.ceil(size / 2)) {
-    for (let from = 0; from < kept.length && tries < maxTries; ) {
+    for (let from = 0; from < kept.length && tries < maxTries;) {
       const fewer = [...kept.slice(0, from), ...kept.slice(from + size)];
       if (fewer.length > 0 && (await attempt(fewer))) kept = fewer;
       else from += size;

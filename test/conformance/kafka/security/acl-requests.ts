@@ -214,7 +214,7 @@ async function setAcls(ask: Ask, grants: readonly Grant[], scenario: (typeof SCE
   const creations = [...allowed, ...denied];
   if (creations.length > 0) await ask(createAclsApi, 3, newCreateAclsRequest({ creations }));
   // A broker of Kafka learns of them a moment later.
-  for (let count = -1; count !== creations.length; ) {
+  for (let count = -1; count !== creations.length;) {
     const present = await ask(
       describeAclsApi,
       3,

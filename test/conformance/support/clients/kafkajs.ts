@@ -92,7 +92,7 @@ async function consume(bootstrap: string, topic: string, counts: readonly number
   await cluster.addTargetTopic(topic);
   const states = counts.map((count) => ({ wanted: count, seen: 0, next: 0, contiguous: true, hash: createHash("sha256") }));
   const leaders = new Map(cluster.findTopicPartitionMetadata(topic).map((entry) => [entry.partitionId, entry.leader]));
-  for (let idle = 0; states.some((state) => state.seen < state.wanted); ) {
+  for (let idle = 0; states.some((state) => state.seen < state.wanted);) {
     const open = states.flatMap((state, partition) =>
       state.seen < state.wanted ? [{ partition, fetchOffset: state.next, maxBytes: 4 << 20 }] : [],
     );

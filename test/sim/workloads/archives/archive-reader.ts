@@ -56,7 +56,7 @@ export class ArchiveReader {
 
   async #read(log: ArchiveLog, from: number, end: number): Promise<void> {
     const { random, clock } = this.#place.process;
-    for (let position = from, emptyPolls = 0; position < end; ) {
+    for (let position = from, emptyPolls = 0; position < end;) {
       const isPaged = this.#isPaged(log, position);
       const { errorCode, logStartOffset, records } = await this.#requests.fetch(log, position, random.pick([20_000, 131_072]));
       if (errorCode === OFFSET_OUT_OF_RANGE) log.noteStart(await this.#requests.listOffset(log, EARLIEST), clock.wallMs());

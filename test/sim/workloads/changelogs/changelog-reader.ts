@@ -100,7 +100,7 @@ export class ChangelogReader {
     const startMs = scheduler.nowMs;
     let emptyPolls = 0;
     let count = 0;
-    for (let position = from; !this.isStopping; ) {
+    for (let position = from; !this.isStopping;) {
       await pace.next();
       if (scheduler.nowMs - startMs > this.patienceMs) return undefined;
       const maxBytes = random.pick([1_500, 10_000, 131_072]);

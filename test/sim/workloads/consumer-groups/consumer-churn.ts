@@ -81,7 +81,7 @@ async function change(
   ask: (link: CoordinatorLink) => Promise<Answered<{ readonly results: readonly { readonly errorCode: number }[] }>>,
 ): Promise<void> {
   const link = new CoordinatorLink(place);
-  for (let isMade = false; !isMade; ) {
+  for (let isMade = false; !isMade;) {
     const answered = await ask(link).catch(ignoreLoss);
     if (answered === false) continue;
     const code = answered.answer.results[0]?.errorCode ?? -1;

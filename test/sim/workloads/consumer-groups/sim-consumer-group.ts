@@ -71,7 +71,7 @@ export class SimConsumerGroups implements Workload {
     const link = new CoordinatorLink(driver);
     for (const { model } of this.#groups) {
       const request = newFindCoordinatorRequest({ key: model.groupId, keyType: 0 });
-      for (let isFound = false; !isFound; ) {
+      for (let isFound = false; !isFound;) {
         isFound = await link
           .ask(undefined, "find-coordinator", findCoordinatorApi, 2, request, ({ errorCode }) => [errorCode])
           .then(({ answer }) => answer.errorCode === 0, ignoreLoss);
@@ -206,7 +206,7 @@ export class SimConsumerGroups implements Workload {
 
   async #checkOffsets(link: CoordinatorLink, model: ConsumerGroupModel, topicIds: ReadonlySet<string>): Promise<void> {
     const partitions = [...model.allPartitions()].filter(({ log, topicId }) => log !== undefined && topicIds.has(topicId));
-    for (let isDone = partitions.length === 0; !isDone; ) {
+    for (let isDone = partitions.length === 0; !isDone;) {
       const fetched = await fetchOffsets(link, model.groupId, undefined, partitions, true).catch(ignoreLoss);
       isDone = fetched !== false && fetched.isCurrent;
       if (fetched === false || !fetched.isCurrent) {

@@ -108,7 +108,7 @@ async function readCommitted(
     errorCode,
     ...responses.flatMap(({ partitions }) => partitions[0]!.errorCode),
   ];
-  for (let position = 0; ; ) {
+  for (let position = 0; ;) {
     const request = fetchRequest({ positions: new Map([[log, position]]), isCommitted: true, maxBytes: 131_072, maxWaitMs: 200 });
     const { answer, isCurrent } = await channel.ask(log, "poll", fetchApi, FETCH_VERSION, request, codesOf);
     const part = answer.responses[0]?.partitions[0];

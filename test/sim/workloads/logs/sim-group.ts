@@ -194,7 +194,7 @@ export class SimGroupMember {
     const { routes, process } = this.place;
     if (routes === undefined) return this.poll(connection, assigned, positions);
     const log = process.random.pick(assigned);
-    for (let isDone = false; !isDone; ) {
+    for (let isDone = false; !isDone;) {
       try {
         await this.poll(await this.lines.connect(log), [log], positions);
         isDone = true;

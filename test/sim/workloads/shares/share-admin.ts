@@ -149,7 +149,7 @@ export class ShareAdmin {
     const all: TextRecord[] = [];
     const codesOf = ({ errorCode, responses }: FetchResponse): number[] => [errorCode, ...listNestedCodes(responses)];
     const end = await this.readOffset(log, "end");
-    for (let position = 0; position < end; ) {
+    for (let position = 0; position < end;) {
       const request = fetchRequest({ positions: new Map([[log, position]]), isCommitted: false, maxBytes: 100_000, maxWaitMs: 100 });
       const { answer } = await this.#channel.ask(log, "poll", fetchApi, FETCH_VERSION, request, codesOf);
       const read = decodeTextBatches(answer.responses[0]?.partitions[0]?.records);

@@ -156,7 +156,7 @@ export async function readWholeLog(channel: TxnChannel, model: TxnModel, log: Tx
   const batches: SimBatch[] = [];
   const committed = new Map<number, number>();
   for (const isCommitted of [false, true]) {
-    for (let position = 0; ; ) {
+    for (let position = 0; ;) {
       const plan = { positions: new Map([[log, position]]), isCommitted, maxBytes: 262_144, maxWaitMs: 0 };
       const polled = await pollTransactional(channel, model, `reader of ${log.name}`, plan);
       const { moved, batches: found, taken, ends, isCurrent } = polled;

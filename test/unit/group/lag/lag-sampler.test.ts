@@ -145,7 +145,7 @@ test("a long round pauses, and its listeners receive each group once", async () 
 
 test("a sampler that is closed at any pause of a round exposes no lag", async () => {
   let pause = 0;
-  for (let wasClosed = true; wasClosed; ) {
+  for (let wasClosed = true; wasClosed;) {
     const clock = new PausingClock();
     const world = await LagWorld.start({ "offsets.topic.num.partitions": "1" }, clock);
     await world.produce(0);

@@ -192,14 +192,14 @@ class Log {
   async read(): Promise<{ readonly records: ModelRecord[]; readonly markers: ReadonlySet<number> }> {
     const records: ModelRecord[] = [];
     const markers = new Set<number>();
-    for (let offset = 0; offset < this.stream.nextOffset; ) {
+    for (let offset = 0; offset < this.stream.nextOffset;) {
       const limits = { endOffset: Number.MAX_SAFE_INTEGER, maxBytes: 3_000, atLeastOneBatch: true };
       const slice = this.stream.tryRead(offset, limits) ?? (await drive(this.world.clock, this.stream.read(offset, limits)));
       const bytes = new Uint8Array(slice.sizeBytes);
       expect(slice.tryCopy(0, bytes.length, bytes, 0)).toBe(true);
       slice.release();
       expect(slice.nextOffset).toBeGreaterThan(offset);
-      for (let at = 0; at < bytes.length; ) {
+      for (let at = 0; at < bytes.length;) {
         const batch = readStoredBatch(viewOf(bytes), at);
         const whole = bytes.subarray(at, batch.end);
         expect(crc32c(whole, 21, whole.length)).toBe(viewOf(whole).getUint32(17));

@@ -21,7 +21,7 @@ export function* abortMany(count: number, { producers, base, stride, hasLongOne 
   const random = new SeededRandom(seed);
   const open = new Map<number, number>(hasLongOne ? [[base + producers, base]] : []);
   let offset = base;
-  for (let left = count; left > 0; ) {
+  for (let left = count; left > 0;) {
     offset += 1 + random.nextInt(stride);
     const producerId = base + (hasLongOne && left === 1 ? producers : random.nextInt(producers));
     const firstOffset = open.get(producerId);

@@ -30,7 +30,7 @@ function writeValue(type: AvroType, writer: BinaryWriter, random: SeededRandom, 
     writer.writeLong(index);
     if (type.branches.length > 0) writeValue(type.branches[index]!, writer, random, depth + 1);
   } else if ("element" in type) {
-    for (let count = 1; count > 0; ) {
+    for (let count = 1; count > 0;) {
       count = depth > 4 || random.chance(45) ? 0 : 1 + random.nextInt(depth < 2 && random.chance(10) ? 20 : 3);
       for (const number of count > 0 && random.chance(20) ? [-count, 0] : [count]) writer.writeLong(number);
       for (let left = count; left > 0; left--) {

@@ -69,7 +69,7 @@ async function expectReadable(world: World, written: readonly Written[], hasChec
   const reader = await openWorld({ from: world, deviceBlocks: 256, wal: { getCommittedPosition: () => undefined } });
   for (const { id, batches } of written) {
     const stream = openStream(reader, id);
-    for (let offset = 0; offset < stream.nextOffset; ) {
+    for (let offset = 0; offset < stream.nextOffset;) {
       const slice = await drive(world.clock, stream.read(offset, NO_LIMIT));
       expect(slice.nextOffset).toBeGreaterThan(offset);
       offset = slice.nextOffset;

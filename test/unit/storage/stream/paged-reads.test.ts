@@ -49,7 +49,7 @@ type Paged = Awaited<ReturnType<typeof openPaged>>;
 
 test("a consumer reads every batch through five levels of pages, and each page once", async () => {
   const { stream, model, metrics, run } = await openPaged(32, 5);
-  for (let offset = 0; offset < 192; ) {
+  for (let offset = 0; offset < 192;) {
     const slice = await run(stream.read(offset, NO_LIMIT));
     const { nextOffset } = slice;
     expect(await expectBatches(slice, model, offset)).toBeGreaterThan(0);

@@ -84,7 +84,7 @@ test("many readers of one block share one fetch", async () => {
 test("a sequential consumer finds the next objects fetched ahead; a jumping one fetches only what it reads", async () => {
   const sequential = await openCold(12, 4, 2_000, { storage: { catchUpMemoryBytes: 8 << 20 } });
   let readsWaited = 0;
-  for (let offset = 0; offset < 96; ) {
+  for (let offset = 0; offset < 96;) {
     const before = sequential.gate.rangedReads;
     const slice = await drive(sequential.world.clock, sequential.stream.read(offset, { ...NO_LIMIT, maxBytes: 2_000 }));
     if (sequential.gate.rangedReads > before) readsWaited += 1;
@@ -114,7 +114,7 @@ test("a sequential consumer of small objects does not wait for one after the oth
     running -= 1;
     return getTail(...parameters);
   };
-  for (let offset = 0; offset < 96; ) {
+  for (let offset = 0; offset < 96;) {
     const slice = await drive(world.clock, stream.read(offset, { ...NO_LIMIT, maxBytes: 8_000 }));
     offset = slice.nextOffset;
     await drain(slice);

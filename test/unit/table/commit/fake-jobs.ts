@@ -117,7 +117,7 @@ export class FakeJobs {
       const end = Math.max(start, Math.min(state.committedEndOffset, this.getStableEnd(partition)));
       let to = wantedSchema === undefined ? Math.min(end, start + left) : start;
       if (to > start && this.countColumns(partition, to - 1) > columns) {
-        for (to = start; this.countColumns(partition, to) <= columns; ) to++;
+        for (to = start; this.countColumns(partition, to) <= columns;) to++;
         wantedSchema = addColumns(schema, this.countColumns(partition, to) - columns);
       }
       if (from !== undefined && start > from) gaps.push({ partition, from, to: start });

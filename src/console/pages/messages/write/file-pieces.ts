@@ -44,7 +44,7 @@ export async function* readPieces(file: Blob): AsyncGenerator<Piece> {
   }
   for await (const bytes of toUtf8(readChunks(), (problem, remedy) => new Error(`the file ${problem}; ${remedy}`))) {
     const lines: Uint8Array[] = [];
-    for (let from = 0; from <= bytes.length; ) {
+    for (let from = 0; from <= bytes.length;) {
       const found = bytes.indexOf(LINE_FEED, from);
       const end = found < 0 ? bytes.length : found;
       parts.push(bytes.subarray(from, end));

@@ -16,7 +16,7 @@ function drawAnswer(random: SeededRandom): { status: number; body: Uint8Array; w
   if (random.chance(50)) wire += `Content-Length: ${body.length}\r\n\r\n${text}`;
   else {
     wire += "Transfer-Encoding: chunked\r\n\r\n";
-    for (let at = 0; at < text.length; ) {
+    for (let at = 0; at < text.length;) {
       const part = text.slice(at, at + 1 + random.nextInt(90));
       wire += `${part.length.toString(16)}${random.chance(20) ? ";a=b" : ""}\r\n${part}\r\n`;
       at += part.length;
@@ -30,7 +30,7 @@ function drawAnswer(random: SeededRandom): { status: number; body: Uint8Array; w
 function feed(wire: Buffer, random: SeededRandom, longest: number): HttpAnswer | "incomplete" | "bad" {
   const parser = new AnswerParser(MAX_BYTES);
   try {
-    for (let at = 0; at < wire.length; ) {
+    for (let at = 0; at < wire.length;) {
       const chunk = Buffer.from(wire.subarray(at, at + 1 + random.nextInt(longest)));
       at += chunk.length;
       const answer = parser.push(chunk);
