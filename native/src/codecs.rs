@@ -25,7 +25,8 @@ pub fn lz4_frame_compress(bytes: &[u8], has_large_blocks: bool) -> Result<Vec<u8
     let block_size = if has_large_blocks { BlockSize::Max4MB } else { BlockSize::Max64KB };
     let info = FrameInfo::new().block_mode(BlockMode::Independent).block_size(block_size);
     let mut encoder = FrameEncoder::with_frame_info(info, Vec::with_capacity(bytes.len() / 2 + 64));
-    encoder.write_all(bytes).map_err(|error| CodecError::Corrupt(error.to_string()))?;
+    // Without the flush, the header of a single block would have the content's size, which Kafka's producer leaves out.
+    encoder.write_all(bytes).and_then(|()| encoder.flush()).map_err(|error| CodecError::Corrupt(error.to_string()))?;
     encoder.finish().map_err(|error| CodecError::Corrupt(error.to_string()))
 }
 
