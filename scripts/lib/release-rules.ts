@@ -2,7 +2,7 @@
 import { ScriptFailure } from "./process.ts";
 
 /** The compiler of released packages. The Dockerfile and the workflows name it too, and a test compares them. */
-export const RELEASE_RUST = "1.95.0";
+export const RELEASE_RUST = "1.100.1";
 
 export interface ReleaseFacts {
   readonly tag: string;
