@@ -27,7 +27,7 @@ test("the list of exceptions only shrinks, and has no file on the path of a reco
     /^(?:partition|storage|coordinator|group|transaction|security|server|protocol|api\/(?:produce|fetch))\/|^api\/handlers\/0[018]-/;
   expect(paths.filter((path) => closed.test(path))).toEqual([]);
   // Lower these when you remove an entry.
-  expect({ files: paths.length, parts: Object.values(BORDER_EXCEPTIONS).flat().length }).toEqual({ files: 26, parts: 59 });
+  expect({ files: paths.length, parts: Object.values(BORDER_EXCEPTIONS).flat().length }).toEqual({ files: 24, parts: 55 });
 });
 
 const SERVICES = `
@@ -50,7 +50,7 @@ test("a file of the core crosses the border if it takes a service whose type bel
     "src/api/handlers/00-produce.ts": 'type Services = Pick<\n  ApiServices,\n  | "clock"\n  | "links"\n>;',
     "src/api/indexed.ts": 'let lag: ApiServices["lag"];',
     "src/api/plain.ts": '// Not Pick<ApiServices, "links">.\ntype Services = Pick<ApiServices, "clock"> & Pick<Other, "links">;',
-    "src/api/relay/optional.ts": 'type Services = Pick<ApiServices, "links">;',
+    "src/api/tenants/optional.ts": 'type Services = Pick<ApiServices, "links">;',
   };
   const crossings = listServiceCrossings(Object.entries(texts).map(([path, text]) => ({ path, text })));
   expect(crossings).toEqual({ "api/handlers/00-produce.ts": ["links"], "api/indexed.ts": ["findings"] });
@@ -62,5 +62,5 @@ test("a file of the core crosses the border if it takes a service whose type bel
 test("the list of files that take optional services only shrinks", () => {
   const counts = { files: Object.keys(SERVICE_EXCEPTIONS).length, parts: Object.values(SERVICE_EXCEPTIONS).flat().length };
   // Lower these when you remove an entry.
-  expect(counts).toEqual({ files: 21, parts: 23 });
+  expect(counts).toEqual({ files: 11, parts: 11 });
 });

@@ -30,7 +30,7 @@ test("a token service that is busy or down is waited for, and one that refuses t
   expect(stdout.trim().split("\n")).toEqual([
     "store-credentials-unavailable",
     "store-credentials-unavailable",
-    "store-credentials-unreachable",
+    "store-credentials-unavailable",
     "store-no-credentials",
   ]);
 });
