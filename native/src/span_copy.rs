@@ -19,7 +19,7 @@ struct Memory {
 ///
 /// Both ranges are mapped, and nobody else uses the target.
 unsafe fn copy(source: &Memory, target: &Memory, spans: &mut [u32], wants_crc: bool) -> Result<(), &'static str> {
-    for span in spans.chunks_exact_mut(SPAN_FIELDS) {
+    for span in spans.as_chunks_mut::<SPAN_FIELDS>().0 {
         let (from, to, length) = (span[0] as usize, span[1] as usize, span[2] as usize);
         if from + length > source.length || to + length > target.length {
             return Err("a span lies outside its memory");

@@ -28,7 +28,7 @@ fn compress(
 ) -> Result<Duration, &'static str> {
     COMPRESSOR.with_borrow_mut(|(context, frame)| {
         let mut took = Duration::ZERO;
-        for span in spans.chunks_exact_mut(2) {
+        for span in spans.as_chunks_mut::<2>().0 {
             before_block();
             let began = background::thread_time();
             let (start, length) = (span[0] as usize, span[1] as usize);

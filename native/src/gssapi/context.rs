@@ -37,7 +37,7 @@ impl Context {
         let mut this = Context { library, credential: null_mut(), target: null_mut(), context: null_mut() };
         this.target = this.import(target)?;
         let mut name = this.import(principal)?;
-        let entries: Vec<_> = store.chunks_exact(2).map(|pair| StoreEntry(pair[0].as_ptr(), pair[1].as_ptr())).collect();
+        let entries: Vec<_> = store.as_chunks().0.iter().map(|[key, value]| StoreEntry(key.as_ptr(), value.as_ptr())).collect();
         let store = Store(entries.len() as u32, entries.as_ptr());
         let (mechanism, usage, none) = (KERBEROS, if target.is_some() { 1 } else { 2 }, null_mut());
         let mechanisms = OidSet(1, &mechanism);
