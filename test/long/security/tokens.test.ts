@@ -137,8 +137,7 @@ const refused = /Authentication failed: the token is for another audience/;
 const clients: readonly [name: string, logIn: LogIn, refusal: RegExp, missing: string | undefined][] = [
   ["Java", java, refused, hasKafkaTools ? undefined : noKafkaTools],
   ["librdkafka", librdkafka, refused, whyNoPythonClient("confluent-kafka")],
-  // It takes the challenge for an answer out of place.
-  ["franz-go", go("franz-go"), /unexpected data in oauth response/, noGo],
+  ["franz-go", go("franz-go"), refused, noGo],
   ["Sarama", go("Sarama"), refused, noGo],
   // It takes the challenge for a success, and the connection ends with its next request.
   ["KafkaJS", kafkajs, /Closed connection/, undefined],
