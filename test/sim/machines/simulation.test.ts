@@ -28,8 +28,8 @@ test(
 test(
   "a zombie that goes on writing is taken over and questioned, and nothing is found",
   () => {
-    const result = runSimulation({ seed: 1, minutes: 0.25, scenario: "machines-peer-zombie-writes" });
-    expectNothingFound(result, 0.25);
+    const result = runSimulation({ seed: 1, minutes: 0.5, scenario: "machines-peer-zombie-writes" });
+    expectNothingFound(result, 0.5);
     expect(result.load.takeovers).toBeGreaterThan(0);
     for (const operation of ["witness-poll", "end-txn", "heartbeat", "consumer-heartbeat"])
       expect([...result.operationsByKind.keys()]).toContain(operation);
