@@ -8,10 +8,11 @@
  * at the address that they have for it, and otherwise their bootstrap servers.
  *
  *   needless-disconnect  a broker has closed a connection, although nothing breaks and its address has not changed
- *   shared-address       Metadata has the same address for two brokers
+ *   shared-address       Metadata has the same port of a relay for two brokers
  */
 import { metadataApi, newMetadataRequest, newMetadataRequestTopic } from "../../../../src/protocol/messages/metadata.ts";
 import type { LogModel } from "../../checkers/history.ts";
+import { KAFKA_PORT } from "../../world/broker-launcher.ts";
 import { ConnectionLost, nameAddress, SimConnection } from "../sim-client.ts";
 import type { ClientPlace } from "../sim-clients.ts";
 import type { HostAndPort } from "../sim-routes.ts";
@@ -142,7 +143,8 @@ export class ClusterView {
     if (answer === undefined) return;
     this.#brokers.clear();
     for (const broker of answer.brokers) this.#brokers.set(broker.nodeId, broker);
-    const addresses = answer.brokers.map(nameAddress);
+    // As in Kafka, a new broker on the host of a dead one has its address, and both are listed until that death is known.
+    const addresses = answer.brokers.filter(({ port }) => port !== KAFKA_PORT).map(nameAddress);
     if (new Set(addresses).size < addresses.length) history.find("shared-address", `${informant?.host} names ${addresses.join(", ")}`);
     for (const [nodeId, connection] of this.#closesFormerAddresses ? this.#connections : []) {
       const address = this.#brokers.get(nodeId);
