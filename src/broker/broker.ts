@@ -48,6 +48,8 @@ const DISTRUSTING_DRAIN_MS = 2_000;
 
 /** What a graceful shutdown needs of this broker's relay. */
 interface StoppingRelay {
+  /** Resolves when this relay's busy clients have had the time to change their addresses, or after `withinMs`. */
+  giveUpRoutes(withinMs: number): Promise<void>;
   /** Resolves when this relay's clients have moved to other addresses, or after `withinMs`. */
   drain(withinMs: number): Promise<void>;
   /** Resolves when the connections that other relays bring here are closed, or after `withinMs`. */
@@ -303,7 +305,9 @@ export class Broker {
         await groups.whenMovesTold(Math.min(GROUP_MOVES_MS, plannedMs / 10));
         await relay?.drainRelayed(Math.min(RELAYED_REQUESTS_MS, plannedMs / 10));
       };
-      const othersMs = plannedMs * OTHERS_SHARE;
+      // The steps of an address change count on quick responses, and the hand-over of partitions delays those.
+      if (relay !== undefined) await relay.giveUpRoutes(plannedMs / 10);
+      const othersMs = plannedMs * OTHERS_SHARE - (world.clock.monotonicMs() - startedMs);
       const hasLeft = await cluster.depart(othersMs, relay?.drain(othersMs), beforeLeaving, () => groups.hasStaleMembers);
       if (endUserStreams !== undefined) await endUserStreams();
       // Close the connections to other brokers once this broker has left the cluster, because they would reject them from now on.

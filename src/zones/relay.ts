@@ -52,7 +52,7 @@ export interface RelayOptions
 const CHECK_EVERY_MS = 1_000;
 const DRAIN_CHECK_MS = 50;
 /** The steps of a relay's stop take at most this long. franz-go may need 5 s before it reads the new addresses. */
-const DRAIN_MS = { routes: 4_000, clients: 7_000, connections: 2_000, refresh: 500 };
+const DRAIN_MS = { routes: 4_000, change: 2_000, clients: 7_000, connections: 2_000, refresh: 500 };
 /** The clients have left a stopping relay when none has sent a byte for this long. */
 const QUIET_MS = 1_200;
 const COUNTED_WAYS = ["Produce parcel", "Produce lane", "Produce peer", "Fetch parcel", "Fetch segment", "Fetch lane", "Fetch peer"];
@@ -164,21 +164,28 @@ export class Relay {
     return { ...counts, ...this.#totals, parcelDollars: this.#bill.dollars, laneShare: getSentShare() };
   }
 
+  /** Resolves when this relay's busy clients have had the time to change their addresses, or after `withinMs`. */
+  async giveUpRoutes(withinMs: number): Promise<void> {
+    const untilMs = this.#options.clock.monotonicMs() + withinMs;
+    this.#claims.isDraining = true;
+    this.#checkSoon();
+    if (this.#isUnused()) return;
+    await this.#waitFor(() => this.#claims.listOwn().length === 0, withinMs);
+    await this.#waitFor(() => this.#isUnused(), DRAIN_MS.change, untilMs);
+  }
+
   /**
-   * Moves this relay's clients to other addresses, within `withinMs`. This must come before the broker leaves the cluster, because the
-   * owners then end its lanes.
+   * Moves this relay's clients to other addresses, within `withinMs`. Call it after `giveUpRoutes`, and before the broker leaves the
+   * cluster, because the owners then end its lanes.
    */
   async drain(withinMs: number): Promise<void> {
     const untilMs = this.#options.clock.monotonicMs() + withinMs;
-    const isFinished = (): boolean => this.#outbound.listEnds().every((end) => end.isFinished);
-    this.#claims.isDraining = true;
-    this.#checkSoon();
-    if (isFinished()) return;
+    if (this.#isUnused()) return;
     await this.#waitFor(() => this.#claims.listOwn().length === 0, DRAIN_MS.routes, untilMs);
     await this.#awaitQuiet(untilMs - DRAIN_MS.refresh);
     for (const port of this.#ports.list()) this.#ports.close(port);
     for (const end of this.#outbound.listEnds()) end.leave();
-    await this.#waitFor(isFinished, DRAIN_MS.connections, untilMs);
+    await this.#waitFor(() => this.#isUnused(), DRAIN_MS.connections, untilMs);
     // An idle client reads the addresses when its connection closes. All that it knows may lead to this machine.
     await this.#waitFor(() => false, DRAIN_MS.refresh, untilMs);
   }
@@ -229,6 +236,10 @@ export class Relay {
       },
       onDamaged: (reason) => logger.warn("peer.stream-damaged", `a lane was closed, because it has delivered ${reason}`, { kind: "relay" }),
     };
+  }
+
+  #isUnused(): boolean {
+    return this.#outbound.listEnds().every((end) => end.isFinished);
   }
 
   async #awaitQuiet(untilMs: number): Promise<void> {
