@@ -19,6 +19,7 @@ import type { FetchWaiters } from "../partition/waiters/fetch-waiters.ts";
 import { type Condition, toCondition, toText } from "../protocol/causes/conditions.ts";
 import type { StorageState } from "../storage/storage.ts";
 import { SIDE_SEALED } from "../storage/wal/sides/wal-side.ts";
+import type { RelayDrain } from "../zones/relayed-clients.ts";
 import type { StoreWatchers } from "./life/wire-store-checks.ts";
 import type { ServingParts } from "./parts.ts";
 import type { Services } from "./services.ts";
@@ -48,10 +49,7 @@ const DISTRUSTING_DRAIN_MS = 2_000;
 
 /** What a graceful shutdown needs of this broker's relay. */
 interface StoppingRelay {
-  /** Resolves when this relay's busy clients have had the time to change their addresses, or after `withinMs`. */
-  giveUpRoutes(withinMs: number): Promise<void>;
-  /** Resolves when this relay's clients have moved to other addresses, or after `withinMs`. */
-  drain(withinMs: number): Promise<void>;
+  drain(withinMs: number): RelayDrain;
   /** Resolves when the connections that other relays bring here are closed, or after `withinMs`. */
   drainRelayed(withinMs: number): Promise<void>;
   readonly writer: { deleteAll(): Promise<void> };
@@ -305,9 +303,7 @@ export class Broker {
         await groups.whenMovesTold(Math.min(GROUP_MOVES_MS, plannedMs / 10));
         await relay?.drainRelayed(Math.min(RELAYED_REQUESTS_MS, plannedMs / 10));
       };
-      // The steps of an address change count on quick responses, and the hand-over of partitions delays those.
-      if (relay !== undefined) await relay.giveUpRoutes(plannedMs / 10);
-      const othersMs = plannedMs * OTHERS_SHARE - (world.clock.monotonicMs() - startedMs);
+      const othersMs = plannedMs * OTHERS_SHARE;
       const hasLeft = await cluster.depart(othersMs, relay?.drain(othersMs), beforeLeaving, () => groups.hasStaleMembers);
       if (endUserStreams !== undefined) await endUserStreams();
       // Close the connections to other brokers once this broker has left the cluster, because they would reject them from now on.

@@ -22,6 +22,7 @@ import { ProcessFencer } from "../machine/process-fencer.ts";
 import { toCondition } from "../protocol/causes/conditions.ts";
 import type { StreamId } from "../storage/types.ts";
 import { LoopBusy } from "../telemetry/loop-busy.ts";
+import type { RelayDrain } from "../zones/relayed-clients.ts";
 import { type Fitness, wireFitness } from "./fitness/wire-fitness.ts";
 import { type RegisteredParts, type ServingParts, toCommonOptions } from "./parts.ts";
 import { RebootedWals } from "./search/rebooted-wals.ts";
@@ -99,9 +100,9 @@ export interface Cluster extends Service {
    * following:
    * - It waits up to `withinMs` until no other broker's WAL depends on a replica here. After that, it runs no more failovers.
    * - It keeps redirecting clients for `drain.linger.ms`, or longer while `isAwaited` returns true, but never beyond `withinMs`.
-   * - It waits for `whenRelayed` to resolve.
+   * - It waits for the relay's clients to leave.
    */
-  depart(withinMs: number, whenRelayed?: Promise<void>, beforeLeaving?: () => Promise<void>, isAwaited?: () => boolean): Promise<boolean>;
+  depart(withinMs: number, relay?: RelayDrain, beforeLeaving?: () => Promise<void>, isAwaited?: () => boolean): Promise<boolean>;
 }
 
 export function wireCluster(parts: ServingParts, membership: Membership, holder: RegionHolder, mirror: Mirror | undefined): Cluster {
@@ -165,13 +166,13 @@ export function wireCluster(parts: ServingParts, membership: Membership, holder:
       return [...[...ofLeaving, ...ofAccess].map(toCondition), ...fitness.describe().warnings, ...ofOthers.map(toCondition)];
     },
     beginDrain,
-    depart(withinMs, whenRelayed, beforeLeaving, isAwaited) {
+    depart(withinMs, relay, beforeLeaving, isAwaited) {
       // Keep `membership`, which runs failovers, open until this broker's device holds no more replicas of other brokers' WALs. The owner
       // of such a WAL may be dead, and only this broker can fail it over.
       const whenReleased = releaseReplicas({ metadata, holder, nodeId, clock }, withinMs)
         .finally(() => membership.close())
-        .finally(() => whenRelayed);
-      const underWay = Promise.all([leaving.close(), moves.whenBatchEnds, fitness.beginDrain()]);
+        .finally(() => relay?.whenLeft);
+      const underWay = Promise.all([leaving.close(), moves.whenBatchEnds, fitness.beginDrain(), relay?.whenChanged]);
       const linger = { forMs: config.getNumber("drain.linger.ms"), untilMs: clock.monotonicMs() + withinMs, isAwaited };
       return depart({ ...giver, whenReleased, underWay, linger, beforeLeaving, clock });
     },

@@ -27,6 +27,7 @@ import { ParcelWriter, type ParcelWriterOptions } from "./parcels/parcel-writer.
 import { TailShipper } from "./parcels/tail-shipper.ts";
 import { ZoneStores, type ZoneStoresOptions } from "./parcels/zone-stores.ts";
 import { RelayBuffers } from "./relay-buffers.ts";
+import type { RelayDrain } from "./relayed-clients.ts";
 import { RelayAddresses } from "./routes/relay-addresses.ts";
 import { RelayClaims, type RelayClaimsOptions } from "./routes/relay-claims.ts";
 import { RelayPorts, type RelayPortsOptions } from "./routes/relay-ports.ts";
@@ -52,7 +53,7 @@ export interface RelayOptions
 const CHECK_EVERY_MS = 1_000;
 const DRAIN_CHECK_MS = 50;
 /** The steps of a relay's stop take at most this long. franz-go may need 5 s before it reads the new addresses. */
-const DRAIN_MS = { routes: 4_000, change: 2_000, clients: 7_000, connections: 2_000, refresh: 500 };
+const DRAIN_MS = { change: 2_000, routes: 4_000, clients: 7_000, connections: 2_000, refresh: 500 };
 /** The clients have left a stopping relay when none has sent a byte for this long. */
 const QUIET_MS = 1_200;
 const COUNTED_WAYS = ["Produce parcel", "Produce lane", "Produce peer", "Fetch parcel", "Fetch segment", "Fetch lane", "Fetch peer"];
@@ -164,22 +165,16 @@ export class Relay {
     return { ...counts, ...this.#totals, parcelDollars: this.#bill.dollars, laneShare: getSentShare() };
   }
 
-  /** Resolves when this relay's busy clients have had the time to change their addresses, or after `withinMs`. */
-  async giveUpRoutes(withinMs: number): Promise<void> {
+  /** Moves this relay's clients to other addresses, within `withinMs`. */
+  drain(withinMs: number): RelayDrain {
     const untilMs = this.#options.clock.monotonicMs() + withinMs;
     this.#claims.isDraining = true;
     this.#checkSoon();
-    if (this.#isUnused()) return;
-    await this.#waitFor(() => this.#claims.listOwn().length === 0, withinMs);
-    await this.#waitFor(() => this.#isUnused(), DRAIN_MS.change, untilMs);
+    const whenChanged = this.#waitFor(() => this.#isUnused(), Math.min(DRAIN_MS.change, withinMs / 4));
+    return { whenChanged, whenLeft: this.#endClients(untilMs) };
   }
 
-  /**
-   * Moves this relay's clients to other addresses, within `withinMs`. Call it after `giveUpRoutes`, and before the broker leaves the
-   * cluster, because the owners then end its lanes.
-   */
-  async drain(withinMs: number): Promise<void> {
-    const untilMs = this.#options.clock.monotonicMs() + withinMs;
+  async #endClients(untilMs: number): Promise<void> {
     if (this.#isUnused()) return;
     await this.#waitFor(() => this.#claims.listOwn().length === 0, DRAIN_MS.routes, untilMs);
     await this.#awaitQuiet(untilMs - DRAIN_MS.refresh);

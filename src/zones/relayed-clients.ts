@@ -52,6 +52,14 @@ export interface RelayedEvents extends ConnectionEvents {
  */
 export const TURN_AWAY_MS = { reject: 200, close: 700, pause: 800 } as const;
 
+/** The two steps in which a stopping relay loses its clients. */
+export interface RelayDrain {
+  /** The busy ones have had the time to change their addresses. A hand-over of partitions would delay the steps of `TURN_AWAY_MS`. */
+  readonly whenChanged: Promise<void>;
+  /** All have left. The broker must not leave the cluster before that, because the owners then end its lanes. */
+  readonly whenLeft: Promise<void>;
+}
+
 export interface AddressedConnection {
   readonly listenerName: string;
   readonly host: string;

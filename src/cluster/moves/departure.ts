@@ -33,8 +33,8 @@ export interface DepartureOptions extends Giver {
   /** Resolves with true when this broker no longer stores another broker's WAL replica, or with false if that took too long. */
   readonly whenReleased: Promise<boolean>;
   /**
-   * Resolves when the partition moves that were already running when the shutdown began have ended. The shutdown waits for them, because a
-   * partition cannot be in two moves at once.
+   * Resolves when the partition moves that were already running when the shutdown began have ended, because a partition cannot be in two
+   * moves at once. It also covers the address changes of this broker's relay.
    */
   readonly underWay: Promise<unknown>;
   /**
