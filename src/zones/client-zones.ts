@@ -15,7 +15,7 @@ import { listenerZoneKey, parseZoneSubnets, type ZoneSubnet } from "../config/zo
 
 export interface ZoneClient {
   readonly clientId: string | null;
-  readonly connection: { readonly listenerName: string; readonly host: string };
+  readonly connection: { readonly listenerName: string; readonly host: string; readonly relayed?: unknown };
 }
 
 /**

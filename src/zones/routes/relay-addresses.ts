@@ -9,6 +9,7 @@ import type { Clock } from "../../base/clock.ts";
 import { isRunning } from "../../metadata/broker-status.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import { RELAY_ROUTES, readRelayEntries, type StoredRoute } from "../../metadata/maps/relay-routes.ts";
+import type { PeerNetwork } from "../../peer/peer-network.ts";
 import type { ClientZones, ZoneClient } from "../client-zones.ts";
 import { type AddressedConnection, type ClientAddresses, TURN_AWAY_MS } from "../relayed-clients.ts";
 
@@ -17,6 +18,7 @@ export interface RelayAddressesOptions {
   readonly clock: Pick<Clock, "monotonicMs" | "schedule">;
   readonly metadata: { readonly image: ClusterImage };
   readonly clientZones: Pick<ClientZones, "find">;
+  readonly peers: Pick<PeerNetwork, "getState">;
   readonly isDown: (nodeId: number) => boolean;
 }
 
@@ -87,7 +89,13 @@ export class RelayAddresses implements ClientAddresses {
 
   find(nodeId: number, client: ZoneClient) {
     const zone = this.#announced.size === 0 ? undefined : this.#options.clientZones.find(client);
-    return zone === undefined ? undefined : this.#announced.get(zone)?.get(nodeId)?.addresses.get(client.connection.listenerName);
+    const routes = zone === undefined ? undefined : this.#announced.get(zone);
+    const route = routes?.get(nodeId);
+    if (route === undefined) return undefined;
+    // The clients of a crashed relay return to their bootstrap servers before it is found down. librdkafka may not do that twice.
+    const isBootstrap = client.connection.relayed === undefined && routes!.has(this.#options.nodeId);
+    if (isBootstrap && this.#options.peers.getState(route.relay)?.isConnected !== true) return undefined;
+    return route.addresses.get(client.connection.listenerName);
   }
 
   /**

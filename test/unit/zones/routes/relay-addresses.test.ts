@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import type { ClusterImage } from "../../../../src/metadata/image.ts";
 import { RELAY_ROUTES, toRouteEntry } from "../../../../src/metadata/maps/relay-routes.ts";
+import type { PeerState } from "../../../../src/peer/peer-network.ts";
 import { ANNOUNCE_AFTER_MS, RelayAddresses } from "../../../../src/zones/routes/relay-addresses.ts";
 import { FakeMetadata } from "../../support/fake-metadata.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
@@ -20,7 +21,8 @@ async function setUp() {
   };
   await store(2);
   const clientZones = { find: ({ clientId }: { clientId: string | null }) => clientId ?? undefined };
-  const addresses = new RelayAddresses({ nodeId: 1, clock, metadata: { image }, clientZones, isDown: () => world.isDown });
+  const peers = { state: { isConnected: true } as PeerState | undefined, getState: () => peers.state };
+  const addresses = new RelayAddresses({ nodeId: 1, clock, metadata: { image }, clientZones, peers, isDown: () => world.isDown });
   const connect = (relayId: number | undefined, clientId: string | null = "a", listenerName = "CLIENT") => ({
     ...{ listenerName, host: "10.0.0.9", clientId, openedMs: clock.monotonicMs() },
     relayed: relayId === undefined ? undefined : { relayId },
@@ -28,13 +30,20 @@ async function setUp() {
   const find = (clientId: string | null = "a", listenerName = "CLIENT", nodeId = 1) =>
     addresses.find(nodeId, { clientId, connection: connect(undefined, clientId, listenerName) });
   const move = (relay: number | undefined) => store(relay).then(() => addresses.refresh());
-  return { clock, world, addresses, connect, find, move };
+  return { clock, world, peers, addresses, connect, find, move };
 }
 
 test("a route is only for its zone, its owner and its listeners", async () => {
   const { find } = await setUp();
   expect(find()).toEqual({ host: "host-2", port: 19_100 });
   expect([find("b"), find(null), find("a", "ADMIN"), find("a", "CLIENT", 4)]).toEqual(Array(4).fill(undefined));
+});
+
+test.each([{ isConnected: false } as PeerState, undefined])("a bootstrap gets no address of a relay with the state %j", async (state) => {
+  const { peers, addresses, connect, find } = await setUp();
+  peers.state = state;
+  expect(find()).toBeUndefined();
+  expect(addresses.find(1, { clientId: "a", connection: connect(3) })?.host).toBe("host-2");
 });
 
 test.each([{ restarts: 1 }, { isFenced: true }, { isDown: true }])("a route ends when its relay has %j", async (change) => {
