@@ -92,7 +92,8 @@ export class RelayAddresses implements ClientAddresses {
     const routes = zone === undefined ? undefined : this.#announced.get(zone);
     const route = routes?.get(nodeId);
     if (route === undefined) return undefined;
-    // The clients of a crashed relay return to their bootstrap servers before it is found down. librdkafka may not do that twice.
+    // The clients of a crashed relay return to their bootstrap servers before it is found down. If librdkafka gets the dead addresses
+    // again, it can stay stuck. A client that has no relayed connection to a broker with a route has come by a bootstrap address.
     const isBootstrap = client.connection.relayed === undefined && routes!.has(this.#options.nodeId);
     if (isBootstrap && this.#options.peers.getState(route.relay)?.isConnected !== true) return undefined;
     return route.addresses.get(client.connection.listenerName);
