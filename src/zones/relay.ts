@@ -100,7 +100,8 @@ export class Relay {
       ...ofLanes,
       mayOpen: (owner) => {
         const broker = metadata.image.getBroker(owner);
-        return broker !== undefined && isRunning(broker) && !isDown(owner) && this.#claims.reaches(owner);
+        const isConnected = streams.getState(owner)?.isConnected === true;
+        return broker !== undefined && isRunning(broker) && isConnected && !isDown(owner) && this.#claims.reaches(owner);
       },
       hasPort: (owner) => this.#ports.has(owner),
       meter: (socket, listenerName) =>

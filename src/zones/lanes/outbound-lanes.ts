@@ -10,7 +10,11 @@ import { RelayEnd, type RelayEndOptions } from "./relay-end.ts";
 export interface OutboundLanesOptions extends LaneOptions, RelayEndOptions {
   readonly clock: Clock;
   readonly streams: Pick<PeerNetwork, "openStream" | "getState">;
-  /** Returns false if the owner is known to be lost. Its clients are then refused at once, so that they try another broker. */
+  /**
+   * Returns false if this broker has no connection to the owner. Its clients are then refused before the TLS handshake, as by a stopped
+   * broker. After a handshake, kafka-python reconnects without a backoff. If its write then fails, Python also fails the next read of each
+   * other TLS socket of that thread, so the client repeats batches that healthy brokers have stored.
+   */
   readonly mayOpen: (owner: number) => boolean;
   /** Returns false once this broker has closed its ports for that owner. */
   readonly hasPort: (owner: number) => boolean;

@@ -174,6 +174,21 @@ test.each([
   cluster.finish();
 });
 
+test("a relay refuses the clients of a crashed owner at once, also before its takeover", () => {
+  const cluster = new ScriptedZones();
+  const address = cluster.readAddresses("b").find(({ nodeId }) => nodeId === 1)!;
+  const [owner, relay] = [cluster.getHost(1), cluster.getHost(2)];
+  cluster.kill(owner);
+  cluster.run(20);
+  // A lane could now neither be opened nor fail.
+  cluster.network.cutBetween(owner.address, relay.address, cluster.scheduler.nowMs + 20_000);
+  const beganMs = cluster.scheduler.nowMs;
+  expect(cluster.tryOpen(address)).toBeUndefined();
+  expect(cluster.scheduler.nowMs - beganMs).toBeLessThan(100);
+  cluster.run(20_000);
+  cluster.finish();
+});
+
 test("a broker whose address does not work is no relay", () => {
   const cluster = new ScriptedZones();
   const host = cluster.add({ kind: "s3", zone: "d" });

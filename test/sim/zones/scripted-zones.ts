@@ -109,9 +109,13 @@ export class ScriptedZones extends ScriptedHosts {
     return client;
   }
 
+  /** Returns undefined if the connection is refused or closed. */
+  tryOpen(address: HostAndPort): SimConnection | undefined {
+    return this.start(SimConnection.open(this.brokers.makeProcess("client", "client"), this.network, address, NEVER_MS))();
+  }
+
   dial(address: HostAndPort, zone: string | null): ScriptedClient {
-    const process = this.brokers.makeProcess("client", "client");
-    const connection = this.start(SimConnection.open(process, this.network, address, NEVER_MS))()!;
+    const connection = this.tryOpen(address)!;
     connection.naming = zone === null ? undefined : { zone, by: "client-id" };
     this.#clients.push(new ScriptedClient(this, connection));
     return this.#clients.at(-1)!;
