@@ -175,9 +175,10 @@ export class OrdinaryCluster {
     });
   }
 
-  /** Waits until the clients of the first zone get a relay's port for every broker of the other zones, unless `zone.relay` is `none`. */
+  /** Waits until the clients of the first zone get a relay's port for every broker of the other zones, if relays have ports. */
   async waitRoutes(): Promise<void> {
-    if (this.options.settings?.["zone.relay"] === "none") return;
+    const { settings = {} } = this.options;
+    if (settings["zone.relay"] === "none" || settings["zone.relay.ports"] === "") return;
     const list = ["kcat", "-L", "-b", `${this.hostIn(ZONES[0]).address}:${KAFKA_PORT}`, ...OWN_LOGIN.flatMap((each) => ["-X", each])];
     await this.waitUntil("every broker has its relay", async () => {
       const { stdout } = await this.hosts.clientsIn(ZONES[0]).run(list);

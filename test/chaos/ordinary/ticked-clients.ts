@@ -115,14 +115,14 @@ export class TickedClients implements Disposable {
     for (const { program } of this.all) program.end();
   }
 
-  /** Gives each partition to the first host of its zone. */
-  async spread(): Promise<void> {
+  /** Gives each partition to the first host of its zone. Returns whether one had to move. */
+  async spread(): Promise<boolean> {
     const cluster = this.#cluster;
-    const leaders = (await cluster.clients.tell("leaders")).filter(({ topic }) => topic === this.topic);
-    for (const leader of leaders) {
-      const nodeId = findNodeId(cluster.hostIn(ZONES[leader.partition]!));
-      if (leader.nodeId !== nodeId) await cluster.move([leader], nodeId);
-    }
+    const findWanted = (partition: number): number => findNodeId(cluster.hostIn(ZONES[partition]!));
+    const leaders = await cluster.clients.tell("leaders");
+    const misplaced = leaders.filter(({ topic, partition, nodeId }) => topic === this.topic && nodeId !== findWanted(partition));
+    for (const leader of misplaced) await cluster.move([leader], findWanted(leader.partition));
+    return misplaced.length > 0;
   }
 
   tickEvery(intervalMs: number): void {

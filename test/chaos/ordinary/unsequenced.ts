@@ -114,7 +114,9 @@ export async function meetFaults(cluster: OrdinaryCluster, names = Object.keys(F
   for (const name of names) {
     await clients.spread();
     clients.tickEvery(TICK_MS);
-    await clients.waitWorking(Date.now() + SETTLING_MS);
+    // The balancer may move a partition at the same time. The fault would then hit one that counts as untouched.
+    do await clients.waitWorking(Date.now() + SETTLING_MS);
+    while (await clients.spread());
     clients.beginRound();
     cluster.options.say(`${name}, at ${new Date().toISOString()}: doubled/overtaken/failed in each partition, and the longest wait`);
     await FAULTS[name].run(cluster, clients);
