@@ -72,6 +72,8 @@ export interface AddressedConnection {
 export interface ClientAddresses {
   /** Returns the relay's address at which this client reaches the broker `nodeId`, or undefined if it uses that broker's own address. */
   find(nodeId: number, client: ZoneClient): { readonly host: string; readonly port: number } | undefined;
+  /** Returns true while the address of `nodeId` has changed for this client, and `find` still gives the former one. */
+  isChanging(nodeId: number, client: ZoneClient): boolean;
   /** Is called when FindCoordinator has found `nodeId`. Returns true if the client must get an error, so that it forgets a former address. */
   mayBeStuck(nodeId: number, key: string, client: ZoneClient): boolean;
   /** Is called before a request begins. Returns true if the client must leave this connection for this broker's present address. */

@@ -3,7 +3,8 @@
  *
  * A null list of topics means all topics, and an empty list means none. In v0, an empty list means all. Topics can be requested by id from
  * v12. Unknown topics are created if both the broker and the request allow it, and the response already has their partitions with a leader.
- * `replicas.ts` says which replicas a partition lists. The brokers' addresses depend on the client's zone (decision 0092).
+ * `replicas.ts` says which replicas a partition lists. The brokers' addresses depend on the client's zone, and a leader is
+ * withheld while its address changes (decision 0092).
  *
  * ACLs are checked before a topic is described or created. A request for all topics leaves out those on which the client lacks DESCRIBE.
  *
@@ -138,9 +139,12 @@ export class MetadataHandler extends BaseHandler<Services, MetadataRequest, Lazy
   #describeTopic(request: MetadataRequest, replicas: Replicas, topic: TopicView, context: RequestContext): TopicAnswer {
     // A topic that is being restored is listed without leaders, so that producers and consumers retry with their usual backoff.
     const isWithheld = isRestoring(topic) && OWNER_LISTING.read(request) === undefined;
+    // So are the partitions of a broker whose address changes. librdkafka then has no batch in flight when it leaves the former address.
+    // Monitoring asks for all topics, and would report them as offline.
+    const addresses = request.topics?.length ? this.services.addresses : undefined;
     const partitions = indexedList(topic.partitionCount, (partitionIndex): MetadataResponsePartition => {
       const { leaderId: listedId, leaderEpoch, replicaNodes, isrNodes, offlineReplicas } = replicas.describe(topic, partitionIndex);
-      const leaderId = isWithheld ? -1 : listedId;
+      const leaderId = isWithheld || addresses?.isChanging(listedId, context) === true ? -1 : listedId;
       const errorCode = leaderId < 0 ? ErrorCodes.LEADER_NOT_AVAILABLE : ErrorCodes.NONE;
       // As in Kafka, version 0 lists no offline broker as a replica, because its clients look up each replica in the response's list of
       // brokers.

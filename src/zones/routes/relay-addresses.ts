@@ -1,9 +1,9 @@
 /**
  * The addresses at which clients reach the brokers of other zones, and the detection of connections to a former one.
  *
- * When librdkafka learns a new address, it closes the old connection at once, and sends all unanswered batches again. So a change has two
- * steps. The owner first turns such connections away (`TURN_AWAY_MS`). Only when it appends none of their batches any more do responses name
- * the new address.
+ * When librdkafka learns a new address, it closes the old connection at once, and repeats or fails all unanswered batches. So a change has
+ * two steps. The owner first turns such connections away (`TURN_AWAY_MS`), and Metadata lists its partitions without a leader, so that
+ * clients stop sending. Only then do responses name the new address.
  */
 import type { Clock } from "../../base/clock.ts";
 import { isRunning } from "../../metadata/broker-status.ts";
@@ -97,6 +97,15 @@ export class RelayAddresses implements ClientAddresses {
     const isBootstrap = client.connection.relayed === undefined && routes!.has(this.#options.nodeId);
     if (isBootstrap && this.#options.peers.getState(route.relay)?.isConnected !== true) return undefined;
     return route.addresses.get(client.connection.listenerName);
+  }
+
+  isChanging(nodeId: number, client: ZoneClient): boolean {
+    if (this.#current === this.#announced) return false;
+    const zone = this.#options.clientZones.find(client) ?? "";
+    const [former, present] = [this.#announced, this.#current].map((routes) =>
+      routes.get(zone)?.get(nodeId)?.addresses.get(client.connection.listenerName),
+    );
+    return former?.host !== present?.host || former?.port !== present?.port;
   }
 
   /**
