@@ -1,6 +1,6 @@
 /**
- * Measures the pauses of the event loop. While the loop has work, a timer repeats, and its delay is the pause. A long pause is logged with
- * the name of the work that took the largest part of it. An idle broker runs no timer.
+ * Measures the pauses of the event loop. A pause lasts from the first named work of an iteration to that iteration's end, because no socket
+ * is read meanwhile. A long pause is logged with the name of the work that took the largest part of it. No timer wakes the loop for this.
  *
  * The time of a garbage collection is attributed to the work that it interrupts.
  */
@@ -15,7 +15,6 @@ export interface LoopPausesOptions {
   readonly readCpuMs: () => number;
 }
 
-const SAMPLE_MS = 5;
 const BUCKETS_SECONDS = [0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 5];
 const DEBUG_FROM_MS = 5;
 /**
@@ -25,19 +24,22 @@ const DEBUG_FROM_MS = 5;
  */
 const LOGGED_FROM_MS = 100;
 
+/**
+ * Reading the CPU time takes a system call, so a short iteration reads it only if the last reading is this old. A long pause can then be
+ * charged with this much CPU time of earlier iterations.
+ */
+const CPU_READ_EVERY_MS = 20;
+
 export class LoopPauses {
   readonly #options: LoopPausesOptions;
   readonly #pauses: Histogram;
-  /** The monotonic time at which the sampling timer is due, or undefined if it does not run. How late it fires is the measured pause. */
-  #dueMs: number | undefined;
+  /** When the first work of this iteration began, or undefined if there was none. */
+  #beganMs: number | undefined;
   #cpuMs = 0;
-  /**
-   * True if the event loop has begun new work since the sampling timer was set. If not, the broker is idle, and the timer is not set again.
-   */
-  #isBusy = false;
+  #cpuReadMs = Number.NEGATIVE_INFINITY;
   #work = "";
   #workSinceMs = 0;
-  /** The name of the piece of work that has run longest since the sampling timer was set. A logged pause is attributed to it. */
+  /** The name of the piece of work that has run longest in this iteration. A logged pause is attributed to it. */
   #longestWork = "";
   #longestMs = 0;
 
@@ -45,54 +47,48 @@ export class LoopPauses {
     this.#options = options;
     this.#pauses = options.metrics.histogram(
       "weir_event_loop_pause_seconds",
-      "Event loop delay, which also delays requests. It is sampled every 5 ms while the broker has work.",
+      "Duration of each iteration of the event loop that has work. Requests that arrive meanwhile wait for its end.",
       BUCKETS_SECONDS,
     );
   }
 
-  /** Records that the event loop begins the named piece of work, and starts the timer if none runs. Register it with `listenToWork`. */
+  /** Records that the event loop begins the named piece of work. Register it with `listenToWork`. */
   readonly noteWork = (work: string): void => {
     const nowMs = this.#options.clock.monotonicMs();
-    if (this.#dueMs === undefined) this.#setTimer(nowMs, this.#options.readCpuMs());
-    else {
-      this.#endWork(nowMs);
-      this.#isBusy = true;
-    }
+    if (this.#beganMs === undefined) this.#begin(nowMs);
+    else this.#endWork(nowMs);
     this.#work = work;
+    this.#workSinceMs = nowMs;
   };
 
   #endWork(nowMs: number): void {
-    if (nowMs - this.#workSinceMs > this.#longestMs) {
-      this.#longestMs = nowMs - this.#workSinceMs;
-      this.#longestWork = this.#work;
-    }
-    this.#workSinceMs = nowMs;
+    if (nowMs - this.#workSinceMs <= this.#longestMs) return;
+    this.#longestMs = nowMs - this.#workSinceMs;
+    this.#longestWork = this.#work;
   }
 
-  #setTimer(nowMs: number, cpuMs: number): void {
-    this.#dueMs = nowMs + SAMPLE_MS;
-    this.#cpuMs = cpuMs;
-    this.#isBusy = false;
-    this.#work = "other";
-    this.#workSinceMs = nowMs;
+  #begin(nowMs: number): void {
+    this.#beganMs = nowMs;
     this.#longestMs = 0;
-    this.#options.clock.schedule(SAMPLE_MS, this.#sample);
+    if (nowMs - this.#cpuReadMs >= CPU_READ_EVERY_MS) {
+      this.#cpuMs = this.#options.readCpuMs();
+      this.#cpuReadMs = nowMs;
+    }
+    this.#options.clock.defer(this.#end);
   }
 
-  readonly #sample = (): void => {
+  readonly #end = (): void => {
     const { clock, logger, readCpuMs } = this.#options;
-    const [nowMs, cpuMs] = [clock.monotonicMs(), readCpuMs()];
-    const pauseMs = Math.max(0, nowMs - this.#dueMs!);
-    this.#endWork(nowMs);
+    const nowMs = clock.monotonicMs();
+    const pauseMs = nowMs - this.#beganMs!;
+    this.#beganMs = undefined;
     this.#pauses.observe(pauseMs / 1_000);
-    if (pauseMs >= DEBUG_FROM_MS) {
-      const usedMs = cpuMs - this.#cpuMs;
-      const [work, workMs] = [this.#longestWork, Math.round(this.#longestMs)];
-      const fields = { pauseMs: Math.round(pauseMs), cpuMs: Math.round(usedMs), work, workMs };
-      if (usedMs >= LOGGED_FROM_MS) logger.info("loop.paused", `the event loop was blocked, mostly by ${work}`, fields);
-      else logger.debug("loop.paused", `the event loop was blocked for ${fields.pauseMs} ms, mostly by ${work}`, fields);
-    }
-    if (this.#isBusy) this.#setTimer(nowMs, cpuMs);
-    else this.#dueMs = undefined;
+    if (pauseMs < DEBUG_FROM_MS) return;
+    this.#endWork(nowMs);
+    const usedMs = Math.min(pauseMs, readCpuMs() - this.#cpuMs);
+    const [work, workMs] = [this.#longestWork, Math.round(this.#longestMs)];
+    const fields = { pauseMs: Math.round(pauseMs), cpuMs: Math.round(usedMs), work, workMs };
+    if (usedMs >= LOGGED_FROM_MS) logger.info("loop.paused", `the event loop was blocked, mostly by ${work}`, fields);
+    else logger.debug("loop.paused", `the event loop was blocked for ${fields.pauseMs} ms, mostly by ${work}`, fields);
   };
 }
