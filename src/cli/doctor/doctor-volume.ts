@@ -49,7 +49,7 @@ export async function measureVolume({ write, depth, clock, statedIops }: VolumeP
       if (stalledMs > 0) limit ??= throttles.noteStall(clock.monotonicMs(), stalledMs)?.delivered.operations;
     }
   };
-  await Promise.all(Array.from({ length: depth }, keepWriting)).finally(() => stalls.close());
+  await Promise.all(Array.from({ length: depth }, keepWriting)).finally(() => stalls.stopTimer());
   const rate = Math.round(limit ?? (writes * 1000) / (clock.monotonicMs() - startedMs));
   const detail = limit === undefined ? `the volume took ${rate} small writes a second` : `the volume throttles at ${rate} IOPS`;
   if (statedIops !== undefined && limit !== undefined && rate < TOLERATED_SHARE * statedIops.value) {

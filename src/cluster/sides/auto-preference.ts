@@ -115,6 +115,10 @@ export class AutoPreference implements SidePreference {
     return this.#at(place).findFault(place, sinceAnswerMs);
   }
 
+  isLate(place: SidePlace): boolean {
+    return this.#at(place).isLate?.(place) === true;
+  }
+
   /**
    * Records that the WAL replica at `place` has failed. For a while, the replica is then not moved back to the same kind of storage
    * (another broker or a zone bucket).

@@ -18,13 +18,19 @@ export interface DeviceGuardOptions {
 }
 
 const CHECK_INTERVAL_MS = 250;
+/** The interval while no operation hangs. It is below the limit, so a hang is still seen before it reaches that. */
+const CALM_INTERVAL_MS = MIRROR_DEVICE_LIMIT_MS / 2;
 
 export function guardDevice(options: DeviceGuardOptions): { close(): void } {
   const tasks = new PeriodicTasks(options);
   const meter = new StallMeter(options.clock, CHECK_INTERVAL_MS);
-  tasks.every(CHECK_INTERVAL_MS, () => {
+  let pauseMs = CALM_INTERVAL_MS;
+  const getPauseMs = (): number => pauseMs;
+  tasks.every(getPauseMs, () => {
     const hangMs = options.getHangMs();
-    if (meter.check(hangMs) < MIRROR_DEVICE_LIMIT_MS) return;
+    const countedMs = meter.check(hangMs, pauseMs);
+    pauseMs = hangMs === 0 ? CALM_INTERVAL_MS : CHECK_INTERVAL_MS;
+    if (countedMs < MIRROR_DEVICE_LIMIT_MS) return;
     tasks.close();
     const message = `the WAL device has not finished an operation for ${Math.round(hangMs)} ms`;
     options.onHung(new Trouble({ code: "wal-failed", message, retryable: false, exitCode: 70 }));

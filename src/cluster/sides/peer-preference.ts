@@ -134,6 +134,10 @@ export class PeerPreference implements SidePreference {
     return isExcused ? undefined : "the broker that stores the WAL replica does not respond";
   }
 
+  isLate(place: SidePlace): boolean {
+    return (this.#options.peers.getState(holderOf(place))?.silentMs ?? 0) > 0;
+  }
+
   findDrawback(place: SidePlace): Drawback | undefined {
     return this.#findDrawback(holderOf(place));
   }

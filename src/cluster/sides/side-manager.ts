@@ -9,7 +9,7 @@
  * A replica that works moves only to a better place: away from a slow or cordoned broker, or where `auto:` wants it.
  */
 import type { Clock } from "../../base/clock.ts";
-import { PeriodicTasks } from "../../base/periodic.ts";
+import { type PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
 import { Trouble } from "../../base/trouble.ts";
 import type { Condition } from "../../protocol/causes/conditions.ts";
 import type { ChangeStatus, RemoteSides } from "../../storage/wal/sides/remote-sides.ts";
@@ -53,6 +53,8 @@ export interface SideManagerOptions {
 const FALLBACK: SidePlace = { kind: "bucket", store: CLUSTER_STORE };
 const CHECK_INTERVAL_MS = 50;
 const STALL_LIMIT_MS = 1_000;
+/** The interval while all is well. A stall or a late ping is still seen before it reaches its limit, and a failure is checked at once. */
+const CALM_INTERVAL_MS = STALL_LIMIT_MS / 2;
 /**
  * A new WAL replica that no producer waits for yet is abandoned if it does not respond for this long. This is longer than `STALL_LIMIT_MS`,
  * because the first request may need a new connection and credentials.
@@ -81,6 +83,8 @@ const WARN_AFTER_MS = 2_000;
 export class SideManager {
   readonly #options: SideManagerOptions;
   readonly #tasks: PeriodicTasks;
+  readonly #checks: PeriodicTask;
+  #pauseMs = CHECK_INTERVAL_MS;
   readonly #listedStall: StallMeter;
   readonly #newStall: StallMeter;
   readonly #changes: ChangeCounters;
@@ -105,7 +109,11 @@ export class SideManager {
     this.#soundMs = clock.monotonicMs();
     this.#changes = declareMirrorMetrics(metrics, () => this.#isDegraded);
     this.#tasks = new PeriodicTasks(options);
-    this.#tasks.nowAndEvery(CHECK_INTERVAL_MS, () => this.#check());
+    this.#checks = this.#tasks.nowAndEvery(
+      () => this.#pauseMs,
+      () => this.#check(),
+    );
+    options.sides.onFailure(() => this.#checkSoon());
   }
 
   /** A warning for /readyz if the WAL's replica is faulty, is outside its configured place, or cannot move to a better one. */
@@ -166,12 +174,25 @@ export class SideManager {
     if (sides.change !== undefined) this.#watchChange(sides.change, newStallMs);
     else if (!this.#isChanging) this.#changeIfNeeded();
     this.#report();
+    this.#pauseMs = this.#isCalm() ? CALM_INTERVAL_MS : CHECK_INTERVAL_MS;
+  }
+
+  #isCalm(): boolean {
+    const { sides, preference } = this.#options;
+    const { side, stallMs } = sides.listed;
+    if (this.#isDegraded || this.#isChanging || this.#askedToMove.has(side)) return false;
+    return stallMs < CHECK_INTERVAL_MS && preference.isLate?.(side.listing.place) !== true;
+  }
+
+  #checkSoon(): void {
+    this.#pauseMs = 0;
+    this.#checks.reschedule();
   }
 
   #findFault(): string | undefined {
     const { sides, preference } = this.#options;
     const { side, stallMs, sinceAnswerMs, failure } = sides.listed;
-    const isStalled = this.#listedStall.check(stallMs) >= STALL_LIMIT_MS;
+    const isStalled = this.#listedStall.check(stallMs, this.#pauseMs) >= STALL_LIMIT_MS;
     if (failure !== undefined) return failure.message;
     if (isStalled) return `it has not acknowledged a write for ${STALL_LIMIT_MS} ms`;
     return preference.isPreferred(side.listing.place) ? preference.findFault(side.listing.place, sinceAnswerMs) : undefined;
@@ -300,6 +321,7 @@ export class SideManager {
     side.onAskedToMove?.(() => {
       this.#askedToMove.add(side);
       preference.noteLost(place);
+      this.#checkSoon();
     });
     const fields = { from: sides.listed.side.description, to: side.description, reason };
     this.#isChanging = true;

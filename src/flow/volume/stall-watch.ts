@@ -70,6 +70,7 @@ export class StallWatch {
    */
   end(nowMs: number, write: WatchedWrite): number {
     this.#writes.splice(this.#writes.indexOf(write), 1);
+    if (this.#writes.length === 0) this.stopTimer();
     this.#noteDuration(nowMs, nowMs - write.startedMs);
     if (nowMs >= write.overdueMs) this.#watchUntilMs = nowMs + WATCH_MS;
     const stalledMs = write.unfinishedMs - Math.max(write.startedMs, this.#countedUntilMs);
@@ -78,8 +79,9 @@ export class StallWatch {
     return stalledMs;
   }
 
-  close(): void {
+  stopTimer(): void {
     this.#timer?.cancel();
+    this.#timer = undefined;
   }
 
   #noteDuration(nowMs: number, tookMs: number): void {

@@ -252,7 +252,7 @@ export class VolumeBudget {
 
   close(): void {
     this.#reads.close();
-    this.#stalls.close();
+    this.#stalls.stopTimer();
     this.#report.close();
   }
 

@@ -108,6 +108,7 @@ export class RemoteSides {
   #lastNumber: number;
   #isClosed = false;
   #onWrite: ((commit: SideCommit) => void) | undefined;
+  #onFailure: (() => void) | undefined;
 
   constructor(options: RemoteSidesOptions) {
     this.#options = options;
@@ -165,6 +166,11 @@ export class RemoteSides {
   /** Sets a listener that is called once for each new commit, even if the commit is sent to two remote replicas. */
   onWrite(listener: (commit: SideCommit) => void): void {
     this.#onWrite = listener;
+  }
+
+  /** Sets a listener that is called when a remote replica has failed. */
+  onFailure(listener: () => void): void {
+    this.#onFailure = listener;
   }
 
   write(commit: SideCommit): void {
@@ -380,6 +386,7 @@ export class RemoteSides {
     const isTakenOver = trouble.code === SIDE_SEALED && feed.side.listing.place.kind === "bucket";
     if (isTakenOver || !this.#options.changesSides) this.fail(trouble);
     else if (feed === this.#change?.to && this.#change.step !== "proposed") this.#endChange(feed);
+    this.#onFailure?.();
   }
 
   #endChange(dropped: SideFeed): void {

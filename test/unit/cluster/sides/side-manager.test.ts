@@ -18,7 +18,7 @@ async function keep(makePreference: (stage: MirrorStage) => SidePreference) {
   const metrics = new PrometheusMetrics();
   const stage = await MirrorStage.open(BUCKET, { metrics });
   const made: FakeSide[] = [];
-  const world = { isLogUp: true, isRetired: false, prepare: (_side: FakeSide): void => {} };
+  const world = { isLogUp: true, isRetired: false, checkCount: 0, prepare: (_side: FakeSide): void => {} };
   const manager = new SideManager({
     sides: stage.sides,
     preference: makePreference(stage),
@@ -32,7 +32,10 @@ async function keep(makePreference: (stage: MirrorStage) => SidePreference) {
       if (world.isLogUp) void stage.accept();
       return answer;
     },
-    isRetired: () => world.isRetired,
+    isRetired() {
+      world.checkCount += 1;
+      return world.isRetired;
+    },
     isYielding: () => false,
     getUsedShare: () => 0,
     isLogAvailable: () => true,
@@ -69,6 +72,21 @@ describe("a mirror with peer:", () => {
     const text = await metrics.render();
     for (const line of ['weir_wal_side{kind="peer"} 1', "weir_wal_mirror_degraded 0", 'weir_wal_side_changes_total{result="succeeded"} 1'])
       expect(text).toContain(line);
+  });
+
+  test("a replica that works is checked twice a second, and one that fails is replaced at once", async () => {
+    const { stage, world, pass } = await keepWithPeers("abc");
+    await pass(1_000);
+    world.checkCount = 0;
+    await pass(5_000);
+    expect(world.checkCount).toBe(10);
+    stage.listed.isPrompt = false;
+    await stage.append();
+    stage.listed.fail();
+    await stage.settle();
+    await stage.clock.advance(0);
+    expect(world.checkCount).toBeGreaterThan(10);
+    expect(await pass(50)).toEqual(peer(3));
   });
 
   test.each([
