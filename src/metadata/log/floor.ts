@@ -78,7 +78,7 @@ export class Floor {
     for (let failures = 0; ;) {
       const step = this.#step + 1;
       const key = floorKey(step);
-      const bytes = await this.#store.get(key, undefined, options);
+      const bytes = await this.#store.get(key, undefined, { ...options, isAwaited: true });
       if (bytes === undefined) return this.#value;
       // A concurrent call may already have read and applied this `meta/floor/` object while the GET was in flight. The loop then continues
       // with the first object that is still unread.

@@ -268,7 +268,8 @@ export class MetadataLog {
     for (let window = firstWindow, failures = 0; ; window = Math.min(MAX_READ_WINDOW, window * 2)) {
       const first = this.#image.slot + 1;
       const keys = Array.from({ length: window }, (_, index) => slotKey(first + index));
-      const found = await Promise.all(keys.map((key) => this.#store.get(key)));
+      // A single read is a poll, or a client waits for it. Many at once would each need a connection of Weir's own S3 client.
+      const found = await Promise.all(keys.map((key) => this.#store.get(key, undefined, { isAwaited: window === 1 })));
       if (found[this.#image.slot + 1 - first] === undefined && found.includes(undefined)) listener?.onNothingNew();
       // The bucket stores the number of the oldest valid metadata log entry (the floor). Older entries have been replaced by a snapshot,
       // and must not be applied. Read the floor after fetching the entries, because only that order proves that they were still valid when

@@ -87,7 +87,7 @@ export class SlotWriter {
         if (!mayReadAgain(error, ++failures)) throw error;
       }
     }
-    const lowest = await this.#insist(key, signal, () => floor.read({ ...options, isAwaited: true }));
+    const lowest = await this.#insist(key, signal, () => floor.read(options));
     return slot >= lowest ? "won" : "lost";
   }
 

@@ -273,6 +273,7 @@ export class S3Store extends ServerStore<S3Call> {
     call.isDirect = this.#direct !== undefined && (range !== undefined || this.calls.isAwaited(signal));
     try {
       const direct = call.isDirect ? await this.#direct?.trySend(key, read, signal) : undefined;
+      if (direct?.status === 404) return undefined;
       if (direct !== undefined) {
         const { body: bytes, contentRange, lastModified } = direct;
         return { bytes, contentRange, lastModified, checksum: this.#checksums.findExpected(direct) };

@@ -22,7 +22,11 @@ export interface HttpAnswer extends ObjectMarks {
 }
 
 export class BadAnswer extends Error {
-  override readonly name = "BadAnswer";
+  override readonly name: string = "BadAnswer";
+}
+
+class LongAnswer extends BadAnswer {
+  override readonly name = "LongAnswer";
 }
 
 /** The size limit for everything but the body: status lines, headers, chunk sizes and trailers. */
@@ -192,7 +196,7 @@ export class AnswerParser {
 
   #makeRoom(moreBytes: number): void {
     const neededBytes = this.#filledBytes + moreBytes;
-    if (neededBytes > this.#maxBodyBytes) throw new BadAnswer(`the response is longer than ${this.#maxBodyBytes} bytes`);
+    if (neededBytes > this.#maxBodyBytes) throw new LongAnswer(`the response is longer than ${this.#maxBodyBytes} bytes`);
     if (neededBytes <= this.#body.length) return;
     const larger = new Uint8Array(Math.min(this.#maxBodyBytes, Math.max(neededBytes, 2 * this.#body.length)));
     larger.set(this.#body);

@@ -6,7 +6,8 @@
  * |----------------------------------------------------|--------------------------------|-------------|
  * | a proxy is configured, or the connect fails        | is declined                    | is declined |
  * | a redirect, or a rejection such as 400 or 403      | is declined, it wrote nothing  | is declined |
- * | 408, 409, 412, 416, 429, 5xx, or a missing key     | throws what the SDK would      | the same    |
+ * | 408, 409, 412, 416, 429 or 5xx                     | throws what the SDK would      | the same    |
+ * | a missing key                                      |                                | returns 404 |
  * | the connection breaks, or the response is not HTTP | throws, its outcome is unknown | is declined |
  *
  * Invariant: a PUT that may have been applied is never declined, so the SDK does not resend it silently. Only the store's caller repeats
@@ -75,7 +76,7 @@ interface DirectWrite {
   readonly replaces: boolean;
 }
 
-/** The size limit for a GET of a whole object, whose size is not known in advance. It is large enough for WAL objects. */
+/** The size limit for a GET of a whole object, whose size is not known in advance. The SDK reads a larger one. */
 const MAX_WHOLE_BYTES = 8 * 1024 * 1024;
 const MAX_ERROR_BYTES = 64 * 1024;
 /**
@@ -162,8 +163,9 @@ export class S3Direct {
       signal.throwIfAborted();
       // The error is identified by its name and not with `instanceof`, because an error from the worker thread has lost its class.
       const { name } = error as Error;
+      if (name === "LongAnswer" && range === undefined && !isCreate) return undefined;
       if (name === "NotConnected") this.#declineFor(UNREACHABLE_FOR_MS);
-      else if (name === "BadAnswer") this.#declineFor(REFUSED_FOR_MS);
+      else if (name === "BadAnswer" || name === "LongAnswer") this.#declineFor(REFUSED_FOR_MS);
       if (isCreate && name !== "NotConnected") throw error;
       this.#options.onDeclined?.(describeError(error));
       return undefined;
@@ -186,8 +188,10 @@ export class S3Direct {
     const { status, body } = answer;
     // S3 may report a failure in the body of a response with status 200.
     if (status < 300 && !(isCreate && body.length > 0 && Buffer.from(body).includes("<Error"))) return answer;
+    // Most polls of the metadata log end here, so no Error is made.
+    if (!isCreate && status === 404 && Buffer.from(body).includes("<Code>NoSuchKey</Code>")) return answer;
     const error = toServiceError(answer);
-    if (status < 300 || status >= 500 || ORDINARY_FAILURES.has(status) || (!isCreate && error.name === "NoSuchKey")) throw error;
+    if (status < 300 || status >= 500 || ORDINARY_FAILURES.has(status)) throw error;
     // If the S3 Express session has expired, this request is left to the AWS SDK, which creates a new session. Later requests of this
     // client can use that session too.
     if (sessionToken !== undefined && error.name === "ExpiredToken") this.#options.sessions?.noteRefused(sessionToken);

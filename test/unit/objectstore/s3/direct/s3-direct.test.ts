@@ -75,6 +75,14 @@ test("a broker's own store reads a whole object directly only if the metadata lo
   expect(takeWays()).toEqual(["sdk", "direct"]);
 });
 
+test("an object above 8 MiB is left to the SDK, and the next read is direct again", async () => {
+  const large = new Uint8Array(8 * 1024 * 1024 + 1);
+  s3.objects.set("p/large", large);
+  expect((await store.get("large"))?.length).toBe(large.length);
+  expect(await store.get("missing")).toBeUndefined();
+  expect(takeWays()).toEqual(["direct", "sdk", "direct"]);
+});
+
 test("a listing asks for the length of page that its caller wants", async () => {
   await store.list("a/");
   await new ScopedStore(store, "cluster").list("a/", undefined, { pageLength: 100 });
