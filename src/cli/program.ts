@@ -10,6 +10,7 @@ import { SystemClock } from "../base/system/system-clock.ts";
 import { usage } from "../base/trouble.ts";
 import { describeVersion } from "../broker/version.ts";
 import { NO_CHECK_VARIABLE, refuseUnsafeRuntimeOptions } from "../config/security/tls-environment.ts";
+import { applyCollectorOptions } from "../machine/collector-options.ts";
 import { deferCompiling } from "../machine/compiler.ts";
 import { warnOfDoubtfulNames } from "./doubtful-names.ts";
 import type { HealthFlags } from "./health/health-command.ts";
@@ -130,6 +131,7 @@ function makeStart(command: Command, finish: Finish): Command {
     .addOption(inheritOption())
     .action(async (file: string | undefined, flags: StartFlags) => {
       if (file !== undefined && flags.config !== undefined) throw usage(`two properties files: ${flags.config} and ${file}`, "name one");
+      applyCollectorOptions();
       deferCompiling();
       useStdoutAsLog();
       const { runStart } = await import("./start-command.ts");

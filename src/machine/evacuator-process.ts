@@ -10,6 +10,7 @@ import { type Backoff, longestPauseMs } from "../base/backoff.ts";
 import type { Clock } from "../base/clock.ts";
 import type { TroubleReport } from "../base/trouble.ts";
 import type { Logger, LogLevel } from "../telemetry/telemetry.ts";
+import { COLLECTOR_VARIABLES } from "./collector-options.ts";
 import type { EvacuationOrder } from "./evacuation-order.ts";
 import { spawnOwnProgram } from "./own-program.ts";
 import { readProcess, tryOfferToOomKiller, tryRaisePriority } from "./process-place.ts";
@@ -199,6 +200,7 @@ export class EvacuatorProcesses implements Evacuators {
       inheritance: this.#getInheritance(),
       stderr: "inherit",
       memoryBytes: HEAP_HINT_BYTES,
+      withheld: COLLECTOR_VARIABLES,
       ipc: (message: ChildMessage) => void serve(child, message),
     });
     tryOfferToOomKiller(process.pid);

@@ -73,10 +73,12 @@ export interface ChildOptions<Stderr> {
   readonly inheritance: unknown;
   readonly stderr: Stderr;
   /**
-   * How much memory the child process should use. Without it, the garbage collector lets the heap grow as if the child had the whole
+   * How much memory the child process should use. Otherwise its garbage collector would let the heap grow as if the child had the whole
    * machine.
    */
-  readonly memoryBytes?: number;
+  readonly memoryBytes: number;
+  /** Environment variables that the child does not inherit. */
+  readonly withheld?: readonly string[];
   readonly ipc?: (message: never) => void;
 }
 
@@ -94,15 +96,16 @@ export function describeHeap(memoryBytes: number, environment: Readonly<Record<s
  */
 export function spawnOwnProgram<Stderr extends "pipe" | "inherit">(
   args: readonly string[],
-  { inheritance, stderr, ipc, memoryBytes }: ChildOptions<Stderr>,
+  { inheritance, stderr, ipc, memoryBytes, withheld = [] }: ChildOptions<Stderr>,
 ): Subprocess<Uint8Array, "inherit", Stderr> {
   const cwd = findSpareDirectory();
   const stdin = packInheritance(inheritance);
+  const inherited = Object.entries(readProcessEnvironment()).filter(([name]) => !withheld.includes(name));
   try {
     return Bun.spawn([...listRunningProgram(), ...args, INHERIT_FLAG], {
       argv0: process.argv0,
       stdio: [stdin, "inherit", stderr],
-      ...(memoryBytes === undefined ? {} : { env: describeHeap(memoryBytes, readProcessEnvironment()) }),
+      env: describeHeap(memoryBytes, Object.fromEntries(inherited)),
       ...(cwd === undefined ? {} : { cwd }),
       ...(ipc === undefined ? {} : { ipc: (message: unknown) => ipc(message as never) }),
     });

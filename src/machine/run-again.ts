@@ -26,6 +26,7 @@ function openLibc() {
     signal: { args: [FFIType.i32, FFIType.u64], returns: FFIType.u64 },
     syscall: { args: [FFIType.u64, FFIType.u64, FFIType.u64, FFIType.u64], returns: FFIType.i64 },
     dup2: { args: [FFIType.i32, FFIType.i32], returns: FFIType.i32 },
+    setenv: { args: [FFIType.ptr, FFIType.ptr, FFIType.i32], returns: FFIType.i32 },
     execv: { args: [FFIType.ptr, FFIType.ptr], returns: FFIType.i32 },
   }).symbols;
 }
@@ -39,12 +40,7 @@ export function prepareToRunAgain(args: readonly string[], inheritance: unknown)
   const libc = openLibc();
   if (!trySetStdin(libc, packInheritance(inheritance))) return () => {};
   const [path, ...script] = listRunningProgram();
-  const words = [process.argv0, ...script, ...args, INHERIT_FLAG];
-  // The path and all arguments are C strings in one buffer, which the `execv` call keeps alive. The path comes first.
-  const text = Buffer.from([path, ...words].map((word) => `${word}\0`).join(""));
-  const pointers = new BigUint64Array(words.length + 1);
-  for (let index = 0, at = text.indexOf(0) + 1; index < words.length; at = text.indexOf(0, at) + 1)
-    pointers[index++] = BigInt(ptr(text, at));
+  const execute = prepareExecv(libc, path!, [process.argv0, ...script, ...args, INHERIT_FLAG]);
   return () => {
     const directory = findSpareDirectory();
     if (directory !== undefined) process.chdir(directory);
@@ -55,8 +51,27 @@ export function prepareToRunAgain(args: readonly string[], inheritance: unknown)
       libc.signal(signal, SIG_DFL);
     }
     libc.syscall(SYS_CLOSE_RANGE, FIRST_OWN_DESCRIPTOR, LAST_DESCRIPTOR, CLOSE_RANGE_CLOEXEC);
-    libc.execv(text, pointers);
+    execute();
   };
+}
+
+/**
+ * Restarts a program that has only just begun, with the same arguments and these further environment variables. It returns if that fails,
+ * as under an emulator. The program is named by its path, because the kernel would name the process "exe" after /proc/self/exe.
+ */
+export function tryRunAgainWith(variables: Readonly<Record<string, string>>): void {
+  const libc = openLibc();
+  for (const [name, value] of Object.entries(variables)) libc.setenv(Buffer.from(`${name}\0`), Buffer.from(`${value}\0`), 1);
+  prepareExecv(libc, process.execPath, [process.argv0, ...process.argv.slice(2)])();
+}
+
+function prepareExecv(libc: ReturnType<typeof openLibc>, path: string, words: readonly string[]): () => void {
+  // The path and all arguments are C strings in one buffer, which the `execv` call keeps alive. The path comes first.
+  const text = Buffer.from([path, ...words].map((word) => `${word}\0`).join(""));
+  const pointers = new BigUint64Array(words.length + 1);
+  for (let index = 0, at = text.indexOf(0) + 1; index < words.length; at = text.indexOf(0, at) + 1)
+    pointers[index++] = BigInt(ptr(text, at));
+  return () => void libc.execv(text, pointers);
 }
 
 function trySetStdin(libc: ReturnType<typeof openLibc>, bytes: Uint8Array): boolean {
