@@ -1,10 +1,12 @@
 /** Latency, a rolling restart and a lost host with the clients of the ordinary cluster. */
+import { availableParallelism } from "node:os";
 import type { Host } from "../../chaos/hosts/host.ts";
 import { CLUSTER_PREFIX, type Hosts } from "../../chaos/hosts/hosts.ts";
 import { startAged } from "../../chaos/ordinary/aging.ts";
 import type { OrdinaryClients } from "../../chaos/ordinary/clients.ts";
 import { FULL_SIZE, OrdinaryCluster } from "../../chaos/ordinary/cluster.ts";
 import { watchCores } from "../../chaos/ordinary/load-steps.ts";
+import { readCpuSeconds } from "../process-usage.ts";
 import { formatFigure, type Rows } from "./page.ts";
 
 export const HEADER = [
@@ -13,7 +15,7 @@ export const HEADER = [
   "Delivery, p50 / p99",
   "A lost host",
   "A rolling restart",
-  "Machine busy",
+  "Machine busy: all / brokers / clients",
 ];
 
 /** The shares of the slow topics' and the fast topic's records. With all of them, two cores have no room left. */
@@ -53,6 +55,13 @@ async function measureLongestWait(setUp: SetUp, causeFault: () => Promise<void>)
   return `${formatFigure(Math.max(acknowledged.maxMs, read.maxMs) / 1000)} s`;
 }
 
+/** Returns a function that says how many percent of the machine these processes have used since this call. */
+function watchProcesses(pids: readonly number[]): () => number {
+  const readSeconds = (): number => pids.reduce((sum, pid) => sum + readCpuSeconds(pid), 0);
+  const [beforeSeconds, beganMs] = [readSeconds(), performance.now()];
+  return () => Math.round((100 * 1000 * (readSeconds() - beforeSeconds)) / ((performance.now() - beganMs) * availableParallelism()));
+}
+
 /** The last host is lost at its end. */
 async function measureRow(setUp: SetUp): Promise<string[]> {
   const { title, hosts, clients } = setUp;
@@ -60,14 +69,14 @@ async function measureRow(setUp: SetUp): Promise<string[]> {
   await clients.tell("pace", 1, 1);
   await setUp.waitWhole();
   await Bun.sleep(1000 * SECONDS.warmUp);
-  let busyPercent = 0;
+  let busyPercents = "";
   const { acknowledged, read } = await measureDuring(setUp, async () => {
-    const readBusyPercent = watchCores();
+    const watches = [watchCores(), watchProcesses(hosts.present.map(({ pid }) => pid!)), watchProcesses([clients.pid])];
     await Bun.sleep(1000 * SECONDS.latency);
-    busyPercent = readBusyPercent();
+    busyPercents = watches.map((readPercent) => readPercent()).join(" / ");
   });
   const latencies = [acknowledged, read].map(({ p50Ms, p99Ms }) => `${formatFigure(p50Ms)} / ${formatFigure(p99Ms)} ms`);
-  console.log(`${title}: ${latencies.join(" and ")}, with cores ${busyPercent} % busy`);
+  console.log(`${title}: ${latencies.join(" and ")}, with cores ${busyPercents} % busy`);
   const rolling = await measureLongestWait(setUp, async () => {
     for (const host of hosts.present) {
       await setUp.restart(host);
@@ -80,7 +89,7 @@ async function measureRow(setUp: SetUp): Promise<string[]> {
     await clients.tell("gone", host.address);
     await host.lose();
   });
-  return [title, ...latencies, lost, rolling, `${busyPercent} %`];
+  return [title, ...latencies, lost, rolling, `${busyPercents} %`];
 }
 
 export async function measureOrdinaryRows(): Promise<Rows> {

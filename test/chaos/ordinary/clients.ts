@@ -72,6 +72,10 @@ export class OrdinaryClients {
     this.#program = new LineProgram([...zonedLoad.wrapper, EXECUTABLE, ...args, ...zones], (line) => this.#answer.resolve(line));
   }
 
+  get pid(): number {
+    return this.#program.pid;
+  }
+
   /** The program ends with its input. */
   [Symbol.dispose](): void {
     this.#program.end();

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { fillHeadlines, fillOrdinaryTable, ORDINARY_RUN_SENTENCE } from "../../bench/performance/headlines.ts";
+import { fillHeadline, fillReadme, ORDINARY } from "../../bench/performance/headlines.ts";
 import { fillPage, formatFigure, listHeaders, RUN_SENTENCE, readLastTable } from "../../bench/performance/page.ts";
 import { TABLES } from "../../bench/performance/tables.ts";
 import { repositoryRoot } from "../../support/tools.ts";
@@ -19,13 +19,14 @@ describe("the page of figures", () => {
 
   test("has the README's headline figures", () => {
     const [readme, text] = ["README.md", "docs/performance.md"].map((path) => readFileSync(join(repositoryRoot, path), "utf8"));
-    expect(fillHeadlines(readme!, text!)).toBe(readme!);
+    expect(fillReadme(readme!, text!)).toBe(readme!);
   });
 
   test("gets the ordinary cluster's run and table, which the other run keeps", () => {
-    const make = (run: string, cell: string): string =>
-      `${ORDINARY_RUN_SENTENCE}${run}\n\n| The ordinary cluster |\n|---|\n| ${cell} |\n\n`;
-    expect(fillOrdinaryTable(make("old.", "1") + page, "new.", "| The ordinary cluster |\n|---|\n| $& |")).toBe(make("new.", "$&") + page);
+    const make = (run: string, cell: string): string => `${ORDINARY.sentence}${run}\n\n| The ordinary cluster |\n|---|\n| ${cell} |\n\n`;
+    expect(fillHeadline(make("old.", "1") + page, ORDINARY, "new.", "| The ordinary cluster |\n|---|\n| $& |")).toBe(
+      make("new.", "$&") + page,
+    );
     expect(fillPage(make("old.", "1") + page, "", [first, second])).toBe(make("old.", "1") + fillPage(page, "", [first, second]));
   });
 
