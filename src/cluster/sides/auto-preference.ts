@@ -63,6 +63,11 @@ export class AutoPreference implements SidePreference {
     return hasZoneBuckets && clock.monotonicMs() - this.#rightMs > STUCK_AFTER_WINDOWS * windowMs;
   }
 
+  /** The choice ignores a slice of the window in which it was not checked. */
+  get checkWithinMs(): number {
+    return this.#options.windowMs / SLICES / 2;
+  }
+
   isPreferred(place: SidePlace): boolean {
     return this.#at(place).isPreferred(place);
   }

@@ -164,7 +164,7 @@ export class SideManager {
   }
 
   #check(): void {
-    const { sides, isRetired } = this.#options;
+    const { sides, preference, isRetired } = this.#options;
     if (sides.isClosed || isRetired()) {
       this.close();
       return;
@@ -174,7 +174,7 @@ export class SideManager {
     if (sides.change !== undefined) this.#watchChange(sides.change, newStallMs);
     else if (!this.#isChanging) this.#changeIfNeeded();
     this.#report();
-    this.#pauseMs = this.#isCalm() ? CALM_INTERVAL_MS : CHECK_INTERVAL_MS;
+    this.#pauseMs = this.#isCalm() ? Math.min(CALM_INTERVAL_MS, preference.checkWithinMs ?? CALM_INTERVAL_MS) : CHECK_INTERVAL_MS;
   }
 
   #isCalm(): boolean {

@@ -39,6 +39,8 @@ export interface SidePreference {
   findFault(place: SidePlace, sinceAnswerMs: number): string | undefined;
   /** Returns true if `findFault` may soon find a fault, so that it must be asked often. */
   isLate?(place: SidePlace): boolean;
+  /** `takeBetter` must be called at least this often. */
+  readonly checkWithinMs?: number;
   findDrawback?(place: SidePlace): Drawback | undefined;
   /** Records that the WAL's current replica, which is at `place`, has failed or stalled. */
   noteLost(place: SidePlace): void;
