@@ -1,5 +1,5 @@
-import { heapStats } from "bun:jsc";
 import { expect, test } from "bun:test";
+import { join } from "node:path";
 import { addToSequence } from "../../../../src/partition/batch/batch-layout.ts";
 import { NO_OFFSET, type ProducerSnapshot, ProducerState } from "../../../../src/partition/producer-state.ts";
 import { PRODUCER_ENTRY_BYTES } from "../../../../src/partition/producers/producer-table.ts";
@@ -102,27 +102,9 @@ for (const [partitions, producers] of [
   [300, 130],
   [1, 40_000],
 ] as const) {
-  test(`an entry with five batches takes at most 160 bytes, with ${producers} in a partition`, () => {
-    const measure = (): number => {
-      Bun.gc(true);
-      return heapStats().heapSize;
-    };
-    const fill = (): ProducerState => {
-      const state = new ProducerState();
-      for (let at = 0; at < producers * 5; at++) {
-        const sequence = Math.floor(at / producers);
-        state.record(
-          at % producers,
-          0,
-          { firstSequence: sequence, lastSequence: sequence, lastOffset: at, maxTimestampMs: 1.7e12 + at },
-          0,
-        );
-      }
-      return state;
-    };
-    const before = measure();
-    const states = Array.from({ length: partitions }, fill);
-    const entryBytes = (measure() - before) / (states.length * producers);
+  test(`an entry with five batches takes at most 160 bytes, with ${producers} in a partition`, async () => {
+    const child = Bun.spawn([process.execPath, join(import.meta.dir, "fill-producers.ts"), `${partitions}`, `${producers}`]);
+    const entryBytes = await new Response(child.stdout).json();
     expect(entryBytes).toBeWithin(PRODUCER_ENTRY_BYTES * 0.8, 160);
   });
 }

@@ -1,6 +1,6 @@
 /** The tail's index against a plain array, and the release tracker. */
-import { heapStats } from "bun:jsc";
 import { expect, test } from "bun:test";
+import { join } from "node:path";
 import { BatchIndex, ROW_BYTES } from "../../../../src/storage/stream/batch-index.ts";
 import { ReleaseTracker } from "../../../../src/storage/stream/release-tracker.ts";
 import { StreamLog } from "../../../../src/storage/stream/stream-log.ts";
@@ -91,20 +91,9 @@ test("a release raises just what its commits hold", () => {
   }
 });
 
-test("an index whose oldest rows go as new ones come takes little more memory than its rows", () => {
-  const [rows, indexes] = [3_000, Array.from({ length: 100 }, () => new BatchIndex())];
-  const measure = (): number => {
-    Bun.gc(true);
-    return heapStats().heapSize;
-  };
-  const before = measure();
-  for (const index of indexes) {
-    for (let at = 0; at < 8 * rows; at++) {
-      index.push(at, at, at, { lsn: at as Lsn, ringBlock: at, offset: 0, length: 1 });
-      // It once had more than twice as many rows.
-      if (at >= 2.5 * rows) index.trimTo(at + 1 - rows);
-    }
-  }
-  expect((measure() - before) / (indexes.length * rows)).toBeWithin(ROW_BYTES, 1.25 * ROW_BYTES);
-  expect(indexes.every((index) => index.endSequence - index.headSequence === rows)).toBe(true);
+test("an index whose oldest rows go as new ones come takes little more memory than its rows", async () => {
+  const child = Bun.spawn([process.execPath, join(import.meta.dir, "fill-indexes.ts")]);
+  const { rowBytes, hasAllRows } = (await new Response(child.stdout).json()) as { rowBytes: number; hasAllRows: boolean };
+  expect(rowBytes).toBeWithin(ROW_BYTES, 1.25 * ROW_BYTES);
+  expect(hasAllRows).toBe(true);
 });
