@@ -1,4 +1,3 @@
-import { heapStats } from "bun:jsc";
 import { expect, test } from "bun:test";
 import { getErrorKind } from "../../../src/api/applications/error-kinds.ts";
 import { findReasonText } from "../../../src/api/applications/error-notes.ts";
@@ -11,6 +10,7 @@ import { TransactionalIds } from "../../../src/transaction/transactional-ids.ts"
 import { ApiHarness } from "../support/api-harness.ts";
 import { makeClientState } from "../support/client-state.ts";
 import { ManualClock } from "../support/manual-clock.ts";
+import { measureHeap } from "../support/measure-heap.ts";
 import { SeededRandom } from "../support/seeded-random.ts";
 import { World } from "./shard-world.ts";
 
@@ -72,20 +72,16 @@ for (let seed = 1; seed <= 8; seed++) {
 }
 
 test("an idle id takes about the memory that it is charged", () => {
-  const measure = (): number => {
-    Bun.gc(true);
-    return heapStats().heapSize;
-  };
   const rounds = Array.from({ length: 3 }, () => {
     const budget = makeBudget();
-    const before = measure();
+    const before = measureHeap();
     const ids = new TransactionalIds(budget);
     for (let index = 0; index < 50_000; index++) {
       const entry = new TransactionEntry(`${index}`.padStart(40, "x"), newTransactionFields(index, 1, 1));
       ids.add(entry);
       ids.pack(entry);
     }
-    return { ratio: (measure() - before) / budget.bytes, budget, ids };
+    return { ratio: (measureHeap() - before) / budget.bytes, budget, ids };
   });
   // The median, because the garbage of an earlier test can be freed during a round.
   expect(rounds.map(({ ratio }) => ratio).sort((a, b) => a - b)[1]).toBeWithin(0.8, 1.2);

@@ -2,8 +2,9 @@
  * Makes many aborted transactions. As a program, it prints the heap's growth for each entry as JSON. That needs a process of its own, which
  * has no garbage of other tests.
  */
-import { heapStats } from "bun:jsc";
+
 import { type AbortedTransaction, AbortedTransactions, PAGE_ENTRIES } from "../../../../src/partition/producers/aborted-transactions.ts";
+import { measureHeap } from "../../support/measure-heap.ts";
 import { SeededRandom } from "../../support/seeded-random.ts";
 
 export interface Shape {
@@ -40,11 +41,6 @@ export interface Measured {
   readonly name: string;
   readonly takenBytes: number;
   readonly reportedBytes: number;
-}
-
-function measureHeap(): number {
-  Bun.gc(true);
-  return heapStats().heapSize;
 }
 
 /** The lists are kept, so that none is freed during a later measurement. */

@@ -2,15 +2,11 @@
  * Prints the heap's growth for each producer with five batches. The arguments are the partitions, and the producers in each. That needs a
  * process of its own, because the garbage of other tests could be freed between the two measurements.
  */
-import { heapStats } from "bun:jsc";
+
 import { ProducerState } from "../../../../src/partition/producer-state.ts";
+import { measureHeap } from "../../support/measure-heap.ts";
 
 const [partitions, producers] = process.argv.slice(2).map(Number) as [number, number];
-
-function measure(): number {
-  Bun.gc(true);
-  return heapStats().heapSize;
-}
 
 function fill(): ProducerState {
   const state = new ProducerState();
@@ -21,6 +17,6 @@ function fill(): ProducerState {
   return state;
 }
 
-const before = measure();
+const before = measureHeap();
 const states = Array.from({ length: partitions }, fill);
-console.log((measure() - before) / (states.length * producers));
+console.log((measureHeap() - before) / (states.length * producers));
