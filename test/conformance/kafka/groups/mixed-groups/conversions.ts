@@ -293,6 +293,8 @@ export const conversionScripts: readonly Script[] = [
       await consumer.beat();
       await consumer.leave();
       const joining = third.join();
+      // The consumer's departure has begun a rebalance already. The others could end it before this join arrives.
+      await side.until("the third member has joined", () => side.hasMember("c3"));
       for (const each of [first, second]) await each.untilRebalance();
       const answers = await Promise.all([first.joinQuietly(), second.joinQuietly()]);
       await joining;
