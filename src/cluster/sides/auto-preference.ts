@@ -63,11 +63,6 @@ export class AutoPreference implements SidePreference {
     return hasZoneBuckets && clock.monotonicMs() - this.#rightMs > STUCK_AFTER_WINDOWS * windowMs;
   }
 
-  /** The choice ignores a slice of the window in which it was not checked. */
-  get checkWithinMs(): number {
-    return this.#options.windowMs / SLICES / 2;
-  }
-
   isPreferred(place: SidePlace): boolean {
     return this.#at(place).isPreferred(place);
   }
@@ -120,8 +115,9 @@ export class AutoPreference implements SidePreference {
     return this.#at(place).findFault(place, sinceAnswerMs);
   }
 
-  isLate(place: SidePlace): boolean {
-    return this.#at(place).isLate?.(place) === true;
+  /** The choice ignores a slice of the window in which it was not checked. */
+  getCheckWithinMs(place: SidePlace): number {
+    return Math.min(this.#options.windowMs / SLICES / 2, this.#at(place).getCheckWithinMs?.(place) ?? Infinity);
   }
 
   /**

@@ -88,6 +88,9 @@ interface Avoidance {
   refusal?: Trouble | undefined;
 }
 
+/** While a ping to the broker that stores the replica has waited this long, the replica is checked at this interval. */
+const LATE_PING_MS = 50;
+
 export class PeerPreference implements SidePreference {
   readonly #options: PeerPreferenceOptions;
   /** The brokers that have recently lost or declined this WAL's replica, by node id. */
@@ -134,8 +137,8 @@ export class PeerPreference implements SidePreference {
     return isExcused ? undefined : "the broker that stores the WAL replica does not respond";
   }
 
-  isLate(place: SidePlace): boolean {
-    return (this.#options.peers.getState(holderOf(place))?.silentMs ?? 0) > 0;
+  getCheckWithinMs(place: SidePlace): number {
+    return (this.#options.peers.getState(holderOf(place))?.silentMs ?? 0) > LATE_PING_MS ? LATE_PING_MS : Infinity;
   }
 
   findDrawback(place: SidePlace): Drawback | undefined {

@@ -164,7 +164,7 @@ export class SideManager {
   }
 
   #check(): void {
-    const { sides, preference, isRetired } = this.#options;
+    const { sides, isRetired } = this.#options;
     if (sides.isClosed || isRetired()) {
       this.close();
       return;
@@ -174,14 +174,14 @@ export class SideManager {
     if (sides.change !== undefined) this.#watchChange(sides.change, newStallMs);
     else if (!this.#isChanging) this.#changeIfNeeded();
     this.#report();
-    this.#pauseMs = this.#isCalm() ? Math.min(CALM_INTERVAL_MS, preference.checkWithinMs ?? CALM_INTERVAL_MS) : CHECK_INTERVAL_MS;
+    this.#pauseMs = this.#choosePauseMs();
   }
 
-  #isCalm(): boolean {
+  #choosePauseMs(): number {
     const { sides, preference } = this.#options;
     const { side, stallMs } = sides.listed;
-    if (this.#isDegraded || this.#isChanging || this.#askedToMove.has(side)) return false;
-    return stallMs < CHECK_INTERVAL_MS && preference.isLate?.(side.listing.place) !== true;
+    if (this.#isDegraded || this.#isChanging || this.#askedToMove.has(side) || stallMs >= CHECK_INTERVAL_MS) return CHECK_INTERVAL_MS;
+    return Math.min(CALM_INTERVAL_MS, preference.getCheckWithinMs?.(side.listing.place) ?? Infinity);
   }
 
   #checkSoon(): void {

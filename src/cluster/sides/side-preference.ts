@@ -37,10 +37,8 @@ export interface SidePreference {
   choose(isUrgent?: boolean): SidePlace | string;
   /** Returns a reason why the WAL replica at `place` must be replaced, although none of its writes may have failed. */
   findFault(place: SidePlace, sinceAnswerMs: number): string | undefined;
-  /** Returns true if `findFault` may soon find a fault, so that it must be asked often. */
-  isLate?(place: SidePlace): boolean;
-  /** `takeBetter` must be called at least this often. */
-  readonly checkWithinMs?: number;
+  /** Returns how soon `findFault` and `takeBetter` must be called again, or Infinity if there is no hurry. */
+  getCheckWithinMs?(place: SidePlace): number;
   findDrawback?(place: SidePlace): Drawback | undefined;
   /** Records that the WAL's current replica, which is at `place`, has failed or stalled. */
   noteLost(place: SidePlace): void;
