@@ -42,6 +42,8 @@ describe("the standby", () => {
   test("takes over, and that of the killed broker ends", async () => {
     await using pair = await BrokerPair.start();
     const standbys = await Promise.all([findStandby(pair, SURVIVOR), findStandby(pair, VICTIM)]);
+    const hasCollectorOptions = (pid: number) => /BUN_GC_TIMER_INTERVAL|gcMaxHeapSize/.test(readFileSync(`/proc/${pid}/environ`, "utf8"));
+    expect([pair.getBroker(SURVIVOR).pid, standbys[0]].map(hasCollectorOptions)).toEqual([true, false]);
     expect(await takeOver(pair, async () => {})).toBe(0);
     for (const standby of standbys) await waitEnded(standby);
   });
