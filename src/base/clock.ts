@@ -11,6 +11,9 @@ export interface TimerHandle {
   cancel(): void;
 }
 
+/** Routine timers fire together, at multiples of this time. */
+export const BEAT_MS = 250;
+
 export interface Clock {
   /** Wall time in milliseconds since 1970, an integer, as this machine has it. May jump either way. */
   wallMs(): number;
@@ -25,8 +28,10 @@ export interface Clock {
   /**
    * Runs `callback` once, after at least `delayMs` (0 or more). The timer does not keep the process alive. If the machine is suspended, the
    * callback can be late by the length of the suspension. So code with a strict time limit must also check `monotonicMs`.
+   *
+   * A `routine` timer repeats, so its exact time does not matter. It may fire up to BEAT_MS early, to share a wake-up with other timers.
    */
-  schedule(delayMs: number, callback: () => void): TimerHandle;
+  schedule(delayMs: number, callback: () => void, kind?: "routine"): TimerHandle;
   /** Runs `callback` after the current event-loop iteration. The WAL uses this to write all appends of one iteration together. */
   defer(callback: () => void): void;
   /** Resolves after `delayMs`; rejects with `signal.reason` when aborted. */

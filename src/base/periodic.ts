@@ -102,7 +102,7 @@ class Task implements PeriodicTask {
     const pauseMs = typeof this.#pauseMs === "number" ? this.#pauseMs : this.#pauseMs();
     if (pauseMs === undefined) return;
     this.#state = "pausing";
-    this.#timer = this.#options.clock.schedule(pauseMs, () => this.run());
+    this.#timer = this.#options.clock.schedule(pauseMs, () => this.run(), "routine");
   }
 
   reschedule(): void {

@@ -170,7 +170,7 @@ export class LogPoller {
     if (this.#isOver) return;
     const leasedMs = this.#hasPollFailed ? FOLLOWING_POLL_MS : LEASED_POLL_MS;
     const aloneMs = this.#hasRemoteSide ? leasedMs : this.#deps.isActiveController() ? ACTIVE_POLL_MS : FOLLOWING_POLL_MS;
-    this.#timer = this.#deps.clock.schedule(afterMs + (this.#isShared ? SHARED_POLL_MS : aloneMs), () => void this.#poll());
+    this.#timer = this.#deps.clock.schedule(afterMs + (this.#isShared ? SHARED_POLL_MS : aloneMs), () => void this.#poll(), "routine");
   }
 
   /**

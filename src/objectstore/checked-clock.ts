@@ -61,8 +61,8 @@ export class CheckedClock implements Clock {
     return this.#machine.monotonicMs();
   }
 
-  schedule(delayMs: number, callback: () => void): TimerHandle {
-    return this.#machine.schedule(delayMs, callback);
+  schedule(delayMs: number, callback: () => void, kind?: "routine"): TimerHandle {
+    return this.#machine.schedule(delayMs, callback, kind);
   }
 
   defer(callback: () => void): void {

@@ -41,10 +41,11 @@ export class LoopWatch {
 
   private schedule(): void {
     this.dueMs = this.clock.monotonicMs() + TICK_MS;
-    this.timer = this.clock.schedule(TICK_MS, () => {
+    const tick = (): void => {
       this.lastDelayMs = Math.max(0, this.clock.monotonicMs() - this.dueMs);
       this.schedule();
       this.onTick(this.lastDelayMs);
-    });
+    };
+    this.timer = this.clock.schedule(TICK_MS, tick, "routine");
   }
 }

@@ -4,7 +4,7 @@
  * it sets `holdsProcess`.
  */
 
-import type { Clock, TimerHandle } from "../clock.ts";
+import { BEAT_MS, type Clock, type TimerHandle } from "../clock.ts";
 import { abortableWait } from "../waits/abortable-wait.ts";
 import { readBootMs } from "./boot-clock.ts";
 
@@ -16,6 +16,17 @@ const LONGEST_TIMER_MS = 2 ** 31 - 1;
 
 /** `monotonicMs` counts from the start of the process, as `performance.now` does. */
 const PROCESS_START_BOOT_MS = readBootMs() - performance.now();
+
+/** A timer can fire this much before its beat. Its next pause must not end on that same beat. */
+const BEAT_TOLERANCE_MS = 2;
+
+/**
+ * Shortens a pause of whole beats so that it ends on a beat. For example, a pause of 1,000 ms that begins at 12:00:00.030 ends at
+ * 12:00:01.000. The beats follow the wall clock, so the pings of other brokers arrive while this one is awake.
+ */
+export function shortenToBeat(pauseMs: number, wallMs: number): number {
+  return pauseMs > 0 && pauseMs % BEAT_MS === 0 ? pauseMs + BEAT_TOLERANCE_MS - ((wallMs + BEAT_TOLERANCE_MS) % BEAT_MS) : pauseMs;
+}
 
 export class SystemClock implements Clock {
   private readonly holdsProcess: boolean;
@@ -40,10 +51,10 @@ export class SystemClock implements Clock {
     return readBootMs() - PROCESS_START_BOOT_MS;
   }
 
-  schedule(delayMs: number, callback: () => void): TimerHandle {
+  schedule(delayMs: number, callback: () => void, kind?: "routine"): TimerHandle {
     let timer: ReturnType<typeof setTimeout>;
     // The delay is negative if a deadline has just passed. It is clamped to 0, because the runtime would print a warning.
-    let remainingMs = Math.max(0, delayMs);
+    let remainingMs = Math.max(0, kind === "routine" ? shortenToBeat(delayMs, this.wallMs()) : delayMs);
     const arm = (): void => {
       const stepMs = Math.min(remainingMs, LONGEST_TIMER_MS);
       remainingMs -= stepMs;

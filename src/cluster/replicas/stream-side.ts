@@ -239,19 +239,19 @@ export class StreamSide implements WalSide {
   }
 
   #scheduleTick(): void {
-    this.#timer = this.#options.clock.schedule(TICK_MS, () => {
+    const tick = (): void => {
       const isWaiting = this.#beginning !== undefined || this.#confirming !== undefined || this.#writes.length > 0;
       if (isWaiting && this.silentMs >= TICK_MS / 2 && ++this.#silentTicks >= SILENT_TICKS_MAX) {
-        return this.#fail(
-          REPLICA_FAILURES.unreachable,
-          `the broker that stores the WAL replica has not responded for ${SILENT_TICKS_MAX * TICK_MS} ms`,
-        );
+        const reason = `the broker that stores the WAL replica has not responded for ${SILENT_TICKS_MAX * TICK_MS} ms`;
+        this.#fail(REPLICA_FAILURES.unreachable, reason);
+        return;
       }
       this.#scheduleTick();
       // If no request is pending, ask at each tick whether the replica still accepts writes. A rejection is ignored here, because the
       // `onFailed` listeners receive the failure.
       if (!isWaiting) this.confirm().catch(() => {});
-    });
+    };
+    this.#timer = this.#options.clock.schedule(TICK_MS, tick, "routine");
   }
 
   #read(chunk: Uint8Array): void {

@@ -2,13 +2,23 @@
 
 import { describe, expect, test } from "bun:test";
 import type { BlockJobs } from "../../../../src/base/jobs.ts";
-import { SystemClock } from "../../../../src/base/system/system-clock.ts";
+import { SystemClock, shortenToBeat } from "../../../../src/base/system/system-clock.ts";
 import { SystemRandom } from "../../../../src/base/system/system-random.ts";
 import { loadAddon } from "../../../../src/native/load-addon.ts";
 import { tableCrc32c } from "../../support/table-crc32c.ts";
 
 describe("SystemClock", () => {
   const clock = new SystemClock();
+
+  test("a routine pause of whole beats ends on a beat, at most one beat early, and never on the beat that began it", () => {
+    for (const pauseMs of [250, 1000, 60_000])
+      for (let wallMs = 5000; wallMs < 5500; wallMs++) {
+        const shortMs = shortenToBeat(pauseMs, wallMs);
+        expect((wallMs + shortMs) % 250).toBe(0);
+        expect(shortMs).toBeWithin(pauseMs - 247, pauseMs + 3);
+      }
+    expect([0, 50, 1001].map((pauseMs) => shortenToBeat(pauseMs, 5100))).toEqual([0, 50, 1001]);
+  });
 
   test("schedules, cancels, defers and sleeps", async () => {
     const log: string[] = [];
