@@ -48,6 +48,28 @@ export async function forEachAtOnce<Item>(items: Iterable<Item>, atOnce: number,
   await Promise.all(Array.from({ length: atOnce }, runLane));
 }
 
+/**
+ * Like `forEachAtOnce`, but returns the results in the order of the items. After a failure it begins no further call. It waits for those in
+ * progress, and rejects with the failure of the earliest item.
+ */
+export async function mapAtOnce<Item, Result>(
+  items: readonly Item[],
+  atOnce: number,
+  work: (item: Item, index: number) => Promise<Result>,
+): Promise<Result[]> {
+  const results: Result[] = [];
+  let failure: { readonly index: number; readonly error: unknown } | undefined;
+  await forEachAtOnce(items.entries(), atOnce, async ([index, item]) => {
+    try {
+      if (failure === undefined) results[index] = await work(item, index);
+    } catch (error) {
+      if (failure === undefined || index < failure.index) failure = { index, error };
+    }
+  });
+  if (failure !== undefined) throw failure.error;
+  return results;
+}
+
 /** The names that occur more than once. */
 export function findRepeated(names: Iterable<string>): Set<string> {
   const seen = new Set<string>();

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { findFirstIndex, forEachAtOnce, groupBySize, isSameList } from "../../../../src/base/collections/lists.ts";
+import { findFirstIndex, forEachAtOnce, groupBySize, isSameList, mapAtOnce } from "../../../../src/base/collections/lists.ts";
 
 test("groups keep the order and the limit, and an item above the limit is alone", () => {
   const group = (...sizes: number[]) => [...groupBySize(sizes, 10, (size) => size)];
@@ -34,4 +34,23 @@ test("items begin in order, only so many at once, and a failure does not stop th
   ends[0]!.resolve();
   await ends[0]!.promise;
   expect(begun).toEqual([0, 1, 2]);
+});
+
+test("mapAtOnce keeps the order, and after a failure it begins nothing and waits for the rest", async () => {
+  const calls = Array.from({ length: 5 }, () => Promise.withResolvers<string>());
+  const begun: number[] = [];
+  const mapped = mapAtOnce(calls, 3, ({ promise }, index) => {
+    begun.push(index);
+    return promise;
+  }).catch((error) => error);
+  calls[2]!.reject("later item");
+  await calls[2]!.promise.catch(() => {});
+  calls[1]!.resolve("done");
+  calls[0]!.reject("earliest item");
+  expect([await mapped, begun]).toEqual(["earliest item", [0, 1, 2]]);
+  const slowFirst = async (turns: number) => {
+    for (let turn = 0; turn < turns; turn++) await undefined;
+    return turns;
+  };
+  expect(await mapAtOnce([30, 1, 10], 2, slowFirst)).toEqual([30, 1, 10]);
 });
