@@ -1,6 +1,7 @@
 /**
- * A producer with one batch in flight for each partition. With acks=all it is idempotent by default (KIP-98). A batch then keeps its
- * sequence number through every retry, so a lost response causes no duplicate.
+ * A producer with one batch in flight for each partition. Batches of different partitions share their requests (`leader-requests.ts`). With
+ * acks=all it is idempotent by default (KIP-98). A batch then keeps its sequence number through every retry, so a lost response causes no
+ * duplicate.
  */
 
 import { groupBySize } from "../base/collections/lists.ts";
@@ -9,30 +10,19 @@ import { Trouble } from "../base/trouble.ts";
 import { type BlockCodecs, compress } from "../protocol/compression.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import { initProducerIdApi, newInitProducerIdRequest } from "../protocol/messages/init-producer-id.ts";
-import {
-  newPartitionProduceData,
-  newProduceRequest,
-  newTopicProduceData,
-  type ProduceRequest,
-  produceApi,
-} from "../protocol/messages/produce.ts";
 import { type BatchOptions, buildBatch, type RecordInput } from "../protocol/records.ts";
-import { denialTrouble, expectNone, expectSuccess, kafkaTrouble } from "./client-troubles.ts";
+import { denialTrouble, expectNone, expectSuccess } from "./client-troubles.ts";
 import type { KafkaClient } from "./kafka-client.ts";
+import { LeaderRequests, type LeaderRequestsOptions } from "./leader-requests.ts";
 import { writing } from "./plain-errors.ts";
 
-export interface ProducerOptions {
-  readonly client: KafkaClient;
-  readonly topic: string;
-  readonly acks: -1 | 0 | 1;
+export interface ProducerOptions extends LeaderRequestsOptions {
   /** Whether batches carry a producer id and sequence numbers. Set it only with acks=-1. */
   readonly isIdempotent: boolean;
   /** Kafka's codec number, 0 for none. */
   readonly codec: number;
   readonly blocks: BlockCodecs;
   readonly crc32c: Crc32c;
-  /** Receives the throttle time of each response that has one. */
-  readonly onThrottle?: (throttleMs: number) => void;
 }
 
 export interface ProducerIdentity {
@@ -40,9 +30,6 @@ export interface ProducerIdentity {
   readonly producerEpoch: number;
 }
 
-/** The last Produce version that identifies topics by name. Later versions use ids. */
-export const PRODUCE_MAX_VERSION = 12;
-const TIMEOUT_MS = 30_000;
 /** The maximum batch size. It is well under Kafka's default max.message.bytes of 1,048,588. */
 const MAX_BATCH_BYTES = 512 * 1024;
 const RECORD_OVERHEAD_BYTES = 32;
@@ -55,12 +42,14 @@ export const advanceSequence = (sequence: number, count: number): number => (seq
 
 export class Producer {
   readonly #options: ProducerOptions;
+  readonly #requests: LeaderRequests;
   readonly #sequences = new Map<number, number>();
   #initialising: Promise<ProducerIdentity> | undefined;
   #identity: ProducerIdentity | undefined;
 
   constructor(options: ProducerOptions) {
     this.#options = options;
+    this.#requests = new LeaderRequests(options);
   }
 
   /** Resolves when all records are acknowledged as `acks` requires. If it rejects with a Trouble, some records may have been written. */
@@ -96,38 +85,12 @@ export class Producer {
     return buildBatch(options, crc32c);
   }
 
-  /**
-   * Sends one batch to the partition's leader, without retries. Any failure, even one to connect, clears the cached leaders, because the
-   * leader may have moved.
-   */
   async #sendBatch(partition: number, bytes: Uint8Array): Promise<void> {
-    const { client, topic, acks } = this.#options;
-    const request = makeProduceRequest(topic, partition, bytes, acks);
-    try {
-      const leader = await client.broker(await this.#leaderOf(partition));
-      if (acks === 0) return await leader.sendOnly(produceApi, request, { max: PRODUCE_MAX_VERSION });
-      const answer = await leader.request(produceApi, request, { max: PRODUCE_MAX_VERSION });
-      if (answer.throttleTimeMs > 0) this.#options.onThrottle?.(answer.throttleTimeMs);
-      const result = answer.responses[0]?.partitionResponses[0];
-      // DUPLICATE_SEQUENCE_NUMBER counts as success. An earlier attempt has written this batch, and only its response was lost.
-      if (result?.errorCode === ErrorCodes.DUPLICATE_SEQUENCE_NUMBER) return;
-      expectSuccess(result, writing(topic, partition));
-    } catch (error) {
-      this.#leaders = undefined;
-      throw error;
-    }
-  }
-
-  #leaders: ReadonlyMap<number, number> | undefined;
-
-  async #leaderOf(partition: number): Promise<number> {
-    if (this.#leaders === undefined) {
-      const [topic] = await this.#options.client.topics([this.#options.topic]);
-      this.#leaders = new Map(topic?.partitions.map((each) => [each.partition, each.leaderId]));
-    }
-    const leaderId = this.#leaders.get(partition) ?? -1;
-    if (leaderId >= 0) return leaderId;
-    throw kafkaTrouble(ErrorCodes.LEADER_NOT_AVAILABLE, `partition ${this.#options.topic}-${partition}`);
+    const result = await this.#requests.send(partition, bytes);
+    if (result instanceof Trouble) throw result;
+    // DUPLICATE_SEQUENCE_NUMBER counts as success. An earlier attempt has written this batch, and only its response was lost.
+    if (result !== undefined && result.errorCode !== ErrorCodes.DUPLICATE_SEQUENCE_NUMBER)
+      expectSuccess(result, writing(this.#options.topic, partition));
   }
 }
 
@@ -142,11 +105,6 @@ export async function requestProducerId(client: KafkaClient): Promise<ProducerId
   }
   expectNone(answer.errorCode, "no producer id was assigned");
   return { producerId: answer.producerId, producerEpoch: answer.producerEpoch };
-}
-
-export function makeProduceRequest(name: string, index: number, records: Uint8Array, acks: number, timeoutMs = TIMEOUT_MS): ProduceRequest {
-  const partitionData = [newPartitionProduceData({ index, records })];
-  return newProduceRequest({ acks, timeoutMs, topicData: [newTopicProduceData({ name, partitionData })] });
 }
 
 export function estimateBytes(record: Omit<RecordInput, "timestamp">): number {

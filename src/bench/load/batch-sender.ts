@@ -1,7 +1,7 @@
 /**
  * Sends the batches of one producer id with acks=all, as Java's idempotent producer does. Up to five requests are in flight to each leader,
- * and new records collect in batches meanwhile. `client/producer.ts` is not used, because it has only one batch in flight, so the
- * round-trip time would limit the rate.
+ * and new records collect in batches meanwhile. It does not use `client/leader-requests.ts`, because it must never wait for
+ * a look-up or a connection, which would lengthen the stalls that it measures.
  *
  * Invariants:
  * - A partition's batches in flight are the first ones of its queue, and all went over one connection.

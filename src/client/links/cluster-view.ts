@@ -5,7 +5,6 @@ import { escapeControls, keepTrouble, Trouble, unlessTrouble } from "../../base/
 import { findDescribedValue } from "../../config/topic-settings.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { PartitionData } from "../../protocol/messages/fetch.ts";
-import { produceApi } from "../../protocol/messages/produce.ts";
 import type { Acl } from "../../security/acl.ts";
 import { everythingOf, findAcls } from "../admin/acl-requests.ts";
 import { type DescribedConfig, readConfigs, topicResource } from "../admin/configs.ts";
@@ -17,7 +16,7 @@ import { readGaps } from "../admin/topics/read-gaps.ts";
 import { expectNone, expectSuccess, kafkaTrouble } from "../client-troubles.ts";
 import { EARLIEST, fetchFrom, LATEST, readOffsets } from "../consumer.ts";
 import type { KafkaClient, TopicInfo } from "../kafka-client.ts";
-import { makeProduceRequest, PRODUCE_MAX_VERSION } from "../producer.ts";
+import { LeaderRequests } from "../leader-requests.ts";
 
 export type WhichCluster = "source" | "copy";
 export type Both<Value> = Readonly<Record<WhichCluster, Value>>;
@@ -141,9 +140,8 @@ export class ClientView implements ClusterView {
 
   append(topic: string, partition: number, batch: Uint8Array): Promise<number> {
     return this.#askTopic(topic, async (info) => {
-      const leader = await this.#client.broker(findLeader(info, partition));
-      const answer = await leader.request(produceApi, makeProduceRequest(topic, partition, batch, -1), { max: PRODUCE_MAX_VERSION });
-      const result = answer.responses[0]?.partitionResponses[0];
+      const result = await new LeaderRequests({ client: this.#client, topic, known: info, acks: -1 }).send(partition, batch);
+      if (result instanceof Trouble) throw result;
       const failure = `records were not written to ${topic}-${partition}`;
       expectSuccess(result, failure);
       return Number(result!.baseOffset);

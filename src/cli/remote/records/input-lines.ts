@@ -20,7 +20,9 @@ const LINE_END = Uint8Array.of(LINE_FEED);
  * fit into a request.
  */
 const MAX_LINE_BYTES = 100 * 1024 * 1024;
-/** How much of a pipe `readAhead` collects, and how long it waits for that. */
+/** The most input that is read while earlier records are on their way. */
+const GATHERED_BYTES = 4 * 1024 * 1024;
+/** How much of a pipe is collected before an import is checked, and how long it waits for that. */
 const AHEAD = { bytes: 32 * 1024 * 1024, ms: 2000 };
 
 /** Yields the chunks of the input, and converts a read error to the Trouble "input-failed". */
@@ -32,22 +34,44 @@ export async function* readInput(open: () => Chunks): AsyncGenerator<Uint8Array>
   }
 }
 
-/** Yields the start of a pipe as one chunk, so that it is checked as a whole. A pipe may never end, so the rest passes as it arrives. */
-export async function* readAhead(chunks: AsyncGenerator<Uint8Array>, clock: Pick<Clock, "monotonicMs" | "schedule">): Chunks {
-  const head: Uint8Array[] = [];
-  let next = chunks.next();
-  let step: IteratorResult<Uint8Array> | undefined = await next;
-  const endMs = clock.monotonicMs() + AHEAD.ms;
-  for (let bytes = 0; step?.done === false;) {
-    head.push(step.value);
-    bytes += step.value.length;
-    next = chunks.next();
-    // A failure is thrown below, after the head.
-    const settled = next.catch(() => undefined);
-    step = bytes >= AHEAD.bytes ? undefined : await withDeadline(clock, Math.max(0, endMs - clock.monotonicMs()), settled);
+/**
+ * Reads on while the caller works, and yields all that has arrived as one chunk. A pipe gives 64 KiB at a time, which would leave single
+ * records for each of many partitions. With `isImport`, the first chunk also waits for more input, so that it is checked as a whole.
+ */
+export async function* gatherInput(input: Chunks, clock: Pick<Clock, "monotonicMs" | "schedule">, isImport: boolean): Chunks {
+  const chunks = input[Symbol.asyncIterator]();
+  let [arrived, bytes, hasEnded] = [[] as Uint8Array[], 0, false];
+  let pending: Promise<void> | undefined;
+  let failure: { readonly error: unknown } | undefined;
+  const readChunk = async (): Promise<void> => {
+    try {
+      const step = await chunks.next();
+      hasEnded = step.done === true;
+      if (step.done) return;
+      arrived.push(step.value);
+      bytes += step.value.length;
+    } catch (error) {
+      failure = { error };
+    } finally {
+      pending = undefined;
+    }
+  };
+  /** Reads until `limitBytes` have arrived. Calls may overlap. A failure is kept, because the chunks before it come first. */
+  const fill = async (limitBytes: number): Promise<void> => {
+    while (!hasEnded && failure === undefined && bytes < limitBytes) {
+      pending ??= readChunk();
+      await pending;
+    }
+  };
+  await fill(1);
+  if (isImport) await withDeadline(clock, AHEAD.ms, fill(AHEAD.bytes));
+  for (; bytes > 0; await fill(1)) {
+    const chunk = arrived.length === 1 ? arrived[0]! : Buffer.concat(arrived);
+    [arrived, bytes] = [[], 0];
+    void fill(GATHERED_BYTES);
+    yield chunk;
   }
-  yield Buffer.concat(head);
-  for (step = await next; step.done !== true; step = await chunks.next()) yield step.value;
+  if (failure !== undefined) throw failure.error;
 }
 
 /** Returns whether a line looks like the start of multi-line JSON. Examples are `{`, `[`, `[{` and `[{"id": 1},`. */

@@ -1,6 +1,6 @@
 /**
- * `weir produce TOPIC` writes a record for each line of stdin. Lines are sent as they arrive, in batches by partition. The next read from
- * stdin waits for the acknowledgements, so memory is bounded by one read and a line. Exit code 0 means that every line was acknowledged.
+ * `weir produce TOPIC` writes a record for each line of stdin. Lines are sent as they arrive, in batches by partition. While
+ * they wait for their acknowledgements, at most 4 MiB more are read. Exit code 0 means that every line was acknowledged.
  *
  * Each record passes `client/records/write-check.ts` before it is sent. If stdin is a file in the JSON export format, the whole file is
  * checked first, and so is the start of a pipe. A refusal there stores nothing.
@@ -21,7 +21,7 @@ import { noSuchPartition, renderJson } from "../../output.ts";
 import { makeProgress } from "../../progress.ts";
 import type { BrokerSession } from "../broker-session.ts";
 import { openSchemas } from "../schemas/produce-schemas.ts";
-import { type Chunks, readAhead, readInput } from "./input-lines.ts";
+import { type Chunks, gatherInput } from "./input-lines.ts";
 import { type BadLine, LineSender, type ReadRecords } from "./line-sender.ts";
 import { explainTime, parseTime, showTime } from "./positions.ts";
 import { type InputArguments, listParts, ProduceInput } from "./produce-input.ts";
@@ -141,7 +141,7 @@ export async function produce(session: BrokerSession, args: ProduceArguments, op
     }
     await checkTogether();
   }
-  const openInput = () => file?.read() ?? (isImport && !args.isTyped ? readAhead(readInput(open), clock) : open());
+  const openInput = () => gatherInput(file?.read() ?? open(), clock, isImport && !args.isTyped && file === undefined);
   for await (const read of input.read(openInput)) {
     const nowMs = clock.wallMs();
     const all = addHeaders(read.records, nowMs);

@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test";
-import { readLines } from "../../../../../src/cli/remote/records/input-lines.ts";
+import { gatherInput, readLines } from "../../../../../src/cli/remote/records/input-lines.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
 
 async function* inChunks(bytes: Buffer, size: number): AsyncGenerator<Uint8Array> {
   for (let at = 0; at < bytes.length; at += size) yield bytes.subarray(at, at + size);
@@ -15,4 +16,22 @@ test("lines are found across reads, whatever ends them", async () => {
 test("the lines of plain chunks are Buffers, so that the parsers need not convert each one", async () => {
   const chunks = new Blob(["a\nb\n"]).stream();
   expect((await Array.fromAsync(readLines(chunks))).flat().map(Buffer.isBuffer)).toEqual([true, true]);
+});
+
+test("input is read on during a send, up to a limit, and a failure follows the bytes before it", async () => {
+  const clock = new ManualClock();
+  async function* read() {
+    yield Buffer.alloc(1);
+    yield* inChunks(Buffer.alloc(6 * 1024 ** 2), 1024 ** 2);
+    throw new Error("cut");
+  }
+  const sizes: number[] = [];
+  const send = async () => {
+    for await (const { length } of gatherInput(read(), clock, false)) {
+      sizes.push(length);
+      await new Promise(setImmediate);
+    }
+  };
+  await expect(send()).rejects.toThrow("cut");
+  expect(sizes).toEqual([1, 4 * 1024 ** 2, 2 * 1024 ** 2]);
 });
