@@ -7,7 +7,9 @@
  * first, has verified the pages themselves.
  */
 
+import { groupBySize, mapAtOnce } from "../base/collections/lists.ts";
 import { RateLimiter } from "../base/rates/rate-limiter.ts";
+import { keepTrouble, Trouble } from "../base/trouble.ts";
 import { DATA_PREFIX } from "../metadata/log/keys.ts";
 import { listPages } from "../objectstore/object-store.ts";
 import { type CheckedSegment, checkSegment } from "../storage/segment/check-segment.ts";
@@ -44,6 +46,8 @@ export interface ScrubOptions {
 }
 
 const SAVE_EVERY_MS = 1_000;
+/** The most objects that are read at once, and their bytes. Those are also limited to what the rate allows in a second. */
+const AT_ONCE = { objects: 32, bytes: 64 * 1024 ** 2 };
 
 /** An object that was missing or damaged when it was read. */
 interface Suspect {
@@ -51,6 +55,11 @@ interface Suspect {
   readonly sizeBytes: number;
   /** The result of verifying the object's checksums, or undefined if the object is missing. */
   readonly segment: CheckedSegment | undefined;
+}
+
+interface Verified {
+  readonly sizeBytes: number;
+  readonly suspect?: Suspect;
 }
 
 /**
@@ -70,8 +79,7 @@ export async function scrubBucket(options: ScrubOptions): Promise<Readonly<Objec
    * collected here, so that one walk over all pages looks them all up.
    */
   const members: Suspect[] = [];
-  const verify = async (key: string): Promise<number> => {
-    const { sizeBytes, suspect } = await verifyObject(key, options);
+  const judge = async (key: string, { sizeBytes, suspect }: Verified): Promise<number> => {
     if (suspect !== undefined) {
       await log.readToEnd();
       if (log.image.getObject(key) === undefined) members.push(suspect);
@@ -84,20 +92,30 @@ export async function scrubBucket(options: ScrubOptions): Promise<Readonly<Objec
     for (const key of await reportInPages(members.splice(0), options)) damagedKeys.delete(key);
   };
 
-  for (const key of state?.damagedKeys ?? []) if (!known.has(key)) await verify(key);
+  for (const key of state?.damagedKeys ?? []) if (!known.has(key)) await judge(key, await verifyObject(key, options));
   await reportMembers();
   let savedMs = world.clock.monotonicMs();
   for await (const objects of listPages(store, DATA_PREFIX, state?.after)) {
     await log.readToEnd();
-    for (const object of objects) {
+    const wanted = objects.filter((object) => {
       const { key } = object;
       const isUsed = log.image.getObject(key) === undefined ? walked.getUse(object) === "referenced" : log.image.isReferenced(key);
-      if (!isUsed || known.has(key) || damagedKeys.has(key)) continue;
-      countObject(verified, isPageKey(key) ? object.sizeBytes : await verify(key));
-      onProgress?.(verified);
-      if (world.clock.monotonicMs() - savedMs < SAVE_EVERY_MS) continue;
-      savedMs = world.clock.monotonicMs();
-      save({ after: key, damagedKeys: [...damagedKeys], verified });
+      return isUsed && !known.has(key) && !damagedKeys.has(key);
+    });
+    const groupBytes = Math.min(AT_ONCE.bytes, bytesPerSecond);
+    for (const group of groupBySize(wanted, groupBytes, ({ sizeBytes }) => Math.max(sizeBytes, groupBytes / AT_ONCE.objects))) {
+      const results = await mapAtOnce(group, group.length, async ({ key }) =>
+        isPageKey(key) ? undefined : verifyObject(key, options).catch(keepTrouble),
+      );
+      for (const [at, { key, sizeBytes }] of group.entries()) {
+        const result = results[at];
+        if (result instanceof Trouble) throw result;
+        countObject(verified, result === undefined ? sizeBytes : await judge(key, result));
+        onProgress?.(verified);
+        if (world.clock.monotonicMs() - savedMs < SAVE_EVERY_MS) continue;
+        savedMs = world.clock.monotonicMs();
+        save({ after: key, damagedKeys: [...damagedKeys], verified });
+      }
     }
     await reportMembers();
   }
@@ -105,10 +123,7 @@ export async function scrubBucket(options: ScrubOptions): Promise<Readonly<Objec
   return verified;
 }
 
-async function verifyObject(
-  key: string,
-  { cluster: { store }, world }: ScrubOptions,
-): Promise<{ readonly sizeBytes: number; readonly suspect?: Suspect }> {
+async function verifyObject(key: string, { cluster: { store }, world }: ScrubOptions): Promise<Verified> {
   // An object that seems missing or damaged is read a second time, because the damage may have happened in transit.
   for (let reads = 1; ; reads++) {
     const bytes = await store.get(key);

@@ -5,7 +5,7 @@
  * The restore may take several passes. Each continues at the end offsets that the restored partitions have reached. Another pass is needed
  * if a broker has lost batches that were not durable yet.
  */
-import { groupBySize } from "../../base/collections/lists.ts";
+import { groupBySize, mapAtOnce } from "../../base/collections/lists.ts";
 import { joinInSteps } from "../../base/pieced-bytes.ts";
 import { renderBytes } from "../../base/text/render-bytes.ts";
 import { nonRetryable } from "../../base/trouble.ts";
@@ -37,13 +37,14 @@ export interface PlannedPartition {
 }
 
 const MAX_PASSES = 20;
+/** How many partitions read a page, a checkpoint or their first block at once. */
+const PARTITIONS_AT_ONCE = 64;
 const PIECES_BYTES = 4 * 1024 * 1024;
 const PIECE_HEAD_BYTES = 8 * 1024;
 const NO_BYTES = new Uint8Array();
 
-export async function planPartitions(source: TopicSource): Promise<readonly PlannedPartition[]> {
-  const planned: PlannedPartition[] = [];
-  for (const [partition, { logStartOffset, committedEndOffset, checkpoint }] of source.topic.partitions.entries()) {
+export function planPartitions(source: TopicSource): Promise<readonly PlannedPartition[]> {
+  return mapAtOnce(source.topic.partitions, PARTITIONS_AT_ONCE, async ({ logStartOffset, committedEndOffset, checkpoint }, partition) => {
     source.world.onProgress(() => `listing the objects of partition ${partition}`);
     // Start reading at the partition's checkpoint (its saved producer state) if that is below the log start offset, because the state of
     // transactions may depend on the batches in between. A forked topic is read from the beginning, because its checkpoint comes from the
@@ -56,9 +57,8 @@ export async function planPartitions(source: TopicSource): Promise<readonly Plan
     const kept = ranges.filter(({ endOffset }) => endOffset > logStartOffset);
     // The log start offset can be above the backup's end offset, if DeleteRecords has deleted records that were not uploaded yet.
     const endOffset = Math.max(committedEndOffset, logStartOffset);
-    planned.push({ partition, logStartOffset, endOffset, sizeBytes: sumBytes(kept), ranges });
-  }
-  return planned;
+    return { partition, logStartOffset, endOffset, sizeBytes: sumBytes(kept), ranges };
+  });
 }
 
 /**
@@ -67,14 +67,13 @@ export async function planPartitions(source: TopicSource): Promise<readonly Plan
  */
 export async function hasOlderBatch(source: TopicSource, partitions: readonly PlannedPartition[], timeMs: number): Promise<boolean> {
   const isOlder = ({ maxTimestampMs }: { readonly maxTimestampMs: number }): boolean => maxTimestampMs >= 0 && maxTimestampMs < timeMs;
-  for (const { partition, logStartOffset, ranges } of partitions) {
-    const kept = ranges.filter(({ endOffset }) => endOffset > logStartOffset);
-    if (kept.some(isOlder)) return true;
-    const first = kept[0] && { ...kept[0], baseOffset: Math.max(kept[0].baseOffset, logStartOffset) };
-    const batches = first === undefined ? [] : await readFirstBatches(source, partition, first);
-    if (batches.some((bytes) => isOlder(readStoredBatch(viewOf(bytes), 0)))) return true;
-  }
-  return false;
+  const kept = partitions.map(({ ranges, logStartOffset }) => cutRanges(ranges, logStartOffset));
+  let isFound = kept.some((ranges) => ranges.some(isOlder));
+  await mapAtOnce(kept, PARTITIONS_AT_ONCE, async ([first], at) => {
+    const batches = isFound || first === undefined ? [] : await readFirstBatches(source, partitions[at]!.partition, first);
+    isFound ||= batches.some((bytes) => isOlder(readStoredBatch(viewOf(bytes), 0)));
+  });
+  return isFound;
 }
 
 /**
@@ -130,8 +129,7 @@ async function tryCopy(
     )),
   ];
 
-  const states: Awaited<ReturnType<typeof openState>>[] = [];
-  for (const planned of partitions) states.push(await openState(source, planned));
+  const states = await mapAtOnce(partitions, PARTITIONS_AT_ONCE, (planned) => openState(source, planned));
   const wanted = partitions.map(({ partition, ranges, logStartOffset }) => {
     const sentEnd = visit === undefined ? ends[partition]! : 0;
     return cutRanges(ranges, Math.min(Math.max(sentEnd, logStartOffset), states[partition]!.replayStart));

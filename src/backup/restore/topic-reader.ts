@@ -42,8 +42,11 @@ interface WantedBlock extends Wanted {
   readonly entry: BlockEntry;
 }
 
-const READS_AHEAD = 4;
+/** The reads in flight, and their raw bytes. A topic with many slow partitions has many small reads. */
+const AHEAD = { reads: 32, bytes: 16 * 1024 * 1024 };
 const READ_BYTES = 4 * 1024 * 1024;
+/** The assumed size of an index. */
+const INDEX_BYTES = 1024 * 1024;
 const READ_ATTEMPTS = 3;
 
 /**
@@ -90,9 +93,15 @@ export async function readCheckpoint(source: TopicSource, partition: number): Pr
  */
 export function readTopic(source: TopicSource, ranges: readonly (readonly RangeEntry[])[]): AsyncGenerator<readonly ReadBatches[]> {
   async function* listReads(): AsyncGenerator<readonly WantedBlock[]> {
-    for await (const reads of readAhead(groupByObject(ranges), (group) => planReads(source, group))) yield* reads;
+    for await (const reads of readAhead(
+      groupByObject(ranges),
+      (group) => planReads(source, group),
+      () => INDEX_BYTES,
+    ))
+      yield* reads;
   }
-  return readAhead(listReads(), (blocks) => readBlocks(source, blocks));
+  const measure = (blocks: readonly WantedBlock[]): number => blocks.reduce((sum, { entry }) => sum + entry.rawBytes, 0);
+  return readAhead(listReads(), (blocks) => readBlocks(source, blocks), measure);
 }
 
 /** Reads the batches of the range's first block. */
@@ -207,13 +216,16 @@ async function damaged({ backup, point, topic }: TopicSource, cause: string): Pr
 async function* readAhead<Item, Value>(
   items: Iterable<Item> | AsyncIterable<Item>,
   start: (item: Item) => Promise<Value>,
+  measure: (item: Item) => number,
 ): AsyncGenerator<Value> {
-  const started: Promise<Value>[] = [];
+  const started: { readonly reading: Promise<Value>; readonly bytes: number }[] = [];
   for await (const item of items) {
     const reading = start(item);
     // This only prevents an unhandled rejection. If the read fails, the error is thrown when the consumer of this generator reaches it.
     reading.catch(() => {});
-    if (started.push(reading) > READS_AHEAD) yield started.shift()!;
+    started.push({ reading, bytes: measure(item) });
+    while (started.length > 1 && (started.length > AHEAD.reads || started.reduce((sum, { bytes }) => sum + bytes, 0) > AHEAD.bytes))
+      yield started.shift()!.reading;
   }
-  while (started.length > 0) yield started.shift()!;
+  for (const { reading } of started) yield reading;
 }

@@ -33,6 +33,7 @@ import type { BrokerSession } from "../broker-session.ts";
 import { escapeInvisible, listApplicationLines, nameApplications } from "../client-text.ts";
 import { readKnown } from "../known-answers.ts";
 import { reportDeletions } from "../outcomes.ts";
+import { mapWithClients } from "../parallel-clients.ts";
 import { renderAttention } from "../render-attention.ts";
 import { readGroupNotes, renderHistory, toHistoryJson } from "./group-notes.ts";
 import { renderFacts, renderGroupTrend, renderSubscriptions } from "./render-facts.ts";
@@ -265,13 +266,11 @@ export async function deleteGroups(session: BrokerSession, groupIds: readonly st
   const [deleted, failures] = [[] as string[], new Map<string, Trouble>()];
   // It connects first, so that without any broker the command fails once instead of once for each group.
   await client.retrying(() => client.any());
-  for (const groupId of new Set(groupIds)) {
-    try {
-      await client.retrying(() => deleteGroup(client, groupId));
-      deleted.push(groupId);
-    } catch (error) {
-      failures.set(groupId, keepTrouble(error));
-    }
+  const names = [...new Set(groupIds)];
+  const outcomes = await mapWithClients(client, names, (own, name) => own.retrying(() => deleteGroup(own, name)).catch(keepTrouble));
+  for (const [at, outcome] of outcomes.entries()) {
+    if (outcome) failures.set(names[at]!, outcome);
+    else deleted.push(names[at]!);
   }
   return reportDeletions(session, "group", deleted, failures);
 }

@@ -13,6 +13,7 @@ import { type Bounds, laterOf, readBounds } from "../../../client/admin/groups/p
 import type { KafkaClient } from "../../../client/kafka-client.ts";
 import { counted, renderJson, renderLines, renderTable } from "../../output.ts";
 import type { BrokerSession } from "../broker-session.ts";
+import { mapWithClients } from "../parallel-clients.ts";
 import { badLine, type OffsetRow, type OffsetsFile } from "./offsets-file.ts";
 
 type GroupPlan = Awaited<ReturnType<typeof planGroup>>;
@@ -34,15 +35,14 @@ export async function resetFromFile(session: BrokerSession, file: OffsetsFile, o
   const { namesGroup, mayCreate, dryRun } = options;
   const { client, output, print, warn } = session;
   const { path, rows, skipped } = file;
-  for (const [topic, [first]] of Map.groupBy(rows, (row) => row.topic))
-    await client.retrying(() => client.topics([topic])).catch(addContext(`line ${first!.line} of ${path}: `));
+  await mapWithClients(client, [...Map.groupBy(rows, (row) => row.topic)], (lane, [topic, [first]]) =>
+    lane.retrying(() => lane.topics([topic])).catch(addContext(`line ${first!.line} of ${path}: `)),
+  );
   const bounds = await client.retrying(() => readBounds(client, rows, undefined));
   const fitted = rows.map((row) => ({ ...row, to: fitIntoLog(path, row, bounds) }));
-  const plans: GroupPlan[] = [];
-  for (const [groupId, own] of Map.groupBy(fitted, (row) => row.group))
-    plans.push(
-      await client.retrying(() => planGroup(client, groupId, own, mayCreate)).catch(addContext(`line ${own[0]!.line} of ${path}: `)),
-    );
+  const plans = await mapWithClients(client, [...Map.groupBy(fitted, (row) => row.group)], (lane, [groupId, own]) =>
+    lane.retrying(() => planGroup(lane, groupId, own, mayCreate)).catch(addContext(`line ${own[0]!.line} of ${path}: `)),
+  );
   if (!dryRun) await applyPlans(client, plans);
 
   if (output === "json") {
@@ -98,17 +98,20 @@ async function planGroup(client: KafkaClient, groupId: string, rows: readonly Fi
 }
 
 /**
- * Commits the planned offsets, one consumer group after another, because Kafka's protocol cannot change several atomically. If one group
- * fails, the error names those that have already been changed.
+ * Commits the planned offsets group by group, because Kafka's protocol cannot change several atomically. If one group fails, the error
+ * names those that have been changed.
  */
 async function applyPlans(client: KafkaClient, plans: readonly GroupPlan[]): Promise<void> {
-  const done: string[] = [];
-  for (const { group, partitions } of plans) {
+  const done = new Set<GroupPlan>();
+  await mapWithClients(client, plans, async (lane, plan) => {
+    const { group, partitions } = plan;
     const positions = partitions.map(({ topic, partition, to }) => ({ topic, partition, offset: to }));
-    const progress = done.length === 0 ? "" : `only the first ${done.length} of ${plans.length} groups were reset (${listGroups(done)}): `;
-    await client.retrying(() => writeOffsets(client, group, positions, describeFailure(group.group))).catch(addContext(progress));
-    done.push(spellName(group.group));
-  }
+    await lane.retrying(() => writeOffsets(lane, group, positions, describeFailure(group.group)));
+    done.add(plan);
+  }).catch((error: unknown) => {
+    const names = plans.filter((plan) => done.has(plan)).map(({ group }) => spellName(group.group));
+    addContext(names.length === 0 ? "" : `only ${names.length} of ${plans.length} groups were reset (${listGroups(names)}): `)(error);
+  });
 }
 
 function renderPlan({ group: { group }, created, partitions }: GroupPlan, dryRun: boolean): string {

@@ -2,6 +2,7 @@
  * Copies one schema registry into another, and keeps the schema ids. Each run first compares the two registries, so an interrupted import
  * can simply be run again.
  */
+import { mapAtOnce } from "../../../base/collections/lists.ts";
 import { escapeControls, mistake, nonRetryable, Trouble } from "../../../base/trouble.ts";
 import { GLOBAL_SCOPE } from "../../../protocol/registry-request.ts";
 import { unlessRefused } from "../answers.ts";
@@ -34,6 +35,7 @@ export interface PreparedImport {
   readonly read?: RegistryCopy["versions"];
 }
 
+const WRITES_AT_ONCE = 16;
 const AGAIN = "run the command again, which continues where this one ended";
 
 /** Reads both registries and plans the import, without changing anything. Rejects with an operational error (`Trouble`) if that fails. */
@@ -139,8 +141,20 @@ async function writeChanges({ target, progress }: ImportOptions, plan: ImportPla
     });
     progress(`writing to ${target.name}`, ++done, total);
   };
-  // A registry runs its changes one at a time, so sending several at once would gain little.
-  for (const each of plan.additions) await write(`import version ${each.version} of ${each.subject}`, () => target.importVersion(each));
+  // Writes overlap, but keep the plan's order where it matters. A version waits for the one with the highest id, and for earlier ones of
+  // its subject or id. If it has references, it waits for all earlier versions.
+  const latest = new Map<string | number, Promise<void>>();
+  const highestId = plan.additions.reduce((highest, { id }) => Math.max(highest, id), 0);
+  await mapAtOnce(plan.additions, WRITES_AT_ONCE, (each) => {
+    const earlier = each.references.length > 0 ? [...latest.values()] : [each.subject, each.id, highestId].map((key) => latest.get(key));
+    const writing = Promise.all(earlier).then(() =>
+      write(`import version ${each.version} of ${each.subject}`, () => target.importVersion(each)),
+    );
+    latest.set(each.subject, writing).set(each.id, writing);
+    return writing.then(() => {
+      for (const key of [each.subject, each.id]) if (latest.get(key) === writing) latest.delete(key);
+    });
+  });
   for (const { subject, version } of plan.deletions)
     await write(`delete version ${version} of ${subject}`, () => target.delete(subject, version));
   for (const [scope, config] of plan.configs) await write(`configure ${scope || "the registry"}`, () => target.setConfig(scope, config));
