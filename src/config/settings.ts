@@ -257,7 +257,7 @@ export const KAFKA_MEANINGS: Readonly<Record<string, Meaning>> = {
     "Memory for the keys of the compacted partitions that are being processed, 30 bytes each. At most `catch.up.memory.bytes`. Keys that do not fit wait for the next run.",
   ),
   "log.cleaner.threads": used(
-    "Number of partitions that are compacted at the same time. More threads help if the object store is slow. They share `log.cleaner.dedupe.buffer.size`.",
+    "Number of partitions that are compacted at the same time. Up to 16 small partitions count as one. More threads help if the object store is slow. They share `log.cleaner.dedupe.buffer.size`.",
   ),
   "log.cleaner.delete.retention.ms": used("The default of delete.retention.ms."),
   "log.cleaner.max.compaction.lag.ms": used("The default of max.compaction.lag.ms."),

@@ -4,7 +4,7 @@
  *
  * A partition is due when its dirty (not yet compacted) part is at least `min.cleanable.dirty.ratio` of the log, and has 16 MiB or is six
  * hours old. `segment.bytes` and `segment.ms` lower these two limits. `max.compaction.lag.ms` makes it due in any case. The dirtiest
- * partitions come first, `log.cleaner.threads` at a time. If no ordinary run is due, expired tombstones get a run of their own
+ * partitions come first, `log.cleaner.threads` at a time. Up to 16 small ones count as one, because they mostly wait for the bucket. If no ordinary run is due, expired tombstones get a run of their own
  * (`compaction-notes.ts`).
  *
  * The metadata of old offset ranges may have moved from memory to pages in the bucket. A run reads those ranges too.
@@ -19,6 +19,7 @@
 
 import { assert } from "../../base/assert.ts";
 import { sortInSlices } from "../../base/collections/in-slices.ts";
+import { groupBySize } from "../../base/collections/lists.ts";
 import { type PeriodicOptions, PeriodicTasks } from "../../base/periodic.ts";
 import { TimeSlices } from "../../base/time-slices.ts";
 import { Trouble } from "../../base/trouble.ts";
@@ -38,6 +39,7 @@ import type { Counter, Logger, Metrics } from "../../telemetry/telemetry.ts";
 import { findRangeLimits } from "../merging.ts";
 import type { PageOpener } from "../paging/page-opener.ts";
 import { CompactionNotes } from "./compaction-notes.ts";
+import { measureKeyMap } from "./key-map.ts";
 import { type CompactionPlan, compactPartition, type PartitionCompactionOptions, scanHorizons } from "./partition-compaction.ts";
 
 export interface CompactionOptions extends PartitionCompactionOptions, PeriodicOptions {
@@ -71,6 +73,7 @@ interface Candidate {
   readonly tombstones: "scan" | "expire" | undefined;
   /** The offset up to which a compaction run would compact the partition if it started now. */
   readonly dueEnd: number;
+  readonly isSmall: boolean;
 }
 
 const WORTHWHILE_BYTES = 16 * 1024 * 1024;
@@ -90,6 +93,8 @@ const FEW_RANGES = 16;
  * checking all partitions may take longer than compacting one.
  */
 const LIST_AGAIN_MS = 5_000;
+/** A partition is small if its log has at most these bytes, and its keys need at most its share of a thread's offset map. */
+const SMALL_LOGS = { atOnce: 16, bytes: 1024 * 1024 };
 /** The dirtiest partitions come first, in steps of a tenth. */
 const DIRTY_RANKS = 10;
 
@@ -252,13 +257,16 @@ export class Compaction {
       const due = (await this.#listDueAfterUpload(done.size === 0)).filter(({ stream }) => !done.has(streamKey(stream)));
       if (due.length === 0) return hasMore;
       const listedMs = clock.monotonicMs();
-      const left = due.values();
+      const left = Array.from(groupBySize(due, SMALL_LOGS.atOnce, ({ isSmall }) => (isSmall ? 1 : SMALL_LOGS.atOnce))).values();
+      const compact = async (next: Candidate): Promise<void> => {
+        const key = streamKey(next.stream);
+        done.add(key);
+        if (await this.#takeTurn(next)) hasMore = true;
+        else finishedMs.set(key, clock.monotonicMs());
+      };
       const work = async (): Promise<void> => {
-        for (const next of left) {
-          const key = streamKey(next.stream);
-          done.add(key);
-          if (await this.#takeTurn(next)) hasMore = true;
-          else finishedMs.set(key, clock.monotonicMs());
+        for (const group of left) {
+          await Promise.all(group.map(compact));
           const isOld = clock.monotonicMs() - listedMs >= LIST_AGAIN_MS;
           if (isOld || this.#tasks.isClosed) return;
         }
@@ -270,6 +278,12 @@ export class Compaction {
 
   get #intervalMs(): number {
     return Math.max(this.#options.config.getNumber("log.cleaner.backoff.ms"), 10);
+  }
+
+  /** The memory for offset maps that each of `log.cleaner.threads` has. */
+  get #mapBytes(): number {
+    const { config } = this.#options;
+    return Math.min(config.getNumber("log.cleaner.dedupe.buffer.size"), config.catchUpMemoryBytes) / this.#runsAtOnce;
   }
 
   get #runsAtOnce(): number {
@@ -332,7 +346,10 @@ export class Compaction {
       const dirtyRatio = getDirtyRatio(compactable, compactedEnd, rules.compaction, nowMs, notes.dirtySinceMs);
       const tombstones = findCompacted(all, compactedEnd).length > 0 ? notes.findTombstoneWork(rules.compaction, nowMs) : undefined;
       const dueEnd = Math.max(dirtyRatio === undefined ? 0 : compactable.at(-1)!.endOffset, compactedEnd);
-      if (dirtyRatio !== undefined || tombstones !== undefined) due.push({ topic, stream, notes, dirtyRatio, tombstones, dueEnd });
+      if (dirtyRatio === undefined && tombstones === undefined) continue;
+      const mapBytes = measureKeyMap((all.at(-1)?.endOffset ?? 0) - compactedEnd);
+      const isSmall = sizeOf(all) <= SMALL_LOGS.bytes && SMALL_LOGS.atOnce * mapBytes <= this.#mapBytes;
+      due.push({ topic, stream, notes, dirtyRatio, tombstones, dueEnd, isSmall });
     }
     this.#notes = allNotes;
     this.#dirtyBytes = dirtyBytes;
@@ -447,7 +464,7 @@ export class Compaction {
    * partition by now, or the new records lie above an open transaction.
    */
   async #plan(candidate: Candidate): Promise<CompactionPlan | undefined> {
-    const { partitions, metadata, ranges, topicRules, clock, config, noteCompacted, opener, hold } = this.#options;
+    const { partitions, metadata, ranges, topicRules, clock, noteCompacted, opener, hold } = this.#options;
     const { stream, dirtyRatio, tombstones } = candidate;
     const { topicId, configs } = candidate.topic;
     if (dirtyRatio === undefined && tombstones !== "expire") return undefined;
@@ -496,7 +513,7 @@ export class Compaction {
       deleteRetentionMs: rules.compaction.deleteRetentionMs,
       nowMs,
       latestMs: clock.latestWallMs(),
-      mapBytes: Math.min(config.getNumber("log.cleaner.dedupe.buffer.size"), config.catchUpMemoryBytes) / this.#runsAtOnce,
+      mapBytes: this.#mapBytes / (candidate.isSmall ? SMALL_LOGS.atOnce : 1),
       policy: configs.get("cleanup.policy"),
       limits: findRangeLimits(rules),
       keepsUnchanged: hasPages,

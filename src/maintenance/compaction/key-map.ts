@@ -19,6 +19,9 @@ const PAGES_AT_ONCE = 16;
 /** The maximum load factor of the hash table. Above it, lookups become slow. */
 const MAX_LOAD = 0.8;
 
+/** Returns the memory of an offset map for `keyCount` keys. */
+export const measureKeyMap = (keyCount: number): number => CELL_BYTES * (Math.ceil(keyCount / MAX_LOAD) + 1);
+
 export class KeyMap {
   readonly #tables: KeyTables;
   readonly #secret: Uint8Array;
@@ -32,7 +35,7 @@ export class KeyMap {
    * must have `SECRET_BYTES` random bytes.
    */
   constructor(maxBytes: number, keyCount: number, secret: Uint8Array, tables: KeyTables) {
-    const cellCount = Math.max(16, Math.min(Math.floor(maxBytes / CELL_BYTES), Math.ceil(keyCount / MAX_LOAD) + 1));
+    const cellCount = Math.max(16, Math.floor(Math.min(maxBytes, measureKeyMap(keyCount)) / CELL_BYTES));
     this.#capacity = Math.floor(cellCount * MAX_LOAD);
     this.#table = new Uint8Array(cellCount * CELL_BYTES);
     this.#secret = secret;

@@ -73,6 +73,10 @@ export interface RewriteResult {
  */
 const COPIES = 2;
 
+/** The memory of a scan. A small log needs less, so many of them can be compacted at once. Twice its size allows for blocks that it shares. */
+const measureScan = (ranges: readonly CommittedRange[]): number =>
+  Math.min(SCAN_BYTES, 2 * ranges.reduce((sum, { sizeBytes }) => sum + sizeBytes, 64 * 1024));
+
 export class Rewriter {
   readonly #options: RewriterOptions;
   readonly #scanner: BlockScanner;
@@ -92,7 +96,7 @@ export class Rewriter {
    * read completely.
    */
   async scan(stream: StreamId, ranges: readonly CommittedRange[], job: RunningJob<ScanJob>, signal: AbortSignal): Promise<number> {
-    const lease = await this.#options.budget.acquire(SCAN_BYTES, signal);
+    const lease = await this.#options.budget.acquire(measureScan(ranges), signal);
     let whole = 0;
     try {
       for await (const { block, isLast } of this.#scanner.scan(stream, ranges, signal)) {
@@ -121,7 +125,7 @@ export class Rewriter {
     const { budget, objectBytes, buffers } = this.#options;
     // A small partition reserves only as much memory as its size requires, which leaves the rest of the shared budget to uploads.
     const logBytes = ranges.reduce((sum, range) => sum + range.sizeBytes, 0);
-    const bufferBytes = SCAN_BYTES + COPIES * Math.min(objectBytes, logBytes);
+    const bufferBytes = measureScan(ranges) + COPIES * Math.min(objectBytes, logBytes);
     const lease = await budget.acquire(bufferBytes, signal);
     const total = { readBytes: 0, writtenBytes: 0, objectCount: 0, bufferBytes };
     try {

@@ -76,8 +76,11 @@ test("a partition whose last stable offset stands where the last run ended is pa
   expect(api.logger.events.filter(({ event }) => event.startsWith("compaction."))).toEqual([]);
 });
 
-test("log.cleaner.threads partitions are worked on at the same time, and each once", async () => {
-  const { api, options } = openDue(5, { "log.cleaner.threads": "2" });
+test.each([
+  ["log.cleaner.threads partitions", 5, "2", LARGE, [2, 2, 1]],
+  ["16 small partitions for each thread", 20, "1", { ...LARGE, sizeBytes: 1048576 }, [16, 4]],
+])("%s are worked on at the same time, and each once", async (_, count, threads, range, rounds) => {
+  const { api, options } = openDue(count, { "log.cleaner.threads": threads }, [range], { "segment.bytes": "1048576" });
   const waiting: (() => void)[] = [];
   const opened: number[] = [];
   const partitions = Object.create(api.partitions, {
@@ -91,14 +94,14 @@ test("log.cleaner.threads partitions are worked on at the same time, and each on
   });
   const compaction = new Compaction({ ...options, partitions });
   const run = compaction.run();
-  for (const atOnce of [2, 2, 1]) {
+  for (const atOnce of rounds) {
     await api.clock.endTurn();
     expect(waiting).toHaveLength(atOnce);
     for (const go of waiting.splice(0)) go();
   }
   await run;
   compaction.close();
-  expect(opened.toSorted()).toEqual([0, 1, 2, 3, 4]);
+  expect(opened.toSorted((left, right) => left - right)).toEqual([...Array(count).keys()]);
 });
 
 test("many small ranges wait for their merge, but not beyond segment.ms, max.compaction.lag.ms or a small segment size", async () => {
