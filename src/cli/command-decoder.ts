@@ -18,10 +18,13 @@ export function openCommandDecoder(): SchemaDecoder {
     if (event !== "decoder.unconfined" && event !== "decoder.bug") return;
     writeLine(2, `weir: ${message} (${event})${fields.stack === undefined ? "" : ` ${JSON.stringify(fields.stack)}`}`);
   };
-  return openSchemaDecoder({
-    limits: { timeoutMs: DEFAULT_DECODER_TIMEOUT_MS, memoryBytes: DEFAULT_DECODER_MEMORY_BYTES, areSettings: false },
-    clock: new SystemClock(),
-    logger: { warn: tell, error: tell },
-    metrics: { counter: () => ({ add: ignore }), histogram: () => ({ observe: ignore }), observedGauge: ignore },
-  });
+  return openSchemaDecoder(
+    {
+      limits: { timeoutMs: DEFAULT_DECODER_TIMEOUT_MS, memoryBytes: DEFAULT_DECODER_MEMORY_BYTES, areSettings: false },
+      clock: new SystemClock(),
+      logger: { warn: tell, error: tell },
+      metrics: { counter: () => ({ add: ignore }), histogram: () => ({ observe: ignore }), observedGauge: ignore },
+    },
+    true,
+  );
 }

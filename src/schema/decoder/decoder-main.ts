@@ -8,9 +8,9 @@ import { type ChildLimits, encodeAnswer } from "./frames.ts";
 
 const loadOwnFormats = async (): Promise<Formats> => (await import("./formats.ts")).FORMATS;
 
-export function runDecoder(loadFormats = loadOwnFormats): Promise<never> {
+export function runDecoder(loadFormats = loadOwnFormats, keepsPriority = false): Promise<never> {
   const loadRunner = async () => new FormatRunner(await loadFormats(), new SystemClock(), writeToParent);
-  return serveRequests({ name: "weir-decoder", keepsPriority: false }, loadRunner);
+  return serveRequests({ name: "weir-decoder", keepsPriority }, loadRunner);
 }
 
 /**

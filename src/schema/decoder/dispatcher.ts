@@ -14,7 +14,7 @@ import { type ConfinedProcess, CRASHES, type ProcessListener } from "../../machi
 import { Watchdog } from "../../machine/watchdog.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import { type DecoderMetrics, declareDecoderMetrics } from "./decoder-metrics.ts";
-import { type Answer, AnswerReader, type ChildLimits, MAX_MESSAGE_BYTES } from "./frames.ts";
+import { type Answer, AnswerReader, type ChildLimits, isStepwise, MAX_MESSAGE_BYTES } from "./frames.ts";
 import type { Job } from "./job.ts";
 import { JobQueue } from "./job-queue.ts";
 
@@ -62,8 +62,8 @@ interface Running {
   readonly job: Job;
   readonly child: Child;
   /**
-   * The process's CPU time at the start of the request. It is undefined for the check of a produced batch. Such a job has only one input,
-   * and reading /proc would cost more than checking a small batch.
+   * The process's CPU time at the start of the request. It is undefined for a job with one record or one batch, because reading /proc
+   * would cost more than the job.
    */
   readonly startProcessorMs: number | undefined;
 }
@@ -138,7 +138,7 @@ export class Dispatcher {
       if (job.isSettled) continue;
       job.sinceMs = this.#nowMs();
       child.requestCount += 1;
-      const startProcessorMs = job.task.verb === "check" ? undefined : (child.process.readProcessorMs() ?? this.#nowMs());
+      const startProcessorMs = job.recordCount === 1 ? undefined : (child.process.readProcessorMs() ?? this.#nowMs());
       this.#running = { job, child, startProcessorMs };
       child.watchdog.beginStep(startProcessorMs);
       child.process.write(job.beginRequest());
@@ -326,7 +326,9 @@ export class Dispatcher {
     const exceeded = child.watchdog.check(timeoutMs, memoryBytes, this.#nowMs());
     if (exceeded === "time") {
       this.#stop();
-      this.#refuse(job, `${timeoutMs} ms of processor time`, "schema.decoder.timeout.ms", "time");
+      if (isStepwise(job.task, child.requestCount))
+        this.#refuse(job, `${timeoutMs} ms of processor time`, "schema.decoder.timeout.ms", "time");
+      else this.#suspect = job;
     } else if (exceeded === "memory") {
       this.#exceedMemory("resident memory");
     } else if (job.sinceMs < overdueMs) {

@@ -10,6 +10,7 @@ import {
   decodeSource,
   encodeAnswer,
   hasRecords,
+  isStepwise,
   MAX_LIST_BYTES,
   MAX_VALUE_BYTES,
   type Task,
@@ -27,6 +28,8 @@ interface Parsed {
  * other jobs can run.
  */
 const SLICE_MS = 50;
+/** The most bytes of answers that wait for a write. */
+const UNSENT_BYTES = 64 * 1024;
 const MAX_CACHED_SCHEMAS = 256;
 /** The size limit of the cache, in characters of schema text. A parsed schema can be 70 times larger. */
 const MAX_CACHED_CHARACTERS = 2 * 1024 ** 2;
@@ -41,6 +44,8 @@ export class FormatRunner {
   readonly #write: (answer: Buffer) => void;
   /** The parsed schemas, by their whole source. */
   readonly #cache = new LruCache<Parsed>(MAX_CACHED_CHARACTERS, { maxEntries: MAX_CACHED_SCHEMAS });
+  #requestCount = 0;
+  readonly #unsent = { answers: [] as Buffer[], bytes: 0, limitBytes: 0 };
 
   constructor(formats: Formats, clock: Pick<Clock, "monotonicMs">, write: (answer: Buffer) => void) {
     this.#formats = formats;
@@ -50,6 +55,25 @@ export class FormatRunner {
 
   run(request: Buffer): void {
     const { task, schemas, records } = decodeRequest(request);
+    this.#unsent.limitBytes = isStepwise(task, ++this.#requestCount) ? 0 : UNSENT_BYTES;
+    this.#runSteps(task, schemas, records);
+    this.#flush();
+  }
+
+  #answer(answer: Buffer): void {
+    const unsent = this.#unsent;
+    unsent.answers.push(answer);
+    unsent.bytes += answer.length;
+    if (unsent.bytes > unsent.limitBytes) this.#flush();
+  }
+
+  #flush(): void {
+    const answers = this.#unsent.answers.splice(0);
+    this.#unsent.bytes = 0;
+    if (answers.length > 0) this.#write(answers.length === 1 ? answers[0]! : Buffer.concat(answers));
+  }
+
+  #runSteps(task: Task, schemas: readonly string[], records: readonly Buffer[]): void {
     const parsed: Parsed[] = [];
     for (const source of schemas) {
       if (!this.#step("parsed", () => void parsed.push(this.#parse(source)))) return;
@@ -58,7 +82,7 @@ export class FormatRunner {
     const inputs = hasRecords(task) ? records : [Buffer.alloc(0)];
     for (const [index, record] of inputs.entries()) {
       if (index > 0 && this.#clock.monotonicMs() - startMs > SLICE_MS) {
-        this.#write(encodeAnswer("paused"));
+        this.#answer(encodeAnswer("paused"));
         return;
       }
       this.#step("value", () => perform(task, parsed, record));
@@ -71,10 +95,10 @@ export class FormatRunner {
     try {
       answer = encodeAnswer(kind, work());
     } catch (error) {
-      this.#write(encodeFailure(error));
+      this.#answer(encodeFailure(error));
       return false;
     }
-    this.#write(answer);
+    this.#answer(answer);
     return true;
   }
 

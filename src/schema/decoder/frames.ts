@@ -16,7 +16,8 @@
  * | exhausted | nothing; an allocation has failed |
  * | paused | nothing; the other records of the request were not converted |
  *
- * Each step has its own answer. So the parent knows which schema or record is at fault when it must kill the child.
+ * Each step has its own answer. So the parent knows which schema or record is at fault when it must kill the child. `isStepwise` has the
+ * one exception.
  */
 import { frame, LENGTH_BYTES, type Message, MessageReader } from "../../machine/child-frames.ts";
 import { MAX_DECODED_BYTES } from "../limits.ts";
@@ -58,6 +59,12 @@ export type Task =
 
 export const countSchemas = (task: Task): number => (task.verb === "check" ? task.ids.length : task.verb === "compare" ? 2 : 1);
 export const hasRecords = ({ verb }: Task): boolean => verb === "decode" || verb === "encode" || verb === "check";
+
+/**
+ * Whether the child writes each answer at once. A write for each record would cost several times its conversion. So records are answered
+ * together, except in a process's first request. A job that exceeds a limit in another request is repeated in a new process.
+ */
+export const isStepwise = ({ verb }: Task, requestCount: number): boolean => requestCount === 1 || (verb !== "decode" && verb !== "encode");
 
 const ANSWER_KINDS = ["ready", "parsed", "value", "invalid", "bug", "exhausted", "paused"] as const;
 export type AnswerKind = (typeof ANSWER_KINDS)[number];

@@ -55,6 +55,10 @@ export class Job<Value = unknown> {
     this.inputBytes = [...order.schemas, ...order.records].reduce((sum, input) => sum + input.length, 0);
   }
 
+  get recordCount(): number {
+    return this.#order.records.length;
+  }
+
   get isParsing(): boolean {
     return this.#parsedCount < this.#order.schemas.length;
   }

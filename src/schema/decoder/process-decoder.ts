@@ -18,17 +18,18 @@ import {
   type TagChange,
 } from "../schema.ts";
 import type { Converted, SchemaDecoder } from "../schema-decoder.ts";
-import { DECODER_SUBCOMMAND } from "./decoder-subcommand.ts";
+import { DECODER_SUBCOMMAND, KEEP_PRIORITY_FLAG } from "./decoder-subcommand.ts";
 import { type DecoderParts, Dispatcher } from "./dispatcher.ts";
 import { encodeSource, MAX_LIST_BYTES, type Task } from "./frames.ts";
 import { Job, type RecordInput } from "./job.ts";
 import { RecentRefusals } from "./recent-refusals.ts";
 
 /** Creates the schema decoder. Its child process starts at the first call of one of its methods. */
-export function openSchemaDecoder(parts: Omit<DecoderParts, "start">): SchemaDecoder {
+export function openSchemaDecoder(parts: Omit<DecoderParts, "start">, keepsPriority = false): SchemaDecoder {
   return new ProcessDecoder({
     ...parts,
-    start: (listener) => startConfinedProcess([...listRunningProgram(), DECODER_SUBCOMMAND], listener),
+    start: (listener) =>
+      startConfinedProcess([...listRunningProgram(), DECODER_SUBCOMMAND, ...(keepsPriority ? [KEEP_PRIORITY_FLAG] : [])], listener),
   });
 }
 

@@ -178,6 +178,18 @@ test("only a guilty record has a problem, and it is not tried again", async () =
   expect(child().requests.flat()).not.toContain("slow");
 });
 
+test("a request whose answers come together blames no record, and is repeated in a new process", async () => {
+  const { say, print, decode, compute } = open();
+  void print("earlier");
+  say("ready", "parsed", "value E");
+  const decoded = decode("a", "slow", "b");
+  await compute(TIMEOUT_MS + 10);
+  say("ready", "parsed", "value A");
+  await compute(TIMEOUT_MS + 10);
+  say("ready", "parsed", "value B");
+  expect(await decoded).toEqual([{ value: "A" }, { problem: `Decoding the record ${TOO_SLOW}` }, { value: "B" }]);
+});
+
 test("a batch ends after three guilty records, or after three time limits", async () => {
   const { children, say, decode, compute } = open();
   const skipped = { problem: expect.stringMatching(/^The record was skipped/) };

@@ -92,3 +92,15 @@ test("a request pauses after its turn, and any other exception is reported as a 
   runner.run(Buffer.concat(request).subarray(LENGTH_BYTES));
   expect(kinds).toEqual(["parsed", "bug", "value", "value", "paused"]);
 });
+
+test("only a process's first request has a write for each record", () => {
+  let writes = 0;
+  const runner = new FormatRunner({ AVRO: makeStandInFormat() }, { monotonicMs: () => 0 }, () => writes++);
+  const request = Buffer.concat(encodeRequest({ verb: "decode" }, [encodeSource(source("a"))], toPayloads("a", "b", "c")));
+  const run = () => {
+    writes = 0;
+    runner.run(request.subarray(LENGTH_BYTES));
+    return writes;
+  };
+  expect([run(), run()]).toEqual([4, 1]);
+});
