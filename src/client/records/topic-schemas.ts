@@ -28,7 +28,8 @@ export interface WrittenTopic {
 }
 
 export interface SchemaAccess {
-  readonly registry: Pick<RegistryClient, "readVersion">;
+  /** It is undefined if the cluster is known to have no subjects. */
+  readonly registry: Pick<RegistryClient, "readVersion"> | undefined;
   getCodec(): Pick<RecordCodec, "openEncoder">;
   readonly clock: Pick<Clock, "schedule">;
 }
@@ -145,6 +146,7 @@ export class TopicSchemas {
   /** Returns undefined if the subject does not exist, or if there is no registry that this user may ask. */
   async #lookUp(part: RecordPart, subject: string, isForced: boolean) {
     const { registry, clock } = this.#access;
+    if (registry === undefined) return undefined;
     const reading = registry.readVersion(subject, "latest");
     if (isForced) return unlessRefused(reading, 404);
     const asking = unlessTrouble(unlessRefused(reading, 403, 404), "no-registry").catch(keepTrouble);

@@ -53,15 +53,17 @@ export function admit(services: ConsoleServices, logins: Logins, closed: AbortSi
 
     const who = login.by === "nothing" ? hostOf(login.remoteAddress) : login.principal;
     const leave = (isSession ? sessionRequests : requests).take(who);
+    const isWrite = request.method === "POST" && RECORDS_PATH.test(path);
     const ended = new LinkedController(request.signal);
     try {
-      const maxBytes = isSession ? LOGIN_BODY_BYTES : RECORDS_PATH.test(path) ? recordsBytes : BODY_BYTES;
+      const maxBytes = isSession ? LOGIN_BODY_BYTES : isWrite ? recordsBytes : BODY_BYTES;
       const body = await readBody(request, { clock, maxBytes, memory: isSession ? undefined : login.memory });
       if (request.method === "GET" && !isSession && !READS_OF_RECORDS.test(path))
         await login.memory.reserve("listing", estimateListing(services.metadata.image));
       await waitBeforeStep(clock, body?.length ?? 0);
       const { url, method, headers } = request;
-      context.req.raw = new Request(url, { method, headers, body, signal: ended.signal });
+      if (isWrite) context.set("recordsBody", body ?? new Uint8Array());
+      else context.req.raw = new Request(url, { method, headers, body, signal: ended.signal });
       await next();
     } finally {
       leave();

@@ -1,5 +1,6 @@
 /** Reads the body of an HTTP request, with limits on size and time. */
 import type { Clock } from "../../base/clock.ts";
+import { withDeadline } from "../../base/waits/deadline.ts";
 import { ApiProblem } from "../api/problems.ts";
 import { GrowingBytes } from "./growing-bytes.ts";
 import { MemoryFull, type RequestMemory } from "./http-memory.ts";
@@ -7,6 +8,7 @@ import { MemoryFull, type RequestMemory } from "./http-memory.ts";
 /** The time that a request body may take to arrive. The limit grows by one second for each BYTES_PER_SECOND bytes that have arrived. */
 const GRACE_MS = 10_000;
 const BYTES_PER_SECOND = 64 * 1024;
+const SMALL_BYTES = 16 * 1024;
 export const READS_PER_ITERATION = 256;
 
 /** The copies of a body on its way to a Kafka handler: its text, its values, the batch, and the request at both ends of the pipe. */
@@ -29,7 +31,7 @@ function countObjects(body: Buffer): number {
 
 /** Returns the size of the query and of Weir's headers, from which each record of a body may get a key and headers. */
 function measureShared({ url, headers }: Request): number {
-  let bytes = new URL(url).search.length;
+  let bytes = url.includes("?") ? url.length - url.indexOf("?") : 0;
   for (const [name, value] of headers) if (name.startsWith("weir-")) bytes += name.length + value.length;
   return bytes;
 }
@@ -42,8 +44,28 @@ export interface BodyBounds {
 }
 
 /** Reads the whole body. Rejects with an ApiProblem if the body is too large, too slow or incomplete, or with MemoryFull. */
-export async function readBody(request: Request, { clock, maxBytes, memory }: BodyBounds): Promise<Uint8Array | null> {
-  const { body, headers } = request;
+export async function readBody(request: Request, bounds: BodyBounds): Promise<Uint8Array | null> {
+  const { headers } = request;
+  const lengthBytes = headers.has("transfer-encoding") ? 0 : Number(headers.get("content-length"));
+  const isSmall = lengthBytes > 0 && lengthBytes <= Math.min(SMALL_BYTES, bounds.maxBytes);
+  const whole = await (isSmall ? readAtOnce(request, lengthBytes, bounds) : readInChunks(request, bounds));
+  if (whole !== null) await bounds.memory?.reserve("body", estimateWork(whole.length, countObjects(whole), measureShared(request)));
+  return whole;
+}
+
+const tooSlow = (): ApiProblem =>
+  new ApiProblem(408, "body-too-slow", `the request body arrived at less than ${BYTES_PER_SECOND} bytes per second`);
+const incomplete = (): ApiProblem => new ApiProblem(400, "body-incomplete", "the connection closed before the request body was complete");
+
+/** A stream would cost more than all other work on a small body. */
+async function readAtOnce(request: Request, lengthBytes: number, { clock, memory }: BodyBounds): Promise<Buffer> {
+  memory?.addBody(lengthBytes);
+  const bytes = await withDeadline(clock, GRACE_MS, request.arrayBuffer().catch(incomplete), tooSlow);
+  if (bytes instanceof ApiProblem) throw bytes;
+  return Buffer.from(bytes);
+}
+
+async function readInChunks({ body, headers }: Request, { clock, maxBytes, memory }: BodyBounds): Promise<Buffer | null> {
   if (body === null) return null;
   let charged = 0;
   const admit = (bytes: number): void => {
@@ -83,14 +105,10 @@ export async function readBody(request: Request, { clock, maxBytes, memory }: Bo
     }
   } catch (error) {
     stop();
-    throw error instanceof ApiProblem || error instanceof MemoryFull
-      ? error
-      : new ApiProblem(400, "body-incomplete", "the connection closed before the request body was complete");
+    throw error instanceof ApiProblem || error instanceof MemoryFull ? error : incomplete();
   } finally {
     timer.cancel();
   }
-  if (isLate) throw new ApiProblem(408, "body-too-slow", `the request body arrived at less than ${BYTES_PER_SECOND} bytes per second`);
-  const whole = bytes.take();
-  await memory?.reserve("body", estimateWork(whole.length, countObjects(whole), measureShared(request)));
-  return whole;
+  if (isLate) throw tooSlow();
+  return bytes.take();
 }

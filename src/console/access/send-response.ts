@@ -22,7 +22,14 @@ const isLive = ({ headers }: Response): boolean =>
  * large response to a read has no room. The response to a change is always sent, because it has the outcome.
  */
 export async function sendResponse({ method, signal }: Request, response: Response, memory: RequestMemory): Promise<Response> {
-  const reader = response.body?.getReader();
+  const isRead = method === "GET" || method === "HEAD";
+  // The response to a change is taken whole, which costs far less than a stream.
+  const whole = isRead || isLive(response) ? undefined : await response.bytes();
+  if (whole !== undefined && whole.length <= FREE_BYTES) {
+    memory.close();
+    return new Response(whole.length === 0 ? null : whole, response);
+  }
+  const reader = (whole === undefined ? response : new Response(whole)).body?.getReader();
   const read = async (): Promise<Uint8Array | undefined> => (await reader?.read())?.value;
   const cancel = (): void => void reader?.cancel().catch(() => {});
   if (reader === undefined || (isLive(response) && method === "HEAD")) {
@@ -45,7 +52,7 @@ export async function sendResponse({ method, signal }: Request, response: Respon
     chunks.push(chunk);
     sizeBytes += chunk.length;
     memory.holdResponse(sizeBytes);
-    if (method === "GET" || method === "HEAD") memory.expectRoomForResponse();
+    if (isRead) memory.expectRoomForResponse();
   }
   if (sizeBytes > FREE_BYTES && method !== "HEAD") {
     const forget = (): void => void chunks.splice(0);

@@ -1,4 +1,5 @@
 /** The router that all parts of the HTTP API use, the context of a request, and the shared request and response schemas. */
+
 import { OpenAPIHono, z } from "@hono/zod-openapi";
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import { TOPIC_NAME_RULE, TOPIC_NAME_SYNTAX } from "../../config/topics/topic-names.ts";
@@ -16,10 +17,12 @@ export interface ApiEnv {
   readonly Variables: {
     readonly services: ConsoleServices;
     readonly user: HttpUser;
-    /** A Kafka client that acts as the user. It is closed when the route returns. */
+    /** A Kafka client that acts as the user. It may be used until the route returns. */
     readonly kafka: KafkaClient;
     /** Opens a client for a response that is streamed after the route has returned. The client is closed when `signal` aborts. */
     readonly openKafka: (signal: AbortSignal) => KafkaClient;
+    /** The body of a request that writes records. Other routes read theirs from the request. */
+    readonly recordsBody?: Uint8Array | undefined;
   };
 }
 

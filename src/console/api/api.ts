@@ -1,6 +1,5 @@
 /** The HTTP API under /api/v1. Its OpenAPI document is generated from its routes. */
 import type { MiddlewareHandler } from "hono";
-import { LinkedController } from "../../base/waits/linked-controller.ts";
 import { readConsoleUrl } from "../../config/security/console-url.ts";
 import type { Logins } from "../access/logins.ts";
 import type { ConsoleServices } from "../console-services.ts";
@@ -95,11 +94,13 @@ function refuseOtherMethods({ router }: ApiRouter, method: string, path: string)
 function openUserClient(services: ConsoleServices): MiddlewareHandler<ApiEnv> {
   const userClients = new UserClients({ ...services, nodeId: services.config.nodeId });
   return async (context, next) => {
-    const openKafka = (signal: AbortSignal) => userClients.openClient(context.var.user, signal);
-    using returned = new LinkedController(context.req.raw.signal);
+    const [user, { signal }] = [context.get("user"), context.req.raw];
+    const openKafka = (ended: AbortSignal) => userClients.openClient(user, ended);
+    // A write leaves no Kafka request open, so its client can serve the next one.
+    using own = userClients.borrowClient(user, signal, context.get("recordsBody") !== undefined);
     context.set("services", services);
     context.set("openKafka", openKafka);
-    context.set("kafka", openKafka(returned.signal));
+    context.set("kafka", own.kafka);
     await next();
   };
 }

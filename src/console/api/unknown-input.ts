@@ -28,7 +28,7 @@ export function refuseUnknownInput({ request }: Pick<RouteConfig, "request">): M
       if (name.startsWith("weir-") && !name.startsWith(RECORD_HEADER_PREFIX) && !headers.includes(name))
         throw unknown("header", name, [...headers, `${RECORD_HEADER_PREFIX}NAME`]);
     }
-    if (raw.body !== null && (json !== undefined || request?.body === undefined)) {
+    if ((json !== undefined || request?.body === undefined) && raw.body !== null) {
       const body = checkBody(new Uint8Array(await raw.arrayBuffer()), json?.schema);
       context.req.raw = new Request(raw.url, { method: raw.method, headers: raw.headers, signal: raw.signal, body });
     }

@@ -19,6 +19,7 @@ import type { ConsoleServices } from "../console-services.ts";
 import type { HttpCaller } from "../http-authenticator.ts";
 import type { HttpHandler } from "../http-listener.ts";
 import { UserClients } from "../users/user-clients.ts";
+import { UserFacts } from "../users/user-facts.ts";
 import { addMetadataRoutes, type ProxyEnv, V3_ROOTS } from "./metadata-routes.ts";
 import { produceStream, type StreamBounds } from "./produce-stream.ts";
 import { produceV2 } from "./produce-v2.ts";
@@ -29,6 +30,7 @@ import { refuseStoredMode } from "./stored-mode.ts";
 import { readTopicName } from "./topic-names.ts";
 
 const MAX_QUEUE_WAIT_MS = 9000;
+const REQUEST_ENDED = new DOMException("the request has ended", "AbortError");
 const NO_CONSUMERS =
   "Weir does not offer the consumer routes of the REST Proxy: use a Kafka client, or GET /api/v1/topics/TOPIC/records with its cursor";
 const NO_ROUTE =
@@ -52,6 +54,7 @@ export function makeProxyApp(services: ConsoleServices, parts: LoginParts, stopG
   const foreignPages = new ForeignPages(config, parts.listener, "the REST Proxy API");
   const userClients = new UserClients({ ...services, nodeId: config.nodeId });
   const limits = new RecordLimits(clock);
+  const facts = new UserFacts(services);
   const maxBytes = getRecordsBodyBytes(config);
   const open = new UserLimiter("open requests to the REST Proxy API", { each: 2048, all: 4096 });
   const running = new UserLimiter("running requests to the REST Proxy API", { each: 128, all: 512 });
@@ -64,9 +67,11 @@ export function makeProxyApp(services: ConsoleServices, parts: LoginParts, stopG
     const who = user.by === "nothing" ? hostOf(user.remoteAddress) : user.principal;
     if (request.method === "POST") refuseStoredMode(services.metadata.image);
     const places = [open.take(who)];
-    const ended = new AbortController();
+    const ended = new LinkedController(request.signal);
+    const borrowed = userClients.borrowClient(user, ended.signal, request.method === "POST");
     const onEnd = (): void => {
-      ended.abort();
+      // A reason saves the runtime from making an exception.
+      ended.abort(REQUEST_ENDED);
       for (const giveBack of places.splice(0)) giveBack();
     };
     const takeTurn = async (): Promise<void> => void places.push(await running.wait(who, clock, MAX_QUEUE_WAIT_MS));
@@ -75,7 +80,8 @@ export function makeProxyApp(services: ConsoleServices, parts: LoginParts, stopG
       services,
       limits,
       user,
-      kafka: userClients.openClient(user, new LinkedController(ended.signal, request.signal).signal),
+      facts,
+      kafka: borrowed.kafka,
       async readBody() {
         const body = (await readBody(request, { clock, maxBytes, memory: user.memory })) ?? new Uint8Array();
         await takeTurn();
@@ -88,8 +94,8 @@ export function makeProxyApp(services: ConsoleServices, parts: LoginParts, stopG
         // A stopping broker waits for the stream, so that records that are already being written get their delivery reports.
         places.push(stopGate.hold());
         isStream = true;
-        request.signal.addEventListener("abort", onEnd, { signal: ended.signal });
-        if (request.signal.aborted) onEnd();
+        ended.signal.addEventListener("abort", onEnd);
+        if (ended.signal.aborted) onEnd();
         return { maxRecordBytes: maxBytes, signal: new LinkedController(stopGate.closed, ended.signal).signal, onEnd };
       },
     };
@@ -97,6 +103,8 @@ export function makeProxyApp(services: ConsoleServices, parts: LoginParts, stopG
       if (request.method !== "POST") await takeTurn();
       return await routes.fetch(request, call);
     } finally {
+      // A stream keeps its client until it ends, which closes the client.
+      if (!isStream) borrowed[Symbol.dispose]();
       if (!isStream) onEnd();
     }
   }

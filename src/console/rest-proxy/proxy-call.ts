@@ -9,11 +9,13 @@ import { MAX_RECORDS } from "../api/records/record-schemas.ts";
 import { RecordWriter } from "../api/records/write-records.ts";
 import type { ConsoleServices } from "../console-services.ts";
 import type { HttpUser } from "../users/http-user.ts";
+import type { UserFacts } from "../users/user-facts.ts";
 import { ProxyCodes, ProxyError, toProxyError } from "./proxy-errors.ts";
 
 export interface ProxyCall {
   readonly services: ConsoleServices;
   readonly limits: RecordLimits;
+  readonly facts: UserFacts;
   readonly user: HttpUser;
   /** A Kafka client that acts as the user. */
   readonly kafka: KafkaClient;
@@ -61,8 +63,8 @@ const NOT_SENT = new ProxyError(ProxyCodes.RETRIABLE, "the record was not sent, 
  * Returns the metadata of the topic to produce to. A missing topic is created if `auto.create.topics.enable` and the ACLs allow that, as
  * for a Kafka producer.
  */
-export async function openTopic({ kafka }: ProxyCall, name: string): Promise<TopicInfo> {
-  return (await kafka.retrying(() => kafka.topics([name], true)))[0]!;
+export function openTopic({ kafka, facts, user }: ProxyCall, name: string): Promise<TopicInfo> {
+  return facts.recall(user, `topic ${name}`, async () => (await kafka.retrying(() => kafka.topics([name], true)))[0]!);
 }
 
 export function findPartitionError({ name, partitions }: TopicInfo, partition: number | undefined): ProxyError | undefined {

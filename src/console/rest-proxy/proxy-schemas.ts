@@ -11,6 +11,7 @@ import { askAsUser } from "../api/schemas/user-registry.ts";
 import { rewriteKey } from "./key-json.ts";
 import type { ProxyCall } from "./proxy-call.ts";
 import { invalid, ProxyCodes, ProxyError } from "./proxy-errors.ts";
+import { shareEncoder } from "./shared-encoder.ts";
 import type { NamedTopic } from "./topic-names.ts";
 
 /** The registry's type for each format that has schemas. */
@@ -45,29 +46,50 @@ export interface FoundSchema {
   readonly version: number | undefined;
   readonly id: number;
   readonly source: SchemaSource;
+  readonly encode: ReturnType<typeof shareEncoder>;
 }
 
 export const toFormat = (type: SchemaType): string => (type === "JSON" ? "JSONSCHEMA" : type);
 
+function openEncoder(services: ProxyCall["services"], part: RecordPart, source: SchemaSource): FoundSchema["encode"] {
+  // The defaults of a JSON Schema are not filled into a key. They would change its bytes, and so move it to another partition than its
+  // earlier records. Confluent's REST Proxy also reorders the properties, so defaults alone would not give its bytes.
+  const dialect = part === "key" && source.type === "JSON" ? undefined : "rest-proxy";
+  return shareEncoder((texts) => services.getSchemaDecoder().encode(source, texts, undefined, dialect));
+}
+
 export class ProxySchemas {
   readonly #call: ProxyCall;
   readonly #topic: string;
+  readonly #storedName: string;
   readonly #registry: RegistryClient;
   readonly #schemas: SchemaCache;
 
   constructor(call: ProxyCall, { topic, storedName }: NamedTopic) {
     this.#call = call;
     this.#topic = topic;
+    this.#storedName = storedName;
     this.#registry = new RegistryClient(askAsUser(call, topic === storedName));
     this.#schemas = new SchemaCache(this.#registry);
   }
 
-  async find(named: NamedSchema): Promise<FoundSchema> {
+  find(named: NamedSchema): Promise<FoundSchema> {
+    // An id or a text always means the same schema. A version does not, because the subject can get a newer one, or begin again.
+    if ((named.id ?? named.text) === undefined) return this.#find(named);
+    return this.#recall(named, () => this.#find(named));
+  }
+
+  #recall<Fact>(asked: object, read: () => Promise<Fact>): Promise<Fact> {
+    return this.#call.facts.recall(this.#call.user, `schema ${JSON.stringify([this.#topic, this.#storedName, asked])}`, read);
+  }
+
+  async #find(named: NamedSchema): Promise<FoundSchema> {
     try {
       const subject = named.subject ?? (await this.#nameSubject(named));
       const { id, version } = await this.#findId(named, subject);
       const { source } = await this.#schemas.read(id, subject);
-      if ((named.type ?? source.type) === source.type) return { part: named.part, subject, version, id, source };
+      if ((named.type ?? source.type) === source.type)
+        return { part: named.part, subject, version, id, source, encode: openEncoder(this.#call.services, named.part, source) };
       throw new ProxyError(ProxyCodes.INVALID_SCHEMA, `schema ${id} is ${toFormat(source.type)}, and not ${toFormat(named.type!)}`);
     } catch (error) {
       const status = error instanceof RegistryRefusal ? error.status : undefined;
@@ -81,16 +103,17 @@ export class ProxySchemas {
 
   /** Returns the version under which the subject has this schema, or undefined if the subject does not have it. */
   async findVersion({ subject, version, id }: FoundSchema): Promise<number | undefined> {
-    return version ?? (await this.#registry.lookUp(subject, await this.#registry.readSchema(id, subject)))?.version;
+    const lookUp = async () => (await this.#registry.lookUp(subject, await this.#registry.readSchema(id, subject)))?.version;
+    return version ?? (await this.#recall({ subject, id }, lookUp)) ?? lookUp();
   }
 
   /** Encodes each JSON text with the schema. If a text does not fit, its result is an error whose message begins with its `name`. */
-  async encode({ part, id, source }: FoundSchema, inputs: readonly { text: string; name: string }[]): Promise<(Uint8Array | ProxyError)[]> {
+  async encode(
+    { part, id, source, encode }: FoundSchema,
+    inputs: readonly { text: string; name: string }[],
+  ): Promise<(Uint8Array | ProxyError)[]> {
     const outputs: (Uint8Array | ProxyError)[] = [];
     const isJsonKey = part === "key" && source.type === "JSON";
-    // The defaults of a JSON Schema are not filled into a key. They would change its bytes, and so move it to another partition than its
-    // earlier records. Confluent's REST Proxy also reorders the properties, so defaults alone would not give its bytes.
-    const dialect = isJsonKey ? undefined : "rest-proxy";
     while (outputs.length < inputs.length) {
       const some: { text: string; name: string }[] = [];
       let characters = 0;
@@ -100,7 +123,7 @@ export class ProxySchemas {
         if (characters >= CHARACTERS_AT_ONCE) break;
       }
       const texts = some.map(({ text }) => text);
-      const results = await this.#call.services.getSchemaDecoder().encode(source, texts, undefined, dialect);
+      const results = await encode(texts);
       if (isJsonKey) await waitBeforeStep(this.#call.services.clock, characters);
       let growthBytes = 0;
       for (const [at, result] of results.entries()) {

@@ -4,10 +4,12 @@
  * serve HTTP requests for the whole cluster.
  */
 import { readAddressedNode, toHttpUserAddress } from "../../api/http-user-addresses.ts";
-import type { Clock } from "../../base/clock.ts";
+import type { Clock, TimerHandle } from "../../base/clock.ts";
+import { LruCache } from "../../base/collections/lru-cache.ts";
 import type { Random } from "../../base/random.ts";
 import type { ConnectionEvents, TransportConnection } from "../../base/transport.ts";
 import { keepTrouble, type Trouble } from "../../base/trouble.ts";
+import { LinkedController } from "../../base/waits/linked-controller.ts";
 import { KafkaClient } from "../../client/kafka-client.ts";
 import { type PeerNetwork, unreachable } from "../../peer/peer-network.ts";
 import type { AcceptHttpUser, HttpUser } from "./http-user.ts";
@@ -22,6 +24,20 @@ const REQUEST_MS = 15_000;
 const TAKEOVER_MS = 10_000;
 /** The memory that a byte of a Kafka response takes until it is part of the HTTP response: the frame, its objects, and their JSON. */
 const BYTES_OF_A_RESPONSE_BYTE = 8;
+/** How long a client waits for the next write on its HTTP connection, and how many may wait. */
+const KEPT = { ms: 2_000, clients: 512 };
+
+interface KeptClient {
+  readonly kafka: KafkaClient;
+  readonly ended: LinkedController;
+  /** The user of the latest request, which pays for the memory of the responses. */
+  readonly current: { user: HttpUser };
+  timer?: TimerHandle;
+}
+
+export interface BorrowedClient extends Disposable {
+  readonly kafka: KafkaClient;
+}
 
 export interface UserClientsOptions {
   readonly nodeId: number;
@@ -35,6 +51,12 @@ export interface UserClientsOptions {
 export class UserClients {
   readonly #options: UserClientsOptions;
   readonly #streams = new Map<number, { readonly stream: UserStream; readonly opened: Promise<void> }>();
+  readonly #kept = new LruCache<KeptClient>(KEPT.clients, {
+    onDropped({ timer, ended }) {
+      timer?.cancel();
+      ended.abort();
+    },
+  });
 
   constructor(options: UserClientsOptions) {
     this.#options = options;
@@ -42,11 +64,42 @@ export class UserClients {
 
   /** Returns a client that connects at its first request. When `signal` aborts, it closes its connections, and opens no more. */
   openClient(user: HttpUser, signal: AbortSignal): KafkaClient {
+    return this.#open({ user }, signal);
+  }
+
+  /**
+   * Returns a client for one request. With `isKept`, the next such request of the same user on the same HTTP connection gets it with its
+   * open connections. The handlers check the permissions of each Kafka request, so a revoked right takes effect at once.
+   */
+  borrowClient(user: HttpUser, signal: AbortSignal, isKept: boolean): BorrowedClient {
+    const key = JSON.stringify([user.principal, user.groups, user.remoteAddress]);
+    const kept = (isKept ? this.#kept.take(key) : undefined) ?? this.#openKept(user);
+    const { kafka, ended, current } = kept;
+    kept.timer?.cancel();
+    current.user = user;
+    ended.link(signal);
+    const giveBack = (): void => {
+      // After a large request, the connections hold buffers that no request would pay for.
+      if (!isKept || user.memory.workBytes > 0) ended.abort();
+      if (ended.signal.aborted) return;
+      ended.unlink();
+      kept.timer = this.#options.clock.schedule(KEPT.ms, () => this.#kept.delete(key));
+      this.#kept.set(key, kept, 1);
+    };
+    return { kafka, [Symbol.dispose]: giveBack };
+  }
+
+  #openKept(user: HttpUser): KeptClient {
+    const [current, ended] = [{ user }, new LinkedController()];
+    return { kafka: this.#open(current, ended.signal), ended, current };
+  }
+
+  #open(current: KeptClient["current"], signal: AbortSignal): KafkaClient {
     const { nodeId, version, clock, random } = this.#options;
     let refusal: Trouble | undefined;
     // Only the latest response is charged. A route that keeps records of earlier ones charges those itself.
     const admit: AdmitResponse = (sizeBytes) =>
-      user.memory
+      current.user.memory
         .reserve("kafka", sizeBytes <= RESPONSE_WINDOW_BYTES ? 0 : BYTES_OF_A_RESPONSE_BYTE * sizeBytes)
         ?.catch((error: unknown) => {
           refusal = keepTrouble(error);
@@ -59,7 +112,7 @@ export class UserClients {
         connect: async (host, _port, events) => {
           signal.throwIfAborted();
           refusal = undefined;
-          return await this.#connect(readAddressedNode(host), user, events, admit);
+          return await this.#connect(readAddressedNode(host), current.user, events, admit);
         },
       },
       clock,

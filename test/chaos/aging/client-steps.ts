@@ -4,7 +4,7 @@ import { Transactions } from "../../../src/bench/load/transactions.ts";
 import { expectNone } from "../../../src/client/client-troubles.ts";
 import { fetchFrom } from "../../../src/client/consumer.ts";
 import type { KafkaClient } from "../../../src/client/kafka-client.ts";
-import { makeProduceRequest, requestProducerId } from "../../../src/client/producer.ts";
+import { requestProducerId } from "../../../src/client/producer.ts";
 import { ShareConsumer } from "../../../src/client/share-consumer.ts";
 import { AcknowledgeType } from "../../../src/client/share-session.ts";
 import { loadAddon } from "../../../src/native/load-addon.ts";
@@ -17,6 +17,7 @@ import { newOffsetCommitRequest, newOffsetCommitRequestPartition, offsetCommitAp
 import { produceApi } from "../../../src/protocol/messages/produce.ts";
 import { newSyncGroupRequest, syncGroupApi } from "../../../src/protocol/messages/sync-group.ts";
 import { buildBatch, type RecordInput } from "../../../src/protocol/records.ts";
+import { produceRequest } from "../../support/raw-client.ts";
 import { SESSION_MS } from "./stage.ts";
 
 /** The last one before KIP-890, as in `Transactions`. */
@@ -44,7 +45,7 @@ async function findLeader(client: KafkaClient, topic: string, partition: number)
 
 async function send(client: KafkaClient, [topic, partition]: Partition, batch: Uint8Array, transactionalId: string | null): Promise<void> {
   const leader = await client.broker(await findLeader(client, topic, partition));
-  const request = { ...makeProduceRequest(topic, partition, batch, -1), transactionalId };
+  const request = { ...produceRequest(topic, partition, batch), transactionalId };
   const { responses } = await leader.request(produceApi, request, { max: PRODUCE_VERSION });
   expectNone(responses[0]!.partitionResponses[0]!.errorCode, `topic ${topic}`);
 }

@@ -2,7 +2,6 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
-import { makeProduceRequest, PRODUCE_MAX_VERSION } from "../../../src/client/producer.ts";
 import { STANDARD_AUTHORIZER } from "../../../src/config/security/authorizer-settings.ts";
 import { Codec } from "../../../src/protocol/compression.ts";
 import { createTopicsApi, newCreatableTopic, newCreateTopicsRequest } from "../../../src/protocol/messages/create-topics.ts";
@@ -13,6 +12,7 @@ import { KafkaConnection } from "../../support/kafka-connection.ts";
 import { LimitedMemory } from "../../support/limited-memory.ts";
 import { LinkSource } from "../../support/link-source.ts";
 import { askUntil } from "../../support/local-brokers.ts";
+import { produceRequest, produceVersion } from "../../support/raw-client.ts";
 import { basicLogin, passwordOf } from "../../support/secured-broker.ts";
 import { TemporaryFolder } from "../../support/temporary.ts";
 import { WeirProcess } from "../../support/weir-process.ts";
@@ -117,7 +117,7 @@ export class LimitedBroker {
     ] as const) {
       const records = [{ key: null, value, headers: [], timestamp: BigInt(Date.now()) }];
       const batch = buildBatch({ records, ...(codec && { codec: { id: codec, compress: (bytes) => gzipSync(bytes) } }) }, tableCrc32c);
-      const { responses } = await kafka.request(produceApi, PRODUCE_MAX_VERSION, makeProduceRequest(topic, 0, batch, -1, 60_000));
+      const { responses } = await kafka.request(produceApi, produceVersion, { ...produceRequest(topic, 0, batch), timeoutMs: 60_000 });
       if (responses[0]?.partitionResponses[0]?.errorCode !== 0) throw new Error(`${topic} has rejected its record`);
     }
     const offsets = Array.from({ length: WIDE_PARTITIONS }, (_, partition) => ({ topic: "wide", partition, offset: "0" }));

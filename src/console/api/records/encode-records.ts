@@ -8,6 +8,7 @@ import { TopicSchemas, type WrittenTopic } from "../../../client/records/topic-s
 import { RecordCodec, type RecordEncoder } from "../../../client/registry/record-codec.ts";
 import { RegistryClient } from "../../../client/registry/registry-client.ts";
 import { RECORD_PARTS } from "../../../config/topics/record-parts.ts";
+import { SCHEMAS_TOPIC } from "../../../config/topics/topic-names.ts";
 import type { RecordPart } from "../../../schema/wire-format.ts";
 import { ApiProblem } from "../problems.ts";
 import { askAsUser } from "../schemas/user-registry.ts";
@@ -39,7 +40,10 @@ export interface PartEncoder {
 export async function openEncoders(scope: UserScope, query: ProduceQuery, topic: WrittenTopic, parts: readonly RecordPart[]) {
   let codec: RecordCodec | undefined;
   const getCodec = () => (codec ??= openCodec(scope));
-  const schemas = new TopicSchemas(topic, { registry: new RegistryClient(askAsUser(scope)), getCodec, clock: scope.services.clock });
+  const { clock, metadata } = scope.services;
+  // Without its topic, the registry would wait for the next poll of the metadata log before it says that it has no subjects.
+  const registry = metadata.image.getTopic(SCHEMAS_TOPIC) && new RegistryClient(askAsUser(scope));
+  const schemas = new TopicSchemas(topic, { registry, getCodec, clock });
   const open = async (part: RecordPart): Promise<RecordEncoder | undefined> => {
     const [subject, version, messageName] = [query[`${part}Subject`], query[`${part}Version`], query[`${part}Message`]];
     const id = query[`${part}SchemaId`];

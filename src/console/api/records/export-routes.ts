@@ -13,7 +13,7 @@ import { LinkedController } from "../../../base/waits/linked-controller.ts";
 import { earlierOf } from "../../../client/admin/groups/partition-bounds.ts";
 import { type ConsumedRecord, LATEST, readOffsets } from "../../../client/consumer.ts";
 import { CSV_HEAD, writeCsvRow, writeFailureRow } from "../../../client/records/record-csv.ts";
-import { type ShownRecord, toShownPart, writeFailureLine, writeRecordLine } from "../../../client/records/record-lines.ts";
+import { toShownPart, writeFailureLine, writeRecordLine } from "../../../client/records/record-lines.ts";
 import { MemoryFull } from "../../access/http-memory.ts";
 import { UserLimiter } from "../../access/user-limiter.ts";
 import type { HttpUser } from "../../users/http-user.ts";
@@ -25,7 +25,7 @@ import { type RawPage, type Reading, readRecords } from "./read-records.ts";
 import { ExportQuery, ReadQuery } from "./record-schemas.ts";
 import { expectShowable } from "./show-record.ts";
 
-const PAGE_RECORDS = 5000;
+const PAGE_RECORDS = 10_000;
 const HELD_BYTES = 2;
 /** The interval at which an export that finds no matching records sends white space. Otherwise a proxy would close the idle connection. */
 const QUIET_MS = 20_000;
@@ -158,14 +158,22 @@ function expectWhole({ skipped, scanned }: RawPage, isWanted: (partition: number
 async function render({ services, memory, topic, decoding }: Reading, { format, decode }: Selection, records: readonly ConsumedRecord[]) {
   const decoded = format === "csv" && decode === "true" ? await decoding.decode(records) : [];
   const slices = new TimeSlices(services.clock, "an export");
-  const lines: Buffer[] = [];
+  const [pieces, lines] = [[] as Buffer[], [] as string[]];
+  const endPiece = (): number => pieces.push(Buffer.from(lines.splice(0).join("")));
   for (const [at, record] of records.entries()) {
-    if (slices.isOver) await slices.next();
-    if (format !== "csv") expectShowable(record, memory);
-    const shown: ShownRecord = { ...record, shownKey: toShownPart(decoded[at]?.key), shownValue: toShownPart(decoded[at]?.value) };
-    lines.push(Buffer.from(format === "csv" ? writeCsvRow(shown) : writeRecordLine(topic, record)));
+    if (slices.isOver) {
+      endPiece();
+      await slices.next();
+    }
+    if (format === "csv")
+      lines.push(writeCsvRow({ ...record, shownKey: toShownPart(decoded[at]?.key), shownValue: toShownPart(decoded[at]?.value) }));
+    else {
+      expectShowable(record, memory);
+      lines.push(writeRecordLine(topic, record));
+    }
   }
-  return lines;
+  endPiece();
+  return pieces;
 }
 
 function streamFile(

@@ -5,12 +5,13 @@ import { createRoute } from "@hono/zod-openapi";
 import { TimeSlices } from "../../../base/time-slices.ts";
 import type { TopicInfo } from "../../../client/kafka-client.ts";
 import { estimateBytes, requestProducerId } from "../../../client/producer.ts";
-import { describeMissingPartition } from "../../../client/records/record-lines.ts";
+import { asBuffer, describeMissingPartition } from "../../../client/records/record-lines.ts";
 import type { WrittenTopic } from "../../../client/records/topic-schemas.ts";
 import { WriteCheck } from "../../../client/records/write-check.ts";
 import { WriteRefusal } from "../../../client/records/write-refusal.ts";
 import type { RecordHeader } from "../../../protocol/records.ts";
 import type { ConsoleServices } from "../../console-services.ts";
+import { UserFacts } from "../../users/user-facts.ts";
 import { type ApiRouter, answers, PROBLEMS, TopicPath } from "../api-router.ts";
 import { ApiProblem, toProblem } from "../problems.ts";
 import type { UserScope } from "../scope.ts";
@@ -66,6 +67,7 @@ const CREATE_PRODUCER = createRoute({
 
 export function addProduceRoutes(api: ApiRouter, services: ConsoleServices, limits: RecordLimits): void {
   const written = new WrittenTopics();
+  const facts = new UserFacts(services);
   api.openAPIRegistry.register("NewRecord", NewRecord);
 
   api.openapi(CREATE_PRODUCER, async (context) => {
@@ -75,24 +77,24 @@ export function addProduceRoutes(api: ApiRouter, services: ConsoleServices, limi
   });
 
   api.openapi(PRODUCE, async (context) => {
-    const { kafka, user } = context.var;
+    const scope = context.var;
+    const { kafka, user } = scope;
     const { principal } = user;
     const throttleMs = limits.getThrottleMs(principal);
     if (throttleMs > 0) throw throttled(throttleMs);
-    const topic = (await kafka.retrying(() => kafka.topics([context.req.valid("param").topic])))[0]!;
+    const name = context.req.valid("param").topic;
+    const topic = await facts.recall(user, `topic ${name}`, async () => (await kafka.retrying(() => kafka.topics([name])))[0]!);
     const query = context.req.valid("query");
     const headers = context.req.valid("header");
     const shared = readShared(query, headers, context.req.raw.headers);
     const sequence = readSequence(headers);
     if ((context.req.header("content-encoding") ?? "identity") !== "identity")
       throw new ApiProblem(415, "unsupported-encoding", "a body with a Content-Encoding is not accepted");
-    const body = Buffer.from(await context.req.raw.arrayBuffer());
+    const body = asBuffer(scope.recordsBody!);
     const type = context.req.header("content-type")?.split(";")[0]?.trim().toLowerCase();
-    const records = await readRecords(context.var, written.open(context.var, topic), { query, shared, type, body }).catch(
-      (error: unknown) => {
-        throw error instanceof WriteRefusal ? toRefusalProblem(error) : error;
-      },
-    );
+    const records = await readRecords(scope, written.open(scope, topic), { query, shared, type, body }).catch((error: unknown) => {
+      throw error instanceof WriteRefusal ? toRefusalProblem(error) : error;
+    });
     if (sequence !== undefined) {
       expectOnePartition(records, shared, topic);
       // A key and headers from the URL's query string are copied into every record, so the batch can be far larger than the request body.

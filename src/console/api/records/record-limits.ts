@@ -17,7 +17,7 @@ export class RecordLimits {
   readonly #clock: Clock;
   /**
    * For each principal, the time until which a quota throttles its HTTP requests. Kafka's usual throttling pauses the client's connection.
-   * That would not slow an HTTP client, because each HTTP request opens new Kafka connections.
+   * That would not slow an HTTP client, because a new HTTP connection gets new Kafka connections.
    */
   readonly #throttleEndsMs = new Map<string, number>();
 

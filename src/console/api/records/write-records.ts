@@ -6,15 +6,14 @@
  * failure, the later records for that partition are not sent.
  */
 
-import { forEachAtOnce } from "../../../base/collections/lists.ts";
 import { TimeSlices } from "../../../base/time-slices.ts";
-import { ignoreTrouble, Trouble } from "../../../base/trouble.ts";
+import { Trouble } from "../../../base/trouble.ts";
 import { expectNone, kafkaTrouble } from "../../../client/client-troubles.ts";
 import type { KafkaClient, TopicInfo } from "../../../client/kafka-client.ts";
+import { LeaderRequests } from "../../../client/leader-requests.ts";
 import { writing } from "../../../client/plain-errors.ts";
-import { makeProduceRequest, PRODUCE_MAX_VERSION, splitBySize } from "../../../client/producer.ts";
+import { splitBySize } from "../../../client/producer.ts";
 import { ErrorCodes } from "../../../protocol/error-codes.ts";
-import { produceApi } from "../../../protocol/messages/produce.ts";
 import { buildBatch, type RecordInput } from "../../../protocol/records.ts";
 import type { ConsoleServices } from "../../console-services.ts";
 import type { ApiProblem } from "../problems.ts";
@@ -27,7 +26,6 @@ import { type RecordLimits, throttled } from "./record-limits.ts";
  */
 const TIMEOUT_MS = 10_000;
 const MAX_THROTTLE_WAIT_MS = 2000;
-const PARTITIONS_AT_ONCE = 16;
 /**
  * The maximum number of times that a rejected batch is resent without the records that the leader has named as invalid. The leader may name
  * only the first of thousands of invalid records each time.
@@ -59,7 +57,6 @@ export interface WriteOrder {
 }
 
 interface Attempts {
-  count: number;
   mayBeStored: boolean;
   /** The records that the leader has named as invalid, by their index in the batch. */
   readonly invalid: Map<number, Trouble>;
@@ -75,18 +72,31 @@ export class RecordWriter {
   readonly logAppendTimes = new Map<number, bigint>();
   readonly #order: WriteOrder;
   readonly #slices: TimeSlices;
+  readonly #requests: LeaderRequests;
 
   constructor(order: WriteOrder) {
     this.#order = order;
     this.#slices = new TimeSlices(order.services.clock, "an import");
+    const { kafka: client, topic: known, limits, principal } = order;
+    const onThrottle = (throttleMs: number): void => limits.noteThrottle(principal, throttleMs);
+    this.#requests = new LeaderRequests({ client, topic: known.name, known, acks: -1, timeoutMs: TIMEOUT_MS, onThrottle });
   }
 
   async write(records: readonly PlacedRecord[]): Promise<void> {
     for (const { index, partition } of records) this.outcomes[index] = { status: "not-stored", partition, code: "not-sent" };
-    const partitions = Map.groupBy(records, ({ partition }) => partition).values();
-    await forEachAtOnce(partitions, PARTITIONS_AT_ONCE, (group) =>
-      this.#writeInOrder(this.#order.sequence === undefined ? splitBySize(group) : [group]),
-    );
+    // The first batches of all partitions are built before one is sent, so that they share a request and a write of the WAL.
+    const writes: (() => Promise<boolean>)[] = [];
+    for (const group of Map.groupBy(records, ({ partition }) => partition).values()) {
+      if (this.#slices.isOver) await this.#slices.next();
+      const [first = [], ...rest] = this.#order.sequence === undefined ? splitBySize(group) : [group];
+      const batch = this.#build(first);
+      writes.push(async () => (await this.#writeBatch(first, 0, batch)) && this.#writeInOrder(rest));
+    }
+    await Promise.all(writes.map((write) => write()));
+  }
+
+  #build(records: readonly PlacedRecord[]): Uint8Array {
+    return buildBatch({ records, ...this.#order.sequence }, this.#order.services.crc32c);
   }
 
   async #writeInOrder(batches: Iterable<readonly PlacedRecord[]>): Promise<boolean> {
@@ -94,18 +104,15 @@ export class RecordWriter {
     return true;
   }
 
-  async #writeBatch(records: readonly PlacedRecord[], resends = 0): Promise<boolean> {
+  async #writeBatch(records: readonly PlacedRecord[], resends = 0, built?: Uint8Array): Promise<boolean> {
     const { services, limits, kafka, principal, sequence } = this.#order;
     const throttleMs = limits.getThrottleMs(principal);
     if (throttleMs > MAX_THROTTLE_WAIT_MS) return this.#fail(records, "not-stored", throttled(throttleMs));
     if (throttleMs > 0) await services.clock.sleep(throttleMs);
-    if (this.#slices.isOver) await this.#slices.next();
+    if (built === undefined && this.#slices.isOver) await this.#slices.next();
     const { partition } = records[0]!;
-    const batch = buildBatch({ records, ...sequence }, services.crc32c);
-    // Building a large batch and encoding its request each copy all its bytes. So let the event loop run between the two if this task has
-    // used up its time slice.
-    if (this.#slices.isOver) await this.#slices.next();
-    const attempts: Attempts = { count: 0, mayBeStored: false, invalid: new Map() };
+    const batch = built ?? this.#build(records);
+    const attempts: Attempts = { mayBeStored: false, invalid: new Map() };
     try {
       const { baseOffset, logAppendTimeMs } = await kafka.retrying(() => this.#send(partition, batch, attempts));
       for (const [at, { index }] of records.entries())
@@ -130,19 +137,12 @@ export class RecordWriter {
   }
 
   async #send(partition: number, batch: Uint8Array, attempts: Attempts) {
-    const { kafka, limits, principal, sequence } = this.#order;
-    const { name } = this.#order.topic;
-    const topic = attempts.count++ === 0 ? this.#order.topic : (await kafka.topics([name]))[0];
-    const leaderId = topic?.partitions[partition]?.leaderId ?? -1;
-    if (leaderId < 0) throw kafkaTrouble(ErrorCodes.LEADER_NOT_AVAILABLE, `partition ${name}-${partition}`);
-    const leader = await kafka.broker(leaderId);
-    const request = makeProduceRequest(name, partition, batch, -1, TIMEOUT_MS);
-    const answer = await leader.request(produceApi, request, { max: PRODUCE_MAX_VERSION }).catch(ignoreTrouble);
-    if (answer !== undefined && answer.throttleTimeMs > 0) limits.noteThrottle(principal, answer.throttleTimeMs);
-    const result = answer?.responses[0]?.partitionResponses[0];
-    if (result === undefined || result.errorCode === ErrorCodes.REQUEST_TIMED_OUT) {
+    const { topic, sequence } = this.#order;
+    const { name } = topic;
+    const result = await this.#requests.send(partition, batch);
+    if (result === undefined || result instanceof Trouble || result.errorCode === ErrorCodes.REQUEST_TIMED_OUT) {
       attempts.mayBeStored = true;
-      const message = `broker ${leaderId} did not confirm the records for ${name}-${partition}, and may have stored them`;
+      const message = `the leader of ${name}-${partition} did not confirm the records, and may have stored them`;
       throw new Trouble({ code: "outcome-unknown", message, retryable: sequence !== undefined });
     }
     const task = writing(name, partition);

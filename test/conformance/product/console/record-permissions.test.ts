@@ -44,6 +44,21 @@ check("a right that is revoked ends a stream before the next record", async () =
   expect(await Array.fromAsync(stream)).toMatchObject([{ name: "problem", data: { code: "topic-authorization-failed" } }]);
 });
 
+check("a right that is revoked stops the next write on a connection that has just written", async () => {
+  const proxied = { method: "POST", body: '{"records":[{"value":1}]}' };
+  const headers = { authorization: basicLogin("leaver"), "content-type": "application/vnd.kafka.json.v2+json" };
+  const write = async () => {
+    const { status } = await as("leaver").post("orders", "x");
+    const response = await fetch(`http://127.0.0.1:${broker.weir.httpPort}/topics/orders`, { ...proxied, headers });
+    await response.text();
+    return [status, response.status];
+  };
+  await grant("producer", "leaver");
+  expect([await write(), await write()].flat()).toEqual([200, 200, 200, 200]);
+  await broker.must("POST", "/access/roles/revoke", { role: "producer", principal: "User:leaver" });
+  expect(await write()).toEqual([403, 403]);
+});
+
 check("a user above a quota gets 429 with Retry-After, and others do not", async () => {
   await broker.must("PUT", "/access/quotas", { entity: { user: "writer" }, values: { producer_byte_rate: 1000 } });
   await broker.must("PUT", "/access/quotas", { entity: { user: "reader" }, values: { consumer_byte_rate: 1000 } });
