@@ -37,7 +37,7 @@ export interface AnswerFacts {
  * replicas. Together they stay below the 256 concurrent fetches that the runtime allows a process. Requests for table files are limited by
  * `table/files/request-limiter.ts`.
  */
-const MAX_CONCURRENT_REQUESTS = { first: 192, sides: 56 };
+const MAX_CONCURRENT_REQUESTS = { first: 160, sides: 56 };
 /** The maximum size of a latency-critical read (`isAwaited`) that is sent from the event loop. A larger one goes to the job thread. */
 const AWAITED_READ_BYTES = 1024 * 1024;
 const DEFAULT_DEADLINE_MS = 30_000;

@@ -13,7 +13,8 @@ import { hasAdvanced } from "./check-result.ts";
 import { type CommitPorts, drawRetryMs, findNextMs, NEVER, readPartitions } from "./commit-ports.ts";
 import type { EndedJob } from "./draft.ts";
 import { type OpenTable, toJobFiles } from "./open-table.ts";
-import { isPeerTrouble, type RunningJobs } from "./running-jobs.ts";
+import { isPeerTrouble, type RunningJobs, sumSizes } from "./running-jobs.ts";
+import { LIGHT_JOBS } from "./shared-limits.ts";
 import { BACKLOG_BYTES, JOB_BYTES, splitIntoJobs } from "./split-jobs.ts";
 
 /**
@@ -161,7 +162,7 @@ export class Conversions {
   start(table: OpenTable, isHeld: (partition: number) => boolean): void {
     const { isStopped } = this;
     for (const [nodeId, waiting] of this.#waiting) {
-      const free = nodeId === -1 ? 0 : this.#running.countFree(nodeId, "convert");
+      const free = nodeId === -1 ? 0 : this.#running.countFree(nodeId, "convert", !table.isAppend);
       const mayRetry = (this.#retries.get(nodeId)?.atMs ?? 0) <= this.#ports.clock.monotonicMs();
       const ready: number[] = [];
       for (const partition of waiting) {
@@ -175,11 +176,17 @@ export class Conversions {
       }
       const jobs = table.isAppend ? this.#split(table, nodeId, ready, free) : ready.map((partition) => [partition]);
       for (const partitions of jobs.slice(0, free)) {
+        if (this.#running.countFree(nodeId, "convert") <= 0 && !this.#isLight(table, partitions[0]!)) break;
         for (const partition of partitions) waiting.delete(partition);
         this.#startJob(table, nodeId, partitions);
       }
       if (waiting.size === 0) this.#waiting.delete(nodeId);
     }
+  }
+
+  #isLight(table: OpenTable, partition: number): boolean {
+    const searchedBytes = sumSizes(table.drafts.convert.listFiles(partition));
+    return searchedBytes <= LIGHT_JOBS.searchedBytes && this.#estimateBytes(table, partition) <= LIGHT_JOBS.inputBytes;
   }
 
   #findStop(): Trouble | undefined {
@@ -250,18 +257,24 @@ export class Conversions {
       assert(!this.#busy.has(partition), "a partition has one conversion at a time", partition);
       this.#busy.add(partition);
     }
+    const retry = this.#retries.get(nodeId);
+    const fail = (starts: readonly PartitionStart[], trouble: Trouble): void => this.#fail(nodeId, starts, trouble, retry);
     this.#running.start(nodeId, job, (outcome) => {
       for (const partition of partitions) this.#busy.delete(partition);
-      if (outcome instanceof Trouble) return this.#fail(nodeId, job.partitions, outcome);
+      if (outcome instanceof Trouble) return fail(job.partitions, outcome);
       const result = addFirstGaps(outcome.result, views, table.binding.wholeFrom);
       const refusal = this.#events.onResult({ ...outcome, result });
-      if (refusal !== undefined) return this.#fail(nodeId, job.partitions, refusal);
-      this.#follow(nodeId, job, result, views);
+      if (refusal !== undefined) return fail(job.partitions, refusal);
+      this.#follow(nodeId, result, views);
+      const missed = job.partitions.filter(({ partition }) => views.has(partition));
+      if (missed.length === 0) return;
+      const message = `broker ${nodeId} does not serve partition ${missed[0]!.partition} at present`;
+      fail(missed, new Trouble({ code: "partition-unavailable", message, retryable: true }));
     });
   }
 
-  /** Updates each partition's conversion state from a job's result. `views` has the partitions' metadata from when the job began. */
-  #follow(nodeId: number, job: ConvertJob, result: JobResult, views: Map<number, PartitionView>): void {
+  /** Updates each partition's conversion state from a job's result. `views` has the partitions' metadata from when the job began. The partitions that the result has are deleted from it. */
+  #follow(nodeId: number, result: JobResult, views: Map<number, PartitionView>): void {
     const nowMs = this.#ports.clock.monotonicMs();
     const wantsSchema = result.wantedSchema !== undefined;
     const hasWorked = wantsSchema || hasAdvanced(result);
@@ -284,16 +297,13 @@ export class Conversions {
       }
     }
     if (!this.#failed.values().some((failed) => failed.nodeId === nodeId) && views.size === 0) this.#retries.delete(nodeId);
-    if (views.size === 0) return;
-    const message = `broker ${nodeId} does not serve partition ${views.keys().next().value} at present`;
-    const missed = job.partitions.filter(({ partition }) => views.has(partition));
-    this.#fail(nodeId, missed, new Trouble({ code: "partition-unavailable", message, retryable: true }));
   }
 
-  #fail(nodeId: number, starts: readonly PartitionStart[], trouble: Trouble): void {
+  /** `atStart` is the broker's backoff when the job began. So jobs that fail together count as one failure. */
+  #fail(nodeId: number, starts: readonly PartitionStart[], trouble: Trouble, atStart: Retry | undefined): void {
     const { clock, random } = this.#ports;
     const isAgain = this.#failed.values().some((failed) => failed.nodeId === nodeId);
-    const failures = (isAgain ? (this.#retries.get(nodeId)?.failures ?? 0) : 0) + 1;
+    const failures = isAgain ? Math.max(this.#retries.get(nodeId)?.failures ?? 0, (atStart?.failures ?? 0) + 1) : 1;
     const pauseMs = drawRetryMs(trouble.retryable, failures, random);
     this.#retries.set(nodeId, { failures, atMs: clock.monotonicMs() + pauseMs });
     for (const { partition, from = 0 } of starts) {

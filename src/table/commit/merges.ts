@@ -17,7 +17,8 @@ import { type CommitPorts, findNextMs, NEVER } from "./commit-ports.ts";
 import { type EndedJob, type FilePartition, getFilePartition } from "./draft.ts";
 import { type OpenTable, toJobFiles } from "./open-table.ts";
 import { type DeadCounts, planMerge } from "./plan-merge.ts";
-import { isPeerTrouble, type RunningJobs } from "./running-jobs.ts";
+import { isPeerTrouble, type RunningJobs, sumSizes } from "./running-jobs.ts";
+import { LIGHT_JOBS } from "./shared-limits.ts";
 
 const RETRY: Backoff = { firstPauseMs: 2_000, maxPauseMs: 300_000, shares: [0.5, 1] };
 /** If this many merges fail in a row, the files of the last failed merge are skipped until the hourly check of all files. */
@@ -104,7 +105,10 @@ export class Merges {
     const nowMs = this.#ports.clock.monotonicMs();
     this.#reserved.clear();
     if (this.#unplanned.size === 0 || nowMs < this.#retryAtMs) return;
-    let free = this.#listFreeBrokers(nowMs);
+    /** The brokers at which a heavy merge is next, and waits for its turn. */
+    const full = new Set<number>();
+    const listFree = () => this.#listFreeBrokers(table, nowMs).filter((nodeId) => !full.has(nodeId));
+    let free = listFree();
     for (const [partition, sinceMs] of this.#unplanned) {
       if (free.length === 0) return;
       const nodeId = this.#chooseBroker(table, partition, free);
@@ -116,13 +120,18 @@ export class Merges {
         this.#reserved.add(partition);
         continue;
       }
+      if (merged !== undefined && sumSizes(merged) > LIGHT_JOBS.inputBytes && this.#running.countFree(nodeId, "merge") <= 0) {
+        full.add(nodeId);
+        free = listFree();
+        continue;
+      }
       this.#unplanned.delete(partition);
       if (merged === undefined) continue;
       this.#startJob(table, nodeId, partition, merged);
       // Add the partition to `#unplanned` again, so that this loop visits it again. An append table can run several merges at once, so
       // another one may start.
       this.mark(partition);
-      free = this.#listFreeBrokers(nowMs);
+      free = listFree();
     }
   }
 
@@ -144,10 +153,10 @@ export class Merges {
     return table.drafts.merge.hasChanged(partition) || this.#jobs.values().some((job) => job.partition === partition);
   }
 
-  #listFreeBrokers(nowMs: number): readonly number[] {
+  #listFreeBrokers({ isAppend }: OpenTable, nowMs: number): readonly number[] {
     return listServing(this.#ports.metadata.image)
       .map(({ nodeId }) => nodeId)
-      .filter((nodeId) => this.#running.countFree(nodeId, "merge") > 0 && (this.#absentUntilMs.get(nodeId) ?? 0) <= nowMs);
+      .filter((nodeId) => this.#running.countFree(nodeId, "merge", !isAppend) > 0 && (this.#absentUntilMs.get(nodeId) ?? 0) <= nowMs);
   }
 
   #chooseBroker({ jobTable }: OpenTable, partition: FilePartition, free: readonly number[]): number | undefined {
@@ -179,30 +188,33 @@ export class Merges {
     const job: MergeJob = { kind: "merge", table: table.jobTable, partition, merged: toJobFiles(merged), files };
     this.#jobs.add(job);
     this.#turn++;
+    // Merges that fail together count as one failure.
+    const failures = this.#failures + 1;
     this.#running.start(nodeId, job, (outcome) => {
       this.#jobs.delete(job);
       this.mark(partition);
-      if (outcome instanceof Trouble) return this.#fail(nodeId, job, outcome);
+      if (outcome instanceof Trouble) return this.#fail(nodeId, job, outcome, failures);
       this.noteDeadRows(outcome);
       if (outcome.result.removed.length === 0 || this.#events.onResult(outcome)) this.#failures = 0;
-      else this.#pause();
+      else this.#pause(failures);
     });
   }
 
-  #fail(nodeId: number, { merged, files }: MergeJob, trouble: Trouble): void {
+  #fail(nodeId: number, { merged, files }: MergeJob, trouble: Trouble, failures: number): void {
     this.#events.onFailure(trouble);
     if (isPeerTrouble(trouble)) {
       this.#absentUntilMs.set(nodeId, this.#ports.clock.monotonicMs() + ABSENCE_MS);
       return;
     }
-    this.#pause();
+    this.#pause(failures);
     if (trouble.retryable && this.#failures < MAX_FAILURES) return;
     for (const { path } of merged.length > 0 ? merged : files) this.#shunnedPaths.add(path);
   }
 
-  #pause(): void {
+  #pause(failures: number): void {
     const { clock, random } = this.#ports;
-    this.#retryAtMs = clock.monotonicMs() + drawPauseMs(RETRY, ++this.#failures, random);
+    this.#failures = Math.max(this.#failures, failures);
+    this.#retryAtMs = clock.monotonicMs() + drawPauseMs(RETRY, this.#failures, random);
   }
 }
 

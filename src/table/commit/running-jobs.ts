@@ -8,7 +8,7 @@ import type { JobResult, TableJob } from "../jobs/table-job.ts";
 import { findResultError } from "./check-result.ts";
 import { type CommitPorts, NEVER } from "./commit-ports.ts";
 import type { EndedJob } from "./draft.ts";
-import { type SharedLimits, withPermit } from "./shared-limits.ts";
+import { LIGHT_JOBS, type SharedLimits, withPermit } from "./shared-limits.ts";
 
 interface RunningJob {
   readonly kind: TableJob["kind"];
@@ -44,8 +44,8 @@ export class RunningJobs {
     return count;
   }
 
-  countFree(nodeId: number, kind: TableJob["kind"]): number {
-    return this.#permits.jobsPerTable[kind] - this.countAt(nodeId, kind);
+  countFree(nodeId: number, kind: TableJob["kind"], isLight = false): number {
+    return Math.max(this.#permits.jobsPerTable[kind], isLight ? LIGHT_JOBS.atOnce : 0) - this.countAt(nodeId, kind);
   }
 
   /** Starts a job on a broker. `end` is called asynchronously with its outcome, unless `abandonAll` is called first. */
@@ -53,7 +53,11 @@ export class RunningJobs {
     const { clock, metadata, onBug } = this.#ports;
     const [startedMs, controller] = [clock.monotonicMs(), new AbortController()];
     const running = { kind: job.kind, nodeId, brokerEpoch: metadata.image.getBroker(nodeId)?.brokerEpoch, startedMs, controller };
-    assert(this.countFree(nodeId, job.kind) > 0, "a broker gets no more jobs of a table than its share", nodeId);
+    assert(
+      this.countFree(nodeId, job.kind, job.table.mode !== "append") > 0,
+      "a broker gets no more jobs of a table than its share",
+      nodeId,
+    );
     this.#running.add(running);
     const run = () => this.#run(nodeId, job, controller.signal);
     // A merge job of an append table waits for a permit, which limits how many run on one broker. A merge job of an upsert table does not
@@ -98,6 +102,9 @@ export class RunningJobs {
     throw new Trouble({ code: "table-result-refused", message: `a job at broker ${nodeId} ${problem}`, retryable: true });
   }
 }
+
+export const sumSizes = (files: readonly { readonly sizeBytes: number }[]): number =>
+  files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
 
 /** Whether the error concerns the connection to a broker, and so says nothing about a table. */
 export function isPeerTrouble({ code, retryable }: Trouble): boolean {

@@ -8,6 +8,11 @@ import type { TableJob } from "../jobs/table-job.ts";
 /** The maximum number of concurrent table loads and Iceberg commits of one broker. */
 const CATALOG_CALLS = 16;
 const SWEEPS = 2;
+/**
+ * An upsert table has a job for each partition. A *light* one converts or merges few bytes, and searches files of a limited size. It mostly
+ * waits for the store, so a table may have this many of each kind at a broker.
+ */
+export const LIGHT_JOBS = { atOnce: 24, inputBytes: 4 * 1024 ** 2, searchedBytes: 256 * 1024 ** 2 };
 
 export class SharedLimits {
   readonly catalog = new Semaphore(CATALOG_CALLS);

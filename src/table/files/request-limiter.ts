@@ -1,16 +1,16 @@
 /**
  * Limits how many requests all Iceberg tables together send at once to object stores and to an external catalog. The runtime allows a
- * process 256 concurrent HTTP requests. The cluster's object store and a WAL replica in a bucket may use 248 of them
- * (`objectstore/kinds/s3-kind.ts`).
+ * process 256 concurrent HTTP requests. The cluster's object store and a WAL replica in a bucket may use 216 of them
+ * (`objectstore/http/store-calls.ts`).
  */
 import type { Clock } from "../../base/clock.ts";
 import { Trouble } from "../../base/trouble.ts";
 import { CallTimeout } from "../../base/waits/call-timeout.ts";
 import { Semaphore } from "../../objectstore/semaphore.ts";
 
-export const MAX_REQUESTS = 8;
+export const MAX_REQUESTS = 40;
 /** The maximum number of concurrent requests for data files. The rest of `MAX_REQUESTS` is left for Iceberg commits and catalog readers. */
-export const MAX_DATA_REQUESTS = 5;
+export const MAX_DATA_REQUESTS = 32;
 export const MAX_WAIT_MS = 120_000;
 
 export interface LimiterOptions {

@@ -25,7 +25,7 @@ export class ClusterJobs implements JobRunner {
   #stopping: Trouble | undefined;
 
   constructor(parts: ClusterJobsParts) {
-    const countWaiting = (): number => this.#host.places.waitingCount + this.#client.waitingCount;
+    const countWaiting = (): number => this.#host.waitingCount + this.#client.waitingCount;
     this.#parts = parts;
     this.#host = new JobHost({ ...parts, meters: declareJobMetrics(parts.metrics, countWaiting, () => this.#host.workers.size) });
     this.#client = new JobClient(parts);

@@ -4,7 +4,6 @@
  */
 
 import { TimeSlices } from "../../base/time-slices.ts";
-import { Trouble } from "../../base/trouble.ts";
 import { LinkedController } from "../../base/waits/linked-controller.ts";
 import { readSchemaChoice } from "../../config/tables/topic-table.ts";
 import { RECORD_PARTS } from "../../config/topics/record-parts.ts";
@@ -16,7 +15,7 @@ import { NOTHING, OUTCOME, PROGRESS } from "../worker/answers.ts";
 import type { BatchesOrder, ConvertTask, Outcome, Progress } from "../worker/messages.ts";
 import type { WorkerProcess } from "../worker/worker-process.ts";
 import { countRecords } from "./committed-batches.ts";
-import type { JobContext } from "./job-context.ts";
+import { JOB_ENDED, type JobContext } from "./job-context.ts";
 import { expectThat, type FileChanges, JobFiles } from "./job-files.ts";
 import { type Chunk, PartitionReader } from "./partition-reader.ts";
 import type { ConvertJob, JobResult } from "./table-job.ts";
@@ -100,7 +99,7 @@ export class ConvertAttempt {
       signal.throwIfAborted();
       return this.#conclude(converted ?? NOTHING_CONVERTED);
     } finally {
-      reading.abort(new Trouble({ code: "table-job-ended", message: "the job has ended", retryable: true }));
+      reading.abort(JOB_ENDED);
     }
   }
 

@@ -7,10 +7,10 @@ import { type JobCall, type JobReply, TABLE_JOB } from "./job-call.ts";
 import { ANSWER_WITHIN_MS } from "./job-server.ts";
 import type { JobResult, TableJob } from "./table-job.ts";
 
-/** The maximum number of concurrent job calls to one peer. A peer serves 256 calls at once, and transactions need most of them. */
-export const MAX_OPEN_CALLS = 16;
+/** The maximum number of concurrent job calls to one peer. */
+export const MAX_OPEN_CALLS = 28;
 /** The maximum number of concurrent job calls to one peer for one table, so that a table with a backlog leaves calls for other tables. */
-const MAX_CALLS_OF_TABLE = 12;
+const MAX_CALLS_OF_TABLE = 24;
 const CALL_WITHIN_MS = ANSWER_WITHIN_MS + 10_000;
 /**
  * Jobs that list more files than this are sent to a peer one at a time. Their requests are large, and a peer connection is closed when 32

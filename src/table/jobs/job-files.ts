@@ -1,14 +1,11 @@
 /** The broker's file access for an Iceberg job: it reads ranges for the worker process, checks the outcome, and uploads the new files. */
 import { allocateUnfilled } from "../../base/buffer-pool.ts";
-import { keepTrouble } from "../../base/trouble.ts";
 import { BrokenProtocol } from "../../machine/child-frames.ts";
 import type { DataFile, FileStats } from "../files/data-file.ts";
 import { DELETES_ENDING, getRowsEnding, makeTaggedName } from "../files/file-names.ts";
-import type { TableFiles } from "../files/table-files.ts";
 import { type FileRange, MAX_RANGES_BYTES, type Outcome, type PieceOrder } from "../worker/messages.ts";
-import { fileDamaged, type WorkerProcess } from "../worker/worker-process.ts";
+import type { WorkerProcess } from "../worker/worker-process.ts";
 import type { JobContext } from "./job-context.ts";
-import { toRetryable } from "./partition-reader.ts";
 import type { JobFile, JobResult, JobTable } from "./table-job.ts";
 
 const PIECE_BYTES = 256 * 1024;
@@ -30,7 +27,6 @@ export class JobFiles {
   readonly #table: JobTable;
   readonly #files: readonly JobFile[];
   readonly #partition: number | undefined;
-  #store: Promise<TableFiles> | undefined;
 
   /** `partition` is the Kafka partition whose rows the job's files hold. It is undefined in an append table, whose files mix partitions. */
   constructor(context: JobContext, table: JobTable, files: readonly JobFile[], partition: number | undefined, schemaId: number) {
@@ -45,7 +41,7 @@ export class JobFiles {
     const isInside = ([index, start, end]: FileRange): boolean => start < end && end <= (this.#files[index]?.sizeBytes ?? 0);
     expectThat(ranges.every(isInside), "a range outside the job's files");
     expectThat(ranges.reduce((sum, [, start, end]) => sum + end - start, 0) <= MAX_RANGES_BYTES, "ranges that are too long");
-    return this.#use((store) => Promise.all(ranges.map((range) => this.#read(store, range))));
+    return Promise.all(ranges.map(([index, start, end]) => this.#context.transfers.read(this.#files[index]!, start, end)));
   };
 
   /**
@@ -87,30 +83,12 @@ export class JobFiles {
     return makeTaggedName(this.#table, "data", this.#table.sequenceNumber, ending, this.#context.random);
   }
 
-  async #use<Result>(work: (store: TableFiles) => Promise<Result>): Promise<Result> {
-    this.#store ??= this.#context.openFiles();
-    const store = await this.#store;
-    try {
-      return await work(store);
-    } catch (error) {
-      const trouble = keepTrouble(error);
-      throw trouble.code === "table-file-refused" ? trouble : toRetryable(trouble);
-    }
-  }
-
-  async #read(store: TableFiles, [index, start, end]: FileRange): Promise<Uint8Array> {
-    const { path, sizeBytes } = this.#files[index]!;
-    const bytes = await store.read(path, { start, end }, this.#context.signal);
-    if (bytes.length === end - start) return bytes;
-    throw fileDamaged(`${path} is shorter than its ${sizeBytes} bytes`);
-  }
-
   /**
    * Fetches the Parquet files that the worker process has written, and uploads them to the object store. They are fetched one by one,
    * because the worker handles one request at a time. The uploads run in parallel.
    */
   async #upload(worker: WorkerProcess, written: readonly (readonly [PieceOrder["file"], FileStats])[]): Promise<DataFile[]> {
-    const { limits, signal } = this.#context;
+    const { limits, transfers } = this.#context;
     const sizeBytes = written.reduce((sum, [, stats]) => sum + stats.sizeBytes, 0);
     expectThat(sizeBytes <= limits.memoryBytes, `files of ${sizeBytes} bytes`);
     const contents: Uint8Array[] = [];
@@ -119,7 +97,7 @@ export class JobFiles {
       const [content, path] = file === "rows" ? [file, this.path] : (["deletes", this.#makePath(DELETES_ENDING)] as const);
       return { ...stats, path, content, ...(this.#partition !== undefined && { partition: this.#partition }) };
     });
-    await this.#use((store) => Promise.all(files.map(({ path }, at) => store.write(path, contents[at]!, signal))));
+    await Promise.all(files.map(({ path }, at) => transfers.write(path, contents[at]!)));
     return files;
   }
 

@@ -1,17 +1,19 @@
 /**
- * Runs the conversions and merges of Iceberg tables on this broker, at most `table.workers` at once. The tables share the workers fairly.
+ * Runs the conversions and merges of Iceberg tables on this broker. At most `table.workers` have a worker at once, and further ones may wait for the store meanwhile (`job-transfers.ts`). The tables share the workers fairly.
  */
 import { BufferPool } from "../../base/buffer-pool.ts";
+import type { TimerHandle } from "../../base/clock.ts";
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import { keepTrouble, Trouble } from "../../base/trouble.ts";
-import { CallTimeout } from "../../base/waits/call-timeout.ts";
+import { LinkedController } from "../../base/waits/linked-controller.ts";
 import { BrokenProtocol } from "../../machine/child-frames.ts";
 import type { OpenTableFiles } from "../files/table-files.ts";
 import { WorkerPool } from "../worker/worker-pool.ts";
 import { WorkerExhausted, type WorkerParts, workerFailed } from "../worker/worker-process.ts";
 import { runConvertJob } from "./convert-job.ts";
 import { FairSemaphore } from "./fair-semaphore.ts";
-import type { JobContext } from "./job-context.ts";
+import { JOB_ENDED, type JobContext } from "./job-context.ts";
+import { JobTransfers } from "./job-transfers.ts";
 import { runMergeJob } from "./merge-job.ts";
 import { TableHistory } from "./table-history.ts";
 import type { JobResult, TableJob } from "./table-job.ts";
@@ -22,6 +24,8 @@ import { TableSchemas, type TableSchemasParts } from "./table-schemas.ts";
  * limits, and the upload.
  */
 const MAX_JOB_MS = 15 * 60_000;
+/** How many jobs may have begun without having a worker. */
+const JOBS_WITHOUT_WORKER = 32;
 const MAX_HISTORIES = 1_000;
 const BUFFERS = { retainedBytes: 4 * 1024 ** 2, idleMs: 2_000 };
 
@@ -35,7 +39,8 @@ export interface JobHostParts
 
 export class JobHost {
   readonly workers: WorkerPool;
-  readonly places: FairSemaphore;
+  readonly #begun: FairSemaphore;
+  readonly #places: FairSemaphore;
   readonly #parts: JobHostParts;
   readonly #schemas: TableSchemas;
   readonly #buffers: BufferPool;
@@ -44,9 +49,14 @@ export class JobHost {
   constructor(parts: JobHostParts) {
     this.#parts = parts;
     this.workers = new WorkerPool({ ...parts, starts: parts.meters.starts });
-    this.places = new FairSemaphore(parts.workerCount);
+    this.#begun = new FairSemaphore(parts.workerCount + JOBS_WITHOUT_WORKER);
+    this.#places = new FairSemaphore(parts.workerCount);
     this.#schemas = new TableSchemas(parts);
     this.#buffers = new BufferPool({ clock: parts.clock, ...BUFFERS });
+  }
+
+  get waitingCount(): number {
+    return this.#begun.waitingCount + this.#places.waitingCount;
   }
 
   /** Runs a job when a worker is free. Rejects with a Trouble. The abort reason of `signal` must be a Trouble too. */
@@ -56,7 +66,7 @@ export class JobHost {
     }
     const counters = this.#parts.meters.jobs[job.kind];
     try {
-      const result = await this.places.pass(job.table.uuid, signal, () => this.#runInPlace(job, signal));
+      const result = await this.#begun.pass(job.table.uuid, signal, () => this.#begin(job, signal));
       counters.done.add(1);
       return result;
     } catch (error) {
@@ -67,12 +77,31 @@ export class JobHost {
     }
   }
 
-  async #runInPlace(job: TableJob, signal: AbortSignal): Promise<JobResult> {
-    const parts = this.#parts;
+  async #begin(job: TableJob, signal: AbortSignal): Promise<JobResult> {
+    const { clock, openFiles } = this.#parts;
     const { uuid, location, access } = job.table;
-    const timeout = new CallTimeout(parts.clock, MAX_JOB_MS, signal, () => {
-      return new Trouble({ code: "table-job-timeout", message: `a job has not ended within ${MAX_JOB_MS} ms`, retryable: true });
-    });
+    const ended = new LinkedController(signal);
+    const transfers = new JobTransfers(job, () => openFiles({ location, access }), ended.signal);
+    let timeout: TimerHandle | undefined;
+    const giveUp = (): void =>
+      ended.abort(new Trouble({ code: "table-job-timeout", message: `a job has not ended within ${MAX_JOB_MS} ms`, retryable: true }));
+    try {
+      await Promise.all([transfers.readTails(), job.kind === "convert" && this.#schemas.catchUp()]);
+      const result = await this.#places.pass(uuid, signal, () => {
+        timeout = clock.schedule(MAX_JOB_MS, giveUp);
+        return this.#runInPlace(job, transfers, ended.signal);
+      });
+      await transfers.finish();
+      return result;
+    } finally {
+      timeout?.cancel();
+      ended.abort(JOB_ENDED);
+    }
+  }
+
+  #runInPlace(job: TableJob, transfers: JobTransfers, signal: AbortSignal): Promise<JobResult> {
+    const parts = this.#parts;
+    const { uuid } = job.table;
     const history = this.#histories.get(uuid) ?? new TableHistory();
     this.#histories.set(uuid, history);
     const context: JobContext = {
@@ -81,15 +110,11 @@ export class JobHost {
       schemas: this.#schemas,
       buffers: this.#buffers,
       history,
-      signal: timeout.signal,
-      isWorkerWanted: () => this.places.isWanted(uuid),
-      openFiles: () => parts.openFiles({ location, access }),
+      transfers,
+      signal,
+      isWorkerWanted: () => this.#places.isWanted(uuid),
     };
-    try {
-      return await (job.kind === "convert" ? runConvertJob(job, context) : runMergeJob(job, context));
-    } finally {
-      timeout.dispose();
-    }
+    return job.kind === "convert" ? runConvertJob(job, context) : runMergeJob(job, context);
   }
 
   #report({ kind, table }: TableJob, trouble: Trouble): void {

@@ -9,7 +9,7 @@ export const ANSWER_WITHIN_MS = 5_000;
 /** The time after a call within which the caller must poll the job again. Otherwise the job is cancelled. */
 export const LEASE_MS = ANSWER_WITHIN_MS + 10_000;
 /**
- * The maximum number of jobs that this broker runs for one other broker. That broker requests at most 16 at once. The limit is higher
+ * The maximum number of jobs that this broker runs for one other broker. That broker requests at most 28 at once. The limit is higher
  * because it may restart, and its old jobs then stay here until `LEASE_MS` has passed.
  */
 const MAX_JOBS_OF_PEER = 64;

@@ -76,14 +76,20 @@ export class TableSchemas {
     this.#condemned = new RecentRefusals(parts.clock, CONDEMNED_MS);
   }
 
+  /**
+   * Call it before a job asks for schemas. If this broker does not know the topic `_schemas`, it reads the metadata log to its end, because
+   * another broker may have just created that topic. Such reads are a quarter of a second apart, so the job must not hold a worker yet.
+   */
+  async catchUp(): Promise<void> {
+    const { config, metadata } = this.#parts;
+    if (!config.getBoolean("schema.registry.enable") || this.#hasRegistry) return;
+    if ((await metadata.readOn()) === false) throw unavailable("the metadata log cannot be read");
+  }
+
   /** Creates the schema lookup for one job. */
   open(topic: TopicView): FindSchema {
-    let isThere: Promise<boolean> | undefined;
     return async (question) => {
-      isThere ??= this.#isRegistryThere();
-      // `isThere` says whether the topic `_schemas` exists, but is determined only once for each job. So `#hasRegistry` is checked as well,
-      // in case the topic has been created since.
-      const hasRegistry = (await isThere) || this.#hasRegistry;
+      const hasRegistry = this.#hasRegistry;
       if (!hasRegistry && question.id !== undefined) this.#checkCopy(topic);
       const chosen = question.id === undefined ? await this.#findChosen(topic, question.part, hasRegistry) : undefined;
       const found = chosen ?? (hasRegistry ? await this.#find(topic, question) : NO_SCHEMA);
@@ -103,16 +109,6 @@ export class TableSchemas {
   get #hasRegistry(): boolean {
     const { config, metadata } = this.#parts;
     return config.getBoolean("schema.registry.enable") && metadata.image.getTopic(SCHEMAS_TOPIC) !== undefined;
-  }
-
-  async #isRegistryThere(): Promise<boolean> {
-    const { config, metadata } = this.#parts;
-    if (!config.getBoolean("schema.registry.enable")) return false;
-    if (this.#hasRegistry) return true;
-    // This broker does not know the topic `_schemas`. It reads the metadata log to its end first, because another broker may have just
-    // created that topic.
-    if ((await metadata.readOn()) === false) throw unavailable("the metadata log cannot be read");
-    return this.#hasRegistry;
   }
 
   /**

@@ -40,6 +40,8 @@ export const MAX_PROBLEM_LENGTH = 1_000;
 /** The maximum number of byte ranges of files that the worker requests from its parent in one message. */
 export const MAX_RANGES = 16;
 export const MAX_RANGES_BYTES = 8 * 1024 ** 2;
+/** The size of the first read from a file's end. It covers the footer of most files, and all of a small one. */
+export const TAIL_BYTES = 256 * 1024;
 
 export interface WorkerStart {
   readonly memoryBytes: number;

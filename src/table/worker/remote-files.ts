@@ -4,11 +4,9 @@
  */
 import type { JobFile } from "../jobs/table-job.ts";
 import type { ReadableFile } from "../parquet/parquet-files.ts";
-import { type FileRange, MAX_RANGES, MAX_RANGES_BYTES } from "./messages.ts";
+import { type FileRange, MAX_RANGES, MAX_RANGES_BYTES, TAIL_BYTES } from "./messages.ts";
 import type { ParentChannel } from "./parent-channel.ts";
 
-/** The size of the first read from a file's end. It covers the footer of most files, and all of a small one. */
-const TAIL_BYTES = 256 * 1024;
 /** The size of the parallel requests into which a long read is split. */
 const PART_BYTES = MAX_RANGES_BYTES / 4;
 

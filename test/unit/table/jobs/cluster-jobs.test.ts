@@ -75,7 +75,7 @@ test("a job ends when its caller gives up, and when its caller is silent", async
   expect([await lost, rig.killCount, line.openCalls]).toEqual(["peer-unreachable", 2, 0]);
 });
 
-test("at most 16 calls are open to a peer, and one table leaves some to others", async () => {
+test("at most 28 calls are open to a peer, and one table leaves some to others", async () => {
   const rig = await prepare();
   const { caller, line } = connect(rig);
   const release = holdUploads(rig);

@@ -15,6 +15,7 @@ const BY_RECORD = { "confluent.value.subject.name.strategy": "RecordNameStrategy
 function openSchemas({ api }: JobRig): (id?: SchemaId, part?: "key" | "value") => Promise<FoundSchema> {
   const schemas = new TableSchemas(api.services);
   return async (id, part = "value") => {
+    await schemas.catchUp();
     const found = await schemas.open(api.metadata.image.getTopic("t")!)({ part, id, isAlone: false });
     return found.length === 0 ? undefined : JSON.parse(Buffer.from(found).toString());
   };
