@@ -5,6 +5,9 @@ use std::ptr::NonNull;
 
 use super::BLOCK_BYTES;
 
+/// The reads of a WAL's recovery have this size. glibc would keep one freed buffer resident for each thread of the device, for ever.
+const RETURNED_BYTES: usize = 8 << 20;
+
 /// Uninitialised until IO fills it; owned, freed on drop, on any thread.
 ///
 /// It lies within a plain allocation that is one block longer. Before version 2.38, glibc does not reuse a freed aligned allocation for
@@ -40,6 +43,10 @@ impl AlignedBuffer {
 
 impl Drop for AlignedBuffer {
     fn drop(&mut self) {
+        if self.len() >= RETURNED_BYTES {
+            // SAFETY: the range is whole pages within the allocation, whose content is no longer needed. A refusal leaves it resident.
+            unsafe { libc::madvise(self.as_mut_ptr().cast(), RETURNED_BYTES, libc::MADV_DONTNEED) };
+        }
         // SAFETY: allocated with this layout in `new`, freed once.
         unsafe { dealloc(self.allocation.as_ptr(), self.layout) };
     }
