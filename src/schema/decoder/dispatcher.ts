@@ -325,10 +325,15 @@ export class Dispatcher {
     const { timeoutMs, memoryBytes } = this.#parts.limits;
     const exceeded = child.watchdog.check(timeoutMs, memoryBytes, this.#nowMs());
     if (exceeded === "time") {
+      const { usedMs } = job;
       this.#stop();
-      if (isStepwise(job.task, child.requestCount))
+      if (isStepwise(job.task, child.requestCount)) {
         this.#refuse(job, `${timeoutMs} ms of processor time`, "schema.decoder.timeout.ms", "time");
-      else this.#suspect = job;
+      } else {
+        // The repetition finds the guilty record, whose time must count only once.
+        job.usedMs = usedMs;
+        this.#suspect = job;
+      }
     } else if (exceeded === "memory") {
       this.#exceedMemory("resident memory");
     } else if (job.sinceMs < overdueMs) {

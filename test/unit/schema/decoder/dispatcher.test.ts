@@ -182,12 +182,15 @@ test("a request whose answers come together blames no record, and is repeated in
   const { say, print, decode, compute } = open();
   void print("earlier");
   say("ready", "parsed", "value E");
-  const decoded = decode("a", "slow", "b");
+  const decoded = decode("a", "slow", "slow too", "b");
   await compute(TIMEOUT_MS + 10);
   say("ready", "parsed", "value A");
   await compute(TIMEOUT_MS + 10);
+  say("ready", "parsed");
+  await compute(TIMEOUT_MS + 10);
   say("ready", "parsed", "value B");
-  expect(await decoded).toEqual([{ value: "A" }, { problem: `Decoding the record ${TOO_SLOW}` }, { value: "B" }]);
+  const problem = { problem: `Decoding the record ${TOO_SLOW}` };
+  expect(await decoded).toEqual([{ value: "A" }, problem, problem, { value: "B" }]);
 });
 
 test("a batch ends after three guilty records, or after three time limits", async () => {
