@@ -22,6 +22,8 @@ const LINE_END = Uint8Array.of(LINE_FEED);
 const MAX_LINE_BYTES = 100 * 1024 * 1024;
 /** The most input that is read while earlier records are on their way. */
 const GATHERED_BYTES = 4 * 1024 * 1024;
+/** A record takes some hundred bytes of memory, however short its line is. */
+const LINES_AT_ONCE = 50_000;
 /** How much of a pipe is collected before an import is checked, and how long it waits for that. */
 const AHEAD = { bytes: 32 * 1024 * 1024, ms: 2000 };
 
@@ -116,9 +118,9 @@ export async function* joinDocuments(input: AsyncIterable<readonly Uint8Array[]>
 
 /**
  * Splits the input into lines, and yields them without their line endings. A last line that has no line ending is yielded too, unless it is
- * empty. With `isRaw`, a carriage return before the line feed stays in the line.
+ * empty. With `isRaw`, a carriage return before the line feed stays in the line. It yields at most `maxLines` at a time.
  */
-export async function* readLines(chunks: Chunks, isRaw = false): AsyncGenerator<readonly Uint8Array[]> {
+export async function* readLines(chunks: Chunks, isRaw = false, maxLines = LINES_AT_ONCE): AsyncGenerator<readonly Uint8Array[]> {
   /** The pieces of a line that continues in the next chunk. They are joined once, at the end of the line. */
   let pieces: Uint8Array[] = [];
   let pieceBytes = 0;
@@ -134,6 +136,7 @@ export async function* readLines(chunks: Chunks, isRaw = false): AsyncGenerator<
       pieces = [];
       pieceBytes = 0;
       from = at + 1;
+      if (lines.length === maxLines) yield lines.splice(0);
     }
     if (from < chunk.length) pieces.push(chunk.subarray(from));
     pieceBytes += chunk.length - from;

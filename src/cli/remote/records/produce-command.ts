@@ -28,6 +28,9 @@ import { type InputArguments, listParts, ProduceInput } from "./produce-input.ts
 import { addRemedy } from "./produce-remedies.ts";
 import { StdinFile } from "./stdin-file.ts";
 
+/** Records without a key go to the next partition after this many bytes. */
+const STICKY_BYTES = 64 * 1024;
+
 export interface ProduceArguments extends InputArguments {
   /** The partition that all records go to. If it is undefined, a record goes to the partition of its key, or to any partition. */
   readonly partition: number | undefined;
@@ -149,9 +152,14 @@ export async function produce(session: BrokerSession, args: ProduceArguments, op
     const records = bad === undefined ? all : all.filter(({ line }) => line < bad.line);
     if (isImport && bad !== undefined && sender.total === 0) throw sender.explainBadLine(bad);
     if (file === undefined) await checkTogether();
-    const [anyPartition, now] = [random.nextInt(topic.partitionCount), BigInt(nowMs)];
+    const [firstPartition, now] = [random.nextInt(topic.partitionCount), BigInt(nowMs)];
+    let keylessBytes = 0;
+    const spread = ({ value }: (typeof records)[number]): number => {
+      keylessBytes += 1 + (value?.length ?? 0);
+      return (firstPartition + Math.floor(keylessBytes / STICKY_BYTES)) % topic.partitionCount;
+    };
     const complete = records.map((each) => ({ ...each, timestamp: each.timestamp ?? now }));
-    await sender.send(Map.groupBy(complete, (each) => check.getPartition(each) ?? anyPartition));
+    await sender.send(Map.groupBy(complete, (each) => check.getPartition(each) ?? spread(each)));
     if (bad !== undefined) throw sender.explainBadLine(bad);
     if (!args.isTyped) showProgress(() => `${sender.total.toLocaleString("en-US")} records written${showShare()}`);
   }

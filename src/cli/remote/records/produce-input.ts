@@ -78,7 +78,8 @@ export class ProduceInput {
     const { isRaw, split, layout } = this.#args;
     const chunks = isRaw ? readInput(open) : toUtf8(readInput(open), badEncoding);
     if (split === "array" || split === "none") return readWhole(chunks, split === "array");
-    const lines = readLines(chunks, isRaw);
+    // The first chunk of an import is checked as a whole, before any of it is written.
+    const lines = readLines(chunks, isRaw, layout === "json" ? Number.POSITIVE_INFINITY : undefined);
     const isValue = layout !== "json" && (layout.keySeparator ?? layout.headers) === undefined;
     return split === undefined && !isRaw && isValue ? joinDocuments(lines) : lines;
   }

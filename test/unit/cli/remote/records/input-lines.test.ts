@@ -35,3 +35,8 @@ test("input is read on during a send, up to a limit, and a failure follows the b
   await expect(send()).rejects.toThrow("cut");
   expect(sizes).toEqual([1, 4 * 1024 ** 2, 2 * 1024 ** 2]);
 });
+
+test("short lines come in groups of a limited number", async () => {
+  const groups = await Array.fromAsync(readLines(inChunks(Buffer.from("a\nb\nc\nd\ne\nlast"), 100), false, 2));
+  expect(groups.map((lines) => lines.join())).toEqual(["a,b", "c,d", "e", "last"]);
+});
