@@ -34,7 +34,7 @@ interface WaitingBatch extends PromiseWithResolvers<BatchOutcome> {
 /** Later versions identify topics by id instead of name. */
 const VERSIONS = { max: 12 };
 const TIMEOUT_MS = 30_000;
-const REQUEST_BYTES = 1024 ** 2;
+export const REQUEST_BYTES = 1024 ** 2;
 /** The least time between two look-ups. The retries of a thousand partitions come one by one, and would otherwise each make their own. */
 const LOOKUP_PAUSE_MS = 50;
 

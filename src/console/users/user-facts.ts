@@ -7,15 +7,19 @@
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import { hostOf } from "../../base/ip-address.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
+import { getRegistryNote } from "../../metadata/registry-notes.ts";
 import type { HttpUser } from "./http-user.ts";
 
 const KEPT_MS = 1_000;
+/** A purge of a schema is noted in the metadata before the registry has forgotten the schema. So nothing is remembered for this long. */
+const PURGE_MS = 5_000;
 const MAX_FACTS = 1_000;
 const MAX_NAME_LENGTH = 64 * 1024;
 
 export class UserFacts {
   readonly #parts: { readonly clock: Clock; readonly metadata: Pick<ClusterMetadata, "image"> };
   #kept: { readonly image: object; readonly facts: Map<string, unknown>; readonly timer: TimerHandle } | undefined;
+  #purge = { count: 0, untilMs: 0 };
 
   constructor(parts: { readonly clock: Clock; readonly metadata: Pick<ClusterMetadata, "image"> }) {
     this.#parts = parts;
@@ -26,6 +30,7 @@ export class UserFacts {
     const facts = this.#getFacts();
     const key = JSON.stringify([principal, groups, hostOf(remoteAddress)]) + name;
     if (facts.has(key)) return facts.get(key) as Fact;
+    if (this.#parts.clock.monotonicMs() < this.#purge.untilMs) return read();
     const fact = await read();
     // If the metadata has changed during the read, nobody uses this map any more.
     if (facts.size < MAX_FACTS && name.length <= MAX_NAME_LENGTH) facts.set(key, fact);
@@ -35,6 +40,8 @@ export class UserFacts {
   #getFacts(): Map<string, unknown> {
     const { clock, metadata } = this.#parts;
     if (this.#kept?.image === metadata.image) return this.#kept.facts;
+    const count = getRegistryNote(metadata.image, "purges");
+    if (count !== this.#purge.count) this.#purge = { count, untilMs: clock.monotonicMs() + PURGE_MS };
     this.#kept?.timer.cancel();
     this.#kept = { image: metadata.image, facts: new Map(), timer: clock.schedule(KEPT_MS, () => (this.#kept = undefined)) };
     return this.#kept.facts;

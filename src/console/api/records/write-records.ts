@@ -6,15 +6,17 @@
  * failure, the later records for that partition are not sent.
  */
 
+import { groupBySize } from "../../../base/collections/lists.ts";
 import { TimeSlices } from "../../../base/time-slices.ts";
 import { Trouble } from "../../../base/trouble.ts";
 import { expectNone, kafkaTrouble } from "../../../client/client-troubles.ts";
 import type { KafkaClient, TopicInfo } from "../../../client/kafka-client.ts";
-import { LeaderRequests } from "../../../client/leader-requests.ts";
+import { LeaderRequests, REQUEST_BYTES } from "../../../client/leader-requests.ts";
 import { writing } from "../../../client/plain-errors.ts";
 import { splitBySize } from "../../../client/producer.ts";
 import { ErrorCodes } from "../../../protocol/error-codes.ts";
 import { buildBatch, type RecordInput } from "../../../protocol/records.ts";
+import { readQuotas } from "../../../security/quota-entity.ts";
 import type { ConsoleServices } from "../../console-services.ts";
 import type { ApiProblem } from "../problems.ts";
 import type { RecordOutcome } from "./produce-schemas.ts";
@@ -85,14 +87,17 @@ export class RecordWriter {
   async write(records: readonly PlacedRecord[]): Promise<void> {
     for (const { index, partition } of records) this.outcomes[index] = { status: "not-stored", partition, code: "not-sent" };
     // The first batches of all partitions are built before one is sent, so that they share a request and a write of the WAL.
-    const writes: (() => Promise<boolean>)[] = [];
+    const writes: { readonly bytes: number; run(): Promise<boolean> }[] = [];
     for (const group of Map.groupBy(records, ({ partition }) => partition).values()) {
       if (this.#slices.isOver) await this.#slices.next();
       const [first = [], ...rest] = this.#order.sequence === undefined ? splitBySize(group) : [group];
       const batch = this.#build(first);
-      writes.push(async () => (await this.#writeBatch(first, 0, batch)) && this.#writeInOrder(rest));
+      writes.push({ bytes: batch.length, run: async () => (await this.#writeBatch(first, 0, batch)) && this.#writeInOrder(rest) });
     }
-    await Promise.all(writes.map((write) => write()));
+    // A quota pauses the connection after the first request that exceeds it. Requests behind that one would time out, and end as "unknown".
+    const hasQuotas = readQuotas(this.#order.services.metadata.image).next().done !== true;
+    for (const together of groupBySize(writes, hasQuotas ? REQUEST_BYTES : Number.POSITIVE_INFINITY, ({ bytes }) => bytes))
+      await Promise.all(together.map(({ run }) => run()));
   }
 
   #build(records: readonly PlacedRecord[]): Uint8Array {
