@@ -112,7 +112,7 @@ export class JobHost {
       history,
       transfers,
       signal,
-      isWorkerWanted: () => this.#places.isWanted(uuid),
+      isWorkerWanted: () => this.#places.isWanted(uuid) || this.#begun.isWanted(uuid),
     };
     return job.kind === "convert" ? runConvertJob(job, context) : runMergeJob(job, context);
   }
