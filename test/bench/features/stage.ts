@@ -31,10 +31,11 @@ export function expectCount(what: string, found: number | string, wanted: number
   if (Number(found) !== wanted) throw new Error(`${found} ${what} instead of ${wanted}`);
 }
 
-/** With the decoder and the workers of tables, as long as they run. */
+/** With the decoder and the workers of tables, also those that have ended. */
 function readFamilySeconds(pid: number): number {
   const children = readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").split(" ").filter(Boolean).map(Number);
-  return [pid, ...children].reduce((sum, each) => sum + readCpuSeconds(each), 0);
+  const [userTicks, systemTicks] = readFileSync(`/proc/${pid}/stat`, "utf8").split(") ")[1]!.split(" ").slice(13, 15).map(Number);
+  return [pid, ...children].reduce((sum, each) => sum + readCpuSeconds(each), (userTicks! + systemTicks!) / 100);
 }
 
 export class Stage {
