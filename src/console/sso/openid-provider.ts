@@ -12,6 +12,7 @@ import { isSafeUrl, type OidcSettings } from "../../config/security/oidc-setting
 import { loadTrusted } from "../../security/certificates.ts";
 import { type Claims, isEmailVerified } from "./claims.ts";
 
+const COGNITO_ISSUER = /^https:\/\/(issuer-)?cognito-idp\.[^/]+\.amazonaws\.com(\.cn)?\//;
 const MAX_ANSWER_BYTES = 1024 ** 2;
 
 /** The random values of one login. */
@@ -74,16 +75,16 @@ export class OpenIdProvider {
 
   /**
    * Returns the URL at which a browser ends its session at the provider (OpenID Connect RP-Initiated Logout), or undefined if the provider
-   * offers none. Without `idToken`, the provider asks the user to confirm. No address to return to is sent, because a provider rejects the
-   * whole logout unless that address is registered for it.
+   * offers none. No address to return to is sent, because a provider rejects the whole logout unless that address is registered for it.
+   * Amazon Cognito demands such an address, so it counts as offering no page.
    */
-  findLogoutPage(idToken: string | undefined): Promise<string | undefined> {
+  findLogoutPage(idToken: string): Promise<string | undefined> {
     return this.#withClient(async (client) => {
-      const endpoint = client.serverMetadata().end_session_endpoint;
-      if (endpoint === undefined) return undefined;
+      const { issuer, end_session_endpoint: endpoint } = client.serverMetadata();
+      if (endpoint === undefined || COGNITO_ISSUER.test(issuer)) return undefined;
       const page = URL.parse(endpoint);
       if (page === null || !isSafeUrl(page)) throw this.#unavailable("its logout page is not an https: URL");
-      return openid.buildEndSessionUrl(client, idToken === undefined ? {} : { id_token_hint: idToken }).href;
+      return openid.buildEndSessionUrl(client, { id_token_hint: idToken }).href;
     });
   }
 

@@ -99,7 +99,8 @@ export class SingleSignOn {
   }
 
   async #findLogoutPage(host: string, idToken: string | undefined): Promise<string | undefined> {
-    if (!this.settings.logsOutAtProvider) return undefined;
+    // Without the ID token, Okta shows an error page. The console then warns that the provider's session goes on.
+    if (!this.settings.logsOutAtProvider || idToken === undefined) return undefined;
     return this.#logRefusal(host, async () => (await this.#loadProvider()).findLogoutPage(idToken), "the logout at the provider");
   }
 

@@ -165,7 +165,7 @@ test("a cookie does not count after a logout, a change, a new secret, or in anot
   expect([newBroker().tryOpen(cookie), newBroker().tryOpen(other)?.user]).toEqual([undefined, "alice"]);
 });
 
-test("a logout leads to the provider's page, with the ID token if that fits into the cookie", async () => {
+test("a logout leads to the provider's page, with the ID token", async () => {
   provider.metadata = { end_session_endpoint: `${ISSUER}/logout?realm=company` };
   const findPage = async (claims: TokenClaims) => new URL((await newBroker().tryOpen(await logIn(claims))!.findProviderLogout!(HOST))!);
   const page = await findPage({});
@@ -175,15 +175,15 @@ test("a logout leads to the provider's page, with the ID token if that fits into
     client_id: "weir",
     id_token_hint: expect.stringMatching(/^eyJ/),
   });
-  expect((await findPage({ picture: "x".repeat(1500) })).search).toBe("?realm=company&client_id=weir");
 });
 
-test("a logout stays in the console if the provider has no page for it, or if the setting says so", async () => {
+test("a logout stays in the console if the provider has no page for it, the ID token is too large for the cookie, or the setting says so", async () => {
   const cookie = await logIn();
   const findPage = (...more: string[]) => newBroker(more).tryOpen(cookie)!.findProviderLogout!(HOST);
   expect(await findPage()).toBeUndefined();
   provider.metadata = { end_session_endpoint: `${ISSUER}/logout` };
   expect(await findPage("console.oidc.logout.enable=false")).toBeUndefined();
+  expect(await newBroker().tryOpen(await logIn({ picture: "x".repeat(1500) }))!.findProviderLogout!(HOST)).toBeUndefined();
   provider.metadata = { end_session_endpoint: "http://issuer.example.com/logout" };
   await expect(findPage()).rejects.toMatchObject({ status: 503, code: "sso-unavailable" });
 });
