@@ -85,7 +85,7 @@ export class IcebergTables implements Tables {
       "write.metadata.delete-after-commit.enabled": "true",
       "write.metadata.previous-versions-max": String(MAX_METADATA_LOG_ENTRIES),
     };
-    const properties = { ...printOrigin(origin), "write.parquet.compression-codec": "zstd", ...(this.maintains ? {} : cleaning) };
+    const properties = { ...printOrigin(origin), ...(this.maintains ? {} : cleaning) };
     const created = await this.#options.catalog.create(name, origin.topicId, { schema, spec: { "spec-id": 0, fields }, properties });
     return created === "exists" ? created : toVersion(created);
   }
