@@ -92,13 +92,15 @@ export function readSettingsOf(
   return settings;
 }
 
-function readSubcommandSettings(flags: BrokerFlags, use: RegistryUse | undefined, ownKeys?: readonly string[]): ClientSettings {
+function readSubcommandSettings(given: BrokerFlags, use: RegistryUse | undefined, ownKeys?: readonly string[]): ClientSettings {
+  const flags = { ...given, commandConfig: given.commandConfig ?? (readProcessEnvironment().WEIR_COMMAND_CONFIG || undefined) };
+  const option = flags.commandConfig === given.commandConfig ? "--command-config" : "WEIR_COMMAND_CONFIG";
   const request = use && { option: "--schema-registry", url: flags.schemaRegistry, acceptsFileUrl: use !== "by-option" };
   try {
-    return readSettingsOf(flags, "--command-config", request, ownKeys);
+    return readSettingsOf(flags, option, request, ownKeys);
   } catch (error) {
     if (use !== "optional" || !(error instanceof Trouble)) throw error;
-    const settings = readSettingsOf(flags, "--command-config");
+    const settings = readSettingsOf(flags, option);
     const readHeaders = (): Promise<never> => Promise.reject(error);
     // The registry settings are invalid, but the subcommand may not need a registry. So give it a registry whose requests all fail with the
     // settings' error. It must not fall back on the brokers' built-in registry, which may have other schemas under the same ids.

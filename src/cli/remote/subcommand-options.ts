@@ -50,7 +50,10 @@ export const addRemote = (parent: Command, usage: string, description: string): 
 export function withBrokerOptions(command: Command, outputForms = "table or json"): Command {
   return command
     .option("--bootstrap-server <host:port,...>", "brokers to connect to first (default: 127.0.0.1:9092, or bootstrap.servers of the file)")
-    .option("--command-config <file>", "a properties file for the client: security.protocol, ssl.*, sasl.*, request.timeout.ms, ...")
+    .option(
+      "--command-config <file>",
+      "a properties file for the client: security.protocol, ssl.*, sasl.*, ... (default: $WEIR_COMMAND_CONFIG)",
+    )
     .option("--command-property <key=value>", "set one client property; can be repeated", collect, [])
     .option("--output <form>", outputForms, "table");
 }

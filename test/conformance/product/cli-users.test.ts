@@ -55,6 +55,14 @@ async function canLogIn(username: string, password: string, mechanism = "scram-s
   }
 }
 
+testWeir("WEIR_COMMAND_CONFIG names the client's settings, unless the option does", async () => {
+  const list = (file: string, command = [weirExecutable, "topic", "list"]) =>
+    runTool(["env", `WEIR_COMMAND_CONFIG=${folder.path}/${file}`, ...command], { timeoutMs: TIMEOUT_MS });
+  expect(await list("root.properties")).toMatchObject({ exitCode: 0 });
+  expect(await list("absent", asRoot("topic", "list"))).toMatchObject({ exitCode: 0 });
+  expect((await list("absent")).stderr).toContain("WEIR_COMMAND_CONFIG");
+});
+
 testWeir("a user is created, listed with its role, given a new password and deleted", async () => {
   expect(await run(["user", "create", "billing"], "\ufefffirst secret\r\n")).toMatchObject({
     exitCode: 0,
