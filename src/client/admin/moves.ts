@@ -35,7 +35,7 @@ interface Receiver {
   readonly marks: readonly string[];
 }
 
-const REFUSING_MARKS = ["leaving", "unwritable", "unreadable", "unproven", "unreachable", "keyless"];
+const REFUSING_MARKS = ["leaving", "operator", "unwritable", "unreadable", "unproven", "unreachable", "keyless"];
 
 type Homes = ReadonlyMap<string, readonly number[]>;
 
@@ -88,8 +88,8 @@ export async function submitMoves(client: KafkaClient, moves: readonly Move[], i
 }
 
 /**
- * Lists the brokers that can receive the partitions of the drained brokers `drainedIds`. Brokers that are shutting down, or are cordoned
- * because of a fault (`REFUSING_MARKS`), are left out.
+ * Lists the brokers that can receive the partitions of the drained brokers `drainedIds`. Brokers that are shutting down, are kept empty,
+ * or are cordoned because of a fault (`REFUSING_MARKS`), are left out.
  */
 async function listOthers(
   client: KafkaClient,
@@ -122,7 +122,7 @@ async function findHomes(client: KafkaClient, topics: readonly LedTopic[], other
   );
   return new Map(
     [...zones].flatMap(([name, zone]) => {
-      const home = others.filter(({ rack, marks }) => rack === zone && !marks.includes("operator"));
+      const home = others.filter(({ rack }) => rack === zone);
       return home.length === 0 ? [] : [[name, preferUnmarked(home)] as const];
     }),
   );
@@ -175,7 +175,7 @@ export function planDrain(
       throw nonRetryable(
         "no-other-broker",
         `no other broker is running that could take the partitions of broker ${nodeId}`,
-        "start another broker first; or stop this one: its partitions are there again when it, or another broker, starts",
+        "start or undrain another broker first; or stop this one: its partitions are there again when it, or another broker, starts",
       );
     const [to, held] = fewest;
     counts.set(to, held + 1);

@@ -53,3 +53,22 @@ testIf(canBrowse, browserMissing)(
   },
   300_000,
 );
+
+testIf(canBrowse, browserMissing)(
+  "the last broker that is not kept empty cannot be drained, here or by the command",
+  async () => {
+    await using cluster = await LocalBrokers.start([1, 2]);
+    await cluster.run(1, ["topic", "create", "orders", "--partitions", "4"]);
+    await cluster.run(1, ["cluster", "drain", "2", "--keep-empty"]);
+    await using browser = await launchBrowser();
+    await using tab = await Tab.open(browser, cluster.originOf(1), { expectedStatuses: [409] });
+    const dialog = tab.page.getByRole("dialog");
+    await tab.page.goto("/brokers");
+    await tab.page.getByRole("button", { name: "Drain broker 1" }).click();
+    await dialog.getByRole("button", { name: "Drain", exact: true }).click();
+    await dialog.getByText("undrain another broker first").waitFor();
+    await expect(cluster.run(1, ["cluster", "drain", "1", "--keep-empty"])).rejects.toThrow("no-other-broker");
+    expect(await cluster.run(1, ["cluster", "brokers"])).toMatch(/zone-1 +4 +serving(?!.*kept empty)/);
+  },
+  300_000,
+);

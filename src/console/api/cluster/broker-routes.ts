@@ -79,14 +79,15 @@ async function findServing(kafka: KafkaClient, id: number) {
   const broker = brokers.find((each) => each.id === id);
   if (broker === undefined) throw new ApiProblem(404, "broker-not-found", `there is no broker ${id}`);
   if (broker.state !== "serving") throw notServing(id, broker.state === "left" ? "gone" : broker.state);
-  return { broker, hasOthers: brokers.some((other) => other !== broker && other.state === "serving") };
+  const hasOthers = brokers.some((other) => other !== broker && other.state === "serving" && !other.marks.includes("operator"));
+  return { broker, hasOthers };
 }
 
 async function drain(kafka: KafkaClient, id: number, isKeptEmpty: boolean): Promise<DrainStart> {
   const { broker, hasOthers } = await findServing(kafka, id);
   if (!hasOthers) {
     throw new ApiProblem(409, "no-other-broker", `no other broker could take the partitions of broker ${id}`, {
-      remedy: "start another broker first",
+      remedy: "start or undrain another broker first",
     });
   }
   const plan = await prepareDrain(kafka, id);
