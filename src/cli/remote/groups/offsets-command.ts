@@ -42,7 +42,6 @@ export async function changeOffsets(session: BrokerSession, groupId: string, fla
     await print(renderTable(["topic", "partition", "from", "to"], rows));
   }
   for (const warning of plan.warnings) warn(warning);
-  if (place?.kind === "place" && place.timestamp > client.options.clock.wallMs()) warn(`${time} is in the future`);
 }
 
 function describePlan({ change, group: { group, type } }: OffsetPlan, time: string | undefined): readonly [done: string, planned: string] {

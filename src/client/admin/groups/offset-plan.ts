@@ -123,6 +123,8 @@ export async function planOffsets(
     return { topic: each.topic, partition: each.partition, from: getOffset(before, each), to: each.to, ...(isKept ? { metadata } : {}) };
   });
   const warnings = source === undefined ? [] : listCopyWarnings(source, group, partitions);
+  if (change.action !== "copy" && change.to.kind === "place" && change.to.timestamp > client.options.clock.wallMs())
+    warnings.push("the time is in the future, so the group skips the records that are there now");
   if (moves.skipped.length > 0)
     warnings.push(`group ${origin.group} has no offsets in ${showPartitions(moves.skipped)}, so these partitions are left out`);
   return { change, group, partitions, outOfRange: moves.outOfRange, warnings, ends: moves.ends };

@@ -22,6 +22,7 @@ type Entity = Quota["entity"];
 type Part = keyof Entity;
 
 const PARTS = { user: "User", clientId: "Client id", ip: "Address" } as const;
+const PAGE_QUOTAS = 1000;
 const KINDS = [
   ["user", "A user"],
   ["clientId", "A client id"],
@@ -120,6 +121,25 @@ export function parseByteRate(text: string): number | string {
   return "problem" in amount ? amount.problem : Number(amount.value);
 }
 
+/** A quota is stored under the user's name, without the "User:" of a principal. An empty field means the default. */
+function readName(part: Part, typed: string): string | null {
+  if (typed === "") return null;
+  const name = (part === "user" ? typed.trim().replace(/^User:/, "") : typed).trim();
+  if (name === "") throw new Error(`${PARTS[part]}: enter a name, or leave the field empty`);
+  return name;
+}
+
+/** Returns the quotas that the entity already has. */
+async function readValues(entity: Entity): Promise<Quota["values"]> {
+  const search = entity.user ?? entity.clientId ?? entity.ip ?? "";
+  const isSame = (other: Entity) => (Object.keys(PARTS) as Part[]).every((part) => other[part] === entity[part]);
+  for (let skip = 0; ; skip += PAGE_QUOTAS) {
+    const { items } = await api<{ items: Quota[] }>("/access/quotas", { query: { search, skip, limit: PAGE_QUOTAS } });
+    const found = items.find((each) => isSame(each.entity));
+    if (found !== undefined || items.length < PAGE_QUOTAS) return found?.values ?? {};
+  }
+}
+
 function QuotaDialog({ quota, onDone, onClose }: { quota: Quota | undefined; onDone: () => void; onClose: () => void }) {
   const [kind, setKind] = useState(quota === undefined ? "user" : partsOf(quota.entity).join());
   const [texts, setTexts] = useState<Readonly<Record<string, string | number>>>(quota?.values ?? {});
@@ -141,8 +161,9 @@ function QuotaDialog({ quota, onDone, onClose }: { quota: Quota | undefined; onD
       if (typeof value === "string") throw new Error(`${limit.title}: ${value}`);
       return [limit.name, value];
     });
-    const entity = quota?.entity ?? Object.fromEntries(parts.map((part) => [part, texts[part] || null]));
-    await api("/access/quotas", { method: "PUT", body: { entity, values: Object.fromEntries(values) } });
+    const entity = quota?.entity ?? Object.fromEntries(parts.map((part) => [part, readName(part, String(texts[part] ?? ""))]));
+    const kept = quota === undefined ? await readValues(entity) : {};
+    await api("/access/quotas", { method: "PUT", body: { entity, values: { ...kept, ...Object.fromEntries(values) } } });
     onDone();
   };
   const title = quota === undefined ? "Set a quota" : `Change the quota of ${nameOf(quota.entity)}`;
@@ -173,7 +194,7 @@ function QuotaDialog({ quota, onDone, onClose }: { quota: Quota | undefined; onD
             </div>
           ),
       )}
-      <p class="small muted">Each broker enforces the quota separately. These values replace all earlier ones for the same name.</p>
+      <p class="small muted">Each broker enforces the quota separately.</p>
     </FormDialog>
   );
 }

@@ -75,12 +75,15 @@ export function FormDialog({ submitLabel, onSubmit, danger, canSubmit = true, ac
     void action.run(async () => (await onSubmit()) !== false && dialog.onClose());
   };
   return (
-    <Dialog {...dialog}>
+    // A request that was sent cannot be taken back, so nothing may look like a way to cancel it.
+    <Dialog {...dialog} onKeep={action.isBusy ? () => {} : dialog.onKeep}>
       <form class="stack" onSubmit={submit}>
         {children}
         <ErrorNotice error={action.error} />
         <div class="dialog-actions">
-          <Button onClick={dialog.onClose}>Cancel</Button>
+          <Button onClick={dialog.onClose} disabled={action.isBusy}>
+            Cancel
+          </Button>
           {actions}
           <Button type="submit" kind={danger ? "danger" : "primary"} busy={action.isBusy} disabled={!canSubmit}>
             {submitLabel}

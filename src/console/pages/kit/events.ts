@@ -7,6 +7,8 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { apiUrl, fetchApi } from "./api.ts";
 
 const RETRY_MS = 3000;
+/** The broker sends an event every 2 s. After this much silence, the stream is shown as lost. After as much again, it is replaced. */
+const SILENT_MS = 8000;
 
 export const streamState = signal<"connecting" | "live" | "lost">("connecting");
 
@@ -15,8 +17,19 @@ type EventName = "cluster" | "brokers" | "topics";
 const listeners = new Set<{ readonly name: EventName; readonly topics: readonly string[]; readonly take: (event: MessageEvent) => void }>();
 let stream: { readonly url: string; readonly source: EventSource } | undefined;
 let timer: number | undefined;
+let silence: number | undefined;
+
+/** A connection that is cut without a reset causes no error. */
+function watchSilence(): void {
+  clearTimeout(silence);
+  silence = window.setTimeout(() => {
+    streamState.value = "lost";
+    silence = window.setTimeout(lose, SILENT_MS);
+  }, SILENT_MS);
+}
 
 function close(): void {
+  clearTimeout(silence);
   stream?.source.close();
   stream = undefined;
 }
@@ -38,9 +51,11 @@ function lose(): void {
 
 function open(url: string): EventSource {
   const source = new EventSource(url);
+  if (streamState.value !== "connecting") watchSilence();
   for (const name of ["cluster", "brokers", "topics"]) {
     source.addEventListener(name, () => {
       streamState.value = "live";
+      watchSilence();
     });
   }
   source.addEventListener("problem", () => {

@@ -33,25 +33,22 @@ export function ExportDialog({ topic, query, onClose }: ExportProps) {
   const [format, setFormat] = useState<Format>("ndjson");
   const [end, setEnd] = useState("");
   const isByOffset = "offset" in query;
+  const isBackwards = isByOffset
+    ? /^\d+ \d+$/.test(`${query.offset} ${end}`) && BigInt(end) < BigInt(`${query.offset}`)
+    : Date.parse(end) < Number(query.time);
+  const field = { value: end, onChange: setEnd, error: isBackwards ? "The export would end before its start." : undefined };
   const save = () => {
     const bound = end === "" ? {} : isByOffset ? { endOffset: end } : { endTime: Math.max(0, Date.parse(end)) };
     const href = apiUrl(`${topicUrl(topic)}/export`, { ...query, cursor: "", order: "", cut: "", isolation: "", format, ...bound });
     Object.assign(document.createElement("a"), { href, download: "" }).click();
   };
   return (
-    <FormDialog title="Export records" submitLabel="Export" onSubmit={save} onClose={onClose}>
+    <FormDialog title="Export records" submitLabel="Export" canSubmit={!isBackwards} onSubmit={save} onClose={onClose}>
       <p>{describe(query)}</p>
       <Select label="Format" value={format} onChange={setFormat} options={FORMATS} hint={HINTS[format]} />
-      {isByOffset && <TextField label="End before offset" value={end} onChange={setEnd} pattern="\d{1,18}" placeholder="The present end" />}
+      {isByOffset && <TextField label="End before offset" {...field} pattern="\d{1,18}" placeholder="The present end" />}
       {"time" in query && (
-        <TextField
-          label="End before"
-          type="datetime-local"
-          step={1}
-          value={end}
-          onChange={setEnd}
-          hint={`${describeZone()} Empty: the present end`}
-        />
+        <TextField label="End before" type="datetime-local" step={1} {...field} hint={`${describeZone()} Empty: the present end`} />
       )}
     </FormDialog>
   );

@@ -15,6 +15,10 @@ const MAX_LISTED = 200;
  */
 const MAX_SEARCH_LAG = 100_000;
 
+const RETRY_MS = 2000;
+/** No response at all, and what a starting broker or its proxy responds. */
+const PASSING_STATUSES = [0, 502, 503, 504];
+
 const STATES = {
   connecting: ["warning", "Connecting"],
   live: ["ok", "Live"],
@@ -39,6 +43,8 @@ export function LiveRecords({ topic, query }: { topic: string; query: Query }) {
   const [error, setError] = useState<Error>();
   const [uncommitted, setUncommitted] = useState<RecordPage["uncommitted"]>([]);
   const cursor = useRef<string | undefined>(undefined);
+  const [attempt, setAttempt] = useState(0);
+  const wasRejected = useRef(false);
   const isHidden = useIsHidden();
   const isOn = state === "connecting" || state === "live";
 
@@ -62,6 +68,7 @@ export function LiveRecords({ topic, query }: { topic: string; query: Query }) {
     source.onmessage = ({ data }) => {
       const page: RecordPage = JSON.parse(data);
       cursor.current = page.cursor;
+      wasRejected.current = false;
       keepPause("live");
       setUncommitted(page.uncommitted);
       setSeen(({ records, received, skipped }) => ({
@@ -74,13 +81,29 @@ export function LiveRecords({ topic, query }: { topic: string; query: Query }) {
       const problem = JSON.parse(data);
       if (problem.status !== 503) fail(new ApiError(problem.status, problem));
     });
-    source.onerror = () => {
-      if (source.readyState !== EventSource.CLOSED) return keepPause("connecting");
-      // An EventSource does not show why it was rejected, so the request is repeated with fetch to get the error.
-      fetchApi(recordsPath(topic), { query: asked }).then(() => fail(new Error("the broker rejected the stream")), fail);
+    let timer: number | undefined;
+    const retry = () => {
+      timer = window.setTimeout(() => setAttempt((count) => count + 1), RETRY_MS);
     };
-    return () => source.close();
-  }, [isOn, isHidden]);
+    source.onerror = () => {
+      keepPause("connecting");
+      if (source.readyState !== EventSource.CLOSED) return;
+      // An EventSource does not show why it was rejected, so the request is repeated with fetch to get the error.
+      fetchApi(recordsPath(topic), { query: asked }).then(
+        () => {
+          // The broker may have become ready between the two requests.
+          if (wasRejected.current) return fail(new Error("the broker rejected the stream"));
+          wasRejected.current = true;
+          retry();
+        },
+        (reason: ApiError) => (PASSING_STATUSES.includes(reason.status) ? retry() : fail(reason)),
+      );
+    };
+    return () => {
+      source.close();
+      clearTimeout(timer);
+    };
+  }, [isOn, isHidden, attempt]);
 
   const { records, received, skipped } = seen;
 

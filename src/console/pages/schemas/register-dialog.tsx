@@ -123,10 +123,11 @@ export function RegisterDialog({ subject: given, from, onRegistered, onClose }: 
   const change = (changes: Partial<typeof form>) => setForm((old) => ({ ...old, ...changes }));
   // Compatibility problems stay visible while the user edits the form. Any other result is hidden as soon as the form changes.
   const isShown = last !== undefined && (last.form === form || ("problems" in last.outcome && last.outcome.problems.length > 0));
-  const isFilled = form.subject !== "" && form.text.trim() !== "";
+  const subject = from === undefined ? form.subject.trim() : form.subject;
+  const isFilled = subject !== "" && form.text.trim() !== "";
 
   const send = <Answer,>(root: string) =>
-    askRegistry<Answer>(`${root}${subjectPath(form.subject)}/versions`, {
+    askRegistry<Answer>(`${root}${subjectPath(subject)}/versions`, {
       query: { verbose: true },
       body: {
         schemaType: form.type,
@@ -143,7 +144,7 @@ export function RegisterDialog({ subject: given, from, onRegistered, onClose }: 
     try {
       const { id, version } = await send<{ id: number; version: number }>("");
       toast(`The schema is version ${version}, with the id ${id}`);
-      onRegistered(form.subject, version);
+      onRegistered(subject, version);
       return true;
     } catch (error) {
       setLast({ form, outcome: toOutcome(error) });
@@ -183,7 +184,7 @@ export function RegisterDialog({ subject: given, from, onRegistered, onClose }: 
           <TextField
             label="Subject"
             value={form.subject}
-            onChange={(subject) => change({ subject })}
+            onChange={(typed) => change({ subject: typed })}
             hint="For the records of a topic: TOPIC-value or TOPIC-key"
             required
             mono

@@ -9,6 +9,13 @@ import { recordsPath } from "../record-urls.ts";
 import { DraftError, type toRequest } from "./record-draft.ts";
 import { useRefusal } from "./refusal.tsx";
 
+/** For a request that got no response from a broker. */
+const UNCONFIRMED = {
+  code: "outcome-unknown",
+  message: "the broker has not responded, so the record may be stored",
+  remedy: "look for it in the topic before you send it again",
+};
+
 function toMistake(error: unknown, topic: string): DraftError | undefined {
   if (!(error instanceof ApiError)) return error instanceof DraftError ? error : undefined;
   if (error.field !== undefined) return new DraftError(error.field, error.message.replace(/^record 1: | of record 1\b/, ""));
@@ -34,6 +41,8 @@ export function useSend(fields: readonly string[]) {
       return true;
     } catch (error) {
       if (refusal.show(error)) return false;
+      if (error instanceof ApiError && ["unreachable", "http-error"].includes(error.code) && (error.status === 0 || error.status >= 500))
+        throw new ApiError(error.status, UNCONFIRMED);
       const found = toMistake(error, topic);
       if (found === undefined || !fields.includes(found.field)) throw error;
       setMistake(found);
