@@ -40,7 +40,7 @@ export class FakeS3 implements AsyncDisposable {
   /** Asked first; undefined leaves the request to the store. */
   intercept: (request: SeenRequest) => Response | undefined = () => undefined;
   /** A request waits this much longer before it takes effect. */
-  delayMs: (request: SeenRequest) => number = () => 0;
+  delayMs: (request: SeenRequest) => number | Promise<number> = () => 0;
   /** Of one key in a DeleteObjects request: the code that it is refused with, undefined when it is deleted. */
   refuseDelete: (key: string) => string | undefined = () => undefined;
   /** The order in which keys are listed. */
@@ -75,7 +75,7 @@ export class FakeS3 implements AsyncDisposable {
       headers: request.headers,
       body: await request.bytes(),
     };
-    const waitMs = this.#latencyMs / 2 + this.delayMs(seen);
+    const waitMs = this.#latencyMs / 2 + (await this.delayMs(seen));
     if (waitMs > 0) await Bun.sleep(waitMs);
     this.requests.push(seen);
     const answer = this.intercept(seen) ?? (await this.answer(seen));

@@ -38,6 +38,26 @@ function readFamilySeconds(pid: number): number {
   return [pid, ...children].reduce((sum, each) => sum + readCpuSeconds(each), (userTicks! + systemTicks!) / 100);
 }
 
+/**
+ * Holds requests until no further one comes, and then lets all go. With a fixed latency, work that waits for the CPU would count more round
+ * trips in a row on a slower machine. No request is held as long as Weir takes to give it up.
+ */
+function makeRounds(): () => Promise<number> {
+  const [QUIET_MS, LONGEST_MS] = [400, 2_500];
+  let round: (PromiseWithResolvers<number> & { readonly endMs: number }) | undefined;
+  let timer: Timer | undefined;
+  const end = (): void => {
+    round!.resolve(0);
+    round = undefined;
+  };
+  return () => {
+    round ??= { ...Promise.withResolvers<number>(), endMs: performance.now() + LONGEST_MS };
+    clearTimeout(timer);
+    timer = setTimeout(end, Math.max(0, Math.min(QUIET_MS, round.endMs - performance.now())));
+    return round.promise;
+  };
+}
+
 export class Stage {
   readonly brokers: WeirProcess[] = [];
   readonly folder = new TemporaryFolder("features");
@@ -48,16 +68,20 @@ export class Stage {
   #command = { seconds: 0, bytes: 0 };
   /** The longest chain of requests to the bucket in which each began after the one before had ended. */
   #chain = { length: 0 };
+  #isMeasuring = false;
 
-  private constructor(executable: string, latencyMs: number | undefined) {
+  private constructor(executable: string, isInRounds: boolean) {
     this.#executable = executable;
-    const drawMs = latencyMs === undefined ? delayByModel(this.#s3.objects, LATENCY_MODELS.standard) : () => latencyMs;
+    const drawMs = delayByModel(this.#s3.objects, LATENCY_MODELS.standard);
+    const awaitRound = makeRounds();
     const ends = new WeakMap<SeenRequest, () => void>();
     this.#s3.delayMs = (request) => {
       const [chain, length] = [this.#chain, this.#chain.length + 1];
       // The brokers poll the metadata log all the time.
-      if (!request.key.includes("/meta/")) ends.set(request, () => (chain.length = Math.max(chain.length, length)));
-      return drawMs(request);
+      const isCounted = !request.key.includes("/meta/");
+      if (isCounted) ends.set(request, () => (chain.length = Math.max(chain.length, length)));
+      if (!isInRounds) return drawMs(request);
+      return isCounted && this.#isMeasuring ? awaitRound() : 0;
     };
     this.#s3.intercept = (request) => {
       this.#s3.requests.length = 0;
@@ -65,9 +89,9 @@ export class Stage {
     };
   }
 
-  /** With `latencyMs`, each request to the bucket takes that long. */
-  static async start(executable: string, latencyMs?: number): Promise<Stage> {
-    const stage = new Stage(executable, latencyMs);
+  /** With `isInRounds`, the bucket responds in rounds, and does not have S3's latency. */
+  static async start(executable: string, isInRounds = false): Promise<Stage> {
+    const stage = new Stage(executable, isInRounds);
     const shared = { "object.store": stage.urlOf("weir"), "table.store": stage.urlOf("tables"), "cluster.brokers": "many", ...AUTHORIZER };
     writeFileSync(join(stage.folder.path, "cluster.properties"), `object.store=${shared["object.store"]}\nupload.interval.ms=1000\n`);
     try {
@@ -165,7 +189,8 @@ export class Stage {
     for (const pid of pids) resetPeakResident(pid);
     const before = { seconds: sum(readFamilySeconds), bytes: sum(readResidentBytes), ms: performance.now() };
     [this.#command, this.#chain] = [{ seconds: 0, bytes: 0 }, { length: 0 }];
-    await work();
+    this.#isMeasuring = true;
+    await work().finally(() => (this.#isMeasuring = false));
     return {
       size,
       seconds: (performance.now() - before.ms) / 1000,

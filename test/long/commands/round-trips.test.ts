@@ -6,12 +6,10 @@ import { Stage } from "../../bench/features/stage.ts";
 import { testIf } from "../../support/tools.ts";
 import { hasWeir, weirExecutable, weirMissing } from "../../support/weir-process.ts";
 
-/** It is long, so that requests which begin together overlap on a busy machine too. */
-const LATENCY_MS = 100;
 let stage: Stage;
 
 beforeAll(async () => {
-  if (hasWeir) stage = await Stage.start(weirExecutable, LATENCY_MS);
+  if (hasWeir) stage = await Stage.start(weirExecutable, true);
 }, 300_000);
 afterAll(() => stage?.[Symbol.asyncDispose]());
 
