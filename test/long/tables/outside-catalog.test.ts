@@ -33,15 +33,14 @@ async function register(weir: WeirProcess, topic: string, fields: readonly objec
 const encode = (id: number, amount: number, note?: string): Buffer =>
   Buffer.from([0, 0, 0, 0, id, 2 * amount, ...(note === undefined ? [] : [2 * note.length, ...Buffer.from(note)])]);
 
-async function awaitRows(weir: WeirProcess, uri: string, name: string, count: number): Promise<void> {
+/** The number of rows would not do, because an upsert table can have it when only one partition is done. */
+async function awaitRecords(weir: WeirProcess, uri: string, name: string, count: number): Promise<void> {
   for (const endMs = Date.now() + 60_000; Date.now() < endMs; await Bun.sleep(100)) {
     const answer = await fetch(`${uri}/v1/namespaces/kafka/tables/${name}`);
-    const { metadata } = (await answer.json()) as { metadata?: { snapshots: { summary: Record<string, string> }[] } };
-    const toLive = ({ summary }: { summary: Record<string, string> }) =>
-      Number(summary["total-records"]) - Number(summary["total-position-deletes"]);
-    if (metadata?.snapshots.some((snapshot) => toLive(snapshot) === count)) return;
+    const { metadata } = (await answer.json()) as { metadata?: { properties: Record<string, string> } };
+    if (metadata?.properties["weir.offsets"]?.split(",").reduce((sum, offset) => sum + Number(offset), 0) === count) return;
   }
-  throw new Error(`the table ${name} has not reached ${count} rows:\n${weir.logTail()}`);
+  throw new Error(`the table ${name} has not taken ${count} records:\n${weir.logTail()}`);
 }
 
 const toLines = (rows: readonly Row[]): string[] =>
@@ -87,13 +86,12 @@ test("append and upsert tables evolve across a kill, and outlive their topics", 
       ["c", 3],
     ],
   );
-  for (const topic of TOPICS) await awaitRows(first, catalog.uri, topic, 3);
+  for (const topic of TOPICS) await awaitRecords(first, catalog.uri, topic, 3);
   await first.kill();
 
   await using second = await WeirProcess.start({ folder: folder.path, settings });
   await send(second, WIDER, [["a", 4, "new"], ["b"], ["d", 5, "x"], ["e", 6, "y"], ["f", 7, "z"]]);
-  await awaitRows(second, catalog.uri, "orders", 8);
-  await awaitRows(second, catalog.uri, "customers", 5);
+  for (const topic of TOPICS) await awaitRecords(second, catalog.uri, topic, 8);
   const deleter = connect(second).admin();
   await deleter.deleteTopics({ topics: TOPICS });
   await deleter.disconnect();
