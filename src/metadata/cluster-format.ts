@@ -34,6 +34,8 @@ export const FORMAT_LEVELS = {
   pages: 11,
   /** Relays that stand for one broker. It adds no record type, but all brokers must give clients the same addresses. */
   relays: 20,
+  /** Shares of topics that are outside all tenants. It adds no record type, but all brokers must give such an ACL the same effect. */
+  outsideShares: 20,
 } as const;
 export type FormatFeature = keyof typeof FORMAT_LEVELS;
 export const NEWEST_FORMAT = Math.max(SERVED_FORMAT, ...Object.values(FORMAT_LEVELS));

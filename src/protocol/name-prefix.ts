@@ -28,11 +28,10 @@ export function removePrefix(prefix: string, storedName: string): string {
 }
 
 /**
- * The prefix with which a tenant's Kafka clients refer to a name of another tenant. For example, `__tenant.shop.orders` is the topic
- * `orders` of the tenant `shop`.
+ * The prefix with which a tenant's Kafka clients refer to a stored name outside their tenant. For example, `__tenant.shop.orders` is the
+ * topic `orders` of the tenant `shop`, and `__tenant.orders` is the topic `orders` that belongs to no tenant.
  */
 export const OTHER_TENANT = "__tenant.";
-const OF_A_TENANT = /^[a-z0-9]{1,32}\./;
 
 /**
  * Returns whether a name from a tenant's client is `__tenant.` followed by a full stored name, so that the tenant's prefix must not be
@@ -43,7 +42,7 @@ function isSpelledOut(prefix: string, shortName: string): boolean {
   let at = 0;
   while (shortName.startsWith(OTHER_TENANT, at)) {
     at += OTHER_TENANT.length;
-    if (!shortName.startsWith(prefix, at)) return OF_A_TENANT.test(shortName.slice(at));
+    if (!shortName.startsWith(prefix, at)) return at < shortName.length;
     at += prefix.length;
   }
   return false;
@@ -59,12 +58,10 @@ export function toStoredName(prefix: string, shortName: string): string {
 
 /**
  * Converts a stored name to the name that a tenant's clients see. It is the reverse of `toStoredName`. For the tenant `pay`, `pay.orders`
- * becomes `orders`, and `shop.orders` becomes `__tenant.shop.orders`. A name that cannot belong to any tenant, such as `orders`, becomes
- * empty.
+ * becomes `orders`, and `shop.orders` becomes `__tenant.shop.orders`.
  */
 export function toShortName(prefix: string, storedName: string): string {
-  if (prefix === "") return storedName;
+  if (prefix === "" || storedName === "") return storedName;
   const shortName = removePrefix(prefix, storedName);
-  const isPlain = storedName.startsWith(prefix) ? !isSpelledOut(prefix, shortName) : !OF_A_TENANT.test(storedName);
-  return isPlain ? shortName : OTHER_TENANT + storedName;
+  return storedName.startsWith(prefix) && !isSpelledOut(prefix, shortName) ? shortName : OTHER_TENANT + storedName;
 }

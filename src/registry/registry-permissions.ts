@@ -8,10 +8,10 @@
  * the subject. A further version needs WRITE on the subject itself, because other producers' schemas may depend on it.
  */
 
-import type { MapSource } from "../metadata/maps/metadata-map.ts";
 import { toTenantPrefix } from "../metadata/maps/tenants.ts";
 import { PROTO_IMPORTS } from "../security/acl.ts";
 import { AclResource, type Authorizer, CLUSTER_NAME, nameOf, Operation, type Who } from "../security/authorizer.ts";
+import type { ShareSource } from "../security/tenants/shared-topics.ts";
 import type { Caller } from "./cluster/registry-call.ts";
 import { quote, RegistryError } from "./registry-error.ts";
 import { TenantSubjects } from "./tenant-subjects.ts";
@@ -55,7 +55,7 @@ export class RegistryPermissions {
    * `hasStoredNames` is true for requests of the `weir` command and the console. A user of the tenant `shop` may then name its subject
    * `orders-value` with the tenant's prefix too, as `shop.orders-value`.
    */
-  constructor(authorizer: Authorizer, image: MapSource, caller: Caller, hasStoredNames = false) {
+  constructor(authorizer: Authorizer, image: ShareSource, caller: Caller, hasStoredNames = false) {
     this.names = new TenantSubjects(image, caller, hasStoredNames);
     this.#authorizer = authorizer;
     this.#caller = caller;
@@ -110,7 +110,7 @@ export class RegistryPermissions {
     const who = `${quote(caller.principal)} is a member of the tenant ${names.member}`;
     throw new RegistryError(
       "FORBIDDEN",
-      `${who}, and can use only the context ${names.home}. Leave out the context. A subject of another tenant can only be read, and only if its topic is shared.`,
+      `${who}, and can use only the context ${names.home}. Leave out the context. A subject outside the tenant can only be read, and only if its topic is shared.`,
     );
   }
 
@@ -139,7 +139,7 @@ export class RegistryPermissions {
   }
 
   /**
-   * Returns whether a tenant's user may list or read another tenant's subject. That is allowed if the subject's topic is shared with the
+   * Returns whether a tenant's user may list or read a subject outside its tenant. That is allowed if the subject's topic is shared with the
    * user.
    */
   #mayAsReader(action: Action, subject: string): boolean {

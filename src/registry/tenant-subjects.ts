@@ -9,18 +9,18 @@
  * - Members of another tenant with which the topic is shared: `__tenant.shop.orders-value`, like the topic.
  * - Users without a tenant: `shop.orders-value`.
  *
+ * The subject `orders-value` of a shared topic outside all tenants is `__tenant.orders-value` for its readers.
+ *
  * These names are only a convenience. `registry-permissions.ts` authorizes by the stored name.
  */
 
 import { tryReadSubjectTopic } from "../config/topics/record-parts.ts";
-import { tryReadTenantName } from "../config/topics/tenant-names.ts";
-import type { MapSource } from "../metadata/maps/metadata-map.ts";
 import { findTenant, findTenantOfMember, findTenantOfName, TENANTS, toTenantPrefix } from "../metadata/maps/tenants.ts";
 import { toShortName, toStoredName } from "../protocol/name-prefix.ts";
 import { asksForOtherTenants, tryReadSubjectTenant } from "../protocol/tenants/named-tenants.ts";
 import { DEFAULT_CONTEXT, getContext, qualify, splitSubject } from "../schema/subject-names.ts";
 import { Operation } from "../security/authorizer.ts";
-import { listOwners, mayUseShared } from "../security/tenants/shared-topics.ts";
+import { isSharedWith, listOwners, mayUseShared, OUTSIDE, type ShareSource } from "../security/tenants/shared-topics.ts";
 import type { Caller } from "./cluster/registry-call.ts";
 import type { RegistryState, Version } from "./state/registry-state.ts";
 import { getMode } from "./state/settings.ts";
@@ -43,17 +43,17 @@ export class TenantSubjects {
   readonly member: string | undefined;
   /** The caller's default context: that of its tenant, or else the registry's default context. */
   readonly home: string;
-  /** If the caller belongs to a tenant, the other tenants that give it access to some of their topics. */
+  /** If the caller belongs to a tenant, the owners that share topics with it. Those are other tenants, and OUTSIDE. */
   readonly owners: readonly string[];
   readonly #caller: Caller;
-  readonly #image: MapSource;
+  readonly #image: ShareSource;
   readonly #hasStoredNames: boolean;
 
   /**
    * `hasStoredNames` is true for requests of the `weir` command and the console. A user of the tenant `shop` may then name its subject
    * `orders-value` with the tenant's prefix too, as `shop.orders-value`.
    */
-  constructor(image: MapSource, caller: Caller, hasStoredNames = false) {
+  constructor(image: ShareSource, caller: Caller, hasStoredNames = false) {
     this.#image = image;
     this.member = caller === "broker" ? undefined : findTenantOfMember(image, caller.principal)?.name;
     this.home = this.member === undefined ? DEFAULT_CONTEXT : toTenantContext(this.member);
@@ -85,11 +85,10 @@ export class TenantSubjects {
   }
 
   /**
-   * Whether the subject belongs to another tenant that shares topics with the caller. The caller may still lack the permission for this
-   * subject.
+   * Whether the subject belongs to an owner that shares topics with the caller. The caller may still lack the permission for this subject.
    */
   isOfOwner(subject: string): boolean {
-    return this.owners.length > 0 && this.owners.includes(this.findTenant(subject) ?? "");
+    return this.owners.length > 0 && this.owners.includes(this.findTenant(subject) ?? OUTSIDE);
   }
 
   /** Whether another tenant shares the subject's topic with the caller, and that offer has been accepted. */
@@ -124,8 +123,7 @@ export class TenantSubjects {
    */
   read(written: string, state?: RegistryState, context = this.home): string {
     if (written.startsWith(":.") || context !== this.home) return qualify(written, context);
-    const isStored = this.#hasStoredNames && (this.findTenant(written) === this.member || this.isOfOwner(written));
-    const named = this.#tryReadSpelledOut(written) ?? (isStored ? written : qualify(written, context));
+    const named = this.#tryReadSpelledOut(written) ?? (this.#isStoredName(written) ? written : qualify(written, context));
     const twin = this.#findTwin(named);
     if (twin === undefined || state === undefined) return named;
     const [inContext, adopted] = named.startsWith(":.") ? [named, twin] : [twin, named];
@@ -154,9 +152,9 @@ export class TenantSubjects {
   show(subject: string, state: RegistryState): string {
     if (this.member === undefined) return subject;
     const short = splitSubject(subject.startsWith(":.") ? subject : (this.#findTwin(subject) ?? subject)).name;
-    const name = this.isOfOwner(subject)
-      ? toShortName(toTenantPrefix(this.member), toTenantPrefix(this.findTenant(subject)!) + short)
-      : short;
+    const owner = this.findTenant(subject);
+    const stored = owner === undefined ? short : toTenantPrefix(owner) + short;
+    const name = this.isOfOwner(subject) ? toShortName(toTenantPrefix(this.member), stored) : short;
     return this.read(name, state) === subject ? name : toExplicit(subject);
   }
 
@@ -179,14 +177,28 @@ export class TenantSubjects {
   }
 
   /**
-   * Translates a subject name in which a tenant's user names a tenant explicitly: `__tenant.shop.orders-value` becomes
-   * `:.shop:orders-value`. Returns undefined for any other name.
+   * Returns whether a member's `weir` command or console means a stored name. A name without a tenant's prefix normally means the member's
+   * own subject. But these programs call a shared topic outside all tenants `orders`, so `orders-value` is then that topic's subject.
+   */
+  #isStoredName(written: string): boolean {
+    if (!this.#hasStoredNames || this.member === undefined) return false;
+    const tenant = this.findTenant(written);
+    if (tenant !== undefined) return tenant === this.member || this.owners.includes(tenant);
+    const topic = tryReadSubjectTopic(written);
+    return topic !== undefined && isSharedWith(this.#image, this.member, topic);
+  }
+
+  /**
+   * Translates a subject name in which a tenant's user spells out a stored name. `__tenant.shop.orders-value` becomes
+   * `:.shop:orders-value`, and `__tenant.orders-value` becomes `orders-value`. Returns undefined for any other name.
    */
   #tryReadSpelledOut(written: string): string | undefined {
     const prefix = this.member === undefined ? "" : toTenantPrefix(this.member);
     const stored = toStoredName(prefix, written);
-    const tenant = stored.length < written.length ? tryReadTenantName(stored) : undefined;
-    return tenant && qualify("", toTenantContext(tenant)) + stored.slice(toTenantPrefix(tenant).length);
+    if (stored.length >= written.length) return undefined;
+    const tenant = this.findTenantOfTopic(stored);
+    if (tenant === undefined) return qualify(stored, DEFAULT_CONTEXT);
+    return qualify("", toTenantContext(tenant)) + stored.slice(toTenantPrefix(tenant).length);
   }
 
   /**

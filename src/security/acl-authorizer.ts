@@ -159,7 +159,7 @@ export class AclAuthorizer implements Authorizer {
   }
 
   /**
-   * Returns whether the user may do the operation because another tenant has shared the topic with the user's tenant. A matching DENY ACL
+   * Returns whether the user may do the operation because the topic is shared with the user's tenant. A matching DENY ACL
    * takes precedence. That includes a DENY that a cluster operator has made for `User:*`, or on a wider resource pattern.
    */
   #isShared(who: Who, operation: Operation, type: AclResource, name: string): boolean {

@@ -110,7 +110,7 @@ export interface Authorizer {
   findStated(who: Who, operation: Operation, type: AclResource, name: string, isLiteral?: boolean): StatedVerdict;
   /**
    * Returns the tenant that the user belongs to, even if that tenant has been closed. A tenant's user has no permission on the cluster
-   * resource. Outside its tenant, it can only read topics that another tenant has shared.
+   * resource. Outside its tenant, it can only read topics that are shared with it.
    */
   findTenant(who: User): TenantView | undefined;
   /** Returns the tenants of which `who` is an administrator. In those it may do everything, including managing users and ACLs. */

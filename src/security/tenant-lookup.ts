@@ -12,12 +12,12 @@ export interface TenantLookup {
   findNamePrefix(name: string): string;
   /** Returns an error message if `addedCount` more partitions would exceed the limit of the topic's tenant. */
   findPartitionExcess(topic: string, addedCount: number): string | undefined;
-  /** Returns whether the ACL lets one tenant read or describe the topics of another. */
+  /** Returns whether the ACL lets a tenant read or describe topics outside it. */
   isShare(acl: Acl): boolean;
-  /** Returns whether the topic's tenant shares it with at least one user or user group of the tenant `reader`. */
+  /** Returns whether the topic is shared with at least one user or user group of the tenant `reader`. */
   isSharedWith(reader: string | undefined, topic: string): boolean;
   /** Like `isSharedWith`, but a grant of DESCRIBE alone does not count. */
   isSharedForReading(reader: string | undefined, topic: string): boolean;
-  /** Lists the topics of other tenants against which the group's subscription pattern is matched, sorted by name. */
+  /** Lists the shared topics against which the group's subscription pattern is matched, sorted by name. */
   listSharedTopics(groupId: string, pattern: string): readonly string[];
 }

@@ -1,7 +1,8 @@
 /**
  * Decides which users and ACLs one request may see and change. A client with the permission on the cluster may manage all of them. Any
  * other client is limited to the tenants that it administers (`security/tenants/tenant-acls.ts`). An ACL that shares a topic with another
- * tenant belongs to the topic's tenant. The reading tenant's administrator accepts the share by adding the same ACL.
+ * tenant belongs to the topic's tenant. The reading tenant's administrator accepts the share by adding the same ACL. The share of a topic
+ * outside all tenants belongs to no tenant, so only operators manage it.
  *
  * A tenant's administrators cannot fill the cluster's metadata, because the length of names and the number of a tenant's ACLs and users are
  * limited. Each broker checks that number by itself, so concurrent requests to several brokers can together exceed it.
@@ -105,7 +106,7 @@ export class TenantAccessScope implements AccessScope {
       return this.#refuse(`shares topics only with tenants, and there is no tenant ${reader}. Its own users begin with`);
     if (this.#tenants?.has(reader))
       return this.#refuse(
-        "cannot take a topic of others. Ask its owner to share it, and accept that with the same ACL. Its own topics begin with",
+        "cannot take a topic of others. Ask its owner or an operator to share it, and accept that with the same ACL. Its own topics begin with",
       );
     return this.#refuse("cannot name the cluster or all users. The stored names of resource and principal must both begin with");
   }

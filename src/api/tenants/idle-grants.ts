@@ -4,6 +4,7 @@
  */
 
 import { findTopicNameError } from "../../config/topics/topic-names.ts";
+import { allows, FORMAT_FEATURE, FORMAT_LEVELS } from "../../metadata/cluster-format.ts";
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
 import { findTenantOfMember, TENANTS, toTenantPrefix } from "../../metadata/maps/tenants.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
@@ -11,7 +12,7 @@ import { toShortName } from "../../protocol/name-prefix.ts";
 import { type Acl, PatternType, Permission, WILDCARD } from "../../security/acl.ts";
 import { AclResource, nameOf, Operation } from "../../security/authorizer.ts";
 import { isGroup } from "../../security/sasl/token-groups.ts";
-import { findSharing, isSharedOperation, type Sharing } from "../../security/tenants/shared-topics.ts";
+import { findSharing, isSharedOperation, isUnshareable, OUTSIDE, type Sharing } from "../../security/tenants/shared-topics.ts";
 import type { ApiError } from "../answers.ts";
 
 const { TOPIC, GROUP, TRANSACTIONAL_ID } = AclResource;
@@ -33,21 +34,24 @@ function explainOutside(image: ImageView, { principal, resourceType, resourceNam
   const prefix = toTenantPrefix(tenant);
   const isWider = patternType === PatternType.PREFIXED ? prefix.startsWith(resourceName) : resourceName === WILDCARD;
   if (isWider || resourceName.startsWith(prefix)) return undefined;
-  const remedy = resourceType === TOPIC ? "Only the topics of another tenant can be shared with it." : "Name one with that prefix.";
-  return `This ACL would have no effect. ${principal} is a member of the tenant ${tenant}, whose names begin with '${prefix}'. ${remedy}`;
+  return `This ACL would have no effect. ${principal} is a member of the tenant ${tenant}, whose names begin with '${prefix}'. Name one with that prefix.`;
 }
 
 function explainSharing(image: ImageView, { operation, patternType, resourceName }: Acl, { owner, reader }: Sharing): string | undefined {
   if (!isSharedOperation(operation))
-    return `A tenant shares a topic only for reading. Allow READ or DESCRIBE instead of ${nameOf(Operation, operation)}.`;
+    return `A topic outside the tenant ${reader} can be shared only for reading. Allow READ or DESCRIBE instead of ${nameOf(Operation, operation)}, or name a topic that begins with '${toTenantPrefix(reader)}'.`;
+  if (isUnshareable(resourceName))
+    return `${resourceName} cannot be shared, because topics with such names can hold the data of all tenants.`;
+  if (owner === OUTSIDE && !allows(image, "outsideShares"))
+    return `A topic outside all tenants can be shared once all brokers are upgraded. Then run: weir features upgrade ${FORMAT_FEATURE}=${FORMAT_LEVELS.outsideShares}`;
   const closed = [owner, reader].map((name) => TENANTS.get(image, name)).find((tenant) => tenant?.isClosed);
   if (closed?.isDeleted) return `The tenant ${closed.name} was deleted.`;
   if (closed !== undefined) return `The tenant ${closed.name} is closed. An operator opens it with: weir tenant reopen ${closed.name}`;
-  // No topic has to exist for a prefixed ACL, or for `TENANT.subject:NAME`. That name stands for a schema subject that is not named after a
-  // topic.
-  if (patternType === PatternType.PREFIXED || resourceName.startsWith(`${toTenantPrefix(owner)}subject:`)) return undefined;
-  if (image.getTopic(resourceName) === undefined)
-    return `The tenant ${owner} has no topic ${resourceName}. Create it first, or share a prefix.`;
+  // No topic has to exist for a prefixed ACL, or for `subject:NAME` after the owner's prefix. That name stands for a schema subject that is
+  // not named after a topic.
+  const [holder, prefix] = owner === OUTSIDE ? ["cluster", ""] : [`tenant ${owner}`, toTenantPrefix(owner)];
+  if (patternType === PatternType.PREFIXED || resourceName.startsWith(`${prefix}subject:`)) return undefined;
+  if (image.getTopic(resourceName) === undefined) return `The ${holder} has no topic ${resourceName}. Create it first, or share a prefix.`;
   const shown = toShortName(toTenantPrefix(reader), resourceName);
   return findTopicNameError(shown) && `The tenant ${reader} would know this topic as ${shown}, which is too long for a topic's name.`;
 }

@@ -68,7 +68,7 @@ const RULES: readonly Rule[] = [
     message: "These ACLs become shares, so members see or read the topics of another tenant, also by a pattern such as .*",
     list(image) {
       const tenants = wireTenantLookup({ image });
-      return listAcls(image, (acl) => tenants.isShare(acl));
+      return listAcls(image, (acl) => tenants.isShare(acl) && tenants.findNamePrefix(acl.resourceName) !== "");
     },
   },
 ];

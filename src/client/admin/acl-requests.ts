@@ -91,7 +91,7 @@ async function findVisibleTenant(client: KafkaClient, tenant: string | undefined
   return tenant !== undefined && (await listVisibleTenants(client)).some(({ name }) => name === tenant) ? tenant : undefined;
 }
 
-async function listVisibleTenants(client: KafkaClient): Promise<readonly TenantFields[]> {
+export async function listVisibleTenants(client: KafkaClient): Promise<readonly TenantFields[]> {
   const answer = await client.retrying(async () => {
     const connection = await client.any();
     return connection.serves(describeClusterApi)
@@ -119,7 +119,8 @@ export async function findMissingScope(
   const visible = new Set((await listVisibleTenants(client)).map(({ name }) => name));
   const areOwned = sharings.every((sharing) => visible.has(sharing!.owner));
   // The grant counts as sharing between tenants in two cases. Either the user can see all tenants that own the topics, or the user can see
-  // all tenants that will read them. The second case is an administrator of the reading tenant who accepts a shared topic.
+  // all tenants that will read them. The second case is an administrator of the reading tenant who accepts a shared topic, or
+  // an operator who shares a topic outside all tenants.
   return areOwned || sharings.every((sharing) => visible.has(sharing!.reader)) ? undefined : missing;
 }
 

@@ -154,12 +154,13 @@ export class Forwarding {
   /**
    * Returns the cache key for a schema look-up. The response to a URL depends on whose subjects the caller can see. So the key includes:
    * - the caller's own tenant;
-   * - the tenants that share topics with it;
-   * - `hasStoredNames`, which means that the request's subject names have their tenant prefixes.
+   * - the owners that share topics with it;
+   * - with `hasStoredNames`, the stored subject that the request means. A new share can change that.
    */
   #toKey({ target, caller, hasStoredNames = false }: Pick<RegistryCall, "target" | "caller" | "hasStoredNames">): string {
-    const { home, owners } = new TenantSubjects(this.#options.metadata.image, caller);
-    return `${home} ${owners} ${hasStoredNames} ${target}`;
+    const names = new TenantSubjects(this.#options.metadata.image, caller, hasStoredNames);
+    const meant = hasStoredNames && names.read(new URLSearchParams(target.split("?")[1]).get("subject") ?? "");
+    return JSON.stringify([names.home, names.owners, meant, target]);
   }
 
   /** Returns the leader of `_schemas`. It is undefined if the topic does not exist, and -1 if it has no leader. */

@@ -2,6 +2,7 @@
 import { OTHER_TENANT } from "../../protocol/name-prefix.ts";
 import { SCHEMA_TYPES } from "../../schema/schema.ts";
 import { DEFAULT_CONTEXT, getContext, qualify, splitSubject, toContext } from "../../schema/subject-names.ts";
+import { OUTSIDE } from "../../security/tenants/shared-topics.ts";
 import { quote, RegistryError } from "../registry-error.ts";
 import type { Version } from "../state/registry-state.ts";
 import { followAlias } from "../state/settings.ts";
@@ -106,14 +107,16 @@ function findForReader(request: RouteRequest, all: readonly Version[], meant: st
   const own = all.filter(({ subject }) => !names.isOutside(subject));
   if (own.some(({ subject }) => subject === meant)) return findForTenant(request, own, names.member!, meant);
   const shared = all.filter((each) => isShared(request, each));
-  const ofRecords = all.filter((each) => !isNamedAfterTopic(each.subject) && names.owners.includes(names.findTenantOfVersion(each) ?? ""));
+  const ofRecords = all.filter(
+    (each) => !isNamedAfterTopic(each.subject) && names.owners.includes(names.findTenantOfVersion(each) ?? OUTSIDE),
+  );
   const first = own[0] ?? shared[0];
   // Two versions count as the same schema if their content is equal. If they have references, they must also be in the same context,
   // because an equal reference can name different schemas in two contexts.
   const isSame = ({ subject, content }: Version): boolean =>
     Bun.deepEquals(content, first!.content) && (content.references.length === 0 || getContext(subject) === getContext(first!.subject));
   if (first !== undefined && ![...shared, ...ofRecords].every(isSame)) {
-    const cause = `The id ${parameter} stands for different schemas in the tenant ${names.member} and in those that share topics with it.`;
+    const cause = `The id ${parameter} stands for different schemas in the tenant ${names.member} and in the topics that are shared with it.`;
     const remedy =
       "Send the record's subject in the parameter subject, as current deserializers do with TopicNameStrategy, or use GUIDs. If you need no shared topic, ask its owner to revoke the grant.";
     throw new RegistryError("FORBIDDEN", `${cause} ${remedy}`);

@@ -117,9 +117,11 @@ function resolve(asked: Asked, subject: string, reference: Reference): Reference
     asked.permissions.demand("read", qualify(reference.subject, getContext(subject)));
   }
   if (target === undefined) throw missingReference(reference);
-  // A tenant's schema may not refer to a schema that another tenant has shared. The reference would remain after the sharing ends, and the
-  // owner could then not delete its schema.
-  if (asked.names.isOfOwner(target.subject) && !asked.names.isOutside(subject)) asked.permissions.demandInside(target.subject);
+  // A tenant's schema may not refer to a shared schema. The reference would remain after the sharing ends, and the owner could then not
+  // delete its schema. A reference that the tenant has already, in a subject that it has adopted, may be repeated.
+  const isOwn = (each: string): boolean => !asked.names.isOutside(each);
+  const isHeld = () => [...asked.state.listReferrers(target)].some((referrer) => isOwn(referrer.subject));
+  if (asked.names.isOfOwner(target.subject) && isOwn(subject) && !isHeld()) asked.permissions.demandInside(target.subject);
   return { name: reference.name, subject: reference.subject, version: target.version };
 }
 

@@ -1,8 +1,11 @@
 /**
- * Decides which topics tenants share with each other. A share is stored as an ACL that allows READ or DESCRIBE on topics of one tenant, the
- * owner, to a principal of another tenant, the reader. `User:pay.*` stands for all users of the tenant `pay`.
+ * Decides which topics are shared with a tenant. A share is stored as an ACL that allows READ or DESCRIBE on topics of one owner to a
+ * principal of another tenant, the reader. `User:pay.*` stands for all users of the tenant `pay`. The owner is a tenant, or OUTSIDE for the
+ * topics that belong to none. OUTSIDE has no administrators, so only operators share those.
  *
- * Only such ACLs give a user access outside its tenant. An ACL on `*`, for `User:*` or with another operation does not.
+ * Only such ACLs give a user access outside its tenant. An ACL on `*`, for `User:*` or with another operation does not. Neither does one
+ * on a prefix that covers the reader's own tenant, such as `pa` for `pay`. A prefix shares only the topics of its own owner. For example,
+ * `sh` shares `shipments`, but nothing of the tenant `shop`.
  *
  * A new share is only an offer until the reader accepts it. A client can read an offered topic if it asks for it by name. But listings
  * leave that topic out, so a subscription to the pattern `.*` does not find it. Accepting the share only makes the topic appear in
@@ -10,22 +13,29 @@
  */
 
 import { tryReadMemberTenant, tryReadTenantName } from "../../config/topics/tenant-names.ts";
+import { SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";
+import { allows } from "../../metadata/cluster-format.ts";
 import type { ConfigSource, MapSource } from "../../metadata/maps/metadata-map.ts";
-import { TENANTS, toTenantPrefix } from "../../metadata/maps/tenants.ts";
+import { findTenantOfName, TENANTS, toTenantPrefix } from "../../metadata/maps/tenants.ts";
 import { type Acl, PatternType, Permission, WILDCARD } from "../acl.ts";
 import { AclIndex } from "../acl-index.ts";
 import { ACLS, OFFERED, readAcls } from "../acl-store.ts";
 import { AclResource, getTenantName, Operation, type User, type Who } from "../authorizer.ts";
 import { tryReadPrincipalTenant } from "./tenant-acls.ts";
 
+/** The owner of the topics that belong to no tenant. No tenant can have this name. */
+export const OUTSIDE = "";
+
+export type ShareSource = MapSource & { readonly formatLevel: number };
+
 export interface Sharing {
   readonly owner: string;
   readonly reader: string;
 }
 
-/** The topics that are shared with one tenant. */
+/** The topics that one owner shares with one tenant. */
 interface Shared {
-  /** The index of the ACLs that share topics with this tenant, including DENY entries. */
+  /** The index of the ACLs that share these topics, including DENY entries. */
   readonly index: AclIndex;
   readonly grants: readonly Acl[];
   /**
@@ -35,45 +45,54 @@ interface Shared {
   readonly accepted?: Shared;
   readonly names: ReadonlySet<string>;
   readonly prefixes: readonly string[];
-  readonly ownersByPrincipal: ReadonlyMap<string, ReadonlySet<string>>;
+  readonly principals: ReadonlySet<string>;
 }
 
+type SharedByOwner = ReadonlyMap<string, Shared>;
+
 /**
- * Caches the shared topics of each reading tenant. The key is an object that identifies the current version of the ACLs, so the cache is
- * rebuilt when they change.
+ * Caches the shared topics of each reading tenant. The two keys identify the current versions of the ACLs and of the tenants. The tenants
+ * matter because a new one becomes the owner of the topics that it adopts.
  */
-const INDEXED = new WeakMap<object, ReadonlyMap<string, Shared>>();
+const INDEXED = new WeakMap<object, WeakMap<object, ReadonlyMap<string, SharedByOwner>>>();
 
 const toAllMembers = (tenant: string): string => `User:${toTenantPrefix(tenant)}${WILDCARD}`;
-const isOpen = (source: ConfigSource, tenant: string | undefined): boolean => TENANTS.get(source, tenant ?? "")?.isClosed === false;
+const findOwner = (source: ConfigSource, name: string): string => findTenantOfName(source, name)?.name ?? OUTSIDE;
+const isOpen = (source: ShareSource, party: string): boolean =>
+  party === OUTSIDE ? allows(source, "outsideShares") : TENANTS.get(source, party)?.isClosed === false;
+
+/**
+ * Returns whether a topic must never be shared, because it can hold the data of any tenant. Such topics are the internal ones, the forks
+ * that a link's resync leaves, and the schema registry's.
+ */
+export const isUnshareable = (topic: string): boolean => topic.startsWith("__") || topic === SCHEMAS_TOPIC;
 
 export const isSharedOperation = (operation: number): boolean => operation === Operation.READ || operation === Operation.DESCRIBE;
 
 /**
- * If the ACL gives one tenant access to another tenant's topics, returns the tenant that owns them and the one that reads them. It does not
- * check that those tenants exist.
+ * If the ACL gives a tenant access to topics outside it, returns their owner and that tenant. It goes only by the names, and does not check
+ * that those tenants exist.
  */
-export function tryReadSharing({ resourceType, resourceName, principal }: Acl): Sharing | undefined {
+export function tryReadSharing({ resourceType, resourceName, patternType, principal }: Acl): Sharing | undefined {
   const member = tryReadMemberTenant(principal);
   const reader = member !== undefined && principal === toAllMembers(member) ? member : tryReadPrincipalTenant(principal);
-  const owner = resourceType === AclResource.TOPIC ? tryReadTenantName(resourceName) : undefined;
-  return owner === undefined || reader === undefined || owner === reader ? undefined : { owner, reader };
+  if (reader === undefined || resourceType !== AclResource.TOPIC) return undefined;
+  const owner = tryReadTenantName(resourceName) ?? OUTSIDE;
+  const isWider = patternType === PatternType.PREFIXED ? reader.startsWith(resourceName) : resourceName === WILDCARD;
+  return isWider || owner === reader ? undefined : { owner, reader };
 }
 
-/** Returns undefined if the ACL is not between two existing tenants. */
+/** Returns undefined unless the ACL is a share with an existing tenant. The owner of `acme.orders` is OUTSIDE if `acme` is no tenant. */
 export function findSharing(source: ConfigSource, acl: Acl): Sharing | undefined {
-  const sharing = tryReadSharing(acl);
-  return sharing && TENANTS.get(source, sharing.owner) && TENANTS.get(source, sharing.reader) && sharing;
+  const reader = tryReadSharing(acl)?.reader;
+  return reader !== undefined && TENANTS.get(source, reader) ? { owner: findOwner(source, acl.resourceName), reader } : undefined;
 }
 
 function indexShared(acls: readonly Acl[]): Shared {
   const grants = acls.filter(({ permission }) => permission === Permission.ALLOW);
   const listNames = (type: number) => new Set(grants.filter((acl) => acl.patternType === type).map((acl) => acl.resourceName));
-  const ownersByPrincipal = new Map<string, Set<string>>();
-  for (const { principal, resourceName } of grants)
-    ownersByPrincipal.getOrInsert(principal, new Set()).add(tryReadTenantName(resourceName)!);
   const [names, prefixes] = [listNames(PatternType.LITERAL), [...listNames(PatternType.PREFIXED)]];
-  return { index: new AclIndex(acls), grants, names, prefixes, ownersByPrincipal };
+  return { index: new AclIndex(acls), grants, names, prefixes, principals: new Set(grants.map(({ principal }) => principal)) };
 }
 
 function indexWithAccepted(source: MapSource, acls: readonly Acl[]): Shared {
@@ -81,29 +100,51 @@ function indexWithAccepted(source: MapSource, acls: readonly Acl[]): Shared {
   return { ...indexShared(acls), ...(accepted.length < acls.length && { accepted: indexShared(accepted) }) };
 }
 
-/** Which of the topics that other tenants share to consider: all of them, or only those that the reading tenant has accepted. */
+function indexReaders(source: MapSource): ReadonlyMap<string, SharedByOwner> {
+  const grouped = new Map<string, Map<string, Acl[]>>();
+  for (const acl of readAcls(source)) {
+    const sharing = acl.permission === Permission.DENY || isSharedOperation(acl.operation) ? findSharing(source, acl) : undefined;
+    if (sharing !== undefined) grouped.getOrInsert(sharing.reader, new Map()).getOrInsert(sharing.owner, []).push(acl);
+  }
+  const indexOwners = (byOwner: Map<string, Acl[]>) =>
+    new Map(Array.from(byOwner, ([owner, acls]) => [owner, indexWithAccepted(source, acls)]));
+  return new Map(Array.from(grouped, ([reader, byOwner]) => [reader, indexOwners(byOwner)]));
+}
+
+/** Which of the shared topics to consider: all of them, or only those that the reading tenant has accepted. */
 export type Grants = "all" | "accepted";
 
-function findShared(source: MapSource, reader: string | undefined, grants: Grants = "all"): Shared | undefined {
-  if (reader === undefined || !isOpen(source, reader)) return undefined;
-  const byReader = INDEXED.getOrInsertComputed(ACLS.getToken(source), () => {
-    const counted = readAcls(source).filter(({ permission, operation }) => permission === Permission.DENY || isSharedOperation(operation));
-    const grouped = Map.groupBy(counted, (acl) => tryReadSharing(acl)?.reader ?? "");
-    grouped.delete("");
-    return new Map(Array.from(grouped, ([tenant, acls]) => [tenant, indexWithAccepted(source, acls)]));
-  });
-  const shared = byReader.get(reader);
+function findOwners(source: ShareSource, reader: string | undefined): SharedByOwner | undefined {
+  if (!reader || !isOpen(source, reader)) return undefined;
+  const byTenants = INDEXED.getOrInsertComputed(ACLS.getToken(source), () => new WeakMap());
+  return byTenants.getOrInsertComputed(TENANTS.getToken(source), () => indexReaders(source)).get(reader);
+}
+
+function findFromOwner(source: ShareSource, reader: string | undefined, owner: string, grants: Grants): Shared | undefined {
+  const shared = isOpen(source, owner) ? findOwners(source, reader)?.get(owner) : undefined;
   return grants === "accepted" ? (shared?.accepted ?? shared) : shared;
 }
 
+/** Returns the shares that can apply to `topic`, which are those of its owner. */
+function findShared(source: ShareSource, reader: string | undefined, topic: string, grants: Grants): Shared | undefined {
+  return isUnshareable(topic) ? undefined : findFromOwner(source, reader, findOwner(source, topic), grants);
+}
+
+function listFromOwners(source: ShareSource, reader: string | undefined, grants: Grants): { owner: string; shared: Shared }[] {
+  return [...(findOwners(source, reader)?.keys() ?? [])].flatMap((owner) => {
+    const shared = findFromOwner(source, reader, owner, grants);
+    return shared === undefined ? [] : { owner, shared };
+  });
+}
+
 /**
- * Returns whether another tenant has shared this topic with the user, for this operation. Only ACLs between two tenants are considered. The
- * caller must still check other DENY ACLs, such as an operator's for `User:*`.
+ * Returns whether this topic is shared with the user, for this operation. Only the ACLs of shares are considered. The caller must still
+ * check other DENY ACLs, such as an operator's for `User:*`.
  */
-export function mayUseShared(source: MapSource, who: Who, operation: Operation, topic: string, grants: Grants = "all"): boolean {
+export function mayUseShared(source: ShareSource, who: Who, operation: Operation, topic: string, grants: Grants = "all"): boolean {
   const reader = getTenantName(who);
-  const shared = isSharedOperation(operation) ? findShared(source, reader, grants) : undefined;
-  if (shared === undefined || !isOpen(source, tryReadTenantName(topic))) return false;
+  const shared = isSharedOperation(operation) ? findShared(source, reader, topic, grants) : undefined;
+  if (shared === undefined) return false;
   const asker = { principal: who.principal, host: who.host, groups: [toAllMembers(reader), ...(who.groups ?? [])] };
   return shared.index.judge(asker, operation, AclResource.TOPIC, topic) === "allowed";
 }
@@ -112,49 +153,41 @@ export function mayUseShared(source: MapSource, who: Who, operation: Operation, 
  * `acl` shares a topic with a principal of another tenant. Returns whether that principal has already accepted READ access to any topic
  * from the same owning tenant. If so, its regex subscriptions may be expecting further topics of that tenant.
  */
-export function isFromAcceptedOwner(source: MapSource, acl: Acl): boolean {
-  const { owner, reader } = tryReadSharing(acl) ?? {};
-  const isAlike = ({ principal, operation, resourceName }: Acl): boolean =>
-    principal === acl.principal && operation === Operation.READ && tryReadTenantName(resourceName) === owner;
-  return findShared(source, reader, "accepted")?.grants.some(isAlike) === true;
+export function isFromAcceptedOwner(source: ShareSource, acl: Acl): boolean {
+  const isAlike = ({ principal, operation }: Acl): boolean => principal === acl.principal && operation === Operation.READ;
+  return findShared(source, tryReadSharing(acl)?.reader, acl.resourceName, "accepted")?.grants.some(isAlike) === true;
 }
 
-/** Returns whether the topic's tenant shares it with at least one user or user group of the tenant `reader`. */
-export function isSharedWith(source: MapSource, reader: string | undefined, topic: string, grants: Grants = "all"): boolean {
-  const shared = findShared(source, reader, grants);
-  if (shared === undefined || !isOpen(source, tryReadTenantName(topic))) return false;
-  return shared.names.has(topic) || shared.prefixes.some((prefix) => topic.startsWith(prefix));
+/** Returns whether the topic is shared with at least one user or user group of the tenant `reader`. */
+export function isSharedWith(source: ShareSource, reader: string | undefined, topic: string, grants: Grants = "all"): boolean {
+  const shared = findShared(source, reader, topic, grants);
+  return shared !== undefined && (shared.names.has(topic) || shared.prefixes.some((prefix) => topic.startsWith(prefix)));
 }
 
-/**
- * Returns whether the topic's tenant has granted READ on it to at least one user or user group of the tenant `reader`. A grant of DESCRIBE
- * alone does not count.
- */
-export function isSharedForReading(source: MapSource, reader: string | undefined, topic: string): boolean {
+/** Like `isSharedWith`, but a grant of DESCRIBE alone does not count. */
+export function isSharedForReading(source: ShareSource, reader: string | undefined, topic: string): boolean {
   const allowsReading = ({ operation, patternType, resourceName }: Acl): boolean =>
     operation === Operation.READ && (patternType === PatternType.PREFIXED ? topic.startsWith(resourceName) : topic === resourceName);
-  return isSharedWith(source, reader, topic) && findShared(source, reader)!.grants.some(allowsReading);
+  return findShared(source, reader, topic, "all")?.grants.some(allowsReading) === true;
 }
 
-/** Lists the existing topics that other tenants share with the tenant `reader`, sorted by name. */
+/** Lists the existing topics that are shared with the tenant `reader`, sorted by name. */
 export function listSharedTopics(
-  source: MapSource & { topics(): Iterable<{ readonly name: string }>; getTopic(name: string): object | undefined },
+  source: ShareSource & { topics(): Iterable<{ readonly name: string }>; getTopic(name: string): object | undefined },
   reader: string | undefined,
   grants: Grants,
 ): string[] {
-  const shared = findShared(source, reader, grants);
-  if (shared === undefined) return [];
-  const names = shared.prefixes.length === 0 ? [...shared.names] : Array.from(source.topics(), ({ name }) => name);
+  const all = listFromOwners(source, reader, grants).map(({ shared }) => shared);
+  const hasPrefixes = all.some(({ prefixes }) => prefixes.length > 0);
+  const names = hasPrefixes ? Array.from(source.topics(), ({ name }) => name) : all.flatMap((shared) => [...shared.names]);
   return names.filter((name) => isSharedWith(source, reader, name, grants) && source.getTopic(name) !== undefined).sort();
 }
 
-/** Lists the other tenants that share topics with this user, sorted by name. */
-export function listOwners(source: MapSource, who: User & Pick<Who, "groups">, grants: Grants = "all"): string[] {
+/** Lists the owners that share topics with this user, sorted by name. OUTSIDE may be one of them. */
+export function listOwners(source: ShareSource, who: User & Pick<Who, "groups">, grants: Grants = "all"): string[] {
   const reader = getTenantName(who);
-  const shared = findShared(source, reader, grants);
-  if (shared === undefined) return [];
-  const owners = [who.principal, toAllMembers(reader), ...(who.groups ?? [])].flatMap((each) => [
-    ...(shared.ownersByPrincipal.get(each) ?? []),
-  ]);
-  return [...new Set(owners)].filter((owner) => isOpen(source, owner)).sort();
+  const principals = [who.principal, toAllMembers(reader), ...(who.groups ?? [])];
+  return listFromOwners(source, reader, grants)
+    .flatMap(({ owner, shared }) => (principals.some((each) => shared.principals.has(each)) ? owner : []))
+    .sort();
 }

@@ -1,23 +1,22 @@
 /**
  * Isolates tenants from each other. This check comes before super users, ACLs and `authorizer.log.only`. A tenant's user has no permission
- * on resources outside its tenant, or on the cluster resource. The only exception is reading a topic that another tenant has shared
+ * on resources outside its tenant, or on the cluster resource. The only exception is reading a topic that is shared with it
  * (`shared-topics.ts`). A tenant's administrator has all permissions inside its tenant.
  *
  * Without tenants, a check costs one comparison.
  */
 
 import { tryReadTenantName, tryReadUserName } from "../../config/topics/tenant-names.ts";
-import type { MapSource } from "../../metadata/maps/metadata-map.ts";
 import { listTenants, TENANTS, type Tenant } from "../../metadata/maps/tenants.ts";
 import { asksForOtherTenants } from "../../protocol/tenants/named-tenants.ts";
 import type { BoundaryPort, BoundaryVerdict } from "../acl-authorizer.ts";
 import { AclResource, getTenantName, Operation, type User, type Who } from "../authorizer.ts";
-import { isSharedWith, mayUseShared } from "./shared-topics.ts";
+import { isSharedWith, mayUseShared, type ShareSource } from "./shared-topics.ts";
 
 const NONE: readonly Tenant[] = [];
 
 export class TenantBoundary implements BoundaryPort {
-  readonly #metadata: { readonly image: MapSource };
+  readonly #metadata: { readonly image: ShareSource };
   readonly #read = TENANTS.derive((image) => {
     const tenants = listTenants(image);
     const byAdmin = new Map<string, Tenant[]>();
@@ -25,7 +24,7 @@ export class TenantBoundary implements BoundaryPort {
     return { byName: new Map(tenants.map((tenant) => [tenant.name, tenant])), byAdmin };
   });
 
-  constructor(metadata: { readonly image: MapSource }) {
+  constructor(metadata: { readonly image: ShareSource }) {
     this.#metadata = metadata;
   }
 

@@ -2,6 +2,7 @@
 
 import { describe, expect, test } from "bun:test";
 import type { AuthorizerSettings } from "../../../src/config/security/authorizer-settings.ts";
+import { NEWEST_FORMAT } from "../../../src/metadata/cluster-format.ts";
 import { OwnResourceType } from "../../../src/metadata/own-resources.ts";
 import { type Acl, PatternType, Permission } from "../../../src/security/acl.ts";
 import { AclAuthorizer } from "../../../src/security/acl-authorizer.ts";
@@ -38,6 +39,7 @@ function imageOf(acls: readonly Acl[]) {
     resources.set(name, (resources.get(name) ?? new Map()).set(ACLS.layout.name(each), "1"));
   }
   return {
+    formatLevel: NEWEST_FORMAT,
     getTopic: () => undefined,
     getConfigsToken: () => resources,
     getConfigs: (type: number, name: string) => (type === OwnResourceType.ACL && resources.get(name)) || new Map<string, string>(),

@@ -14,6 +14,7 @@ import { type Acl, EVERY_USER, PatternType, Permission, WILDCARD } from "../../.
 import { readAcls } from "../../../security/acl-store.ts";
 import { AclResource } from "../../../security/authorizer.ts";
 import { readQuotas } from "../../../security/quota-entity.ts";
+import { findSharing, isSharedOperation } from "../../../security/tenants/shared-topics.ts";
 import { NAME_SETTING } from "../../../share/dead-letters/letter-targets.ts";
 import type { ApiServices } from "../../services.ts";
 import { isPlacementSetting } from "../placement.ts";
@@ -117,7 +118,9 @@ function planPermissions(image: ImageView, allAcls: readonly Acl[], prefix: stri
     NAMED_RESOURCES.includes(resourceType) &&
     (name.startsWith(prefix) || (patternType === PatternType.PREFIXED ? prefix.startsWith(name) : name === WILDCARD));
   const acls = allAcls.filter(reaches);
-  const allowed = acls.filter(({ permission }) => permission === Permission.ALLOW).map(({ principal }) => principal);
+  const grants = acls.filter(({ permission }) => permission === Permission.ALLOW);
+  const allowed = grants.map(({ principal }) => principal);
+  const shares = grants.filter((acl) => isSharedOperation(acl.operation) && findSharing(image, acl) !== undefined);
   const denied = acls.filter(({ permission }) => permission === Permission.DENY).map(({ resourceName }) => resourceName);
   const users = [...readQuotas(image)].flatMap(({ entity }) => entity.get("user") ?? []).filter((user) => user.startsWith(prefix));
   const review = "Review them with `weir acl list`.";
@@ -125,9 +128,15 @@ function planPermissions(image: ImageView, allAcls: readonly Acl[], prefix: stri
     warnings: [
       ...findingOf(
         "acls-reach-in",
-        // Members of other tenants are not listed, because they cannot access this tenant whatever the ACLs say.
+        // Members of other tenants are not listed, because they get nothing but shares.
         allowed.filter((principal) => findTenantOfMember(image, principal) === undefined),
         `These principals keep their ACLs inside the tenant, without its rates${allowed.includes(EVERY_USER) ? `, and ${EVERY_USER} includes all members` : ""}`,
+        review,
+      ),
+      ...findingOf(
+        "shares-adopted",
+        shares.map(({ resourceName }) => resourceName),
+        `These names are shared with other tenants. The tenant's administrators can revoke a share that begins with ${prefix}, and a shorter prefix no longer shares the adopted topics`,
         review,
       ),
       ...findingOf("acls-deny", denied, "The DENY rules for these names will not apply to the tenant's administrators", review),

@@ -7,7 +7,6 @@ import { readSchemaChoice, readTableMode, toSchemaSetting } from "../../../confi
 import { getTopicValue } from "../../../config/topic-settings.ts";
 import { RECORD_PARTS } from "../../../config/topics/record-parts.ts";
 import type { ImageView, TopicView } from "../../../metadata/cluster-metadata.ts";
-import type { MapSource } from "../../../metadata/maps/metadata-map.ts";
 import { TENANTS, type Tenant, toTenantPrefix } from "../../../metadata/maps/tenants.ts";
 import { OwnResourceType } from "../../../metadata/own-resources.ts";
 import { type AdoptionFinding, type AdoptionPlan, listSorted } from "../../../protocol/tenants/adoption.ts";
@@ -15,6 +14,7 @@ import { TenantSubjects, toTenantContext } from "../../../registry/tenant-subjec
 import { qualify, trySplitVersion } from "../../../schema/subject-names.ts";
 import { type Acl, PatternType } from "../../../security/acl.ts";
 import { AclResource } from "../../../security/authorizer.ts";
+import type { ShareSource } from "../../../security/tenants/shared-topics.ts";
 import type { ApiServices } from "../../services.ts";
 import { readSubjectLists } from "../taken-names.ts";
 
@@ -61,11 +61,12 @@ export async function planSubjects(services: Services, tenant: Tenant, acls: rea
 }
 
 /** Returns a view of the metadata as it would be after the tenant is created. */
-function withTenant(image: ImageView, tenant: Tenant): MapSource {
+function withTenant(image: ImageView, tenant: Tenant): ShareSource {
   const entry = new Map([[TENANTS.layout.name(tenant.name), TENANTS.layout.codec.format(tenant)]]);
   return {
     getConfigs: (type, name) => (type === OwnResourceType.TENANT && name === tenant.name ? entry : image.getConfigs(type, name)),
     configuredResources: (type) => [...image.configuredResources(type), ...(type === OwnResourceType.TENANT ? [tenant.name] : [])],
+    formatLevel: image.formatLevel,
     getConfigsToken: (type) => (type === OwnResourceType.TENANT ? entry : image.getConfigsToken(type)),
   };
 }

@@ -1,7 +1,7 @@
 /** `weir acl add|list|remove`, with the flags of kafka-acls.sh (CreateAcls, DescribeAcls, DeleteAcls). */
 
 import { invalidValue, mistake, usage } from "../../../base/trouble.ts";
-import { createAcls, deleteAcls, findAcls } from "../../../client/admin/acl-requests.ts";
+import { createAcls, deleteAcls, findAcls, listVisibleTenants } from "../../../client/admin/acl-requests.ts";
 import { findAclMistake } from "../../../client/admin/mistyped-acls.ts";
 import { ROLES } from "../../../client/admin/roles.ts";
 import { type Acl, type AclFilter, PatternType, Permission, WILDCARD } from "../../../security/acl.ts";
@@ -40,7 +40,8 @@ const { TOPIC, GROUP, CLUSTER, TRANSACTIONAL_ID, DELEGATION_TOKEN, USER } = AclR
 
 export async function addAcls(session: BrokerSession, words: AclWords & { readonly asTyped: boolean }): Promise<void> {
   const acls = listAcls(words);
-  const cause = words.asTyped ? undefined : findAclMistake(acls);
+  // The tenants can only excuse a mistake, so they are not listed without one.
+  const cause = words.asTyped ? undefined : findAclMistake(acls) && findAclMistake(acls, await listVisibleTenants(session.client));
   if (cause !== undefined) throw mistake("acl-mistyped", `no ACL was added; ${cause}`, "correct it, or add --as-typed if it is meant");
   await addAndReport(session, acls);
   warnOfUnusedWords(words, acls, session.warn);

@@ -4,6 +4,7 @@ import { createRoute, type z } from "@hono/zod-openapi";
 import { findAcls } from "../../../client/admin/acl-requests.ts";
 import { findAclMistake } from "../../../client/admin/mistyped-acls.ts";
 import { startListing } from "../../../client/start-listing.ts";
+import { listLiveTenants } from "../../../metadata/maps/tenants.ts";
 import { type Acl, matchesAcl, PatternType, Permission } from "../../../security/acl.ts";
 import { findAclHostError } from "../../../security/acl-host.ts";
 import { describe } from "../../../security/acl-text.ts";
@@ -65,7 +66,7 @@ export function addAclRoutes(api: ApiRouter): void {
       const error = isMisnamed ? `the name of the cluster is ${CLUSTER_NAME}` : findAclHostError(edit.host);
       if (error !== undefined) throw new ApiProblem(400, "invalid-acl", error);
       const acls = [toAcl(edit)];
-      const mistake = edit.asTyped ? undefined : findAclMistake(acls);
+      const mistake = edit.asTyped ? undefined : findAclMistake(acls, listLiveTenants(context.var.services.metadata.image));
       if (mistake !== undefined) throw new ApiProblem(400, "acl-mistyped", mistake, { remedy: MISTYPED_REMEDY });
       return context.json(await changeAcls(context.var, { kind: "add", dryRun: edit.dryRun }, () => acls), 200);
     },

@@ -31,8 +31,8 @@ export interface Origin {
   readonly offset: string | undefined;
 }
 
-/** Matches the name by which a tenant's clients refer to another tenant's topic, such as `__tenant.shop.orders`. */
-const SHARED_TOPIC = /^__tenant\.([a-z0-9]{1,32}\..+)$/;
+/** Matches the name by which a tenant's clients refer to a shared topic, such as `__tenant.shop.orders`. */
+const SHARED_TOPIC = /^__tenant\.(.+)$/;
 
 export const isErrorHeader = (name: string): boolean => ERROR_PREFIXES.some((prefix) => name.startsWith(prefix));
 

@@ -17,6 +17,7 @@ import { newDescribeTopicPartitionsRequest } from "../../../../src/protocol/mess
 import { newListTransactionsRequest } from "../../../../src/protocol/messages/list-transactions.ts";
 import { newMetadataRequest } from "../../../../src/protocol/messages/metadata.ts";
 import { newSyncGroupRequest } from "../../../../src/protocol/messages/sync-group.ts";
+import { toShortName } from "../../../../src/protocol/name-prefix.ts";
 import { ACLS } from "../../../../src/security/acl-store.ts";
 import { Operation } from "../../../../src/security/authorizer.ts";
 import { ASK_FOR_ALL, REQUESTS } from "../../../support/every-request.ts";
@@ -211,31 +212,33 @@ const AFTER_READING = ["DescribeTransactions", "ListTransactions", "ListGroups",
 
 test.each([
   ["stored names", "", "bank."],
-  ["short names", "shop.", "__tenant.bank."],
+  ["short names", "shop.", "bank."],
+  ["stored names and a topic outside all tenants", "", "plain-"],
+  ["short names and a topic outside all tenants", "shop.", "plain-"],
 ])(
   "with %s, the reader of a shared topic gets only what reading needs, and changes nothing of the owner",
-  async (_title, namePrefix, prefix) => {
+  async (_title, namePrefix, stored) => {
     const [sharing, closed] = [await startTwin("crowded", LENIENT), await startTwin("crowded", LENIENT)];
     const { metadata } = sharing.api;
-    const grants = ["bank.orders", "bank.gone"].map((topic) => [topicAcl("shop.alice", Operation.READ, topic), true] as const);
+    const grants = ["orders", "gone"].map((topic) => [topicAcl("shop.alice", Operation.READ, stored + topic), true] as const);
     await metadata.alterConfigs(ACLS.planChanges(metadata.image, grants));
     const before = await describeOthers(sharing, sharing.others);
-    const [bank, shop] = [
-      { ...sharing.others[0]!, prefix },
+    const [owner, shop] = [
+      { ...sharing.others.find(({ prefix }) => prefix === stored)!, prefix: toShortName(namePrefix, stored) },
       { ...sharing.shop, prefix: namePrefix === "" ? "shop." : "" },
     ];
     for (const { api } of [sharing, closed]) api.connection.namePrefix = namePrefix;
     const [changed, answers] = [new Set<string>(), [] as string[]];
-    for (const { title, api, version, request } of [...listCases(bank, shop), ...listCases(bank, bank)]) {
+    for (const { title, api, version, request } of [...listCases(owner, shop), ...listCases(owner, owner)]) {
       const ask = async ({ as }: Twin) => toText(await as("User:shop.alice")(api, version, request), UNEQUAL);
       const answer = await ask(sharing);
       if (answer === (await ask(closed))) continue;
       changed.add(title.replace(/ \d+$/, ""));
-      if (!toText(request).includes("bank.g")) answers.push(answer);
+      if (!toText(request).includes(`${stored}g`)) answers.push(answer);
     }
     expect([...changed].filter((name) => ![...FOR_READERS, ...AFTER_READING].includes(name)).sort()).toEqual([]);
-    expect(answers.some((answer) => answer.includes("bank.record"))).toBe(true);
-    expect(answers.filter((answer) => /bank\.(?!orders|record)|plain-/.test(answer))).toEqual([]);
+    expect(answers.some((answer) => answer.includes(`${stored}record`))).toBe(true);
+    expect(answers.filter((answer) => namesOthers(answer.replaceAll(`${stored}orders`, "").replaceAll(`${stored}record`, "")))).toEqual([]);
     sharing.api.connection.namePrefix = "";
     expect(await describeOthers(sharing, sharing.others)).toEqual(before);
   },

@@ -1,8 +1,9 @@
-/** A topic that the tenant `bank` shares with the tenant `shop`. `boundary.test.ts` sends every API. */
+/** A topic that the tenant `bank` or an operator shares with the tenant `shop`. `boundary.test.ts` sends every API. */
 
 import { expect, test } from "bun:test";
 import type { RequestContext } from "../../../../src/api/handler.ts";
 import { CLIENTS_SERVICE } from "../../../../src/api/own/clients-report.ts";
+import { FORMAT_LEVELS } from "../../../../src/metadata/cluster-format.ts";
 import { readSubscription } from "../../../../src/protocol/consumer-protocol.ts";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
 import { consumerGroupHeartbeatApi, newConsumerGroupHeartbeatRequest } from "../../../../src/protocol/messages/consumer-group-heartbeat.ts";
@@ -33,7 +34,7 @@ async function start() {
   const broker = await startTenants({ "offsets.topic.num.partitions": "1", "group.initial.rebalance.delay.ms": "0" });
   const { api, as } = broker;
   const { topicId } = api.metadata.addTopic(LOANS);
-  api.metadata.addTopic("bank.secrets");
+  for (const name of ["bank.secrets", "plain"]) api.metadata.addTopic(name);
   const grant = async (by: string, acl: Acl, namePrefix = "") => {
     api.connection.namePrefix = namePrefix;
     const creations = [{ ...acl, resourcePatternType: acl.patternType, permissionType: acl.permission }];
@@ -55,11 +56,14 @@ test("each stored name has exactly one short name, also an own one that looks li
     [SHOWN]: LOANS,
     "__tenant.shop.loans": "shop.__tenant.shop.loans",
     "__tenant.shop.__tenant.bank.loans": "shop.__tenant.bank.loans",
-    "__tenant.__consumer_offsets": "shop.__tenant.__consumer_offsets",
+    "__tenant.plain": "plain",
+    "__tenant.Acme.v1": "Acme.v1",
+    "__tenant.shop.__tenant.plain": "shop.__tenant.plain",
+    "__tenant.": "shop.__tenant.",
   };
   expect(Object.keys(names).map((name) => toStoredName("shop.", name))).toEqual(Object.values(names));
   expect(Object.values(names).map((name) => toShortName("shop.", name))).toEqual(Object.keys(names));
-  expect([toShortName("shop.", "plain"), toStoredName("", SHOWN)]).toEqual(["", SHOWN]);
+  expect([toShortName("shop.", ""), toStoredName("", SHOWN)]).toEqual(["", SHOWN]);
 });
 
 test("the owner's administrator grants, lists and revokes, and the reader's administrator only sees the topic", async () => {
@@ -87,7 +91,7 @@ test("a grant can name all members, a group of theirs or a prefix, and every DEN
   expect(["shop.bob", "pay.bob"].map((user) => listAllowed(user, "bank.secrets", ["Group:shop.audit"]).length)).toEqual([2, 0]);
 });
 
-test("wider ACLs share nothing, and neither does a closed tenant or an older format", async () => {
+test("wider ACLs share nothing, and neither does a closed tenant", async () => {
   const { api, grant, listAllowed, setTenant } = await start();
   const wider = [topicAcl("shop.bob", READ, "*"), topicAcl("*", READ, LOANS), topicAcl("shop.bob", ALL, LOANS)];
   await api.metadata.alterConfigs(
@@ -107,6 +111,65 @@ test("wider ACLs share nothing, and neither does a closed tenant or an older for
   }
 });
 
+test("only an operator grants, sees and revokes the share of a topic outside all tenants, which needs no acceptance", async () => {
+  const { api, as, grant, listAllowed } = await start();
+  api.metadata.addTopic("plain-secrets");
+  api.metadata.addTopic("shop.plain");
+  expect(await grant(OPERATOR, topicAcl("shop.bob", READ, "plain"))).toMatchObject({ errorCode: 0 });
+  const users = ["shop.bob", "shop.alice", "shop.carl", "bank.boss"];
+  expect(users.map((user) => listAllowed(user, "plain"))).toEqual([["READ", "DESCRIBE"], ["DESCRIBE"], [], []]);
+  expect(listAllowed("shop.bob", "plain-secrets")).toEqual([]);
+  await grant(OPERATOR, topicAcl("shop.bob", READ, "shop.plain"));
+  api.connection.namePrefix = "shop.";
+  const { topics } = await as("User:shop.bob")(metadataApi, 12, newMetadataRequest({ topics: null }));
+  expect(topics.map(({ name }) => name).sort()).toEqual(["__tenant.plain", "plain"]);
+  expect(api.services.tenants.listSharedTopics("shop.g", ".*")).toEqual(["plain"]);
+  api.connection.namePrefix = "";
+  for (const admin of ["User:shop.alice", OWNER]) await as(admin)(deleteAclsApi, 3, { filters: [newDeleteAclsFilter(EVERY_ACL)] });
+  expect((await as("User:shop.alice")(describeAclsApi, 3, EVERY_ACL)).resources).toEqual([]);
+  expect(listAllowed("shop.bob", "plain")).toContain("READ");
+  await as(OPERATOR)(deleteAclsApi, 3, { filters: [newDeleteAclsFilter(EVERY_ACL)] });
+  expect(users.flatMap((user) => listAllowed(user, "plain"))).toEqual([]);
+});
+
+test("a prefix outside all tenants shares no tenant's topic and no internal one, and every DENY wins", async () => {
+  const { grant, listAllowed } = await start();
+  for (const prefix of ["ban", "_", "sh"])
+    expect(await grant(OPERATOR, topicAcl("shop.*", READ, prefix, { patternType: PatternType.PREFIXED }))).toMatchObject({ errorCode: 0 });
+  await grant(OPERATOR, topicAcl("shop.*", ALL, "bananas", { permission: Permission.DENY }));
+  await grant(OPERATOR, topicAcl("*", ALL, "bands", { permission: Permission.DENY }));
+  const [shared, internal] = [
+    ["banners", "banners.v1", "_events"],
+    ["_schemas", "__consumer_offsets", "__bank.loans.before-resync"],
+  ];
+  const topics = [...shared, ...internal, LOANS, "bananas", "bands", "shipments"];
+  expect(topics.filter((topic) => listAllowed("shop.bob", topic).length > 0)).toEqual(shared);
+});
+
+test("a tenant that adopts a shared topic becomes its owner", async () => {
+  const { api, as, grant, listAllowed, setTenant } = await start();
+  api.metadata.addTopic("acme.orders");
+  await grant(OPERATOR, topicAcl("shop.bob", READ, "acme.orders"));
+  await grant(OPERATOR, topicAcl("shop.carl", READ, "acme", { patternType: PatternType.PREFIXED }));
+  const listReaders = () => ["shop.bob", "shop.carl"].filter((user) => listAllowed(user, "acme.orders").includes("READ"));
+  expect(listReaders()).toEqual(["shop.bob", "shop.carl"]);
+  await setTenant("acme", { adopts: true, admins: ["User:acme.boss"] });
+  expect(listReaders()).toEqual(["shop.bob"]);
+  await as("User:acme.boss")(deleteAclsApi, 3, { filters: [newDeleteAclsFilter(EVERY_ACL)] });
+  expect(listReaders()).toEqual([]);
+});
+
+test("nothing outside all tenants is shared while brokers of the previous release may run", async () => {
+  const { api, grant, listAllowed } = await start();
+  api.metadata.formatLevel = FORMAT_LEVELS.outsideShares - 1;
+  const acl = topicAcl("shop.bob", READ, "plain");
+  expect((await grant(OPERATOR, acl)).errorMessage).toContain("weir features upgrade weir.format=20");
+  // A link stores the ACLs of its source unchecked.
+  await api.metadata.alterConfigs(ACLS.planChanges(api.metadata.image, [[acl, true]]));
+  await grant(OWNER, topicAcl("shop.bob", READ, LOANS));
+  expect([listAllowed("shop.bob", "plain"), listAllowed("shop.bob")]).toEqual([[], ["READ", "DESCRIBE"]]);
+});
+
 test.each([
   [OWNER, topicAcl("shop.bob", WRITE, LOANS), "only for reading"],
   [OPERATOR, topicAcl("shop.bob", ALL, LOANS), "only for reading"],
@@ -114,8 +177,12 @@ test.each([
   [OWNER, topicAcl("shob.bob", READ, LOANS), "there is no tenant shob"],
   [OWNER, topicAcl("shop.bob", READ, `bank.${"x".repeat(240)}`), "too long"],
   ["User:shop.alice", topicAcl("shop.bob", READ, LOANS), "Ask its owner"],
-  [OPERATOR, topicAcl("shop.bob", DESCRIBE, "plain"), "no effect"],
-  [OPERATOR, topicAcl("shop.bob", READ, "ban", { patternType: PatternType.PREFIXED }), "no effect"],
+  [OPERATOR, topicAcl("shop.bob", DESCRIBE, "plane"), "The cluster has no topic plane"],
+  [OPERATOR, topicAcl("shop.bob", WRITE, "plain"), "only for reading"],
+  [OPERATOR, topicAcl("shop.bob", READ, "__consumer_offsets"), "cannot be shared"],
+  [OPERATOR, topicAcl("shop.bob", READ, "_schemas"), "cannot be shared"],
+  ["User:shop.alice", topicAcl("shop.bob", READ, "plain"), "or an operator"],
+  [OWNER, topicAcl("shop.bob", READ, "plain"), "must both begin with"],
   [OPERATOR, topicAcl("shop.bob", READ, "bank.g", { resourceType: AclResource.GROUP }), "no effect"],
 ])("a grant that would do nothing is rejected with its cause: %#", async (by, acl, cause) => {
   const { api, grant } = await start();

@@ -33,3 +33,9 @@ test.each([
 ])("no mistake is found in %j", (change) => {
   expect(findAclMistake([{ ...DENY, ...change }])).toBeUndefined();
 });
+
+test("a DENY for all members on a topic outside all tenants is meant only if their tenant exists", () => {
+  const acls = [{ ...DENY, principal: "User:pay.*", resourceName: "orders" }];
+  expect(findAclMistake(acls, [{ name: "shop" }])).toContain("the star");
+  expect(findAclMistake(acls, [{ name: "pay" }])).toBeUndefined();
+});
