@@ -1,7 +1,8 @@
-/** Starts Iceberg's own REST catalog, which `setup.sh` installs. Its warehouse is a folder. */
+/** Starts the real Iceberg catalogs that `setup.sh` installs. Their warehouse is a folder. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { compileJava } from "../compile-java.ts";
+import { getFreePortRun } from "../ports.ts";
 import { TemporaryFolder } from "../temporary.ts";
 import { hasTool, repositoryRoot } from "../tools.ts";
 
@@ -12,16 +13,36 @@ export interface OutsideCatalogServer extends AsyncDisposable {
   readonly warehouse: string;
 }
 
-const home = join(repositoryRoot, "build", "lake", "catalog");
+/** The name by which a client of Unity Catalog asks for its warehouse. */
+export const UNITY_WAREHOUSE = "company";
 
-export const hasOutsideCatalog = existsSync(join(home, "installed")) && hasTool("javac");
+const homeOf = (part: string): string => join(repositoryRoot, "build", "lake", part);
+const isInstalled = (part: string): boolean => existsSync(join(homeOf(part), "installed")) && hasTool("javac");
 
-export async function startOutsideCatalog(): Promise<OutsideCatalogServer> {
-  const [classes, jars] = [join(home, "classes"), join(home, "lib", "*")];
-  await compileJava(classes, jars, join(import.meta.dir, "catalog", "OutsideCatalog.java"));
+export const hasOutsideCatalog = isInstalled("catalog");
+export const hasUnityCatalog = isInstalled("unity");
+
+/** Starts Iceberg's own REST catalog. */
+export const startOutsideCatalog = (): Promise<OutsideCatalogServer> => startServer("catalog", "OutsideCatalog");
+
+export async function startUnityCatalog(): Promise<OutsideCatalogServer> {
+  const server = await startServer("unity", "UnityCatalog", String(getFreePortRun(1)));
+  const api = `${server.uri}/api/2.1/unity-catalog`;
+  const body = JSON.stringify({ name: UNITY_WAREHOUSE });
+  const answer = await fetch(`${api}/catalogs`, { method: "POST", headers: { "content-type": "application/json" }, body });
+  if (answer.ok) return { ...server, uri: `${api}/iceberg` };
+  const reason = await answer.text();
+  await server[Symbol.asyncDispose]();
+  throw new Error(`Unity Catalog has created no warehouse: ${reason}`);
+}
+
+async function startServer(part: string, mainClass: string, ...more: readonly string[]): Promise<OutsideCatalogServer> {
+  const [classes, jars] = [join(homeOf(part), "classes"), join(homeOf(part), "lib", "*")];
+  await compileJava(classes, jars, join(import.meta.dir, part, `${mainClass}.java`));
   const folder = new TemporaryFolder("outside-catalog");
   const options = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx512m", `-Djava.io.tmpdir=${folder.path}`];
-  const child = Bun.spawn(["java", ...options, "-cp", `${classes}:${jars}`, "OutsideCatalog", folder.path], {
+  const child = Bun.spawn(["java", ...options, "-cp", `${classes}:${jars}`, mainClass, folder.path, ...more], {
+    cwd: folder.path,
     stdin: "pipe",
     stdout: "pipe",
     stderr: "pipe",
@@ -40,5 +61,5 @@ export async function startOutsideCatalog(): Promise<OutsideCatalogServer> {
       return { uri: `http://127.0.0.1:${port}`, warehouse: join(folder.path, "warehouse"), [Symbol.asyncDispose]: stop };
   }
   await stop();
-  throw new Error(`the outside catalog did not start: ${await errors}`);
+  throw new Error(`${mainClass} did not start: ${printed}${await errors}`);
 }

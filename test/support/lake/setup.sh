@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Installs the programs that judge Weir's Iceberg tables into build/lake. Needs: python3, java >= 25, mvn >= 3.10.
 #
-#   test/support/lake/setup.sh [python] [engines] [spark] [catalog]      # default: all
+#   test/support/lake/setup.sh [python] [engines] [spark] [catalog] [unity]      # default: all
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 home=$here/../../../build/lake
@@ -9,7 +9,7 @@ home=$here/../../../build/lake
 packages=("pyiceberg[pyarrow]==0.12.0" adlfs==2026.8.0 pytz==2026.6 duckdb==2.0.0 duckdb-extension-{iceberg,avro,httpfs}==2.0.0)
 # ClickHouse and Polars have an environment of their own, because they bring other versions of libraries.
 engines=("pyiceberg[pyarrow]==0.12.0" chdb==4.6.0 polars==2.2.0)
-[ $# -gt 0 ] || set -- python engines spark catalog
+[ $# -gt 0 ] || set -- python engines spark catalog unity
 
 # The file `installed` is written last. It says what is there.
 for part in "$@"; do
