@@ -15,6 +15,9 @@ interface Provider {
 
 export const CLIENT = { id: "weir-console", secret: "the secret of the console: 100%" };
 
+/** Every account is in these groups. They fill the session cookie, and the ID token that lists them is larger than any cookie. */
+const GROUPS = Array.from({ length: 50 }, (_, index) => `00000000-0000-4000-8000-${String(index).padStart(12, "0")}`);
+
 /** The package's own pages would load a font from the internet. */
 const PAGE = '<!doctype html><link rel="icon" href="data:,">';
 const LOGIN_PAGE = `${PAGE}<form><label>Account <input name="account"></label><button>Continue</button>`;
@@ -28,7 +31,7 @@ export async function startOpenIdProvider(redirectUrl: string) {
     clients: [{ client_id: CLIENT.id, client_secret: CLIENT.secret, redirect_uris: [redirectUrl] }],
     jwks: { keys: [generateKeyPairSync("rsa", { modulusLength: 2048 }).privateKey.export({ format: "jwk" })] },
     cookies: { keys: ["the key of the provider's cookies"] },
-    claims: { email: ["email", "email_verified"] },
+    claims: { openid: ["sub", "groups", "note"], email: ["email", "email_verified"] },
     pkce: { required: () => true },
     features: {
       devInteractions: { enabled: false },
@@ -44,13 +47,15 @@ export async function startOpenIdProvider(redirectUrl: string) {
     ttl: { AccessToken: 600, Grant: 600, IdToken: 600, Interaction: 600, Session: 600 },
     findAccount: (_: unknown, sub: string) => ({
       accountId: sub,
-      claims: () => ({ sub, email: `${sub}@example.com`, email_verified: true }),
+      claims: () => ({ sub, email: `${sub}@example.com`, email_verified: true, groups: GROUPS, note: "x".repeat(1000) }),
     }),
   });
   const serve = provider.callback();
   const authority = new TestAuthority();
   const server = createServer(authority.issue("localhost"), async (request, response) => {
     const { pathname, searchParams } = new URL(request.url ?? "", issuer);
+    // Okta demands the ID token.
+    if (pathname === "/session/end" && !searchParams.has("id_token_hint")) return void response.writeHead(400).end();
     if (!pathname.startsWith("/interaction/")) return serve(request, response);
     const accountId = searchParams.get("account");
     if (accountId === null) return void response.setHeader("content-type", "text/html").end(LOGIN_PAGE);

@@ -161,13 +161,22 @@ export class Logins {
    * Completes a single sign-on and starts a session, or throws an ApiProblem. `query` is the query string with which the identity provider
    * has redirected the browser back. The returned `cookie` is the value for Set-Cookie.
    */
-  async finishSingleSignOn(request: Request, caller: HttpCaller, query: string): Promise<{ login: Login; cookie: string }> {
+  async finishSingleSignOn(
+    request: Request,
+    caller: HttpCaller,
+    query: string,
+  ): Promise<{ login: Login; cookie: string; logoutTicket: string }> {
     const { config, clock } = this.#services;
     const singleSignOn = this.#needSingleSignOn();
     const lastsMs = config.getNumber("console.session.ms");
-    const value = await singleSignOn.finish(hostOf(caller.remote), this.#readCookie(request), query, clock.wallMs() + lastsMs);
-    const login = this.#admit(request, caller, singleSignOn.tryOpen(value), "sso");
-    return { login, cookie: this.#formatCookie(request, value, lastsMs) };
+    const { cookie, logoutTicket } = await singleSignOn.finish(
+      hostOf(caller.remote),
+      this.#readCookie(request),
+      query,
+      clock.wallMs() + lastsMs,
+    );
+    const login = this.#admit(request, caller, singleSignOn.tryOpen(cookie), "sso");
+    return { login, cookie: this.#formatCookie(request, cookie, lastsMs), logoutTicket };
   }
 
   /**

@@ -35,9 +35,9 @@ export interface Session {
   end(): Promise<void>;
   /**
    * Returns the page at which the browser ends its session at the identity provider, if there is one. Only sessions from single sign-on have
-   * this. `host` is the user's address. Throws an ApiProblem if the provider is unavailable.
+   * this. `host` is the user's address, and `ticket` the logout ticket of the login. Throws an ApiProblem if the provider is unavailable.
    */
-  findProviderLogout?(host: string): Promise<string | undefined>;
+  findProviderLogout?(host: string, ticket: string): Promise<string | undefined>;
 }
 
 export interface SessionCookiesOptions {

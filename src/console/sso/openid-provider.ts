@@ -76,15 +76,18 @@ export class OpenIdProvider {
   /**
    * Returns the URL at which a browser ends its session at the provider (OpenID Connect RP-Initiated Logout), or undefined if the provider
    * offers none. No address to return to is sent, because a provider rejects the whole logout unless that address is registered for it.
-   * Amazon Cognito demands such an address, so it counts as offering no page.
    */
-  findLogoutPage(idToken: string): Promise<string | undefined> {
+  findLogoutPage(idToken: string | undefined): Promise<string | undefined> {
     return this.#withClient(async (client) => {
       const { issuer, end_session_endpoint: endpoint } = client.serverMetadata();
-      if (endpoint === undefined || COGNITO_ISSUER.test(issuer)) return undefined;
+      if (endpoint === undefined) return undefined;
       const page = URL.parse(endpoint);
       if (page === null || !isSafeUrl(page)) throw this.#unavailable("its logout page is not an https: URL");
-      return openid.buildEndSessionUrl(client, { id_token_hint: idToken }).href;
+      if (!COGNITO_ISSUER.test(issuer)) return openid.buildEndSessionUrl(client, idToken ? { id_token_hint: idToken } : {}).href;
+      // Amazon Cognito demands either a registered `logout_uri`, or the parameters of a login. The latter need no further registration, and
+      // Cognito then shows its login page.
+      const { redirectUrl, scopes } = this.#settings;
+      return openid.buildEndSessionUrl(client, { redirect_uri: redirectUrl, response_type: "code", scope: scopes.join(" ") }).href;
     });
   }
 

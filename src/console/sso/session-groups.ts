@@ -1,19 +1,15 @@
-/** Decides what fits into the session cookie of single sign-on: first the identity provider's groups, and then its ID token. */
+/** Decides which of the identity provider's groups fit into the session cookie of single sign-on. */
 import type { MapSource } from "../../metadata/maps/metadata-map.ts";
 import { listTenants } from "../../metadata/maps/tenants.ts";
 import { readAcls } from "../../security/acl-store.ts";
 import { GROUP_PREFIX, type TokenGroups } from "../../security/sasl/token-groups.ts";
 
 /**
- * The maximum size of the user's name, groups and ID token as JSON, in bytes. The session cookie that holds them is a third larger.
+ * The maximum size of the user's name and groups as JSON, in bytes. The session cookie that holds them is a third larger.
  * Browsers drop a cookie of more than 4 KiB, and nginx by default rejects a response with more than 4 KiB of headers. About 50 group ids of
  * Microsoft Entra ID fit.
  */
 const ROOM_BYTES = 2000;
-
-export function hasRoomForToken(user: string, groupNames: readonly string[], idToken: string): boolean {
-  return Buffer.byteLength(JSON.stringify([user, ...groupNames, { idToken }])) <= ROOM_BYTES;
-}
 
 /**
  * Returns as many of the user's groups, from the identity provider, as fit into the session cookie. If not all fit, priority goes to the

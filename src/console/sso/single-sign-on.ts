@@ -14,11 +14,17 @@ import { ApiProblem } from "../api/problems.ts";
 import type { ConsoleServices } from "../console-services.ts";
 import { type Claims, isEmailVerified } from "./claims.ts";
 import type { OpenIdProvider } from "./openid-provider.ts";
-import { fitGroups, hasRoomForToken } from "./session-groups.ts";
+import { fitGroups } from "./session-groups.ts";
 import { SsoCookies } from "./sso-cookies.ts";
 
 /** The time that a user has to sign in at the identity provider. */
 export const ATTEMPT_MS = 15 * 60_000;
+
+/**
+ * A longer ID token is not kept for the logout, and the provider then asks the user to confirm. Proxies and providers commonly reject a
+ * header or a URL of more than 8 KiB, and the logout ticket is a third larger than the token.
+ */
+const MAX_ID_TOKEN_LENGTH = 5_900;
 
 export interface SingleSignOnParts extends Pick<ConsoleServices, "config" | "clock" | "random" | "logger" | "sendHttp"> {
   readonly clusterId: string;
@@ -59,8 +65,8 @@ export class SingleSignOn {
     });
   }
 
-  /** Returns the cookie of the session. Throws an ApiProblem. `query` is the query string of the provider's redirect. */
-  finish(host: string, cookie: string, query: string, wantedEndMs: number): Promise<string> {
+  /** Returns the session's cookie and logout ticket. Throws an ApiProblem. `query` is the query string of the provider's redirect. */
+  finish(host: string, cookie: string, query: string, wantedEndMs: number): Promise<{ cookie: string; logoutTicket: string }> {
     return this.#logRefusal(host, async () => {
       const attempt = this.#cookies.tryOpen(cookie)?.attempt;
       if (attempt === undefined || new URLSearchParams(query).get("state") !== attempt.state) {
@@ -69,15 +75,19 @@ export class SingleSignOn {
       }
       const { claims, sources, idToken } = await (await this.#loadProvider()).finish(attempt, query);
       const user = this.#readUser(claims);
-      const { groupClaims, listedGroups, logsOutAtProvider } = this.settings;
+      const { groupClaims, listedGroups } = this.settings;
       const { metadata, logger, ended } = this.#parts;
       const endsAtMs = ended.chooseEndMs(user, wantedEndMs);
       const fitted = fitGroups(user, readGroups(sources, groupClaims), metadata.image, [...listedGroups, ...this.#superUsers]);
       const objection = this.#findObjection(user, admitGroups(`User:${user}`, fitted, logger));
       const groups = fitted.known.map((group) => group.slice(GROUP_PREFIX.length));
-      const forLogout = logsOutAtProvider && hasRoomForToken(user, groups, idToken) ? { idToken } : {};
-      if (objection === undefined)
-        return this.#cookies.seal({ user, endsAtMs, groups, hasUnknownGroups: fitted.gap !== undefined, ...forLogout });
+      if (objection === undefined) {
+        const logout = { user, idToken: idToken.length <= MAX_ID_TOKEN_LENGTH ? idToken : undefined };
+        return {
+          cookie: this.#cookies.seal({ user, endsAtMs, groups, hasUnknownGroups: fitted.gap !== undefined }),
+          logoutTicket: this.#cookies.seal({ endsAtMs, logout }),
+        };
+      }
       // The error tells an administrator to add the user to `console.oidc.users`. If the console currently admits unlisted users, the error
       // also says to add `*`, because a list with only this one name would lock all others out.
       const entries = this.settings.takesOthers ? "this name and *" : "this name";
@@ -89,19 +99,20 @@ export class SingleSignOn {
     const { clock, ended } = this.#parts;
     const content = this.#cookies.tryOpen(cookie);
     if (content?.user === undefined) return undefined;
-    const { user, endsAtMs, id, groups: names = [], hasUnknownGroups, idToken } = content;
+    const { user, endsAtMs, id, groups: names = [], hasUnknownGroups } = content;
     const all = [...names.map((name) => GROUP_PREFIX + name), ...(hasUnknownGroups ? [UNKNOWN_GROUPS] : [])];
     const groups = all.length === 0 ? undefined : all;
     const name = { user, id, endsAtMs };
     const isValid = (): boolean => clock.wallMs() < endsAtMs && !ended.has(name) && this.#findObjection(user, groups) === undefined;
-    const findProviderLogout = (host: string) => this.#findLogoutPage(host, idToken);
+    const findProviderLogout = (host: string, ticket: string) => this.#findLogoutPage(host, user, ticket);
     return isValid() ? { user, groups, endsAtMs, isValid, end: () => ended.end(name), findProviderLogout } : undefined;
   }
 
-  async #findLogoutPage(host: string, idToken: string | undefined): Promise<string | undefined> {
+  async #findLogoutPage(host: string, user: string, ticket: string): Promise<string | undefined> {
+    const logout = this.#cookies.tryOpen(ticket)?.logout;
     // Without the ID token, Okta shows an error page. The console then warns that the provider's session goes on.
-    if (!this.settings.logsOutAtProvider || idToken === undefined) return undefined;
-    return this.#logRefusal(host, async () => (await this.#loadProvider()).findLogoutPage(idToken), "the logout at the provider");
+    if (!this.settings.logsOutAtProvider || logout?.user !== user) return undefined;
+    return this.#logRefusal(host, async () => (await this.#loadProvider()).findLogoutPage(logout.idToken), "the logout at the provider");
   }
 
   #readUser(claims: Claims): string {

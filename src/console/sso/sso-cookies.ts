@@ -1,6 +1,9 @@
 /**
  * The cookie of single sign-on. It holds first the random values of a login that has begun, and then the session. No broker stores either.
  *
+ * A *logout ticket* has the same form, and holds the provider's ID token. The console's pages store it, and send it only to log out. It is
+ * no cookie, because nginx by default rejects a response with more than 4 KiB of headers, and the session can need most of that.
+ *
  *   value    "~", then in base64url: nonce (12 bytes), JSON by AES-256-GCM, tag (16 bytes)
  *
  * The key derives from the client's secret, so a new secret ends all sessions, and whoever reads the bucket cannot make a cookie.
@@ -22,8 +25,8 @@ export interface SsoCookie {
   /** The group names without "Group:". */
   readonly groups?: readonly string[];
   readonly hasUnknownGroups?: boolean;
-  /** The provider's ID token, for the logout there. It is absent if it does not fit beside the groups. */
-  readonly idToken?: string;
+  /** Only a logout ticket has this. */
+  readonly logout?: { readonly user: string; readonly idToken: string | undefined };
 }
 
 export class SsoCookies {

@@ -8,7 +8,7 @@ import type { Login, Logins } from "../../access/logins.ts";
 import { toWho } from "../../users/http-user.ts";
 import { type ApiEnv, type ApiRouter, answers, body, PROBLEMS } from "../api-router.ts";
 import { mayOnAny, mayOnCluster } from "../scope.ts";
-import { Credentials, ProviderAnswer, ProviderLogout, ProviderPage, Session } from "./session-schemas.ts";
+import { Credentials, LogoutHeaders, ProviderAnswer, ProviderLogout, ProviderPage, ProviderSession, Session } from "./session-schemas.ts";
 
 const COMMON = { path: "/session" as const, security: [] };
 
@@ -117,12 +117,13 @@ function addSingleSignOnRoutes(api: ApiRouter, logins: Logins): void {
       summary: "Finish a login at the OpenID provider",
       description: "Sets a cookie that every broker accepts. It ends after `console.session.ms`.",
       request: { body: body(ProviderAnswer, "The query with which the provider has sent the browser back.") },
-      responses: { 200: answers(Session, "The new session."), ...PROBLEMS },
+      responses: { 200: answers(ProviderSession, "The new session."), ...PROBLEMS },
     }),
     async (context) => {
-      const { login, cookie } = await logins.finishSingleSignOn(context.req.raw, context.env.caller, context.req.valid("json").query);
+      const { query } = context.req.valid("json");
+      const { login, cookie, logoutTicket } = await logins.finishSingleSignOn(context.req.raw, context.env.caller, query);
       context.header("set-cookie", cookie);
-      return context.json(describe(logins, context.var, login), 200);
+      return context.json({ ...describe(logins, context.var, login), logoutTicket }, 200);
     },
   );
 
@@ -134,12 +135,15 @@ function addSingleSignOnRoutes(api: ApiRouter, logins: Logins): void {
       operationId: "endSingleSignOn",
       summary: "Log out, and begin the logout at the OpenID provider",
       description: "Ends the session as `DELETE /session` does, even if the provider is unavailable and the status is 503.",
+      request: { headers: LogoutHeaders },
       responses: { 200: answers(ProviderLogout, "The provider's logout page."), ...PROBLEMS },
     }),
     async (context) => {
       const login = context.var.user as Login;
       context.header("set-cookie", await logins.logOut(context.req.raw, login));
-      return context.json({ url: (await login.session?.findProviderLogout?.(hostOf(login.remoteAddress))) ?? null }, 200);
+      const findPage = login.session?.findProviderLogout;
+      const url = await findPage?.(hostOf(login.remoteAddress), context.req.valid("header")["weir-logout-ticket"] ?? "");
+      return context.json({ url: url ?? null, staysAtProvider: findPage !== undefined && url === undefined }, 200);
     },
   );
 }

@@ -39,9 +39,22 @@ export const Credentials = z
 
 export const ProviderPage = z.object({ url: z.string().describe("The URL to which the browser must go.") }).openapi("ProviderPage");
 
+export const ProviderSession = Session.extend({
+  logoutTicket: z.string().describe("An encrypted value that `DELETE /session/sso` needs to end the session at the provider."),
+}).openapi("ProviderSession");
+export type ProviderSession = z.infer<typeof ProviderSession>;
+
+export const LogoutHeaders = z.object({
+  "weir-logout-ticket": z.string().optional().describe("The `logoutTicket` of this session's login."),
+});
+
 export const ProviderLogout = z
-  .object({ url: z.string().nullable().describe("The URL to which the browser must go. Null: there is no session to end at a provider.") })
+  .object({
+    url: z.string().nullable().describe("The URL to which the browser must go. Null: no session can be ended at a provider."),
+    staysAtProvider: z.boolean().describe("Whether the user came from a provider, and the session there goes on."),
+  })
   .openapi("ProviderLogout");
+export type ProviderLogout = z.infer<typeof ProviderLogout>;
 
 export const ProviderAnswer = z
   .strictObject({ query: z.string().max(12_000).openapi({ example: "code=a1b2&state=c3d4" }) })

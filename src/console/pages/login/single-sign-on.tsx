@@ -1,7 +1,8 @@
 /** The button that leads to the OpenID provider. The provider sends the browser back to the login page, which then finishes the login. */
 import { useEffect } from "preact/hooks";
-import type { SingleSignOnInfo } from "../../api/session/session-schemas.ts";
+import type { ProviderSession, SingleSignOnInfo } from "../../api/session/session-schemas.ts";
 import { api, Button, ErrorNotice, Notice, toBrowserUrl, useAction, withQuery } from "../kit/kit.ts";
+import { storeLogoutTicket } from "./logout-ticket.ts";
 import { findReturnUrl } from "./return-url.ts";
 
 /** The sessionStorage key for the page that the user wanted to open. It survives the visit to the identity provider's pages. */
@@ -21,7 +22,8 @@ async function begin({ loginUrl }: SingleSignOnInfo): Promise<void> {
 async function finish(): Promise<void> {
   // The authorization code is removed from the URL, because it can be used only once, and should not stay in the browser's history.
   history.replaceState(null, "", toBrowserUrl("/login"));
-  await api("/session/sso/finish", { body: { query: query.toString() } });
+  const { logoutTicket } = await api<ProviderSession>("/session/sso/finish", { body: { query: query.toString() } });
+  storeLogoutTicket(logoutTicket);
   location.replace(findReturnUrl(toBrowserUrl("/"), sessionStorage.getItem(NEXT)));
 }
 

@@ -1,22 +1,28 @@
 /** Shows the logged-in user at the end of the navigation bar. */
-import type { Session } from "../../api/session/session-schemas.ts";
+import type { ProviderLogout, Session } from "../../api/session/session-schemas.ts";
 import { api, goToLogin, Icon, toast, toBrowserUrl, toSentence, UserText } from "../kit/kit.ts";
+import { forgetLogoutTicket, getLogoutTicket } from "./logout-ticket.ts";
 import "./login.css";
+
+const KEPT_AT_PROVIDER = "/login?provider=kept";
 
 /** Ends the session, and returns the page that follows. */
 async function endSession({ singleSignOn }: Session): Promise<string> {
   if (singleSignOn !== null) {
+    const headers = { "weir-logout-ticket": getLogoutTicket() };
     // This fails if the provider is unavailable. The console's own session must end anyway.
-    const ended = await api<{ url: string | null }>("/session/sso", { method: "DELETE" }).catch(() => undefined);
-    if (ended !== undefined) return ended.url ?? toBrowserUrl("/login");
+    const ended = await api<ProviderLogout>("/session/sso", { method: "DELETE", headers }).catch(() => undefined);
+    if (ended !== undefined) return ended.url ?? toBrowserUrl(ended.staysAtProvider ? KEPT_AT_PROVIDER : "/login");
   }
   await api("/session", { method: "DELETE" });
-  return toBrowserUrl(singleSignOn === null ? "/login" : "/login?provider=kept");
+  return toBrowserUrl(singleSignOn === null ? "/login" : KEPT_AT_PROVIDER);
 }
 
 async function logOut(session: Session): Promise<void> {
   try {
-    location.assign(await endSession(session));
+    const next = await endSession(session);
+    forgetLogoutTicket();
+    location.assign(next);
   } catch (error) {
     toast(`You are still logged in. ${toSentence((error as Error).message)}`, "danger");
   }

@@ -88,11 +88,14 @@ check("a user logs in at the provider, sees the topics that the ACLs allow, and 
   expect(await askAll("/registry/subjects")).toEqual([200, 200, 200]);
   expect(await askAll("/api/v1/topics/salaries")).toEqual([403, 403, 403]);
   await page.getByRole("button", { name: "Log out" }).click();
+  await page.getByRole("button", { name: "End the session" }).waitFor();
+  expect(new URL(page.url()).searchParams.get("id_token_hint")?.length).toBeGreaterThan(4096);
   await page.getByRole("button", { name: "End the session" }).click();
   await page.getByText("The session has ended").waitFor();
   await page.goto("/weir/login");
   await page.getByRole("button", { name: "Log in with single sign-on" }).click();
   await page.getByLabel("Account").waitFor();
+  expect(JSON.stringify((await page.context().storageState()).origins)).not.toContain("logout");
   await askUntil(
     () => askAll("/api/v1/topics/orders"),
     (statuses) => statuses.every((status) => status === 401),
@@ -103,6 +106,16 @@ check("a user logs in at the provider, sees the topics that the ACLs allow, and 
   const described = await cluster.run(1, ["config", "describe", "broker", "1", "--all"]);
   expect(described).toContain("console.oidc.client.secret");
   expect([described, audit, ...BROKERS.map((id) => cluster.get(id).log())].join()).not.toContain(CLIENT.secret);
+});
+
+check("a browser that has lost its logout ticket is warned that the provider's session goes on", async () => {
+  await using tab = await openTab();
+  await tab.page.goto("/weir/login");
+  await logIn(tab, "vera");
+  await tab.page.getByText("vera@example.com").waitFor();
+  await tab.page.evaluate("localStorage.clear()");
+  await tab.page.getByRole("button", { name: "Log out" }).click();
+  await tab.page.getByText("may still be logged in at your login provider").waitFor();
 });
 
 check("an account with the name of a super user is refused, and is told why", async () => {

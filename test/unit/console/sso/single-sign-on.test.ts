@@ -1,6 +1,7 @@
 /** Logins at a stand-in for an OpenID provider, which can be told to misbehave. Each login is finished at another broker. */
 import { beforeEach, expect, test } from "bun:test";
 import { createHash } from "node:crypto";
+import { decodeJwt } from "jose";
 import type { SendHttp } from "../../../../src/base/web.ts";
 import { checkSingleSignOn } from "../../../../src/cli/doctor/doctor-console.ts";
 import { loadConfig } from "../../../../src/config/load-config.ts";
@@ -129,11 +130,14 @@ function newBroker(more: readonly string[] = [], clusterId = "one"): SingleSignO
 const finish = (cookie: string, query: string, more: readonly string[] = []) =>
   newBroker(more).finish(HOST, cookie, query, clock.wallMs() + SESSION_MS);
 
-async function logIn(claims: TokenClaims = {}, ...more: string[]): Promise<string> {
+type Issued = Awaited<ReturnType<typeof finish>>;
+
+async function issue(claims: TokenClaims = {}, ...more: string[]): Promise<Issued> {
   const { url, cookie } = await newBroker(more).begin(HOST);
   return finish(cookie, provider.logIn(url, claims), more);
 }
 
+const logIn = async (claims: TokenClaims = {}, ...more: string[]) => (await issue(claims, ...more)).cookie;
 const whoLogsIn = async (claims: TokenClaims, ...more: string[]) => newBroker(more).tryOpen(await logIn(claims, ...more))?.user;
 
 test("the provider is asked for a code with PKCE, and a third broker accepts the session until it ends", async () => {
@@ -145,7 +149,7 @@ test("the provider is asked for a code with PKCE, and a third broker accepts the
     scope: "openid profile email",
   });
   expect(newBroker().tryOpen(cookie)).toBeUndefined();
-  const session = newBroker().tryOpen(await finish(cookie, provider.logIn(url)))!;
+  const session = newBroker().tryOpen((await finish(cookie, provider.logIn(url))).cookie)!;
   clock.wallOffsetMs += SESSION_MS - 1;
   expect([session.user, session.isValid()]).toEqual(["alice", true]);
   clock.wallOffsetMs += 1;
@@ -165,27 +169,53 @@ test("a cookie does not count after a logout, a change, a new secret, or in anot
   expect([newBroker().tryOpen(cookie), newBroker().tryOpen(other)?.user]).toEqual([undefined, "alice"]);
 });
 
-test("a logout leads to the provider's page, with the ID token", async () => {
+const findLogoutPage = ({ cookie, logoutTicket }: Issued, ...more: string[]) =>
+  newBroker(more).tryOpen(cookie)!.findProviderLogout!(HOST, logoutTicket);
+
+test.each([0, 20, 100])("with %d groups, a logout leads to the provider's page, with the ID token", async (length) => {
   provider.metadata = { end_session_endpoint: `${ISSUER}/logout?realm=company` };
-  const findPage = async (claims: TokenClaims) => new URL((await newBroker().tryOpen(await logIn(claims))!.findProviderLogout!(HOST))!);
-  const page = await findPage({});
+  const groups = Array.from({ length }, (_, index) => `app-engineering-team-${100 + index}`);
+  const page = new URL((await findLogoutPage(await issue({ groups, profile: "x".repeat(600) })))!);
   expect(page.origin + page.pathname).toBe(`${ISSUER}/logout`);
+  const { id_token_hint: token = "", ...others } = Object.fromEntries(page.searchParams);
+  expect([others, decodeJwt(token).groups]).toEqual([{ realm: "company", client_id: "weir" }, groups]);
+});
+
+test("the logout ticket and the provider's URL stay below 8 KiB, if need be without the ID token", async () => {
+  provider.metadata = { end_session_endpoint: `${ISSUER}/logout` };
+  const hasToken = new Set<boolean>();
+  for (let length = 4000; length < 4600; length += 50) {
+    const issued = await issue({ profile: "x".repeat(length) });
+    const page = (await findLogoutPage(issued))!;
+    expect(Math.max(page.length, issued.logoutTicket.length)).toBeLessThan(8150);
+    hasToken.add(page.includes("id_token_hint"));
+  }
+  expect([...hasToken]).toEqual([true, false]);
+});
+
+test("a logout at Cognito has the parameters of a login, so it needs no registered sign-out URL", async () => {
+  const issuer = "https://cognito-idp.eu-west-1.amazonaws.com/eu-west-1_Example";
+  const setting = `console.oidc.issuer=${issuer}`;
+  provider.metadata = { issuer, end_session_endpoint: `${ISSUER}/logout` };
+  const page = new URL((await findLogoutPage(await issue({ iss: issuer }, setting), setting))!);
   expect(Object.fromEntries(page.searchParams)).toEqual({
-    realm: "company",
     client_id: "weir",
-    id_token_hint: expect.stringMatching(/^eyJ/),
+    redirect_uri: "https://tools.example.com/weir/login",
+    response_type: "code",
+    scope: "openid profile email",
   });
 });
 
-test("a logout stays in the console if the provider has no page for it, the ID token is too large for the cookie, or the setting says so", async () => {
-  const cookie = await logIn();
-  const findPage = (...more: string[]) => newBroker(more).tryOpen(cookie)!.findProviderLogout!(HOST);
-  expect(await findPage()).toBeUndefined();
+test("a logout stays in the console if the provider has no page for it, the ticket is not the user's, or the setting says so", async () => {
+  const issued = await issue();
+  expect(await findLogoutPage(issued)).toBeUndefined();
   provider.metadata = { end_session_endpoint: `${ISSUER}/logout` };
-  expect(await findPage("console.oidc.logout.enable=false")).toBeUndefined();
-  expect(await newBroker().tryOpen(await logIn({ picture: "x".repeat(1500) }))!.findProviderLogout!(HOST)).toBeUndefined();
+  expect(await findLogoutPage(issued, "console.oidc.logout.enable=false")).toBeUndefined();
+  for (const logoutTicket of ["", issued.cookie, (await issue({ sub: "bob" })).logoutTicket])
+    expect(await findLogoutPage({ ...issued, logoutTicket })).toBeUndefined();
+  expect(newBroker().tryOpen(issued.logoutTicket)).toBeUndefined();
   provider.metadata = { end_session_endpoint: "http://issuer.example.com/logout" };
-  await expect(findPage()).rejects.toMatchObject({ status: 503, code: "sso-unavailable" });
+  await expect(findLogoutPage(issued)).rejects.toMatchObject({ status: 503, code: "sso-unavailable" });
 });
 
 test.each<[string, TokenClaims, RegExp]>([
@@ -203,7 +233,7 @@ test("a token is refused unless a published key has signed it, and a new key cou
   const [broker, stranger] = [newBroker(), await makeMint()];
   const logInHere = async () => {
     const { url, cookie } = await broker.begin(HOST);
-    return broker.tryOpen(await broker.finish(HOST, cookie, provider.logIn(url), clock.wallMs() + 1))?.user;
+    return broker.tryOpen((await broker.finish(HOST, cookie, provider.logIn(url), clock.wallMs() + 1)).cookie)?.user;
   };
   expect(await logInHere()).toBe("alice");
   await provider.mint.addKey("ES256");
