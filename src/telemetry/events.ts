@@ -41,6 +41,8 @@ export const EVENTS = {
     "The result of a job was discarded, because its table changed meanwhile, usually along with the committing broker. `cause` is `offsets`, `files`, `floor` or `keys`. Missing records are converted again.",
   "table.upkeep-failed":
     "The compaction of a table's files or its hourly cleanup has failed, and is retried later. New records still reach the table.",
+  "table.files-kept":
+    "A table has the property `gc.enabled=false`, as in Nessie, so Weir deletes none of its files. The line has the remedy.",
   "table.dropped": "A table of the built-in catalog was dropped, by a command or because its topic was deleted. Its files stay for a day.",
   "table.retention-applied":
     "Files were removed from a table because of `weir.table.retention.ms`. Earlier snapshots have them for `weir.table.history.ms`.",

@@ -120,7 +120,8 @@ export const RESUME_TABLE_SERVICE: OwnService<Services, { readonly topic: string
     if ("code" in found) return { problem: toProblem(found) };
     if (found[0] === undefined) return { problem: NO_TABLE };
     const { state, problem } = found[0];
-    if (problem === null) return { problem: { code: "table-not-stopped", message: `its state is ${state}`, remedy: null } };
+    if (problem === null || state === "current")
+      return { problem: { code: "table-not-stopped", message: `its state is ${state}`, remedy: null } };
     if (!RESUMABLE_CODES.some((code) => code === problem.code)) return { problem };
     if (isDryRun) return { passed: problem };
     const failure = await tables.resume(topic).catch(keepTrouble);

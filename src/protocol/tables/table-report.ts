@@ -42,6 +42,7 @@ export interface TableFields {
   readonly name: string;
   readonly mode: string;
   readonly state: TableState;
+  /** The cause of the state. A current table has a problem only if its unused files are not deleted. */
   readonly problem: TableProblem | null;
   readonly committer: number | null;
   readonly committedAtMs: number | null;

@@ -13,6 +13,7 @@ import type { TableJob } from "../jobs/table-job.ts";
 import { type CommitPorts, drawRetryMs, findNextMs, NEVER } from "./commit-ports.ts";
 import type { EndedJob } from "./draft.ts";
 import { findTable, type NamedTopic, toAheadStop } from "./find-table.ts";
+import { findKeptFiles } from "./kept-files.ts";
 import { OpenTable } from "./open-table.ts";
 import { advance, FIRST_REQUEST_STATE, mayStartJobs, type RequestEvent } from "./request-state.ts";
 import { type SharedLimits, withPermit } from "./shared-limits.ts";
@@ -318,6 +319,7 @@ export class TableCommitter {
       this.#endRun();
       throw toAheadStop(this.#ports, this.topic, this.#settings, version.aheadOfLog);
     }
+    this.#journal.noteKeptFiles(findKeptFiles(tables, version));
     const needsFiles = version.origin?.mode !== "append" || !tables.maintains;
     const table = new OpenTable(version, binding, needsFiles ? await tables.listOpenFiles(version) : []);
     this.#freshUntilMs = clock.monotonicMs() + FRESH_MS;

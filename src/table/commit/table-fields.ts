@@ -6,6 +6,7 @@ import { listSplitColumns } from "../../schema/columns/split-columns.ts";
 import type { TableVersion } from "../iceberg/tables.ts";
 import { type CommitPorts, findCommitter, readPartitions } from "./commit-ports.ts";
 import type { NamedTopic } from "./find-table.ts";
+import { findKeptFiles } from "./kept-files.ts";
 import type { CommitterState } from "./table-committer.ts";
 import { countLag } from "./table-lag.ts";
 
@@ -34,13 +35,15 @@ export function toFields(ports: CommitPorts, topic: NamedTopic, facts: TableFact
   const { image } = ports.metadata;
   const { name, mode, state, version, trouble, lagMs } = facts;
   const totals = version?.totals;
+  // In any other state, readers take the problem for the cause of that state.
+  const problem = state === "current" ? findKeptFiles(ports.tables, version) : trouble;
   return {
     topic: topic.name,
     namespace: ports.config.namespace,
     name,
     mode,
     state,
-    problem: trouble === undefined ? null : { code: trouble.code, message: trouble.message, remedy: trouble.remedy ?? null },
+    problem: problem === undefined ? null : { code: problem.code, message: problem.message, remedy: problem.remedy ?? null },
     committer: state === "off" ? null : (findCommitter(image, topic.topicId) ?? null),
     committedAtMs: version?.committedAtMs ?? null,
     lagOffsets: version === undefined ? null : countLag(readPartitions(image, topic.topicId), (each) => version.offsets.get(each)),

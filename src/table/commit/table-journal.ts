@@ -1,5 +1,6 @@
 /** Writes the log messages and updates the metric counters for the commits to one Iceberg table. */
 import type { Trouble } from "../../base/trouble.ts";
+import type { TableProblem } from "../../protocol/tables/table-report.ts";
 import type { TableSchema } from "../../schema/columns/table-schema.ts";
 import type { TableChange } from "../iceberg/tables.ts";
 import type { TableJob } from "../jobs/table-job.ts";
@@ -29,6 +30,7 @@ export class TableJournal {
   readonly #counts: TableCounts;
   /** The table's state as it was last logged. */
   #reported: string | undefined;
+  #keepsFiles = false;
   #progressMs = Number.NEGATIVE_INFINITY;
 
   constructor(ports: Pick<CommitPorts, "logger" | "clock">, topic: string, counts: TableCounts) {
@@ -48,6 +50,15 @@ export class TableJournal {
     if (trouble === undefined) logger.info("table.resumed", `the Iceberg table of topic ${topic} continues`, { topic });
     else if (!trouble.retryable) logger.error("table.stopped", `the Iceberg table of ${topic} has stopped: ${trouble.message}`, fields);
     else logger.warn("table.waiting", `the Iceberg table of topic ${topic} waits: ${trouble.message}`, fields);
+  }
+
+  /** Logs once that the table's unused files stay. `problem` is undefined while they are deleted. */
+  noteKeptFiles(problem: TableProblem | undefined): void {
+    if (problem !== undefined && !this.#keepsFiles) {
+      const fields = { topic: this.#topic, remedy: problem.remedy };
+      this.#ports.logger.warn("table.files-kept", `the Iceberg table of topic ${this.#topic} needs a cleanup: ${problem.message}`, fields);
+    }
+    this.#keepsFiles = problem !== undefined;
   }
 
   noteCommit({ offsets, removed, gaps = [], errorRows = 0 }: TableChange): void {

@@ -21,7 +21,7 @@ import { renumberNewFields } from "./schema-fields.ts";
 import { type Retention, SnapshotWriter, type TableWork } from "./snapshot-writer.ts";
 import { Sweep } from "./sweep.ts";
 import { AHEAD_PROPERTY, printOrigin, printPosition } from "./table-properties.ts";
-import { getLoadedTable, getState, readManifests, type TableState, toVersion } from "./table-state.ts";
+import { getLoadedTable, getState, readManifests, toVersion } from "./table-state.ts";
 import type { Lifetimes, OpenFile, TableChange, TableOrigin, Tables, TableVersion } from "./tables.ts";
 
 export interface IcebergTablesOptions {
@@ -134,7 +134,7 @@ export class IcebergTables implements Tables {
   async commit(version: TableVersion, change: TableChange, lifetimes: Lifetimes): Promise<TableVersion | "conflict"> {
     await this.#maintaining.get(version.uuid);
     const work = await this.#begin(version);
-    return this.#commit(work, change, this.#planExpiry(work.state, lifetimes));
+    return this.#commit(work, change, this.#planExpiry(version, lifetimes));
   }
 
   async maintain(version: TableVersion, lifetimes: Lifetimes, signal: AbortSignal): Promise<{ readonly deletedFiles: number }> {
@@ -149,17 +149,10 @@ export class IcebergTables implements Tables {
     return { state, files, reader: new ManifestReader(state, files, this.#caches, clock, signal), clock, random, signal };
   }
 
-  /**
-   * Whether Weir may expire the table's snapshots and delete its unused files. Iceberg's table property `gc.enabled=false` forbids that,
-   * and means that the files are needed elsewhere.
-   */
-  #mayExpire({ metadata }: TableState): boolean {
-    return metadata.properties["gc.enabled"]?.toLowerCase() !== "false";
-  }
-
-  #planExpiry(state: TableState, { historyMs, isHistorySet }: Lifetimes): Expiry {
+  #planExpiry(version: TableVersion, { historyMs, isHistorySet }: Lifetimes): Expiry {
     const { clock, tableKeptMs } = this.#options;
-    if (!this.#mayExpire(state)) return keepAll(state.progress);
+    const state = getState(version);
+    if (version.keepsAllFiles) return keepAll(state.progress);
     if (this.maintains) return planMaintainedExpiry(state, isHistorySet ? historyMs : Infinity, clock.earliestWallMs());
     return planExpiry(state, historyMs, clock.earliestWallMs(), clock.latestWallMs(), tableKeptMs);
   }
@@ -213,7 +206,7 @@ export class IcebergTables implements Tables {
       for (let commits = 0; commits < MAX_MAINTENANCE_COMMITS; commits++) {
         const work = await this.#begin(current, signal);
         const retention = await this.#findRetention(work, lifetimes);
-        const expiry = this.#planExpiry(work.state, lifetimes);
+        const expiry = this.#planExpiry(current, lifetimes);
         if (retention === undefined && !expiry.freesFiles) break;
         this.#maintaining.set(uuid, gate.promise);
         const committed = await this.#commit(work, NO_CHANGE, expiry, retention);
@@ -232,7 +225,7 @@ export class IcebergTables implements Tables {
     const state = getState(version);
     const mark = `${version.sequenceNumber} ${state.metadata.snapshots.length} ${version.schema["schema-id"]}`;
     const last = this.#sweeps.get(version.uuid);
-    if (this.maintains || !this.#mayExpire(state) || version.floor === 0 || last?.mark === mark) return 0;
+    if (this.maintains || version.keepsAllFiles || version.floor === 0 || last?.mark === mark) return 0;
     const { deletedFiles, cursor } = await new Sweep(await this.#begin(version, signal)).run(last?.cursor);
     this.#sweeps.set(version.uuid, { mark, cursor });
     return deletedFiles;

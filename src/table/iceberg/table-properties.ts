@@ -77,6 +77,8 @@ export const TOPIC_PROPERTY = "weir.topic-id";
 export const ROWS_PROPERTY = "weir.rows";
 export const HOME_PROPERTY = "weir.home";
 export const AHEAD_PROPERTY = "weir.ahead-of-log";
+/** This property is Iceberg's own. The value `false` forbids expiring snapshots and deleting files. */
+export const GC_PROPERTY = "gc.enabled";
 
 const DIGIT_ZERO = 0x30;
 

@@ -10,7 +10,7 @@ import type { ManifestReader } from "./manifests/manifest-reader.ts";
 import type { TableLayout } from "./manifests/table-layout.ts";
 import { findStat } from "./snapshot-summary.ts";
 import type { Snapshot } from "./table-metadata.ts";
-import { AHEAD_PROPERTY, NO_PROGRESS, parseOrigin, parseProgress } from "./table-properties.ts";
+import { AHEAD_PROPERTY, GC_PROPERTY, NO_PROGRESS, parseOrigin, parseProgress } from "./table-properties.ts";
 import type { TableVersion } from "./tables.ts";
 import { changedOutside } from "./troubles.ts";
 
@@ -57,6 +57,7 @@ export function toVersion(loaded: LoadedTable): TableVersion {
     access,
     origin,
     aheadOfLog: metadata.properties[AHEAD_PROPERTY],
+    keepsAllFiles: metadata.properties[GC_PROPERTY]?.toLowerCase() === "false",
     schema,
     sequenceNumber,
     floor,

@@ -44,6 +44,11 @@ export interface TableVersion extends TablePlace {
    * end of that partition's log.
    */
   readonly aheadOfLog?: string | undefined;
+  /**
+   * Whether the table has `gc.enabled=false`, which means that files may be needed outside its snapshots. Nessie sets it, and shows only one
+   * snapshot of one branch. Weir then cannot tell an unused file from one that another branch, a tag or an earlier commit has.
+   */
+  readonly keepsAllFiles?: boolean | undefined;
   readonly schema: TableSchema;
   readonly sequenceNumber: number;
   /**

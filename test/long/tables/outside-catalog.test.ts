@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { Kafka, logLevel, Partitioners } from "kafkajs";
 import { hasOutsideCatalog, startOutsideCatalog } from "../../support/lake/outside-catalog.ts";
 import { hasReader, NO_READERS, queryTables, type Row } from "../../support/lake/readers.ts";
+import { readTopicTable, runVerb } from "../../support/lake/table-rig.ts";
 import { TemporaryFolder } from "../../support/temporary.ts";
 import { testIf } from "../../support/tools.ts";
 import { hasWeir, WeirProcess, weirMissing } from "../../support/weir-process.ts";
@@ -88,10 +89,14 @@ test("append and upsert tables evolve across a kill, and outlive their topics", 
   );
   for (const topic of TOPICS) await awaitRecords(first, catalog.uri, topic, 3);
   await first.kill();
+  const body = JSON.stringify({ requirements: [], updates: [{ action: "set-properties", updates: { "gc.enabled": "false" } }] });
+  expect((await fetch(`${catalog.uri}/v1/namespaces/kafka/tables/orders`, { method: "POST", body })).status).toBe(200);
 
   await using second = await WeirProcess.start({ folder: folder.path, settings });
   await send(second, WIDER, [["a", 4, "new"], ["b"], ["d", 5, "x"], ["e", 6, "y"], ["f", 7, "z"]]);
   for (const topic of TOPICS) await awaitRecords(second, catalog.uri, topic, 8);
+  expect((await readTopicTable(second, "orders")).table).toMatchObject({ state: "current", problem: { code: "table-files-kept" } });
+  expect((await runVerb(second, "table", "list")).match(/^.*gc\.enabled.*$/gm)).toEqual([expect.stringMatching(/^orders: .*Nessie GC/)]);
   const deleter = connect(second).admin();
   await deleter.deleteTopics({ topics: TOPICS });
   await deleter.disconnect();

@@ -13,6 +13,7 @@ import type { ColumnType, StructType } from "../../../schema/columns/table-schem
 import type { StorageAccess } from "../../files/table-files.ts";
 import { checkMetadata } from "../../iceberg/metadata-file.ts";
 import type { NewTable, TableMetadata, TableUpdate } from "../../iceberg/table-metadata.ts";
+import { GC_PROPERTY } from "../../iceberg/table-properties.ts";
 import { type Catalog, type LoadedTable, makeTableUuid, toFolderName } from "../catalog.ts";
 import type { LoginParts } from "./logins.ts";
 import { type Properties, RestClient, toProperties } from "./rest-client.ts";
@@ -100,10 +101,14 @@ export class OutsideCatalog implements Catalog {
     if (table.metadata["table-uuid"] !== metadata["table-uuid"]) {
       throw catalogTrouble("refused", `${answer.description}, and with another table`, "Check that the catalog enforces requirements.");
     }
+    // If a table has no `gc.enabled`, Nessie adds `false` when the table is loaded, but not in the response to a commit. So only a load may
+    // lift the ban on deleting files.
+    const gc = metadata.properties[GC_PROPERTY];
+    const properties = { ...(gc !== undefined && { [GC_PROPERTY]: gc }), ...table.metadata.properties };
     // The response to a commit has no storage credentials, so keep the ones from before the commit. If the table's location has changed,
     // renew them at once, because they may cover only the old folder.
     const hasMoved = table.metadata.location !== metadata.location;
-    return { ...table, access: base.access, renewAtMs: hasMoved ? 0 : base.renewAtMs };
+    return { ...table, metadata: { ...table.metadata, properties }, access: base.access, renewAtMs: hasMoved ? 0 : base.renewAtMs };
   }
 
   isStale({ renewAtMs }: LoadedTable): boolean {

@@ -9,11 +9,14 @@ import type { TableSchema } from "../../../../src/schema/columns/table-schema.ts
 import { DROPPED_KEPT_MS } from "../../../../src/table/catalog/dropped-tables.ts";
 import { AFTER_DENIAL_MS, ASK_EVERY_MS, findSigningScope } from "../../../../src/table/catalog/outside/logins.ts";
 import { MAX_ACCESS_MS, MIN_ACCESS_MS } from "../../../../src/table/catalog/outside/outside-catalog.ts";
+import { IcebergTables } from "../../../../src/table/iceberg/iceberg-tables.ts";
 import type { TableUpdate } from "../../../../src/table/iceberg/table-metadata.ts";
+import { FIRST_SCHEMA } from "../../../../src/table/rows/kafka-columns.ts";
 import { TestAuthority } from "../../../support/certificates.ts";
 import { TemporaryFolder } from "../../../support/temporary.ts";
 import { AWS_KEYS, useAwsKeys } from "../../support/aws-environment.ts";
 import { SeededRandom } from "../../support/seeded-random.ts";
+import { committed, HOUR, LATER, Lake, NAME, withTimes } from "../iceberg/lake.ts";
 import { addSnapshot, CatalogRig, mustBeTable, NEW_TABLE, type RigBroker } from "./catalog-rig.ts";
 import { answer, fail, StandInCatalog, verifySignature } from "./outside-stand-in.ts";
 
@@ -62,6 +65,26 @@ describe("tables", () => {
     const ids = table.metadata.snapshots.map((snapshot) => snapshot["snapshot-id"]);
     table = mustBeTable(await catalog.commit(table, [...addSnapshot(table), { action: "remove-snapshots", "snapshot-ids": ids }]));
     expect(table.metadata.snapshots).toHaveLength(1);
+  });
+
+  test.each(["as it was created", "after gc.enabled was removed"])("a table in Nessie loses no file, %s", async (when) => {
+    await using server = Object.assign(new StandInCatalog(), { isNessie: true });
+    const lake = new Lake();
+    lake.tables = new IcebergTables({ ...lake, catalog: connect(server).catalog, openFiles: lake.files.open });
+    lake.version = committed(await lake.tables.create(NAME, { topicId: "topic", mode: "append" }, FIRST_SCHEMA));
+    if (when.includes("removed")) {
+      const table = server.tables.get(NAME)!;
+      const { "gc.enabled": _, ...properties } = table.properties;
+      server.tables.set(NAME, { ...table, properties });
+    }
+    await lake.merge([await lake.append(), await lake.append()]);
+    await lake.append(withTimes(0, 1), LATER);
+    await lake.reload();
+    // Retention commits just before the deletion of unused files, which then works from the response to that commit.
+    lake.lifetimes = { ...lake.lifetimes, retentionMs: HOUR };
+    await lake.maintain(LATER);
+    expect(lake.logger.events).toMatchObject([{ event: "table.retention-applied" }]);
+    expect([lake.files.calls.delete, lake.version.keepsAllFiles, lake.version.offsets.get(0)]).toEqual([0, true, 30]);
   });
 
   test("metadata above the limit names its remedy", async () => {

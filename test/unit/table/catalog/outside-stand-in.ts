@@ -47,6 +47,8 @@ export class StandInCatalog implements AsyncDisposable {
   /** Added to the answers that have a table. */
   extra: object = {};
   tokenCount = 0;
+  /** As Nessie, it has only the current snapshot without its parent, expires none, and adds `gc.enabled=false` except after a commit. */
+  isNessie = false;
   /** Asked first. Undefined leaves the request to the catalog. */
   intercept: (call: SeenCall) => Response | undefined = () => undefined;
   #tableCount = 0;
@@ -80,7 +82,7 @@ export class StandInCatalog implements AsyncDisposable {
     if (tables === undefined) return answer(200, { properties: this.namespace });
     if (name === undefined) return this.#create(parseLongJson(text));
     if (!this.tables.has(name)) return fail(404, "NoSuchTableException");
-    return method === "GET" ? this.#show(name, this.extra) : this.#commit(name, parseLongJson(text));
+    return method === "GET" ? this.#load(name) : this.#commit(name, parseLongJson(text));
   }
 
   #create(body: unknown): Response {
@@ -88,8 +90,8 @@ export class StandInCatalog implements AsyncDisposable {
     const { name, location = `s3://warehouse/kafka/${name}/` } = table;
     if (this.tables.has(name)) return fail(409, "AlreadyExistsException");
     const uuid = `00000000-0000-4000-8000-${String(++this.#tableCount).padStart(12, "0")}`;
-    this.tables.set(name, createMetadata({ ...table, spec: table["partition-spec"] }, { uuid, location, nowMs: 1 }));
-    return this.#show(name, this.extra);
+    this.tables.set(name, this.#addGc(createMetadata({ ...table, spec: table["partition-spec"] }, { uuid, location, nowMs: 1 })));
+    return this.#load(name);
   }
 
   #commit(name: string, body: unknown): Response {
@@ -107,11 +109,18 @@ export class StandInCatalog implements AsyncDisposable {
     if (updates.some((update) => "snapshot-ids" in update && update["snapshot-ids"].length !== 1))
       return fail(500, "IllegalArgumentException");
     if (!requirements.every(holds)) return fail(409, "CommitFailedException");
-    this.tables.set(name, applyUpdates(table, updates, { nowMs: 2, baseFile: "before" }));
-    return this.#show(name, {});
+    if (this.isNessie && updates.some(({ action }) => action === "remove-snapshots")) return fail(500, "UnsupportedOperationException");
+    const next = applyUpdates(table, updates, { nowMs: 2, baseFile: "before" });
+    const snapshots = next.snapshots.slice(-1).map(({ "parent-snapshot-id": _, ...snapshot }) => snapshot);
+    this.tables.set(name, this.isNessie ? { ...next, snapshots, "snapshot-log": [], "metadata-log": [] } : next);
+    return answer(200, { "metadata-location": "now", metadata: this.tables.get(name) });
   }
 
-  #show(name: string, extra: object): Response {
-    return answer(200, { "metadata-location": "now", metadata: this.tables.get(name), ...extra });
+  #addGc(table: TableMetadata): TableMetadata {
+    return this.isNessie ? { ...table, properties: { "gc.enabled": "false", ...table.properties } } : table;
+  }
+
+  #load(name: string): Response {
+    return answer(200, { "metadata-location": "now", metadata: this.#addGc(this.tables.get(name)!), ...this.extra });
   }
 }

@@ -30,6 +30,27 @@ test("any broker reports what the committer knows, and only the committer has th
   expect(read(2)).toEqual([-1, -1, -1, -1, -1, -1, 1]);
 });
 
+test.each([false, true])("gc.enabled=false is reported and logged once, unless the catalog maintains the table (%p)", (maintains) => {
+  const rig = new CommitRig({ isOutside: true });
+  rig.catalog.maintains = maintains;
+  rig.start(1);
+  rig.createTopic([1]);
+  const runWith = (value: string) => {
+    const change = rig.catalog.change(TOPIC, (table) => ({ ...table, properties: { ...table.properties, "gc.enabled": value } }));
+    rig.wait(change);
+    for (let count = 0; count < 3; count++) {
+      rig.upload(1);
+      rig.run(HOUR);
+    }
+    return rig.describe();
+  };
+  rig.run(SECOND);
+  const kept = { code: "table-files-kept", remedy: expect.stringContaining("Nessie GC") };
+  expect(runWith("false")).toMatchObject({ state: "current", rows: 3, problem: maintains ? null : kept });
+  expect(runWith("true")).toMatchObject({ state: "current", rows: 6, problem: null });
+  expect(rig.listLogged("table.files-kept").map(({ fields }) => fields.topic)).toEqual(maintains ? [] : [TOPIC]);
+});
+
 test("a table whose committer is silent or missing is unknown, and a topic without a table is left out", () => {
   const rig = new CommitRig({ brokers: 2 });
   rig.createTopic([2]);
