@@ -156,6 +156,11 @@ export class LagSampler {
     return this.#probes.readBounds(places, new Array(places.length).fill({ owner }));
   }
 
+  /** Returns the topics in which the group had lag and made no progress at its last measurement. */
+  getStandingTopics(groupId: string): readonly string[] {
+    return this.#groups.get(groupId)?.standingTopics ?? [];
+  }
+
   listFindings(): GroupFindingFields[] {
     return [...this.#troubled].flatMap(({ groupId, findings }) => (this.#findSubject(groupId) === undefined ? [] : findings));
   }

@@ -98,6 +98,11 @@ export class Position {
     return end >= 0 && !isSilent && this.#cursor >= end ? 0 : undefined;
   }
 
+  /** Returns how long the offset has stood still while a record was waiting, or 0 if that is not known. `nowMs` is the wall-clock time. */
+  getStandingMs(nowMs: number): number {
+    return Math.min(this.getLagMs(nowMs) ?? 0, nowMs - (this.#firstCommittedAtMs ?? 0));
+  }
+
   /**
    * True if the lag is one record, and that record already existed when the offset was committed. The application then probably commits the
    * offset of the last record that it has read, instead of the next one.

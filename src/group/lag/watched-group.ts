@@ -28,6 +28,8 @@ export const byUrgency = (left: TopicLag, right: TopicLag): number =>
  * reported when records are deleted before the group has read them.
  */
 const ABANDONED_MS = 86_400_000;
+/** A group counts as standing if one of its offsets has not moved for this long, although a record was waiting. */
+const STANDING_MS = 60_000;
 /** Records that were deleted unread are reported for this long after the group has committed an offset beyond them. */
 const LOSS_KEPT_MS = 3_600_000;
 
@@ -64,6 +66,11 @@ export class WatchedGroup {
   /** The topics by name. */
   readonly topics = new Map<string, WatchedTopic>();
   findings: readonly GroupFindingFields[] = [];
+  /**
+   * The topics in which the group has lag and makes no progress, or undefined if there are none. This only orders lists, so it needs less
+   * evidence than a finding.
+   */
+  standingTopics: string[] | undefined;
   consumers: ConsumerWatch | undefined;
 
   constructor(groupId: string) {
@@ -98,8 +105,12 @@ export class WatchedGroup {
       subscribed ??= readGroupTopics(group) ?? new Set();
       return subscribed.has(topic);
     };
+    this.standingTopics = undefined;
     for (const [topic, watched] of this.topics) {
       const { positions } = watched;
+      const standingMs = positions.reduce((longest, position) => Math.max(longest, position.getStandingMs(wallMs)), 0);
+      if (standingMs >= STANDING_MS && (isEmpty ? standingMs < ABANDONED_MS : group.kind !== "share" && isRead(topic)))
+        this.standingTopics = [...(this.standingTopics ?? []), topic];
       watched.hasBegun ||= isEmpty;
       // Share groups are not checked for stalls, because their start offset normally stands still while a record is delayed or locked.
       const progress = group.kind === "share" ? undefined : getProgress(watched);

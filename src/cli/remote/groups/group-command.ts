@@ -5,7 +5,7 @@
 
 import { showElapsed } from "../../../base/text/elapsed.ts";
 import { renderTime } from "../../../base/text/render-time.ts";
-import { codeOf, escapeControls, keepTrouble, type Trouble } from "../../../base/trouble.ts";
+import { codeOf, escapeControls, ignoreTrouble, keepTrouble, type Trouble } from "../../../base/trouble.ts";
 import { unsupported } from "../../../client/admin/brokers.ts";
 import {
   findMemberApplication,
@@ -16,12 +16,13 @@ import {
 import { type GroupRow, readRows } from "../../../client/admin/groups/committed-offsets.ts";
 import { readGroupErrors } from "../../../client/admin/groups/group-errors.ts";
 import { type GroupFacts, readGroupFacts } from "../../../client/admin/groups/group-facts.ts";
-import { readLags } from "../../../client/admin/groups/group-lags.ts";
+import { readLags, sumLag } from "../../../client/admin/groups/group-lags.ts";
 import { deleteGroup, readListings } from "../../../client/admin/groups/group-listing.ts";
-import { rankGroup, readWarnedGroups } from "../../../client/admin/groups/group-order.ts";
+import { rankGroup, readProgress, readWarnedGroups } from "../../../client/admin/groups/group-order.ts";
 import { type GroupView, type MemberView, readGroup, showPartitions, type Task } from "../../../client/admin/groups/group-view.ts";
 import { explainIdleMembers } from "../../../client/admin/groups/idle-members.ts";
 import { explainLag, type LagCause } from "../../../client/admin/groups/lag-causes.ts";
+import { describeLagTrend, judgeLagTrend, readLagSamples } from "../../../client/admin/groups/lag-trend.ts";
 import { readShareRows, type ShareRow } from "../../../client/admin/groups/share-offsets.ts";
 import { describeOpenTransaction } from "../../../client/admin/lag-attention.ts";
 import { adviseOnTransaction } from "../../../client/admin/open-transactions.ts";
@@ -64,9 +65,10 @@ export async function listGroups(session: BrokerSession, sort?: "name" | "status
   const onMissing = ({ message }: Trouble): void => void reasons.push(message);
   const lags = await readLags(client, listed, onMissing).catch((error: unknown) => onMissing(keepTrouble(error)));
   if (reasons.length > 0) session.warn(`the lag of some groups is not known: ${reasons[0]}`);
-  const [errors, warned] = await Promise.all([
+  const [errors, warned, progress] = await Promise.all([
     isByStatus || output === "json" ? readGroupErrors(client) : undefined,
     isByStatus ? readWarnedGroups(client) : undefined,
+    isByStatus ? readProgress(client, new Set(listed.map(({ coordinator }) => coordinator))) : undefined,
   ]);
   const nowMs = client.options.clock.wallMs();
   const groups = listed
@@ -78,7 +80,12 @@ export async function listGroups(session: BrokerSession, sort?: "name" | "status
     .sort((left, right) => (left.group < right.group ? -1 : 1));
   const rank = (each: (typeof groups)[number]): number =>
     rankGroup(
-      { state: each.state, committedAtMs: each.committedAtMs, isTroubled: Boolean(each.errorCount) || warned?.has(each.group) === true },
+      {
+        state: each.state,
+        committedAtMs: each.committedAtMs,
+        isTroubled: Boolean(each.errorCount) || warned?.has(each.group) === true,
+        isStanding: progress?.standing.has(each.group) === true,
+      },
       nowMs,
     );
   if (isByStatus) groups.sort((left, right) => rank(left) - rank(right));
@@ -130,10 +137,13 @@ export async function describeGroup(session: BrokerSession, groupId: string, wan
     throw error;
   });
   const { group, rows } = found;
-  const [{ applications, findings, history }, getApplications] = await Promise.all([
+  const [{ applications, findings, history }, getApplications, samples] = await Promise.all([
     readGroupNotes(session, groupId),
     readTransactionApplications(client, listHolders(rows)),
+    readLagSamples(client, groupId).catch(ignoreTrouble),
   ]);
+  // A part of the partitions has less lag than the samples, which would look like progress.
+  const lagTrend = judgeLagTrend(samples ?? [], exitCode === 0 ? sumLag(rows) : null, client.options.clock.wallMs());
   const activity = await readGroupFacts(client, { group, offsetTopics: rows.map(({ topic }) => topic), applications, history });
   const idleMembers = explainIdleMembers(group);
   if (output === "json") {
@@ -146,7 +156,18 @@ export async function describeGroup(session: BrokerSession, groupId: string, wan
     // The last hour's trend and the connection count are left out unless `--trend` is given. They change all the time, and scripts compare
     // the output of two runs.
     const { trend: _, connections: __, ...steady } = activity;
-    await print(escapeInvisible(renderJson({ ...group, members, partitions, ...notes, activity: wanted === "trend" ? activity : steady })));
+    await print(
+      escapeInvisible(
+        renderJson({
+          ...group,
+          members,
+          partitions,
+          lagTrend: lagTrend.direction,
+          ...notes,
+          activity: wanted === "trend" ? activity : steady,
+        }),
+      ),
+    );
     return exitCode;
   }
   if (wanted === "history" && history === null) throw unsupported("report the history of a group");
@@ -157,6 +178,7 @@ export async function describeGroup(session: BrokerSession, groupId: string, wan
     "target epoch": targetEpoch,
     "input topics": inputTopics?.join(" ") ?? null,
     members: members.length,
+    "lag trend": wanted === "partitions" ? describeLagTrend(lagTrend) : null,
     applications: applications.length === 0 ? null : nameApplications(applications),
     history: history?.events.length === 0 ? `no rebalance since ${renderTime(history.sinceMs)}` : null,
   }).filter(([, value]) => value !== null);

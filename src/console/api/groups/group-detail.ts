@@ -24,6 +24,7 @@ import {
 } from "../../../client/admin/groups/group-view.ts";
 import { explainIdleMembers } from "../../../client/admin/groups/idle-members.ts";
 import { explainLag, type LagCause } from "../../../client/admin/groups/lag-causes.ts";
+import { readLagSamples } from "../../../client/admin/groups/lag-trend.ts";
 import { readShareRows } from "../../../client/admin/groups/share-offsets.ts";
 import { kafkaTrouble } from "../../../client/client-troubles.ts";
 import { startListing } from "../../../client/start-listing.ts";
@@ -33,7 +34,6 @@ import { Operation } from "../../../security/authorizer.ts";
 import { type PageQuery, toInt64 } from "../api-router.ts";
 import { matches, sortBy, takePage } from "../paging.ts";
 import { mayOnTopic, type Scope } from "../scope.ts";
-import { readLagTrend } from "../stats/read-stats.ts";
 import type { GroupFacts } from "./fact-schemas.ts";
 import { hidesMembers, typeOf } from "./group-list.ts";
 import type { GroupDetail, GroupMember, GroupMemberList, GroupPartition, GroupPartitionList, PartitionQuery } from "./group-schemas.ts";
@@ -72,7 +72,7 @@ export async function readDetail(scope: Scope, groupId: string): Promise<Omit<Gr
     committedAtMs,
     ...sumCauses(rows, getApplications),
     topics: [...byTopic].map(([name, own]) => ({ name, partitions: own.length, lag: isComplete ? toInt64(sumLag(own)) : null })),
-    trend: await readLagTrend(kafka, groupId, lag),
+    trend: await readTrend(scope, groupId, lag),
     isComplete,
   };
 }
@@ -233,4 +233,11 @@ function toMember(view: MemberView): Omit<GroupMember, "application"> {
 function byName(partitions: readonly AssignedPartition[]): GroupMember["assigned"] {
   const topics = Map.groupBy(partitions.toSorted(comparePartitions), ({ topic }) => topic);
   return [...topics].map(([name, own]) => ({ name, partitions: own.map(({ partition }) => partition) }));
+}
+
+/** Returns the group's lag samples of the last hour, followed by the present `lag`. */
+async function readTrend({ kafka, services }: Scope, groupId: string, lag: bigint | null): Promise<GroupDetail["trend"]> {
+  const samples = await readLagSamples(kafka, groupId);
+  if (lag !== null) samples.push({ atMs: services.clock.wallMs(), lag });
+  return samples.map((sample) => ({ atMs: sample.atMs, lag: String(sample.lag) }));
 }

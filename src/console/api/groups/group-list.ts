@@ -8,7 +8,7 @@ import { Trouble } from "../../../base/trouble.ts";
 import { type GroupErrors, readGroupErrors } from "../../../client/admin/groups/group-errors.ts";
 import { type GroupLag, readLags } from "../../../client/admin/groups/group-lags.ts";
 import { type Listing, readListings } from "../../../client/admin/groups/group-listing.ts";
-import { rankGroup, readLastCommits, readWarnedGroups } from "../../../client/admin/groups/group-order.ts";
+import { rankGroup, readProgress, readWarnedGroups } from "../../../client/admin/groups/group-order.ts";
 import { DESCRIBERS, type Described, type GroupType, type GroupView } from "../../../client/admin/groups/group-view.ts";
 import { noteMissing, type OnMissing } from "../../../client/admin/groups/partition-bounds.ts";
 import type { ClientConnection } from "../../../client/client-connection.ts";
@@ -74,9 +74,9 @@ async function rank(scope: Scope, entries: readonly Entry[], errors: GroupErrors
   const slices = startListing(services);
   const suspects = await filterInSlices(slices, entries, ({ listing }) => errors.mayHave(listing.groupId));
   const coordinators = (await groupInSlices(slices, entries, ({ listing }) => listing.coordinator)).keys();
-  const [warned, commits] = await Promise.all([
+  const [warned, { commits, standing }] = await Promise.all([
     readWarnedGroups(kafka),
-    readLastCommits(kafka, coordinators),
+    readProgress(kafka, coordinators),
     fill(scope, suspects, onMissing),
   ]);
   const failing = new Set(suspects.filter((entry) => countErrors(entry, errors)));
@@ -84,7 +84,7 @@ async function rank(scope: Scope, entries: readonly Entry[], errors: GroupErrors
   await forEachInSlices(slices, entries, (entry) => {
     const { groupId, groupState: state } = entry.listing;
     const isTroubled = failing.has(entry) || warned.has(groupId);
-    entry.rank = rankGroup({ state, isTroubled, committedAtMs: commits.get(groupId) ?? null }, nowMs);
+    entry.rank = rankGroup({ state, isTroubled, isStanding: standing.has(groupId), committedAtMs: commits.get(groupId) ?? null }, nowMs);
   });
 }
 

@@ -3,12 +3,12 @@
 import { readAddressedNode } from "../../../api/http-user-addresses.ts";
 import { groupInSlices } from "../../../base/collections/in-slices.ts";
 import { askBrokers } from "../../../client/admin/ask-brokers.ts";
+import { getLagSpan } from "../../../client/admin/groups/lag-trend.ts";
 import { sumTopics } from "../../../client/admin/topics/topic-summaries.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
-import { askBroker } from "../../../client/own-calls.ts";
 import { startListing } from "../../../client/start-listing.ts";
 import { tryReadTenantName } from "../../../config/topics/tenant-names.ts";
-import { DAY_STEPS, HISTORY_STEPS, type HistorySpan, STATS_CALL, STEP_MS } from "../../../protocol/stats-report.ts";
+import { DAY_STEPS, HISTORY_STEPS, type HistorySpan, STEP_MS } from "../../../protocol/stats-report.ts";
 import { addHistories } from "./add-histories.ts";
 import { addTopics, nameRates, round } from "./add-stats.ts";
 import { joinLagHistories } from "./join-lag-histories.ts";
@@ -69,17 +69,10 @@ export async function readTenantStats(kafka: KafkaClient): Promise<StatsOfTopics
  * so that this step is complete at each of them.
  */
 function getSpan(kafka: KafkaClient, range: HistoryRange): HistorySpan {
-  return { endStep: Math.floor(kafka.options.clock.wallMs() / STEP_MS), steps: range === "day" ? DAY_STEPS : HISTORY_STEPS };
+  return { endStep: Math.floor(kafka.options.clock.wallMs() / STEP_MS), steps: countSteps(range) };
 }
 
-/**
- * Returns the time range for a chart of consumer lag, in steps of 10 s. The range includes the current, unfinished step, because the lag is
- * sampled at the start of each step.
- */
-function getLagSpan(kafka: KafkaClient, range: HistoryRange): HistorySpan {
-  const { endStep, steps } = getSpan(kafka, range);
-  return { endStep: endStep + 1, steps };
-}
+const countSteps = (range: HistoryRange): number => (range === "day" ? DAY_STEPS : HISTORY_STEPS);
 
 /** Reads the time series of throughput and latency from all brokers, for one topic. Without `topic`, it reads the totals of all topics. */
 export async function readHistory(kafka: KafkaClient, range: HistoryRange, topic?: string): Promise<History> {
@@ -93,19 +86,8 @@ export async function readHistory(kafka: KafkaClient, range: HistoryRange, topic
  * that time.
  */
 export async function readLagHistory(kafka: KafkaClient, range: HistoryRange, group: string): Promise<LagHistory> {
-  const span = getLagSpan(kafka, range);
+  const span = getLagSpan(kafka, countSteps(range));
   const { reports, missing } = await askBrokers(kafka, { group, span }, readAddressedNode);
   const histories = [...reports.values()].flatMap(({ lagHistory }) => lagHistory ?? []);
   return { ...joinLagHistories(histories, span), missing };
-}
-
-/**
- * Returns a consumer group's lag samples of the last hour, followed by the present `lag`. Samples that lack the lag of some topic are left
- * out. Only the group's current coordinator is asked, so that no other broker can delay the result.
- */
-export async function readLagTrend(kafka: KafkaClient, group: string, lag: bigint | null): Promise<{ atMs: number; lag: string }[]> {
-  const report = await askBroker(await kafka.coordinator(group), STATS_CALL, { group, span: getLagSpan(kafka, "hour") });
-  const cells = report?.lagHistory?.cells.filter(({ isPartial }) => !isPartial) ?? [];
-  const past = cells.map((cell) => ({ atMs: (cell.endStep - 1) * STEP_MS, lag: String(BigInt(cell.lag)) }));
-  return lag === null ? past : [...past, { atMs: kafka.options.clock.wallMs(), lag: String(lag) }];
 }

@@ -123,7 +123,7 @@ export function GroupsPage() {
     <>
       <PageHeader
         title="Groups"
-        description="Who reads which topics, and how far behind they are. Troubled and running groups come first."
+        description="Who reads which topics, and how far behind they are. Troubled and stuck groups come first."
         actions={create}
       />
       {isCreating && <CreateGroupDialog onClose={() => setCreating(false)} />}

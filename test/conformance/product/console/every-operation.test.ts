@@ -156,7 +156,7 @@ check("a user without permissions changes nothing", async () => {
   const paths = ["/access/users", "/access/acls", "/access/quotas", `/topics/${topic}/settings`];
   const readState = () =>
     Promise.all([
-      ...verbs.map(async (words) => (await broker.run(words)).replace(/"lagMs":\d+/g, "")),
+      ...verbs.map(async (words) => (await broker.run(words)).replace(/"lagMs":\d+|"lagTrend":"\w+"/g, "")),
       ...paths.map((path) => broker.must("GET", path)),
       broker.must<{ total: number }>("GET", "/topics").then(({ total }) => total),
       broker.must<{ copy: object }>("GET", "/topics/secret-copy").then(({ copy }) => copy),

@@ -1,7 +1,9 @@
 // Slow: `npm test` leaves this file to CI.
+
 import { expect, test } from "bun:test";
 import { judgeLag, readLagAttention } from "../../../../src/client/admin/lag-attention.ts";
 import type { KafkaClient } from "../../../../src/client/kafka-client.ts";
+import { LAST_COMMITS_CALL } from "../../../../src/protocol/groups/last-commits-call.ts";
 import {
   type GroupFindingFields,
   groupTransactions,
@@ -44,6 +46,24 @@ test("a group with members is stuck after five minutes at one record, also if it
   expect([await findAll(world, "t"), await findAll(world, "g")]).toEqual([[], []]);
   await world.run(10_000, () => commitAsMember(2));
   expect(await findAll(world)).toEqual([]);
+});
+
+test("a group stands after a minute without progress, unless it has given up the topic or the user may not see it", async () => {
+  const world = await LagWorld.start(LONG_SESSIONS);
+  const findStanding = async (...hidden: string[]) => (await world.ask(LAST_COMMITS_CALL, null, hidden)).standing;
+  for (const _ of [0, 1, 2]) await world.produce(0);
+  await world.commit(0, "left");
+  await world.commit(3, "caught-up");
+  const commitAsMember = await join(world);
+  await world.run(50_000, () => commitAsMember(1));
+  expect(await findStanding()).toEqual([]);
+  await world.run(30_000, () => commitAsMember(1));
+  expect([await findStanding(), await findStanding("t"), await findStanding("g")]).toEqual([["g", "left"], [], ["left"]]);
+  await world.run(10_000, () => commitAsMember(2));
+  expect(await findStanding()).toEqual(["left"]);
+  await world.h.clock.advance(24 * 60 * MINUTE_MS);
+  await world.sample();
+  expect(await findStanding()).not.toContain("left");
 });
 
 test("a group is not stuck at a marker, or in a topic that it no longer reads", async () => {

@@ -41,16 +41,18 @@ test("without all reports, a group is not known to have no errors", () => {
   expect([errors.count("billing", new Set()), errors.count("audit", new Set())]).toEqual([1, null]);
 });
 
-test("troubled and running groups come before abandoned ones, also before those that have just ended", () => {
+test("troubled, stuck and running groups come before abandoned ones, also before those that have just ended", () => {
   const nowMs = 1e12;
   const ranks = [
     { state: "Stable", isTroubled: true, committedAtMs: null },
+    { state: "Stable", isTroubled: false, isStanding: true, committedAtMs: 0 },
     { state: "Empty", isTroubled: true, committedAtMs: 0 },
+    { state: "Empty", isTroubled: false, isStanding: true, committedAtMs: 0 },
     { state: "Stable", isTroubled: false, committedAtMs: 0 },
     { state: "Empty", isTroubled: false, committedAtMs: nowMs - 1_000 },
     { state: "Empty", isTroubled: false, committedAtMs: nowMs - 3_600_000 },
     { state: "Empty", isTroubled: false, committedAtMs: nowMs - 7_200_000 },
     { state: "Empty", isTroubled: false, committedAtMs: null },
-  ].map((status) => rankGroup(status, nowMs));
+  ].map((status) => rankGroup({ isStanding: false, ...status }, nowMs));
   expect(ranks).toEqual([...new Set(ranks)].sort((left, right) => left - right));
 });

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { LAST_COMMITS_MAX } from "../../../../src/api/own/last-commits.ts";
+import { LAST_COMMITS_MAX } from "../../../../src/api/own/lag-progress.ts";
 import { LAST_COMMITS_CALL } from "../../../../src/protocol/groups/last-commits-call.ts";
 import { describeClusterApi, newDescribeClusterRequest } from "../../../../src/protocol/messages/describe-cluster.ts";
 import { commit, joinAndSync, makeHarness } from "../groups-harness.ts";
