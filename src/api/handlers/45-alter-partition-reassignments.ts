@@ -12,7 +12,7 @@
  */
 
 import type { MoveOutcome, MoveRequest } from "../../cluster/cluster-admin.ts";
-import { FAULT_MARKS, hasMark, isLeaving } from "../../metadata/balance/marks.ts";
+import { FAULT_MARKS, hasMark, isLeaving, MARK_TEXTS } from "../../metadata/balance/marks.ts";
 import { isRunning, statusOf } from "../../metadata/broker-status.ts";
 import type { ImageView, TopicView } from "../../metadata/cluster-metadata.ts";
 import { ANY_BROKER, type AssignmentEdit, getAssignment, planAssignments } from "../../metadata/replica-assignments.ts";
@@ -172,7 +172,7 @@ function findTargetError(image: ImageView, toNodeId: number | undefined, ownerNo
   if (isLeaving(image, target)) return reject("leaving.");
   // A broker that is cordoned because of a fault would not serve the partition, or would hand it back at once.
   const mark = FAULT_MARKS.find((each) => hasMark(image, target, each));
-  return mark && reject(`marked ${mark}. When the cause is removed, \`weir cluster undrain ${toNodeId}\` ends the mark.`);
+  return mark && reject(`cordoned, because it ${MARK_TEXTS[mark]}. When the cause is removed, run \`weir cluster undrain ${toNodeId}\`.`);
 }
 
 /**

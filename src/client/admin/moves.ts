@@ -145,7 +145,8 @@ async function readHomeZones(client: KafkaClient, names: readonly string[]): Pro
 
 /**
  * Plans the moves that drain broker `nodeId`. Each of its partitions goes to the broker of `brokerIds` that leads the fewest partitions at
- * that point. `homes` maps a topic that is pinned to a zone to the only brokers that may receive its partitions.
+ * that point. `homes` maps a topic that is pinned to a zone to the only brokers that may receive its partitions. It throws if there is
+ * no other broker, even for a broker without partitions, because new partitions need one.
  */
 export function planDrain(
   topics: readonly LedTopic[],
@@ -159,6 +160,12 @@ export function planDrain(
       .filter((id) => id !== nodeId)
       .map((id) => [id, 0]),
   );
+  if (counts.size === 0)
+    throw nonRetryable(
+      "no-other-broker",
+      `no other broker is running that could take the partitions of broker ${nodeId}`,
+      "start or undrain another broker first; or stop this one: its partitions are there again when it, or another broker, starts",
+    );
   const led: Omit<Move, "to">[] = [];
   for (const { name, partitions } of topics) {
     for (const { partition, leaderId } of partitions) {
@@ -171,13 +178,7 @@ export function planDrain(
     const [fewest] = [...counts]
       .filter(([id]) => receivers.includes(id))
       .sort(([leftId, left], [rightId, right]) => left - right || leftId - rightId);
-    if (fewest === undefined)
-      throw nonRetryable(
-        "no-other-broker",
-        `no other broker is running that could take the partitions of broker ${nodeId}`,
-        "start or undrain another broker first; or stop this one: its partitions are there again when it, or another broker, starts",
-      );
-    const [to, held] = fewest;
+    const [to, held] = fewest!;
     counts.set(to, held + 1);
     return { ...partition, to };
   });

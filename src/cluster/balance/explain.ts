@@ -1,5 +1,5 @@
 /** Explains for operators what the partition balancer sees, and why it moves nothing. Pure. */
-import { listMarks } from "../../metadata/balance/marks.ts";
+import { listMarks, MARK_TEXTS } from "../../metadata/balance/marks.ts";
 import { listServing } from "../../metadata/broker-status.ts";
 import type { BrokerState } from "../../metadata/entities.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
@@ -137,7 +137,7 @@ export function explainUsages(image: ClusterImage, surveyed: readonly Usage[]): 
       return [{ rule: "silent", broker: nodeId, message: `broker ${nodeId} does not report its load, and is left out of balancing` }];
     if (mayTake(usage)) return [];
     const { marks, doubt = "it has auto.leader.rebalance.enable=false" } = usage;
-    const why = marks.length > 0 ? `it is marked ${marks.join(" and ")}` : doubt;
+    const why = marks.length > 0 ? `it ${marks.map((mark) => MARK_TEXTS[mark]).join(" and ")}` : doubt;
     return [{ rule: "closed", broker: nodeId, message: `broker ${nodeId} receives no partitions: ${why}` }];
   });
   const mean = findMean(surveyed);

@@ -31,6 +31,19 @@ export const FAULT_MARKS = ["unwritable", "unreadable", "unproven", "unreachable
 export const MARKS = ["leaving", "operator", "slow", "notice", ...FAULT_MARKS] as const;
 export type Mark = (typeof MARKS)[number];
 
+/** What each mark says about a broker, for messages. */
+export const MARK_TEXTS: Readonly<Record<Mark, string>> = {
+  leaving: "is leaving",
+  operator: "is kept empty",
+  slow: "commits slowly",
+  notice: "has had a termination notice from the cloud",
+  unwritable: "cannot write to a bucket",
+  unreadable: "cannot read segment objects",
+  unproven: "may not be reachable for clients yet",
+  unreachable: "is unreachable for clients",
+  keyless: "has no keys for OAUTHBEARER",
+};
+
 type Registration = Pick<BrokerState, "nodeId" | "brokerEpoch">;
 
 export const BROKER_MARKS = new MetadataMap<readonly [nodeId: number, mark: Mark], { brokerEpoch: number; untilMs: number | undefined }>({

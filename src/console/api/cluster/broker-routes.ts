@@ -1,5 +1,7 @@
 /** The HTTP routes for brokers. */
+
 import { createRoute, z } from "@hono/zod-openapi";
+import { Trouble } from "../../../base/trouble.ts";
 import { describeBrokers, orderMark } from "../../../client/admin/brokers.ts";
 import { forgetBroker } from "../../../client/admin/cluster-events.ts";
 import { prepareDrain, submitMoves } from "../../../client/admin/moves.ts";
@@ -79,18 +81,15 @@ async function findServing(kafka: KafkaClient, id: number) {
   const broker = brokers.find((each) => each.id === id);
   if (broker === undefined) throw new ApiProblem(404, "broker-not-found", `there is no broker ${id}`);
   if (broker.state !== "serving") throw notServing(id, broker.state === "left" ? "gone" : broker.state);
-  const hasOthers = brokers.some((other) => other !== broker && other.state === "serving" && !other.marks.includes("operator"));
-  return { broker, hasOthers };
+  return broker;
 }
 
 async function drain(kafka: KafkaClient, id: number, isKeptEmpty: boolean): Promise<DrainStart> {
-  const { broker, hasOthers } = await findServing(kafka, id);
-  if (!hasOthers) {
-    throw new ApiProblem(409, "no-other-broker", `no other broker could take the partitions of broker ${id}`, {
-      remedy: "start or undrain another broker first",
-    });
-  }
-  const plan = await prepareDrain(kafka, id);
+  const broker = await findServing(kafka, id);
+  const plan = await prepareDrain(kafka, id).catch((error: unknown) => {
+    const isRefusal = error instanceof Trouble && error.code === "no-other-broker";
+    throw isRefusal ? new ApiProblem(409, error.code, error.message, { remedy: error.remedy }) : error;
+  });
   if (plan === undefined) throw notServing(id, "not running");
   if (isKeptEmpty) await orderMark(kafka, { nodeId: id, isKeptEmpty });
   await submitMoves(kafka, plan.moves, true);
